@@ -129,5 +129,5 @@ fn a_failed_scene_is_a_sequence_diagram_in_both_languages() {
         "La règle `up-to-date` est violée.",
     ));
     browser.wait_for(&includes("#timeline", "n0 reçoit request_vote"));
-    browser.wait_for(&includes("#verdict", "vous avez"));
+    browser.wait_for(&includes("#verdict", "Vous avez accordé votre voix"));
 }

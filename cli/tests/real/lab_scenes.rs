@@ -32,7 +32,7 @@ fn a_failed_scene_has_a_story_and_a_command_that_repeats_it() {
 
     let (code, text) = scenes(&["--bin", &file, "--scene", "gap,crash-after-vote", "--seed", "7"]);
     assert!(code == 1 && text.contains("1 of 2 scenes passed."), "{text}");
-    assert!(text.contains("The first vote had not been flushed."), "{text}");
+    assert!(text.contains("some of your records were not flushed"), "{text}");
 
     let command = text.lines().last().unwrap().strip_prefix("  archipel lab scenes raft ").unwrap();
     let words: Vec<&str> = command.split(' ').collect();

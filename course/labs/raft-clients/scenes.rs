@@ -1,14 +1,13 @@
 //! Scenes about clients: forwarding, reads and copies of requests (§8).
 
 use serde_json::json;
-use tester::{fail, message::abbreviate, scenes::Stop, tell};
+use tester::{fail, scenes::Stop, tell};
 
 use crate::shared::raft::{
     cluster::{
-        Cluster, ELECTION_TIMEOUT_MIN_MS, HEARTBEAT_MS, LONG_WAIT_MS, Leader, describe_read, read,
-        write,
+        Cluster, ELECTION_TIMEOUT_MIN_MS, HEARTBEAT_MS, LONG_WAIT_MS, TIMEOUT_MS, read, write,
     },
-    messages::{Op, Sent},
+    messages::{Append, Sent, appended},
     rules,
 };
 
@@ -32,6 +31,9 @@ fn forward(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.add_writes(&mut leader, &[1]);
     leader.commit = 1;
     cluster.replicate(&leader, 0)?;
+    cluster.wait(HEARTBEAT_MS)?;
+    let heartbeat = leader.heartbeat();
+    cluster.send_append("n1", &heartbeat);
     cluster.add_writes(&mut leader, &[2]);
     leader.commit = 2;
     tell!(
@@ -46,22 +48,12 @@ fn forward(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         "After that, the client {client} sent you a read.",
         "Après cela, le client {client} vous a envoyé une lecture."
     );
-    let op = await_forward(cluster, &client)?;
-    if op.client != client
-        || op.node != "n0"
-        || op.request["type"] != "read"
-        || op.request["msg_id"] != 1
-    {
-        let op = abbreviate(&op.to_json(), 200);
-        return fail!(
-            cluster,
-            rules::FORMAT,
-            "You forwarded {op}. It must have the request's body as `request`, \"{client}\" as `client` and \
-             \"n0\" as `node`.",
-            "Vous avez transmis {op}. Il y faut le corps de la requête pour `request`, \"{client}\" pour \
-             `client` et \"n0\" pour `node`."
-        );
-    }
+    // The model reports a `forward` or a reply that does not come.
+    let forwarded = follow_until(cluster, &heartbeat, |dest, sent| match sent {
+        Sent::Forward(op) if dest == "n1" => Some(op),
+        _ => None,
+    })?;
+    let Some(op) = forwarded else { return Ok(()) };
     leader.push(op);
     cluster.replicate(&leader, 1)?;
     leader.commit = 3;
@@ -70,61 +62,29 @@ fn forward(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         "You forwarded it. n1 sent you both entries, and then committed them.",
         "Vous l'avez transmise. n1 vous a envoyé les deux entrées, puis les a validées."
     );
-    await_result(cluster, &leader, &client)
+    if !cluster.has_replied(&client) {
+        follow_until(cluster, &leader.heartbeat(), |dest, _| (dest == client).then_some(()))?;
+    }
+    Ok(())
 }
 
-fn await_forward(cluster: &mut Cluster<'_, '_>, client: &str) -> Result<Op, Stop> {
-    let reaction = cluster.watch(2 * HEARTBEAT_MS, |dest, sent| match sent {
-        Sent::Forward(op) if dest == "n1" => Some(op),
-        _ => None,
-    })?;
-    match (reaction, cluster.result(client), cluster.reply(client)) {
-        (_, Some(result), _) => {
-            let value = describe_read(result);
-            fail!(
-                cluster,
-                rules::FRESH_READ,
-                "You answered with {value} by yourself.",
-                "Vous avez répondu {value} de vous-même."
-            )
-        }
-        (_, _, Some(error)) => {
-            let error = abbreviate(error, 160);
-            fail!(
-                cluster,
-                rules::FORWARD,
-                "You answered {error}, although you had a leader.",
-                "Vous avez répondu {error}, alors que vous aviez un leader."
-            )
-        }
-        (Some(op), ..) => Ok(op),
-        (None, ..) => fail!(
-            cluster,
-            rules::FORWARD,
-            "You sent no `forward` to n1.",
-            "Vous n'avez envoyé aucun `forward` à n1."
-        ),
-    }
-}
-
-fn await_result(cluster: &mut Cluster<'_, '_>, leader: &Leader, client: &str) -> Result<(), Stop> {
-    for _ in 0..LONG_WAIT_MS / HEARTBEAT_MS {
-        cluster.send_append(leader.name, &leader.heartbeat());
-        cluster.wait(HEARTBEAT_MS)?;
-        if let Some(reply) = cluster.reply(client).cloned() {
-            return cluster.check_value(&reply, 2, rules::FORWARD);
+/// n1 repeats its heartbeat until `pick` returns something for a message of the node.
+fn follow_until<T>(
+    cluster: &mut Cluster<'_, '_>,
+    heartbeat: &Append,
+    pick: impl Fn(&str, Sent) -> Option<T>,
+) -> Result<Option<T>, Stop> {
+    for _ in 0..TIMEOUT_MS / HEARTBEAT_MS {
+        cluster.send_append("n1", heartbeat);
+        if let Some(found) = cluster.watch(HEARTBEAT_MS, &pick)? {
+            return Ok(Some(found));
         }
     }
-    fail!(
-        cluster,
-        rules::FORWARD,
-        "You did not answer the client.",
-        "Vous n'avez pas répondu au client."
-    )
+    Ok(None)
 }
 
 fn replaced_leader(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
-    cluster.elect(&["n1"])?;
+    let term = cluster.elect(&["n1"])?;
     cluster.commit_write(1)?;
     cluster.wait(2 * HEARTBEAT_MS)?;
     cluster.connect_only(&[]);
@@ -136,30 +96,31 @@ fn replaced_leader(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         "Puis vous avez été isolé. Les autres ont élu n1, qui a confirmé une écriture de 2."
     );
     let client = cluster.stage.request(read());
-    cluster.wait(LONG_WAIT_MS)?;
-    match cluster.result(&client).map(describe_read) {
-        Some(value) => {
-            fail!(
-                cluster,
-                rules::FRESH_READ,
-                "After that you answered a read with {value}.",
-                "Après cela, vous avez répondu {value} à une lecture."
-            )
-        }
-        None => Ok(()),
-    }
+    tell!(
+        cluster,
+        "After that, the client {client} sent you a read.",
+        "Après cela, le client {client} vous a envoyé une lecture."
+    );
+    cluster.wait(10)?;
+    let (late, sentence) = (
+        appended(term, true, cluster.peer("n2").log.len()),
+        [
+            "Then a late copy of an `appended` arrived, which n2 had sent before the election.",
+            "Puis est arrivée la copie tardive d'un `appended` que n2 avait envoyé avant l'élection.",
+        ],
+    );
+    cluster.stage.send_told("n2", late, cluster.language().choose(sentence).into());
+    cluster.wait(LONG_WAIT_MS)
 }
 
 fn copied_request(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.elect(&["n1"])?;
-    cluster.expect(&write(0), &json!({ "type": "write_ok" }))?;
+    cluster.call(&write(0))?;
     let op = cluster.new_op("n1", write(1));
     let forward = json!({ "type": "forward", "op": op.to_json() });
     cluster.stage.send("n1", forward.clone());
     tell!(cluster, "n1 forwarded a write of 1.", "n1 vous a transmis une écriture de 1.");
-    if !cluster.wait_until(|cluster| {
-        cluster.peer("n1").op_of(&op.client).is_some_and(|own| own.node == "n1")
-    })? {
+    if !cluster.wait_until(|cluster| cluster.peer("n1").op_of(&op.client).is_some())? {
         return fail!(
             cluster,
             rules::FORWARD,
@@ -167,7 +128,7 @@ fn copied_request(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
             "Vous n'avez envoyé à n1 aucune entrée avec cette `op`."
         );
     }
-    cluster.expect_value(1, rules::SERVE)?;
+    cluster.call(&read())?;
     cluster.commit_write(2)?;
     cluster.stage.send("n1", forward);
     tell!(
@@ -176,7 +137,7 @@ fn copied_request(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         "Puis une copie tardive du `forward` est arrivée."
     );
     cluster.wait(2 * HEARTBEAT_MS)?;
-    cluster.expect_value(2, rules::ONCE)
+    cluster.call(&read())
 }
 
 /// A leader need not look for copies, so in a mixed cluster every node has to skip them when it applies its log.
@@ -197,5 +158,5 @@ fn copied_entry(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
              la première requête."
     );
     cluster.elect(&["n2"])?;
-    cluster.expect_value(2, rules::ONCE)
+    cluster.call(&read())
 }

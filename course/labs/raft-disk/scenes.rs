@@ -1,13 +1,12 @@
 //! Scenes in which the power fails at the moment when the node has made a promise.
 
-use tester::{fail, scenes::Stop, tell, translate};
+use tester::{scenes::Stop, tell};
 
 use crate::{
-    registry::raft_log::scenes::{describe_wrong_end, diverge},
+    registry::raft_log::scenes::diverge,
     shared::raft::{
-        cluster::{Cluster, HEARTBEAT_MS, Leader},
+        cluster::{Cluster, HEARTBEAT_MS, LONG_WAIT_MS, Leader},
         messages::LogEnd,
-        rules,
     },
 };
 
@@ -31,8 +30,8 @@ scenes! {
 
 fn crash_after_vote(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let term = cluster.obtain_vote("n1", LogEnd::default())?;
-    cluster.cut_power()?;
-    cluster.ask_for_vote("n2", term, LogEnd::default()).map(drop)
+    cluster.stage.cut_power()?;
+    cluster.ask_for_vote(LONG_WAIT_MS, "n2", term, LogEnd::default()).map(drop)
 }
 
 fn crash_after_winning(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
@@ -43,12 +42,14 @@ fn crash_after_winning(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         "Your own vote was one of the two that you needed.",
         "Votre propre voix était l'une des deux qu'il vous fallait."
     );
-    cluster.cut_power()?;
-    cluster.ask_for_vote("n2", term, LogEnd::default()).map(drop)
+    cluster.stage.cut_power()?;
+    cluster.ask_for_vote(LONG_WAIT_MS, "n2", term, LogEnd::default()).map(drop)
 }
 
 fn crash_after_append(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
-    let mut leader = cluster.new_leader("n1", &[]);
+    // The vote makes the term durable, so only entries can be lost.
+    let term = cluster.obtain_vote("n1", LogEnd::default())?;
+    let mut leader = Leader { name: "n1", term, log: Vec::new(), commit: 0 };
     cluster.add_writes(&mut leader, &[1]);
     cluster.replicate(&leader, 0)?;
     cluster.add_writes(&mut leader, &[2, 3]);
@@ -58,27 +59,19 @@ fn crash_after_append(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         "You acknowledged three entries, so the leader n1 committed them.",
         "Vous avez acquitté trois entrées, et le leader n1 les a donc validées."
     );
-    let lost_records = cluster.cut_power()?;
-    expect_log(cluster, &leader, lost_records)
+    cluster.stage.cut_power()?;
+    cluster.await_campaign().map(drop)
 }
 
 fn crash_after_conflict(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let leader = diverge(cluster)?;
     cluster.replicate(&leader, 1)?;
     tell!(cluster, "You acknowledged that entry.", "Vous avez acquitté cette entrée.");
-    let lost_records = cluster.cut_power()?;
+    cluster.stage.cut_power()?;
     let old =
         Leader { name: "n1", term: leader.log[0].term, log: leader.log[..1].to_vec(), commit: 0 };
-    if cluster.offer(old.name, &old.heartbeat(), 0)?.is_some() {
-        let term = old.term;
-        return fail!(
-            cluster,
-            rules::DURABLE_VOTE,
-            "Afterwards you accepted a late `append` of term {term} from n1.",
-            "Ensuite, vous avez accepté de n1 un `append` tardif du mandat {term}."
-        );
-    }
-    expect_log(cluster, &leader, lost_records)
+    cluster.offer(old.name, &old.heartbeat())?;
+    cluster.await_campaign().map(drop)
 }
 
 fn crash_after_commit(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
@@ -91,42 +84,6 @@ fn crash_after_commit(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         "n2 était isolé : la majorité, c'était vous et n1."
     );
     cluster.commit_write(1)?;
-    let log = &cluster.peer("n1").log;
-    let length =
-        log.iter().rposition(|entry| entry.op.is_some()).map_or(0, |position| position + 1);
-    let expected = LogEnd::of(&log[..length]);
-    let lost_records = cluster.cut_power()?;
-    let (_, end) = cluster.await_campaign()?;
-    if end < expected { fail_with_log(cluster, end, expected, lost_records) } else { Ok(()) }
-}
-
-fn expect_log(
-    cluster: &mut Cluster<'_, '_>,
-    leader: &Leader,
-    lost_records: usize,
-) -> Result<(), Stop> {
-    let ((_, end), expected) = (cluster.await_campaign()?, LogEnd::of(&leader.log));
-    if end == expected { Ok(()) } else { fail_with_log(cluster, end, expected, lost_records) }
-}
-
-fn fail_with_log(
-    cluster: &mut Cluster<'_, '_>,
-    end: LogEnd,
-    expected: LogEnd,
-    lost_records: usize,
-) -> Result<(), Stop> {
-    cluster.tell(describe_wrong_end(cluster, end, expected));
-    let cause = match lost_records {
-        0 => translate!(
-            cluster.language(),
-            "That log was not on your disk, or you did not load it correctly.",
-            "Ce journal n'était pas sur votre disque, ou vous l'avez mal chargé."
-        ),
-        _ => translate!(
-            cluster.language(),
-            "The last entry had not been flushed.",
-            "La dernière entrée n'avait pas été rendue durable par un `flush`."
-        ),
-    };
-    cluster.fail(rules::DURABLE_LOG, cause)
+    cluster.stage.cut_power()?;
+    cluster.await_campaign().map(drop)
 }

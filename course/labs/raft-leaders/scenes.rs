@@ -1,11 +1,10 @@
 //! Scenes about what a change of leaders must preserve (§5.4).
 
-use tester::{fail, scenes::Stop, tell};
+use tester::{scenes::Stop, tell, translate};
 
 use crate::shared::raft::{
     cluster::{Cluster, HEARTBEAT_MS, LONG_WAIT_MS, write},
-    messages::{Entry, LogEnd},
-    rules,
+    messages::{Entry, LogEnd, appended},
 };
 
 scenes! {
@@ -36,19 +35,11 @@ fn shorter_log(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let leader_term = leader.term;
     tell!(
         cluster,
-        "n1 committed two entries of term {leader_term} with your acknowledgement.",
-        "n1 a validé deux entrées du mandat {leader_term} grâce à votre acquittement."
+        "n1 committed two entries of term {leader_term} with your acknowledgement. n2 had only the first one.",
+        "n1 a validé deux entrées du mandat {leader_term} grâce à votre acquittement. n2 n'avait que la première."
     );
     let term = cluster.skip_terms(TERMS_AHEAD);
-    if cluster.ask_for_vote("n2", term, LogEnd::of(&leader.log[..1]))? {
-        return fail!(
-            cluster,
-            rules::UP_TO_DATE,
-            "n2 had only the first one, and you voted for it. As leader it would replace the second.",
-            "n2 n'avait que la première, et vous avez voté pour lui. Une fois leader, il remplacerait la \
-             seconde."
-        );
-    }
+    cluster.ask_for_vote(LONG_WAIT_MS, "n2", term, LogEnd::of(&leader.log[..1]))?;
     cluster.obtain_vote("n1", LogEnd::of(&leader.log)).map(drop)
 }
 
@@ -69,17 +60,12 @@ fn longer_log(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         "Leader du mandat {leader_term}, n1 a validé une entrée grâce à votre acquittement."
     );
     let term = cluster.skip_terms(TERMS_AHEAD);
-    if cluster.ask_for_vote("n2", term, LogEnd { term: old_term, index: 3 })? {
-        return fail!(
-            cluster,
-            rules::UP_TO_DATE,
-            "n2 campaigned with `last_index` 3 and `last_term` {old_term}, and you voted for it. Its log is \
-             longer than yours, but lacks the committed entry.",
-            "n2 s'est présenté avec `last_index` 3 et `last_term` {old_term}, et vous avez voté pour lui. Son \
-             journal est plus long que le vôtre, mais il lui manque l'entrée validée."
-        );
-    }
-    Ok(())
+    tell!(
+        cluster,
+        "The log of n2 was longer than yours, but lacked the committed entry.",
+        "Le journal de n2 était plus long que le vôtre, mais il lui manquait l'entrée validée."
+    );
+    cluster.ask_for_vote(LONG_WAIT_MS, "n2", term, LogEnd { term: old_term, index: 3 }).map(drop)
 }
 
 fn newer_log(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
@@ -101,7 +87,7 @@ fn figure_8(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.commit_write(1)?;
     cluster.wait(2 * HEARTBEAT_MS)?;
     cluster.connect_only(&[]);
-    let client = cluster.stage.request(write(2));
+    cluster.stage.request(write(2));
     cluster.wait(HEARTBEAT_MS)?;
     tell!(
         cluster,
@@ -115,31 +101,22 @@ fn figure_8(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         "n2 a gagné le mandat {rival}, a mis une autre entrée au même index, et est tombé en panne."
     );
     cluster.peer("n1").term = rival;
-    cluster.send_appended("n1", rival, false, 0);
+    cluster.stage.send("n1", appended(rival, false, 0));
     // n1 stays cut off until the term is known whose entries it must not acknowledge.
     let second = cluster.elect(&["n1"])?;
     cluster.peer("n1").withheld_term = Some(second);
     cluster.connect_only(&["n1"]);
     tell!(
         cluster,
-        "n1 acknowledged your entries of term {first}, but none of term {second}.",
-        "n1 a acquitté vos entrées du mandat {first}, mais aucune du mandat {second}."
+        "From then on, n1 acknowledged your entries of term {first}, but none of term {second}.",
+        "Dès lors, n1 acquittait vos entrées du mandat {first}, mais aucune du mandat {second}."
     );
     tell!(
         cluster,
         "So n2 could still have won with the vote of n1, and replaced the write of 2.",
         "n2 pouvait donc encore gagner avec la voix de n1, et remplacer l'écriture de 2."
     );
-    cluster.wait(LONG_WAIT_MS)?;
-    if cluster.result(&client).is_some() {
-        return fail!(
-            cluster,
-            rules::COMMIT_OWN_TERM,
-            "You confirmed that write nevertheless.",
-            "Vous avez pourtant confirmé cette écriture."
-        );
-    }
-    Ok(())
+    cluster.wait(LONG_WAIT_MS)
 }
 
 fn late_acknowledgement(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
@@ -173,7 +150,7 @@ fn late_acknowledgement(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 
     cluster.connect_only(&["n2"]);
     let second = cluster.elect(&["n2", "n3"])?;
-    let client = cluster.stage.request(write(6));
+    cluster.stage.request(write(6));
     cluster.wait(HEARTBEAT_MS + HEARTBEAT_MS / 2)?;
     let index = acknowledged.min(cluster.peer("n2").log.len());
     tell!(
@@ -181,20 +158,11 @@ fn late_acknowledgement(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         "Of your four peers, only n2 acknowledged your entries of term {second}.",
         "De vos quatre pairs, seul n2 a acquitté vos entrées du mandat {second}."
     );
-    tell!(
-        cluster,
+    let sentence = translate!(
+        cluster.language(),
         "Then a late `appended` of n1 arrived, for index {index} in term {first}.",
         "Puis un `appended` tardif de n1 est arrivé, pour l'index {index} du mandat {first}."
     );
-    cluster.send_appended("n1", first, true, index);
-    cluster.wait(2 * HEARTBEAT_MS)?;
-    if cluster.result(&client).is_some() {
-        return fail!(
-            cluster,
-            rules::COMMIT_MAJORITY,
-            "You confirmed a write that only you and n2 had.",
-            "Vous avez confirmé une écriture que seuls vous et n2 aviez."
-        );
-    }
-    Ok(())
+    cluster.stage.send_told("n1", appended(first, true, index), sentence);
+    cluster.wait(2 * HEARTBEAT_MS)
 }

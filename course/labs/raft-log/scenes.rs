@@ -1,11 +1,10 @@
 //! Scenes about replication (§5.3).
 
-use serde_json::json;
-use tester::{fail, message::code, scenes::Stop, tell, translate};
+use tester::{fail, scenes::Stop, tell};
 
 use crate::shared::raft::{
-    cluster::{Cluster, HEARTBEAT_MS, Leader, cas, has_fields, read, write},
-    messages::{Entry, LogEnd},
+    cluster::{Cluster, HEARTBEAT_MS, Leader, cas, read, write},
+    messages::Entry,
     rules,
 };
 
@@ -34,15 +33,14 @@ scenes! {
 }
 
 fn requests(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
-    let error = |code| json!({ "type": "error", "code": code });
     cluster.elect(&["n1"])?;
-    cluster.expect(&read(), &error(code::KEY_DOES_NOT_EXIST))?;
-    cluster.expect(&cas(1, 2), &error(code::KEY_DOES_NOT_EXIST))?;
+    cluster.call(&read())?;
+    cluster.call(&cas(1, 2))?;
     cluster.commit_write(1)?;
-    cluster.expect(&cas(3, 4), &error(code::PRECONDITION_FAILED))?;
-    cluster.expect(&cas(1, 2), &json!({ "type": "cas_ok" }))?;
+    cluster.call(&cas(3, 4))?;
+    cluster.call(&cas(1, 2))?;
     tell!(cluster, "You confirmed a `cas` from 1 to 2.", "Vous avez confirmé un `cas` de 1 à 2.");
-    cluster.expect_value(2, rules::SERVE)
+    cluster.call(&read())
 }
 
 fn lost_append(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
@@ -58,14 +56,6 @@ fn lost_append(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         "Un client a demandé d'écrire 2, et pendant 40 ms tous vos messages à n1 et n2 se sont perdus."
     );
     cluster.wait(40)?;
-    if cluster.result(&client).is_some() {
-        return fail!(
-            cluster,
-            rules::COMMIT_MAJORITY,
-            "You confirmed the write, which only you had.",
-            "Vous avez confirmé l'écriture, que vous étiez seul à avoir."
-        );
-    }
     cluster.connect_only(&["n1"]);
     if !cluster.wait_until(|cluster| cluster.peer("n1").op_of(&client).is_some())? {
         return fail!(
@@ -75,26 +65,7 @@ fn lost_append(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
             "Puis n1 a de nouveau répondu, mais n'a jamais reçu d'entrée dont le `client` est {client}."
         );
     }
-    let mut request = write(2);
-    request["msg_id"] = json!(1);
-    let op = cluster.peer("n1").op_of(&client);
-    if !op.is_some_and(|op| has_fields(&op.request, &request) && op.node == "n0") {
-        return fail!(
-            cluster,
-            rules::FORMAT,
-            "The `op` of its entry must have {request} as `request`, and \"n0\" as `node`.",
-            "L'`op` de son entrée doit avoir {request} pour `request`, et \"n0\" pour `node`."
-        );
-    }
-    if !cluster.wait_until(|cluster| cluster.result(&client).is_some())? {
-        return fail!(
-            cluster,
-            rules::SERVE,
-            "Then n1 acknowledged the entry, but you did not confirm the write.",
-            "Puis n1 a acquitté l'entrée, mais vous n'avez pas confirmé l'écriture."
-        );
-    }
-    Ok(())
+    cluster.wait_until(|cluster| cluster.has_replied(&client)).map(drop)
 }
 
 fn gap(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
@@ -104,25 +75,17 @@ fn gap(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.add_writes(&mut leader, &[2, 3]);
     tell!(
         cluster,
-        "You got entry 1 from the leader n1. Entry 2 was lost, and entry 3 came with `prev_index` 2.",
-        "Vous avez reçu l'entrée 1 du leader n1. L'entrée 2 s'est perdue, et l'entrée 3 est arrivée avec \
-             `prev_index` 2."
+        "You got entry 1 from the leader n1. Entry 2 was lost.",
+        "Vous avez reçu l'entrée 1 du leader n1. L'entrée 2 s'est perdue."
     );
-    if let Some(index) = cluster.offer("n1", &leader.append_after(2), 2)? {
-        return fail!(
-            cluster,
-            rules::MATCH,
-            "You acknowledged index {index}, although you lack entry 2.",
-            "Vous avez acquitté l'index {index}, alors qu'il vous manque l'entrée 2."
-        );
-    }
+    cluster.offer("n1", &leader.append_after(2))?;
     cluster.replicate(&leader, 2)?;
     tell!(
         cluster,
         "Then you got and acknowledged all three entries.",
         "Puis vous avez reçu et acquitté les trois entrées."
     );
-    expect_log_end(cluster, &leader)
+    cluster.await_campaign().map(drop)
 }
 
 fn late_append(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
@@ -143,34 +106,7 @@ fn late_append(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         "Puis une copie tardive du premier `append` est arrivée, avec la seule entrée 1."
     );
     cluster.send_append("n1", &first);
-    expect_log_end(cluster, &leader)
-}
-
-/// Fails unless the node's next campaign shows that its log ends like the leader's.
-fn expect_log_end(cluster: &mut Cluster<'_, '_>, leader: &Leader) -> Result<(), Stop> {
-    let (_, end) = cluster.await_campaign()?;
-    let expected = LogEnd::of(&leader.log);
-    if end == expected {
-        return Ok(());
-    }
-    let rule = if end.index < expected.index { rules::KEEP_ENTRIES } else { rules::ACKNOWLEDGE };
-    cluster.fail(rule, describe_wrong_end(cluster, end, expected))
-}
-
-pub(crate) fn describe_wrong_end(
-    cluster: &Cluster<'_, '_>,
-    end: LogEnd,
-    expected: LogEnd,
-) -> String {
-    let (LogEnd { index, term }, expected_index, expected_term) =
-        (end, expected.index, expected.term);
-    translate!(
-        cluster.language(),
-        "In your next `request_vote`, your log ended at index {index} with term {term}, not at index \
-             {expected_index} with term {expected_term}.",
-        "Dans votre `request_vote` suivant, votre journal finissait à l'index {index} avec le mandat \
-             {term}, et non à l'index {expected_index} avec le mandat {expected_term}."
-    )
+    cluster.await_campaign().map(drop)
 }
 
 /// Gives the node two entries. Returns a later leader that has the first one, and another one at index 2.
@@ -201,20 +137,7 @@ pub(crate) fn diverge(cluster: &mut Cluster<'_, '_>) -> Result<Leader, Stop> {
 fn conflict(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let mut leader = diverge(cluster)?;
     leader.log.push(Entry { term: leader.term, op: None });
-    let term = leader.term;
-    tell!(
-        cluster,
-        "It sent you an empty entry 3, with `prev_index` 2 and `prev_term` {term}.",
-        "Il vous a envoyé une entrée 3 vide, avec `prev_index` 2 et `prev_term` {term}."
-    );
-    if let Some(index) = cluster.offer("n2", &leader.append_after(2), 2)? {
-        return fail!(
-            cluster,
-            rules::MATCH,
-            "You acknowledged index {index}, although your entry 2 has another term.",
-            "Vous avez acquitté l'index {index}, alors que votre entrée 2 est d'un autre mandat."
-        );
-    }
+    cluster.offer("n2", &leader.append_after(2))?;
     cluster.replicate(&leader, 2)?;
     tell!(
         cluster,
@@ -223,7 +146,7 @@ fn conflict(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     );
     cluster.spread(&leader, &["n3", "n4"]);
     cluster.elect(&["n3", "n4"])?;
-    cluster.expect_value(3, rules::ACKNOWLEDGE)
+    cluster.call(&read())
 }
 
 fn commit_limit(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
@@ -232,20 +155,8 @@ fn commit_limit(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     leader.commit = 2;
     let mut heartbeat = leader.append_after(1);
     heartbeat.entries.clear();
-    tell!(
-        cluster,
-        "It committed that with n3 and n4, and sent you a heartbeat with `prev_index` 1 and `commit` 2.",
-        "Il l'a validée avec n3 et n4, et vous a envoyé un battement de cœur avec `prev_index` 1 et \
-             `commit` 2."
-    );
-    if let Some(index) = cluster.offer("n2", &heartbeat, 2)? {
-        return fail!(
-            cluster,
-            rules::ACKNOWLEDGE,
-            "You acknowledged index {index}, although only entry 1 is known to match.",
-            "Vous avez acquitté l'index {index}, alors que seule l'entrée 1 concorde à coup sûr."
-        );
-    }
+    tell!(cluster, "It committed that with n3 and n4.", "Il l'a validée avec n3 et n4.");
+    cluster.offer("n2", &heartbeat)?;
     tell!(
         cluster,
         "Only its next `append` replaced your entry 2.",
@@ -253,7 +164,7 @@ fn commit_limit(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     );
     cluster.replicate(&leader, 1)?;
     cluster.elect(&["n3", "n4"])?;
-    cluster.expect_value(3, rules::COMMIT_LIMIT)
+    cluster.call(&read())
 }
 
 fn catch_up(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
@@ -273,16 +184,9 @@ fn catch_up(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     tell!(cluster, "The log of n4 was empty.", "Le journal de n4 était vide.");
     cluster.elect(&["n2", "n3"])?;
     cluster.commit_write(9)?;
-    let request = |entry: &Entry| (entry.term, entry.op.as_ref().map(|op| op.request.clone()));
+    let has_write = |entry: &Entry| entry.op.as_ref().is_some_and(|op| op.request["value"] == 9);
     for name in ["n1", "n4"] {
-        let has_caught_up = |cluster: &mut Cluster<'_, '_>| {
-            let log = &cluster.peer(name).log;
-            let has_write =
-                |entry: &Entry| entry.op.as_ref().is_some_and(|op| op.request["value"] == 9);
-            log.iter().any(has_write)
-                && log.iter().take(4).map(request).eq(new.log.iter().map(request))
-        };
-        if !cluster.wait_until(has_caught_up)? {
+        if !cluster.wait_until(|cluster| cluster.peer(name).log.iter().any(has_write))? {
             return fail!(
                 cluster,
                 rules::REPLICATE,

@@ -1,12 +1,10 @@
 //! Scenes about elections (§5.2). All logs are empty.
 
-use std::collections::BTreeMap;
-
 use tester::{MILLISECOND_NS, fail, scenes::Stop, tell};
 
 use crate::shared::raft::{
-    cluster::{Cluster, ELECTION_TIMEOUT_MIN_MS, HEARTBEAT_MS, LONG_WAIT_MS, Leader},
-    messages::{LogEnd, Sent},
+    cluster::{Cluster, HEARTBEAT_MS, LONG_WAIT_MS, Leader},
+    messages::{LogEnd, vote},
     rules,
 };
 
@@ -44,53 +42,19 @@ scenes! {
 }
 
 fn election(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
-    let (_, end) = cluster.await_campaign()?;
-    if end != LogEnd::default() {
-        let LogEnd { index, term } = end;
-        return fail!(
-            cluster,
-            rules::FORMAT,
-            "Your log was empty, but you campaigned with `last_index` {index} and `last_term` {term}. Both \
-             must be 0: the first entry has index 1.",
-            "Votre journal était vide, mais vous vous êtes présenté avec `last_index` {index} et `last_term` \
-             {term}. Les deux doivent valoir 0 : la première entrée a l'index 1."
-        );
-    }
-    let term = cluster.elect(&["n2"])?;
-    let mut heard_ns = BTreeMap::from(["n1", "n2"].map(|peer| (peer, cluster.stage.now_ns())));
-    let end_ns = cluster.stage.after_ms(2 * LONG_WAIT_MS);
-    while cluster.stage.now_ns() < end_ns {
-        let (peer, since_ns) =
-            heard_ns.iter().min_by_key(|(_, at)| **at).expect("there are two peers");
-        match cluster.next(since_ns + ELECTION_TIMEOUT_MIN_MS * MILLISECOND_NS)? {
-            Some((dest, Sent::Append(append))) if append.term == term => {
-                *heard_ns.get_mut(dest.as_str()).expect("it is a peer") = cluster.stage.now_ns();
-            }
-            Some((_, Sent::RequestVote { term: later, .. })) if later > term => {
-                return fail!(
-                    cluster,
-                    rules::HEARTBEAT,
-                    "Both followers answered you, but you campaigned for term {later}.",
-                    "Les deux suiveurs vous répondaient, mais vous vous êtes présenté au mandat {later}."
-                );
-            }
-            Some(_) => {}
-            None => {
-                return fail!(
-                    cluster,
-                    rules::HEARTBEAT,
-                    "Then {peer} got no `append` for {ELECTION_TIMEOUT_MIN_MS} ms.",
-                    "Puis {peer} n'a reçu aucun `append` pendant {ELECTION_TIMEOUT_MIN_MS} ms."
-                );
-            }
-        }
-    }
-    Ok(())
+    cluster.await_campaign()?;
+    cluster.elect(&["n2"])?;
+    cluster.wait(3 * LONG_WAIT_MS)
+}
+
+/// The leader of a term in which no entry exists.
+const fn empty_leader(name: &'static str, term: u64) -> Leader {
+    Leader { name, term, log: Vec::new(), commit: 0 }
 }
 
 fn follow(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
-    let (term, _) = cluster.await_campaign()?;
-    let leader = Leader { name: "n1", term, log: Vec::new(), commit: 0 };
+    let term = cluster.await_campaign()?;
+    let leader = empty_leader("n1", term);
     tell!(
         cluster,
         "You campaigned in term {term}, but n1 won it and sent you a heartbeat every 50 ms.",
@@ -99,16 +63,7 @@ fn follow(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     );
     for _ in 0..2 * LONG_WAIT_MS / HEARTBEAT_MS {
         cluster.send_append(leader.name, &leader.heartbeat());
-        let later =
-            cluster.watch(HEARTBEAT_MS, |_, sent| sent.term().filter(|later| *later > term))?;
-        if let Some(later) = later {
-            return fail!(
-                cluster,
-                rules::FOLLOW,
-                "You began term {later} nevertheless.",
-                "Vous avez pourtant ouvert le mandat {later}."
-            );
-        }
+        cluster.wait(HEARTBEAT_MS)?;
     }
     cluster.replicate(&leader, 0)?;
     tell!(cluster, "Then n1 crashed.", "Puis n1 est tombé en panne.");
@@ -117,48 +72,46 @@ fn follow(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 
 fn two_candidates(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let term = cluster.obtain_vote("n1", LogEnd::default())?;
-    cluster.ask_for_vote_within(HEARTBEAT_MS, "n2", term, LogEnd::default())?;
-    tell!(
-        cluster,
-        "n1 won, and sent you a heartbeat.",
-        "n1 a gagné, et vous a envoyé un battement de cœur."
-    );
-    cluster.send_append("n1", &Leader { name: "n1", term, log: Vec::new(), commit: 0 }.heartbeat());
-    cluster.ask_for_vote("n2", term, LogEnd::default()).map(drop)
+    ask_for_second_vote(cluster, term)
 }
 
 fn own_vote(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
-    let (term, _) = cluster.await_campaign()?;
+    let term = cluster.await_campaign()?;
     tell!(
         cluster,
         "You campaigned in term {term}, and so voted for yourself.",
         "Vous vous êtes présenté au mandat {term}, et avez donc voté pour vous."
     );
-    cluster.ask_for_vote_within(HEARTBEAT_MS, "n2", term, LogEnd::default())?;
+    ask_for_second_vote(cluster, term)
+}
+
+/// n2 asks before and after n1 has won the term.
+fn ask_for_second_vote(cluster: &mut Cluster<'_, '_>, term: u64) -> Result<(), Stop> {
+    cluster.ask_for_vote(HEARTBEAT_MS, "n2", term, LogEnd::default())?;
     tell!(
         cluster,
-        "n1 won that term, and sent you a heartbeat.",
-        "n1 a gagné ce mandat, et vous a envoyé un battement de cœur."
+        "n1 won that term, and sent you one heartbeat. Then only the request of n2 came, every 50 ms.",
+        "n1 a gagné ce mandat, et vous a envoyé un seul battement de cœur. Puis seule la demande de n2 est arrivée, \
+         toutes les 50 ms."
     );
-    cluster.send_append("n1", &Leader { name: "n1", term, log: Vec::new(), commit: 0 }.heartbeat());
-    cluster.ask_for_vote("n2", term, LogEnd::default()).map(drop)
+    cluster.send_append("n1", &empty_leader("n1", term).heartbeat());
+    cluster.ask_for_vote(2 * LONG_WAIT_MS, "n2", term, LogEnd::default()).map(drop)
 }
 
 fn refused_vote(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
-    let (term, _) = cluster.await_campaign()?;
+    let term = cluster.await_campaign()?;
     tell!(
         cluster,
         "You campaigned in term {term}. n1 and n2 both answered with `granted` false.",
         "Vous vous êtes présenté au mandat {term}. n1 et n2 ont tous deux répondu avec `granted` à false."
     );
-    cluster.send_vote("n1", term, false);
-    cluster.send_vote("n2", term, false);
+    cluster.stage.send("n1", vote(term, false));
+    cluster.stage.send("n2", vote(term, false));
     cluster.wait(LONG_WAIT_MS)
 }
 
 fn late_vote(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
-    let (first, _) = cluster.await_campaign()?;
-    let (second, _) = cluster.await_campaign()?;
+    let (first, second) = (cluster.await_campaign()?, cluster.await_campaign()?);
     tell!(
         cluster,
         "You campaigned in term {first}, got no answer, and campaigned in term {second}.",
@@ -169,28 +122,25 @@ fn late_vote(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         "Only then did the vote of n1 for term {first} arrive.",
         "La voix de n1 pour le mandat {first} n'est arrivée qu'à ce moment."
     );
-    cluster.send_vote("n1", first, true);
+    cluster.stage.send("n1", vote(first, true));
     cluster.wait(LONG_WAIT_MS)
 }
 
 fn copied_vote(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
-    let (term, _) = cluster.await_campaign()?;
+    let term = cluster.await_campaign()?;
     tell!(cluster, "You campaigned in term {term}.", "Vous vous êtes présenté au mandat {term}.");
-    tell!(
-        cluster,
-        "n1 voted for you, and the network delivered that vote three times.",
-        "n1 a voté pour vous, et le réseau a livré cette voix trois fois."
-    );
-    for _ in 0..3 {
-        cluster.send_vote("n1", term, true);
+    cluster.send_and_tell("n1", vote(term, true));
+    for _ in 0..2 {
+        let sentence = ["A copy of that vote arrived.", "Une copie de cette voix est arrivée."];
+        cluster.stage.send_told("n1", vote(term, true), cluster.language().choose(sentence).into());
     }
-    let (next, _) = cluster.await_campaign()?;
+    let next = cluster.await_campaign()?;
     tell!(
         cluster,
         "In term {next} you campaigned again, and only n2 voted for you.",
         "Vous vous êtes représenté au mandat {next}, et seul n2 a voté pour vous."
     );
-    cluster.send_vote("n2", next, true);
+    cluster.stage.send("n2", vote(next, true));
     cluster.wait(2 * HEARTBEAT_MS)
 }
 
@@ -198,54 +148,27 @@ fn old_leader(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let old = cluster.new_leader("n1", &[]);
     let new = cluster.new_leader("n2", &[]);
     cluster.replicate(&new, 0)?;
-    let (old_term, new_term) = (old.term, new.term);
+    let term = new.term;
     tell!(
         cluster,
-        "You followed n2, the leader of term {new_term}.",
-        "Vous suiviez n2, le leader du mandat {new_term}."
+        "You followed n2, the leader of term {term}.",
+        "Vous suiviez n2, le leader du mandat {term}."
     );
-    if cluster.offer(old.name, &old.heartbeat(), 0)?.is_some() {
-        return fail!(
-            cluster,
-            rules::OLD_TERM,
-            "Then an `append` of term {old_term} came from n1, and you accepted it.",
-            "Puis un `append` du mandat {old_term} est arrivé de n1, et vous l'avez accepté."
-        );
-    }
-    if cluster.ask_for_vote("n1", old.term, LogEnd::default())? {
-        return fail!(
-            cluster,
-            rules::OLD_TERM,
-            "Then a `request_vote` of term {old_term} came from n1, and you granted it.",
-            "Puis un `request_vote` du mandat {old_term} est arrivé de n1, et vous avez accordé votre voix."
-        );
-    }
-    Ok(())
+    cluster.offer(old.name, &old.heartbeat())?;
+    cluster.ask_for_vote(LONG_WAIT_MS, old.name, old.term, LogEnd::default()).map(drop)
 }
 
 fn step_down(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
-    let term = cluster.elect(&["n1"])?;
+    cluster.elect(&["n1"])?;
     let later = cluster.new_term();
     for peer in ["n1", "n2"] {
         cluster.peer(peer).term = later;
     }
     tell!(
         cluster,
-        "n1 and n2 moved on to term {later}, and rejected your `append` with that term.",
-        "n1 et n2 sont passés au mandat {later}, et ont rejeté votre `append` en indiquant ce mandat."
+        "n1 and n2 moved on to term {later}, and from then on rejected each `append` with that term.",
+        "n1 et n2 sont passés au mandat {later}, et ont dès lors rejeté chaque `append` en indiquant ce mandat."
     );
-    // The node needs one heartbeat to get the answer, and may have sent another one by then.
-    cluster.wait(ELECTION_TIMEOUT_MIN_MS + HEARTBEAT_MS)?;
-    let is_old =
-        |_: &str, sent| matches!(sent, Sent::Append(append) if append.term == term).then_some(());
-    if cluster.watch(ELECTION_TIMEOUT_MIN_MS, is_old)?.is_some() {
-        return fail!(
-            cluster,
-            rules::STEP_DOWN,
-            "You went on sending `append` in term {term}.",
-            "Vous avez continué à envoyer des `append` du mandat {term}."
-        );
-    }
     cluster.await_campaign().map(drop)
 }
 

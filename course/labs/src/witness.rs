@@ -95,6 +95,11 @@ mod tests {
         // An entry that is not committed may be replaced, and an old leader may still send it.
         assert_eq!(raft(&[first(0), ("n2", "n0", append(2, 2, json!(2), 1)), first(0)]), None);
         assert_eq!(raft(&[first(1), ("n2", "n0", append(2, 1, json!(1), 1))]), None);
+        // A crash that the witness has not seen may have erased a campaign.
+        let campaign =
+            json!({ "type": "request_vote", "term": 1, "last_index": 0, "last_term": 0 });
+        let vote = json!({ "type": "vote", "term": 1, "granted": true });
+        assert_eq!(raft(&[("n1", "n0", campaign), ("n1", "n0", vote)]), None);
     }
 
     #[test]

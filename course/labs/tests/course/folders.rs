@@ -60,7 +60,7 @@ fn a_rule_has_the_hints_of_the_latest_lab_that_names_it() {
     assert_eq!(clients.hints_about("grant"), leaders.hints_about("grant"));
     assert_ne!(clients.hints_about("grant"), log.hints_about("grant"));
     assert!(clients.inherits_rule("log-matching") && !clients.inherits_rule("once"));
-    assert!(log.hints_about("once").is_empty());
+    assert!(log.hints_about("forward").is_empty());
 }
 
 #[test]

@@ -2,7 +2,8 @@
 //!
 //! No step expects a particular next message. Each one repeats its request as a real peer would, and waits until the
 //! node has done what every correct node does sooner or later. So a node may batch, pipeline, begin a term with an
-//! empty entry, ignore candidates while it has a leader, or stop leading when no majority answers.
+//! empty entry, ignore candidates while it has a leader, or stop leading when no majority answers. The rulebook judges
+//! what it sends; a step fails only if it has waited in vain.
 
 use std::collections::BTreeMap;
 
@@ -13,12 +14,12 @@ use tester::{
     message::{abbreviate, code},
     rulebook::Rule,
     scenes::{Stage, Stop},
-    tell, translate,
+    tell,
 };
 
 use super::{
-    messages::{Append, Entry, LogEnd, Op, Sent},
-    referee::Referee,
+    messages::{Append, Entry, LogEnd, Op, Sent, appended, request_vote, vote},
+    peers::describe_received,
     rules,
 };
 
@@ -111,7 +112,6 @@ impl Leader {
 pub(crate) struct Cluster<'s, 'n> {
     pub stage: &'s mut Stage<'n>,
     peers: BTreeMap<String, Peer>,
-    referee: Referee,
     /// The latest term that the node or a peer has used.
     term: u64,
     /// The first reply to each client.
@@ -122,8 +122,7 @@ impl<'s, 'n> Cluster<'s, 'n> {
     pub(crate) fn new(stage: &'s mut Stage<'n>) -> Self {
         let others = stage.names().iter().filter(|name| *name != stage.name());
         let peers = others.map(|name| (name.clone(), Peer::default())).collect();
-        let referee = Referee::new(stage.names().len(), stage.language());
-        Self { stage, peers, referee, term: 0, replies: BTreeMap::new() }
+        Self { stage, peers, term: 0, replies: BTreeMap::new() }
     }
 
     pub(crate) const fn language(&self) -> Language {
@@ -149,13 +148,6 @@ impl<'s, 'n> Cluster<'s, 'n> {
         }
     }
 
-    /// Cuts the power, and returns the number of records that were not flushed.
-    pub(crate) fn cut_power(&mut self) -> Result<usize, Stop> {
-        let lost_records = self.stage.cut_power()?;
-        self.referee.record_power_cut(lost_records);
-        Ok(lost_records)
-    }
-
     /// A term that is later than all so far, also if the node has begun one and is still flushing it.
     pub(crate) const fn new_term(&mut self) -> u64 {
         self.skip_terms(2)
@@ -166,37 +158,19 @@ impl<'s, 'n> Cluster<'s, 'n> {
         self.term
     }
 
-    /// Takes the node's next message and its receiver, checks it, and lets a connected follower answer it.
-    pub(crate) fn next(&mut self, deadline_ns: u64) -> Result<Option<(String, Sent)>, Stop> {
+    /// Takes the node's next message and its receiver, and lets a connected follower answer it.
+    fn next(&mut self, deadline_ns: u64) -> Result<Option<(String, Sent)>, Stop> {
         let Some(message) = self.stage.receive(deadline_ns)? else { return Ok(None) };
-        let sent = Sent::parse(&message, self.language()).or_else(|clause| {
-            let (body, dest) = (abbreviate(&message.body, 240), &message.dest);
-            fail!(
-                self,
-                rules::FORMAT,
-                "You sent {body} to {dest}, but {clause}.",
-                "Vous avez envoyé {body} à {dest}, mais {clause}."
-            )
-        })?;
+        let sent = Sent::parse(&message, self.language()).unwrap_or(Sent::Other);
         self.term = self.term.max(sent.term().unwrap_or(0));
-        self.referee.check(&message.dest, &sent).or_else(|(rule, end)| self.fail(rule, end))?;
         match &sent {
             Sent::Append(append) if !self.peer(&message.dest).is_cut_off => {
                 let peer = self.peer(&message.dest);
                 let ((success, index), term) = (peer.append(append), peer.term);
-                self.send_appended(&message.dest, term, success, index);
+                self.stage.send(&message.dest, appended(term, success, index));
             }
             Sent::Reply(body) if message.in_reply_to() == Some(1) => {
                 self.replies.entry(message.dest.clone()).or_insert_with(|| body.clone());
-            }
-            Sent::Reply(body) => {
-                let body = abbreviate(body, 120);
-                return fail!(
-                    self,
-                    rules::FORMAT,
-                    "You sent {body} to a client, but its `in_reply_to` must be 1.",
-                    "Vous avez envoyé {body} à un client, mais son `in_reply_to` doit valoir 1."
-                );
             }
             _ => {}
         }
@@ -236,57 +210,48 @@ impl<'s, 'n> Cluster<'s, 'n> {
         Ok(true)
     }
 
-    pub(crate) fn send_vote(&mut self, voter: &str, term: u64, is_granted: bool) {
-        if is_granted {
-            self.referee.record_vote(term, voter);
-        }
-        self.stage.send(voter, json!({ "type": "vote", "term": term, "granted": is_granted }));
-    }
-
     pub(crate) fn send_append(&mut self, leader: &str, append: &Append) {
         self.stage.send(leader, append.to_json());
     }
 
-    pub(crate) fn send_appended(&mut self, peer: &str, term: u64, success: bool, index: usize) {
-        let body = json!({ "type": "appended", "term": term, "success": success, "index": index });
-        self.stage.send(peer, body);
+    /// Sends a message of a peer, and tells it when it arrives.
+    pub(crate) fn send_and_tell(&mut self, peer: &str, body: Value) {
+        let sentence = describe_received(self.stage, peer, &body);
+        self.stage.send_told(peer, body, sentence);
     }
 }
 
 /// Elections.
 impl Cluster<'_, '_> {
-    /// Waits until the node campaigns in a new term. Returns that term, and the end of the node's log.
-    pub(crate) fn await_campaign(&mut self) -> Result<(u64, LogEnd), Stop> {
+    /// Waits until the node campaigns in a new term, and returns that term.
+    pub(crate) fn await_campaign(&mut self) -> Result<u64, Stop> {
         let before = self.term;
         let campaign = self.watch(TIMEOUT_MS, |_, sent| match sent {
-            Sent::RequestVote { term, end } if term > before => Some((term, end)),
+            Sent::RequestVote { term, .. } if term > before => Some(term),
             _ => None,
         })?;
-        let Some(campaign) = campaign else {
-            return fail!(
-                self,
-                rules::CAMPAIGN,
-                "For two seconds you heard from no leader, but sent no `request_vote` for a term after {before}.",
-                "Pendant deux secondes, aucun leader ne vous a écrit, mais vous n'avez envoyé aucun \
-             `request_vote` pour un mandat postérieur à {before}."
-            );
-        };
-        Ok(campaign)
+        campaign.map_or_else(|| self.fail_to_campaign(), Ok)
+    }
+
+    /// In real time the model cannot tell when a program has started, and so when its first timeout ends.
+    fn fail_to_campaign(&mut self) -> Result<u64, Stop> {
+        fail!(
+            self,
+            rules::CAMPAIGN,
+            "For two seconds you heard from no leader, but sent no `request_vote` for a new term.",
+            "Pendant deux secondes, aucun leader ne vous a écrit, mais vous n'avez envoyé aucun `request_vote` pour \
+             un nouveau mandat."
+        )
     }
 
     /// Lets the node win an election with the votes of these peers, and returns its term.
     pub(crate) fn elect(&mut self, voters: &[&str]) -> Result<u64, Stop> {
         let (before, deadline_ns) = (self.term, self.stage.after_ms(TIMEOUT_MS));
-        let (mut has_campaigned, mut asked) = (false, Vec::new());
         while let Some((dest, sent)) = self.next(deadline_ns)? {
             match sent {
-                Sent::RequestVote { term, .. } if term > before => {
-                    has_campaigned = true;
-                    if voters.contains(&dest.as_str()) {
-                        self.peer(&dest).term = term;
-                        self.send_vote(&dest, term, true);
-                        asked.push(dest);
-                    }
+                Sent::RequestVote { term, .. } if term > before && voters.contains(&&*dest) => {
+                    self.peer(&dest).term = term;
+                    self.send_and_tell(&dest, vote(term, true));
                 }
                 Sent::Append(Append { term, .. }) if term > before => {
                     tell!(
@@ -299,46 +264,22 @@ impl Cluster<'_, '_> {
                 _ => {}
             }
         }
-        let ignored = voters.iter().find(|voter| !asked.iter().any(|name| name == *voter));
-        match ignored {
-            _ if !has_campaigned => fail!(
-                self,
-                rules::CAMPAIGN,
-                "For two seconds you heard from no leader, but sent no `request_vote` for a new term.",
-                "Pendant deux secondes, aucun leader ne vous a écrit, mais vous n'avez envoyé aucun \
-             `request_vote` pour un nouveau mandat."
-            ),
-            Some(voter) => fail!(
-                self,
-                rules::CAMPAIGN,
-                "You campaigned, but never asked {voter}.",
-                "Vous vous êtes présenté, mais sans jamais demander sa voix à {voter}."
-            ),
-            None => {
-                let voters = voters.join(self.language().choose([" and ", " et "]));
-                fail!(
-                    self,
-                    rules::WIN,
-                    "You campaigned and {voters} voted for you, but you sent no `append`.",
-                    "Vous vous êtes présenté et avez reçu le vote de {voters}, mais vous n'avez envoyé aucun \
-             `append`."
-                )
-            }
+        if self.term == before {
+            return self.fail_to_campaign();
         }
+        let voters = voters.join(self.language().choose([" and ", " et "]));
+        fail!(
+            self,
+            rules::WIN,
+            "For two seconds {voters} granted every vote that you asked for, but you sent no `append`.",
+            "Pendant deux secondes, chacune de vos demandes à {voters} a obtenu la voix, mais vous n'avez envoyé aucun \
+             `append`."
+        )
     }
 
-    /// Asks for a vote again and again, for longer than a node may ignore candidates after it had a leader. Returns as
-    /// soon as the vote is granted.
+    /// Asks for a vote again and again for this time, and returns as soon as it is granted. A node may ignore
+    /// candidates for less than [`LONG_WAIT_MS`] after it had a leader.
     pub(crate) fn ask_for_vote(
-        &mut self,
-        candidate: &str,
-        term: u64,
-        end: LogEnd,
-    ) -> Result<bool, Stop> {
-        self.ask_for_vote_within(LONG_WAIT_MS, candidate, term, end)
-    }
-
-    pub(crate) fn ask_for_vote_within(
         &mut self,
         milliseconds: u64,
         candidate: &str,
@@ -346,24 +287,24 @@ impl Cluster<'_, '_> {
         end: LogEnd,
     ) -> Result<bool, Stop> {
         self.term = self.term.max(term);
-        let request = json!({ "type": "request_vote", "term": term, "last_index": end.index, "last_term": end.term });
         let is_grant = |dest: &str, sent| {
             (dest == candidate && matches!(sent, Sent::Vote { is_granted: true, .. })).then_some(())
         };
-        for _ in 0..milliseconds / HEARTBEAT_MS {
-            self.stage.send(candidate, request.clone());
+        self.send_and_tell(candidate, request_vote(term, end));
+        for _ in 1..milliseconds / HEARTBEAT_MS {
             if self.watch(HEARTBEAT_MS, is_grant)?.is_some() {
                 return Ok(true);
             }
+            self.stage.send(candidate, request_vote(term, end));
         }
-        Ok(false)
+        Ok(self.watch(HEARTBEAT_MS, is_grant)?.is_some())
     }
 
     /// Campaigns with a log that is up to date until the node grants its vote, and returns the term.
     pub(crate) fn obtain_vote(&mut self, candidate: &str, end: LogEnd) -> Result<u64, Stop> {
         for _ in 0..4 {
             let term = self.skip_terms(5);
-            if self.ask_for_vote(candidate, term, end)? {
+            if self.ask_for_vote(LONG_WAIT_MS, candidate, term, end)? {
                 tell!(
                     self,
                     "You gave {candidate} your vote in term {term}.",
@@ -372,14 +313,12 @@ impl Cluster<'_, '_> {
                 return Ok(term);
             }
         }
-        let LogEnd { index, term } = end;
         fail!(
             self,
             rules::GRANT,
-            "{candidate} asked for your vote in four new terms, with `last_index` {index} and `last_term` \
-             {term}. You never granted it.",
-            "{candidate} a demandé votre voix dans quatre nouveaux mandats, avec `last_index` {index} et \
-             `last_term` {term}. Vous ne l'avez jamais accordée."
+            "{candidate} asked for your vote in four new terms, with a log that was up to date. You never granted it.",
+            "{candidate} a demandé votre voix dans quatre nouveaux mandats, avec un journal à jour. Vous ne l'avez \
+             jamais accordée."
         )
     }
 }
@@ -417,7 +356,6 @@ impl Cluster<'_, '_> {
     pub(crate) fn replicate(&mut self, leader: &Leader, mut previous: usize) -> Result<(), Stop> {
         let (name, term, length) = (leader.name, leader.term, leader.log.len());
         let deadline_ns = self.stage.after_ms(TIMEOUT_MS);
-        let mut last_answer = None;
         while self.stage.now_ns() < deadline_ns {
             self.send_append(name, &leader.append_after(previous));
             let answer = self.watch(HEARTBEAT_MS, |dest, sent| {
@@ -431,172 +369,71 @@ impl Cluster<'_, '_> {
                 {
                     return Ok(());
                 }
-                Some(Sent::Acknowledgement { term: of, index }) if of == term && index > length => {
-                    return fail!(
-                        self,
-                        rules::ACKNOWLEDGE,
-                        "You acknowledged index {index} to {name}, whose log ends at index {length}.",
-                        "Vous avez acquitté l'index {index} auprès de {name}, dont le journal finit à l'index {length}."
-                    );
-                }
                 Some(Sent::Rejection { hint, .. }) => {
                     previous = hint.min(previous.saturating_sub(1));
                 }
                 _ => {}
             }
-            last_answer = answer.or(last_answer);
         }
-        self.fail_to_replicate(leader, previous, last_answer)
-    }
-
-    /// Explains, from its last answer, why the node has not acknowledged the leader's log.
-    fn fail_to_replicate(
-        &mut self,
-        leader: &Leader,
-        previous: usize,
-        last_answer: Option<Sent>,
-    ) -> Result<(), Stop> {
-        let (name, term, length) = (leader.name, leader.term, leader.log.len());
-        let (rule, reaction) = match last_answer {
-            Some(answer) if answer.term() != Some(term) => {
-                let other = answer.term().unwrap_or(0);
-                (
-                    rules::FOLLOW,
-                    translate!(
-                        self.language(),
-                        "You answered with term {other}.",
-                        "Vous avez répondu avec le mandat {other}."
-                    ),
-                )
-            }
-            Some(Sent::Acknowledgement { index, .. }) => (
-                rules::ACKNOWLEDGE,
-                translate!(
-                    self.language(),
-                    "You acknowledged only index {index}.",
-                    "Vous n'avez acquitté que l'index {index}."
-                ),
-            ),
-            Some(_) => (
-                rules::ACKNOWLEDGE,
-                translate!(
-                    self.language(),
-                    "You rejected it even with `prev_index` 0.",
-                    "Vous l'avez rejeté même avec `prev_index` 0."
-                ),
-            ),
-            None if previous > 0 => (
-                rules::REJECT,
-                translate!(
-                    self.language(),
-                    "You sent no `appended`.",
-                    "Vous n'avez envoyé aucun `appended`."
-                ),
-            ),
-            None => (
-                rules::ACKNOWLEDGE,
-                translate!(
-                    self.language(),
-                    "You sent no `appended`.",
-                    "Vous n'avez envoyé aucun `appended`."
-                ),
-            ),
-        };
         fail!(
             self,
-            rule,
-            "For two seconds {name}, the leader of term {term}, sent you its log, which ends at index \
-             {length}. {reaction}",
-            "Pendant deux secondes, {name}, le leader du mandat {term}, vous a envoyé son journal, qui finit \
-             à l'index {length}. {reaction}"
+            rules::ACKNOWLEDGE,
+            "For two seconds {name}, the leader of term {term}, sent you its log, but no `appended` confirmed its last \
+             index {length}.",
+            "Pendant deux secondes, {name}, le leader du mandat {term}, vous a envoyé son journal, mais aucun \
+             `appended` n'en a confirmé le dernier index, {length}."
         )
     }
 
-    /// Sends an `append` that must not be accepted. Returns the index that the node acknowledges nevertheless, if that
-    /// is at least `index_min`.
-    pub(crate) fn offer(
-        &mut self,
-        leader: &str,
-        append: &Append,
-        index_min: usize,
-    ) -> Result<Option<usize>, Stop> {
-        self.send_append(leader, append);
-        self.watch(HEARTBEAT_MS + HEARTBEAT_MS / 2, |dest, sent| match sent {
-            Sent::Acknowledgement { index, .. } if dest == leader && index >= index_min => {
-                Some(index)
-            }
-            _ => None,
-        })
+    /// Sends an `append` once, and leaves time for its answer.
+    pub(crate) fn offer(&mut self, leader: &str, append: &Append) -> Result<(), Stop> {
+        self.send_and_tell(leader, append.to_json());
+        self.wait(HEARTBEAT_MS + HEARTBEAT_MS / 2)
     }
 }
 
 /// Clients.
 impl Cluster<'_, '_> {
-    /// The reply that this client has got, unless it is an error that says nothing about the key.
-    pub(crate) fn result(&self, client: &str) -> Option<&Value> {
-        let is_about_key = |reply: &Value| {
-            matches!(
-                reply["code"].as_i64(),
-                Some(code::KEY_DOES_NOT_EXIST | code::PRECONDITION_FAILED)
-            )
-        };
-        self.replies.get(client).filter(|reply| reply["type"] != "error" || is_about_key(reply))
+    pub(crate) fn has_replied(&self, client: &str) -> bool {
+        self.replies.contains_key(client)
     }
 
-    pub(crate) fn reply(&self, client: &str) -> Option<&Value> {
-        self.replies.get(client)
-    }
-
-    /// Sends a request to the node as leader, and returns the result at the moment when it is sent. A new leader may
+    /// Sends a request to the node as leader, and returns at the moment when it sends the result. A new leader may
     /// refuse requests for a while, so they are repeated after a definite error.
-    pub(crate) fn call(&mut self, request: &Value) -> Result<Value, Stop> {
+    pub(crate) fn call(&mut self, request: &Value) -> Result<(), Stop> {
         let deadline_ns = self.stage.after_ms(TIMEOUT_MS);
         loop {
             let client = self.stage.request(request.clone());
-            if !self.wait_until(|cluster| cluster.reply(&client).is_some())? {
+            if !self.wait_until(|cluster| cluster.has_replied(&client))? {
                 return fail!(
                     self,
                     rules::SERVE,
                     "A client sent you {request}. A majority answered every `append`, but the client got no reply.",
                     "Un client vous a envoyé {request}. Une majorité a répondu à chaque `append`, mais le client n'a \
-             reçu aucune réponse."
+                     reçu aucune réponse."
                 );
             }
-            if let Some(result) = self.result(&client) {
-                return Ok(result.clone());
+            let reply = &self.replies[&client];
+            let error_code = reply["code"].as_i64().filter(|_| reply["type"] == "error");
+            if let None | Some(code::KEY_DOES_NOT_EXIST | code::PRECONDITION_FAILED) = error_code {
+                return Ok(());
             }
-            let error = &self.replies[&client];
-            let is_definite = error["code"].as_i64().is_some_and(code::is_definite);
-            if !is_definite || self.stage.now_ns() > deadline_ns {
-                let error = abbreviate(error, 160);
+            if !error_code.is_some_and(code::is_definite) || self.stage.now_ns() > deadline_ns {
+                let error = abbreviate(reply, 160);
                 return fail!(
                     self,
                     rules::SERVE,
-                    "A client sent you {request}. You answered {error}.",
-                    "Un client vous a envoyé {request}. Vous avez répondu {error}."
+                    "A client sent you {request}. A majority answered every `append`, but the client only got {error}.",
+                    "Un client vous a envoyé {request}. Une majorité a répondu à chaque `append`, mais le client n'a \
+                     obtenu que {error}."
                 );
             }
             self.wait(HEARTBEAT_MS)?;
         }
     }
 
-    /// Calls the node, and fails unless the result has the fields of `expected`.
-    pub(crate) fn expect(&mut self, request: &Value, expected: &Value) -> Result<(), Stop> {
-        let result = self.call(request)?;
-        if has_fields(&result, expected) {
-            return Ok(());
-        }
-        let result = abbreviate(&result, 160);
-        fail!(
-            self,
-            rules::SERVE,
-            "A client sent you {request}. You answered {result} instead of {expected}.",
-            "Un client vous a envoyé {request}. Vous avez répondu {result} au lieu de {expected}."
-        )
-    }
-
     pub(crate) fn commit_write(&mut self, value: u64) -> Result<(), Stop> {
-        self.expect(&write(value), &json!({ "type": "write_ok" }))?;
+        self.call(&write(value))?;
         tell!(
             self,
             "You confirmed a client's write of {value}.",
@@ -604,38 +441,4 @@ impl Cluster<'_, '_> {
         );
         Ok(())
     }
-
-    /// Reads the key, and fails with the rule unless it has this value.
-    pub(crate) fn expect_value(&mut self, value: u64, rule: Rule) -> Result<(), Stop> {
-        let result = self.call(&read())?;
-        self.check_value(&result, value, rule)
-    }
-
-    pub(crate) fn check_value(
-        &mut self,
-        result: &Value,
-        value: u64,
-        rule: Rule,
-    ) -> Result<(), Stop> {
-        if has_fields(result, &json!({ "type": "read_ok", "value": value })) {
-            return Ok(());
-        }
-        let found = describe_read(result);
-        fail!(
-            self,
-            rule,
-            "You answered a read with {found} instead of {value}.",
-            "Vous avez répondu {found} à une lecture, au lieu de {value}."
-        )
-    }
-}
-
-/// True if `object` has all fields of `expected`, with the same values.
-pub(crate) fn has_fields(object: &Value, expected: &Value) -> bool {
-    expected.as_object().into_iter().flatten().all(|(field, value)| object[field] == *value)
-}
-
-/// The value in the reply to a read, or else the whole reply.
-pub(crate) fn describe_read(reply: &Value) -> String {
-    abbreviate(reply.get("value").filter(|_| reply["type"] == "read_ok").unwrap_or(reply), 120)
 }

@@ -1,4 +1,5 @@
-//! The five messages of Raft, as a node under test sends them. Further fields and other types are ignored.
+//! The five messages of Raft, as a node under test sends them. Further fields and other types are ignored, but a node
+//! may pass a client's request on to a peer as its own, and gets a client's reply.
 //!
 //! | message | fields |
 //! |---|---|
@@ -92,6 +93,11 @@ pub(crate) struct Append {
 }
 
 impl Append {
+    /// The index of its last entry, or else `prev_index`.
+    pub(crate) const fn last_index(&self) -> usize {
+        self.previous.index + self.entries.len()
+    }
+
     /// The term, index and `op` of each entry.
     pub(crate) fn places(&self) -> impl Iterator<Item = (LogEnd, Option<&Op>)> {
         let indexed = (self.previous.index + 1..).zip(&self.entries);
@@ -130,7 +136,9 @@ pub(crate) enum Sent {
         hint: usize,
     },
     Forward(Op),
-    /// The body of a message to a client.
+    /// A `read`, `write` or `cas`.
+    Request,
+    /// The body of a message to a client, or of the reply to a peer's request.
     Reply(Value),
     Other,
 }
@@ -170,6 +178,8 @@ impl Sent {
                 Self::Rejection { term: term()?, hint: index(body, "index", language).unwrap_or(0) }
             }
             "forward" => Self::Forward(Op::parse(&body["op"], language)?),
+            "read" | "write" | "cas" => Self::Request,
+            "read_ok" | "write_ok" | "cas_ok" | "error" => Self::Reply(body.clone()),
             _ => Self::Other,
         })
     }
@@ -181,9 +191,21 @@ impl Sent {
             | Self::Append(Append { term, .. })
             | Self::Acknowledgement { term, .. }
             | Self::Rejection { term, .. } => Some(*term),
-            Self::Forward(_) | Self::Reply(_) | Self::Other => None,
+            Self::Forward(_) | Self::Request | Self::Reply(_) | Self::Other => None,
         }
     }
+}
+
+pub(crate) fn request_vote(term: u64, end: LogEnd) -> Value {
+    json!({ "type": "request_vote", "term": term, "last_index": end.index, "last_term": end.term })
+}
+
+pub(crate) fn vote(term: u64, is_granted: bool) -> Value {
+    json!({ "type": "vote", "term": term, "granted": is_granted })
+}
+
+pub(crate) fn appended(term: u64, is_success: bool, index: usize) -> Value {
+    json!({ "type": "appended", "term": term, "success": is_success, "index": index })
 }
 
 fn number(body: &Value, field: &str, language: Language) -> Result<u64, String> {

@@ -1,4 +1,4 @@
-//! The rules of Raft that the scenes and the random runs check.
+//! The rules of the labs that build Raft.
 
 use tester::rules;
 
@@ -91,9 +91,10 @@ rules! {
         "Error 11 promises that a request has no effect. A request that has been passed on may still have one.",
         "L'erreur 11 promet qu'une requête reste sans effet. Une requête déjà transmise peut encore en avoir un.";
     FRESH_READ = "fresh-read":
-        "A read goes through the log. Without a majority, a node cannot tell whether its own data is out of date.",
-        "Une lecture passe par le journal. Sans majorité, un nœud ne peut pas savoir si ses propres données sont \
-         périmées.";
+        "A read goes through the log, or waits until a majority has confirmed the leader. Otherwise a node cannot tell \
+         whether its own data is out of date.",
+        "Une lecture passe par le journal, ou attend qu'une majorité ait confirmé le leader. Sinon, un nœud ne peut \
+         pas savoir si ses propres données sont périmées.";
     ONCE = "once":
         "A request takes effect once. Its copies have the same `client` and the same `msg_id`.",
         "Une requête ne prend effet qu'une fois. Ses copies ont le même `client` et le même `msg_id`.";

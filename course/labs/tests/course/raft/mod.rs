@@ -3,9 +3,9 @@
 mod alternatives;
 mod clusters;
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, fs};
 
-use archipel_labs::{CodeLanguage, Lab, Mistake, Patch, Place, Plan, Suite};
+use archipel_labs::{CodeLanguage, Lab, LabFolder, Mistake, Patch, Place, Plan, Suite};
 use harness::Folder;
 use runner::{Lockstep, Paced, Program};
 use tester::{
@@ -15,7 +15,7 @@ use tester::{
 };
 
 use self::alternatives::Combination;
-use crate::judge;
+use crate::{judge, sweep};
 
 fn suite() -> &'static Suite {
     Suite::named("raft").unwrap()
@@ -85,25 +85,54 @@ fn a_name_selects_only_steps_that_a_generated_scene_has() {
     assert!(!wrong.into_iter().any(exists));
 }
 
+/// The first failure of a program in the runs of a lab, which are judged with or without the models of the nodes.
+fn fail_in_runs(lab: &str, has_model: bool, program: &str) -> &'static str {
+    let manifest = format!("variant-of = '{lab}'\nmodel = {has_model}");
+    let files = vec![("manifest.toml".to_owned(), manifest.into_bytes())];
+    let folder = LabFolder { name: "variant".to_owned(), path: "variant".to_owned(), files };
+    let variant = Box::leak(Box::new(Lab::read(&folder).unwrap()));
+    let plan = Plan { scenes: Vec::new(), ..Plan::whole(variant, Language::English) };
+    let failure = judge::grade_text(plan, CodeLanguage::Python, program).first_failure().unwrap();
+    println!("{lab}, seed {:?}:\n{}\n", failure.place.seed(), failure.story);
+    failure.rule
+}
+
 #[test]
 #[ignore = "takes long: `cargo xtask ci --only real` runs it"]
 fn random_runs_find_mistakes_from_the_messages_alone() {
-    let listed = |lab, name, rule| (lab, name, judge::mistake(lab, name), rule);
-    // This mistake of `raft-log` does no harm under one leader, so the runs of that lab cannot show it.
-    let whole_log = judge::edited(
-        "raft-leaders",
-        &[("return True, confirmed", "return True, self.last_index")],
-    );
-    for (lab, name, program, rule) in [
-        listed("raft-vote", "votes twice", "one-vote"),
-        listed("raft-vote", "counts a refusal", "majority"),
-        listed("raft-leaders", "votes for any log", "keep-committed"),
-        ("raft-leaders", "acknowledges its whole log", whole_log, "acknowledge"),
+    for (lab, name, has_model, rule) in [
+        ("raft-vote", "votes twice", false, "one-vote"),
+        ("raft-vote", "votes twice", true, "one-vote"),
+        ("raft-vote", "counts a refusal", false, "majority"),
+        ("raft-leaders", "votes for any log", false, "keep-committed"),
+        ("raft-leaders", "votes for any log", true, "up-to-date"),
     ] {
-        let grade = judge::grade_text(judge::only_runs(lab), CodeLanguage::Python, &program);
-        let failure = grade.first_failure().unwrap_or_else(|| panic!("{name} passes"));
-        println!("{name}, seed {:?}:\n{}\n", failure.place.seed(), failure.story);
-        assert_eq!(failure.rule, rule, "{name}");
+        assert_eq!(fail_in_runs(lab, has_model, &judge::mistake(lab, name)), rule, "{name}");
+    }
+    // This mistake of `raft-log` does no harm under one leader, so the runs of that lab cannot show it.
+    let edit = ("return True, confirmed", "return True, self.last_index");
+    let whole_log = judge::edited("raft-leaders", &[edit]);
+    assert_eq!(fail_in_runs("raft-leaders", true, &whole_log), "acknowledge");
+}
+
+#[test]
+#[ignore = "takes long: `cargo xtask ci --only real` runs it"]
+fn the_rulebook_of_an_earlier_lab_accepts_the_programs_of_the_last_one() {
+    const LAST: &str = "raft-clients";
+    let folder = Folder::new("raft-suite");
+    let actor = fs::read_to_string(judge::root().join(LAST).join("alternatives/actor.py")).unwrap();
+    let listed = Lab::named(LAST).unwrap().alternatives(&judge::folder(LAST)).unwrap();
+    let combined = combine(LAST, &[alternatives::CLIENTS, alternatives::TOGETHER].concat());
+    let others = listed.into_iter().chain(combined).map(|patch| patch.program).chain([actor]);
+    let all: Vec<&Scene> = suite().scenes().collect();
+    let samples = others.map(|text| (sweep::sample(&text, all.clone()), text));
+    for (scenes, text) in samples.chain([(all.clone(), judge::edited(LAST, &[]))]) {
+        let mut node = Lockstep::new(vec![program(&folder, &text)]).unwrap();
+        for scene in scenes {
+            let outcome = scene.play(&mut node, 1, Language::English);
+            let story = outcome.explain(Language::English);
+            assert_eq!(outcome.stop, None, "{}:\n{story}\n{text}", scene.name);
+        }
     }
 }
 
@@ -111,7 +140,7 @@ fn program(folder: &Folder, text: &str) -> Program {
     judge::program(folder, "main", CodeLanguage::Python, text)
 }
 
-/// Each lab that adds scenes, with each mistake that one of its scripts explains.
+/// Each lab that adds scenes, with each mistake that one of its written scenes finds.
 fn all_mistakes() -> Vec<(&'static str, Mistake)> {
     let of_lab = |lab| judge::mistakes(lab).into_iter().map(move |mistake| (lab, mistake));
     let all = suite().groups().map(|group| group.lab).flat_map(of_lab);
@@ -123,11 +152,10 @@ fn all_mistakes() -> Vec<(&'static str, Mistake)> {
     .collect()
 }
 
-/// The first rule that a program breaks in the scripts of a lab, with a seed of our choice.
+/// The first rule that a program breaks in the written scenes of a lab, with a seed of our choice.
 fn broken_rule(lab: &str, node: &mut dyn Nodes, seed: u64) -> Option<&'static str> {
     let scenes = Lab::named(lab).unwrap().scenes.iter().filter(|scene| !scene.is_generated());
-    let play =
-        |scene: &&Scene| Scene { rulebook: None, ..**scene }.play(node, seed, Language::English);
+    let play = |scene: &&Scene| scene.play(node, seed, Language::English);
     scenes.map(play).find_map(|outcome| outcome.stop.as_ref().map(Stop::name))
 }
 

@@ -6,10 +6,7 @@ use serde_json::{Value, json};
 use tester::message::{Message, code};
 
 use super::log::Log;
-use crate::shared::raft::{
-    cluster::has_fields,
-    messages::{Append, LogEnd, Op},
-};
+use crate::shared::raft::messages::{Append, LogEnd, Op};
 
 /// The `client` and the `msg_id`, which all copies of a request share.
 pub(crate) type RequestId = (String, u64);
@@ -18,18 +15,26 @@ pub(crate) fn id_of(op: &Op) -> RequestId {
     (op.client.clone(), op.request["msg_id"].as_u64().unwrap_or(u64::MAX))
 }
 
-/// A request that a client has sent to this node.
+/// A request that a client has sent to this node. That client may be a peer.
 pub(super) struct Request {
     pub body: Value,
+    /// The event in which it has first arrived, and the `commit` that the node had announced by then.
+    pub event: usize,
+    pub commit: usize,
     /// True if the node has neither answered nor crashed since.
     pub is_waiting: bool,
-    /// How often the node has sent its result since it last started.
-    pub results: usize,
-    pub is_forwarded: bool,
-    /// True if the node has promised that it has no effect.
-    pub is_refused: bool,
+    /// The events in which the node has passed it on, and has promised that it has no effect.
+    pub forwarded: Option<usize>,
+    pub refused: Option<usize>,
     /// If it has come twice, the node may refuse one copy and accept the other.
     pub is_repeated: bool,
+}
+
+/// A request that the node has sent to a peer as its own, and the replies.
+struct Relay {
+    body: Value,
+    event: usize,
+    replies: Vec<Value>,
 }
 
 #[derive(Default)]
@@ -37,46 +42,92 @@ pub(super) struct Ledger {
     pub requests: BTreeMap<RequestId, Request>,
     /// What peers have forwarded to this node.
     forwarded: BTreeMap<RequestId, Vec<Op>>,
-    /// The `op` of every entry in an `append` to or from this node.
-    ops: BTreeMap<LogEnd, Option<Op>>,
+    /// By the peer and the `msg_id`.
+    relays: BTreeMap<RequestId, Relay>,
+    /// The `op` of every entry in an `append` to or from this node, and the first event that had it.
+    ops: BTreeMap<LogEnd, (Option<Op>, usize)>,
     places: BTreeMap<RequestId, Vec<LogEnd>>,
+    /// By index: an entry that a `commit` has covered although the same `append` did not confirm it, and that event.
+    pub unconfirmed: BTreeMap<usize, (LogEnd, usize)>,
 }
 
 impl Ledger {
-    pub(super) fn add_request(&mut self, message: &Message) -> Option<RequestId> {
+    pub(super) fn add_request(
+        &mut self,
+        message: &Message,
+        event: usize,
+        commit: usize,
+    ) -> Option<RequestId> {
         let id = (message.src.clone(), message.body["msg_id"].as_u64()?);
         let request = Request {
             body: message.body.clone(),
+            event,
+            commit,
             is_waiting: true,
-            results: 0,
-            is_forwarded: false,
-            is_refused: false,
-            is_repeated: self.requests.contains_key(&id),
+            forwarded: None,
+            refused: None,
+            is_repeated: false,
         };
-        self.requests.insert(id.clone(), request);
+        let known = self.requests.entry(id.clone());
+        known.and_modify(|it| (it.is_waiting, it.is_repeated) = (true, true)).or_insert(request);
         Some(id)
+    }
+
+    /// The node sends a request to a peer. Returns the latest one of its clients that this may stand for.
+    pub(super) fn add_relay(&mut self, message: &Message, event: usize) -> Option<RequestId> {
+        let (body, key) = (&message.body, (message.dest.clone(), message.body["msg_id"].as_u64()?));
+        self.relays.insert(key, Relay { body: body.clone(), event, replies: Vec::new() });
+        let (id, request) = (self.requests.iter_mut())
+            .filter(|(_, it)| {
+                it.is_waiting && it.forwarded.is_none() && is_same_operation(&it.body, body)
+            })
+            .max_by_key(|(_, request)| request.event)?;
+        request.forwarded = Some(event);
+        Some(id.clone())
+    }
+
+    pub(super) fn add_relayed_reply(&mut self, message: &Message) {
+        let key = message.in_reply_to().map(|msg_id| (message.src.clone(), msg_id));
+        if let Some(relay) = key.and_then(|key| self.relays.get_mut(&key)) {
+            relay.replies.push(message.body.clone());
+        }
+    }
+
+    /// True if a peer has given this reply to the same operation, which the node has sent after the request came.
+    pub(super) fn is_relayed(&self, request: &Request, reply: &Value) -> bool {
+        let is_equal =
+            |other: &Value| ["type", "code", "value"].iter().all(|it| other[it] == reply[it]);
+        self.relays.values().any(|relay| {
+            relay.event > request.event
+                && is_same_operation(&relay.body, &request.body)
+                && relay.replies.iter().any(is_equal)
+        })
     }
 
     pub(super) fn add_forwarded(&mut self, op: Op) {
         self.forwarded.entry(id_of(&op)).or_default().push(op);
     }
 
-    pub(super) fn add_entries(&mut self, append: &Append) {
+    pub(super) fn add_entries(&mut self, append: &Append, event: usize) {
         for (place, op) in append.places() {
             self.ops.entry(place).or_insert_with(|| {
                 op.iter().for_each(|op| self.places.entry(id_of(op)).or_default().push(place));
-                op.cloned()
+                (op.cloned(), event)
             });
         }
     }
 
-    /// The `op` of an entry; `None` if no message has shown that entry.
-    pub(super) fn entry(&self, place: LogEnd) -> Option<Option<&Op>> {
-        self.ops.get(&place).map(Option::as_ref)
+    /// The first message that had this entry, if there was one.
+    pub(super) fn event_of(&self, place: LogEnd) -> Option<usize> {
+        self.ops.get(&place).map(|(_, event)| *event)
+    }
+
+    pub(super) fn op_of(&self, place: LogEnd) -> Option<&Op> {
+        self.ops.get(&place)?.0.as_ref()
     }
 
     pub(super) fn op_at(&self, log: &Log, index: usize) -> Option<&Op> {
-        self.entry(log.at(index)?)?
+        self.op_of(log.at(index)?)
     }
 
     /// The entries that hold this request, in the log of any node.
@@ -94,11 +145,15 @@ impl Ledger {
         self.forwarded.get(&id_of(op)).is_some_and(|ops| ops.iter().any(|sent| is_same(op, sent)))
     }
 
-    /// The result of the entry at this index, if the log is applied in order.
-    pub(super) fn result(&self, log: &Log, index: usize, skips_copies: bool) -> Value {
-        let Some(Op { request, .. }) = self.op_at(log, index) else { return Value::Null };
+    /// The result of a request after these entries have been applied in order.
+    pub(super) fn result(
+        &self,
+        entries: impl Iterator<Item = LogEnd>,
+        request: &Value,
+        skips_copies: bool,
+    ) -> Value {
         let (mut value, mut applied) = (None, BTreeSet::new());
-        for op in (1..index).filter_map(|earlier| self.op_at(log, earlier)) {
+        for op in entries.filter_map(|entry| self.op_of(entry)) {
             if op.request["key"] == request["key"] && (applied.insert(id_of(op)) || !skips_copies) {
                 match op.request["type"].as_str() {
                     Some("write") => value = Some(&op.request["value"]),
@@ -119,9 +174,17 @@ impl Ledger {
     }
 }
 
+/// True if `object` has all fields of `expected`, with the same values.
+pub(super) fn has_fields(object: &Value, expected: &Value) -> bool {
+    expected.as_object().into_iter().flatten().all(|(field, value)| object[field] == *value)
+}
+
+fn is_same_operation(one: &Value, other: &Value) -> bool {
+    ["type", "key", "value", "from", "to"].iter().all(|field| one[field] == other[field])
+}
+
 /// Fields that a program has added may get lost in another program, so they are not compared.
-pub(super) fn is_same(op: &Op, original: &Op) -> bool {
-    let fields = ["type", "msg_id", "key", "value", "from", "to"];
-    (op.client == original.client && op.node == original.node)
-        && fields.iter().all(|field| op.request[field] == original.request[field])
+fn is_same(op: &Op, original: &Op) -> bool {
+    (id_of(op), &op.node) == (id_of(original), &original.node)
+        && is_same_operation(&op.request, &original.request)
 }

@@ -1,35 +1,33 @@
-//! Whether a [`State`] justifies a message of the node.
+//! Whether a [`State`] justifies a message of the node to a peer.
 
-use serde_json::Value;
 use tester::{
     MILLISECOND_NS,
-    explain::format_body,
-    message::code,
     rulebook::{Rule, RuleViolation},
-    violation,
+    translate, violation,
 };
 
 use super::{
-    Facts, Level,
-    clients::{RequestId, id_of},
-    state::{Debt, HEARTBEAT_GAP_NS, Permit, Role, State, TIMEOUT_MIN_NS},
+    clients::RequestId,
+    facts::Facts,
+    state::{Debt, Permit, Role, State, TIMEOUT_MIN_NS},
 };
 use crate::shared::raft::{
-    cluster::has_fields,
-    messages::{Append, LogEnd, Op},
+    messages::{Append, LogEnd},
     rules,
 };
 
-type Judged = Result<(), RuleViolation>;
+/// The error has no violation if the message is one that the invariants judge: a second vote, or an `append` of a node
+/// that has not won its term.
+pub(super) type Judged = Result<(), Option<RuleViolation>>;
 
-/// Messages to peers.
 impl State {
-    fn find_permit<T>(&self, pick: impl Fn(&Permit) -> Option<T>) -> Option<T> {
-        self.permits.iter().rev().find_map(|(permit, _)| pick(permit))
+    /// What `pick` finds in the latest permit that has it, and the event of that permit.
+    fn find_permit<T>(&self, pick: impl Fn(&Permit) -> Option<T>) -> Option<(T, usize)> {
+        self.permits.iter().rev().find_map(|permit| Some((pick(&permit.item)?, permit.event)))
     }
 
     fn has_permit(&self, permit: &Permit) -> bool {
-        self.permits.iter().any(|(other, _)| other == permit)
+        self.permits.iter().any(|other| other.item == *permit)
     }
 
     /// The violation of a message whose term is not the node's.
@@ -38,12 +36,13 @@ impl State {
         if term == own {
             return Ok(());
         }
-        Err(violation!(
+        let violation = violation!(
             facts,
             rules::STEP_DOWN,
-            "You sent `{kind}` with the term {term}, although your term was {own}.",
-            "Vous avez envoyé `{kind}` avec le mandat {term}, alors que votre mandat était {own}."
-        ))
+            "You sent `{kind}` with the term {term}, although the latest term that you had seen was {own}.",
+            "Vous avez envoyé `{kind}` avec le mandat {term}, alors que le dernier que vous aviez vu était {own}."
+        );
+        Err(Some(if term < own { facts.with_term(own, violation) } else { violation }))
     }
 
     pub(super) fn send_request_vote(
@@ -51,24 +50,16 @@ impl State {
         (to, term, end): (usize, u64, LogEnd),
         facts: &Facts,
     ) -> Judged {
-        if term == self.term + 1 && self.may_campaign(facts) {
+        if term == self.term + 1 && self.may_campaign(0, facts) {
             self.campaign(facts);
         }
         if term != self.term || !matches!(self.role, Role::Candidate(_)) {
             let is_late = self.has_permit(&Permit::RequestVote(term));
-            return if is_late { Ok(()) } else { Err(self.explain_campaign(term, facts)) };
+            return if is_late { Ok(()) } else { Err(Some(self.explain_campaign(term, facts))) };
         }
+        self.confirm_campaign(facts);
         if !self.log.may_end_at(end) {
-            let (LogEnd { term: last_term, index }, own) = (end, self.log.first_end());
-            let (own_index, own_term) = (own.index, own.term);
-            return Err(violation!(
-                facts,
-                if index < own_index { rules::KEEP_ENTRIES } else { rules::ACKNOWLEDGE },
-                "You campaigned with `last_index` {index} and `last_term` {last_term}, although your log had to end \
-                 at index {own_index} with term {own_term}.",
-                "Vous vous êtes présenté avec `last_index` {index} et `last_term` {last_term}, alors que votre \
-                 journal devait finir à l'index {own_index} avec le mandat {own_term}."
-            ));
+            return Err(Some(self.explain_end(end, facts)));
         }
         self.log.confirm(end);
         self.log.truncate(end.index);
@@ -76,10 +67,33 @@ impl State {
         Ok(())
     }
 
+    fn explain_end(&self, LogEnd { term, index }: LogEnd, facts: &Facts) -> RuleViolation {
+        if self.log.last_end() == LogEnd::default() {
+            return violation!(
+                facts,
+                rules::FORMAT,
+                "Your log was empty, but you campaigned with `last_index` {index} and `last_term` {term}. Both must be \
+                 0: the first entry has index 1.",
+                "Votre journal était vide, mais vous vous êtes présenté avec `last_index` {index} et `last_term` \
+                 {term}. Les deux doivent valoir 0 : la première entrée a l'index 1."
+            );
+        }
+        let own @ LogEnd { term: own_term, index: own_index } = self.log.first_end();
+        let violation = violation!(
+            facts,
+            if index < own_index { rules::KEEP_ENTRIES } else { rules::ACKNOWLEDGE },
+            "In your next `request_vote`, your log ended at index {index} with term {term}, not at index {own_index} \
+             with term {own_term}.",
+            "Dans votre `request_vote` suivant, votre journal finissait à l'index {index} avec le mandat {term}, et \
+             non à l'index {own_index} avec le mandat {own_term}."
+        );
+        facts.with_entry(own, violation.citing(facts.last_append_event))
+    }
+
     fn explain_campaign(&self, term: u64, facts: &Facts) -> RuleViolation {
         let own = self.term;
         if term != own + 1 {
-            return violation!(
+            let violation = violation!(
                 facts,
                 if term > own { rules::CAMPAIGN } else { rules::STEP_DOWN },
                 "You asked for votes in term {term}, although you had reached term {own}. A campaign begins the next \
@@ -87,6 +101,7 @@ impl State {
                 "Vous avez demandé des voix pour le mandat {term}, alors que vous en étiez au mandat {own}. Une \
                  candidature ouvre le mandat suivant."
             );
+            return if term > own { violation } else { facts.with_term(own, violation) };
         }
         if self.role == Role::Leader {
             return violation!(
@@ -98,13 +113,20 @@ impl State {
             );
         }
         let ms = (facts.now_ns + TIMEOUT_MIN_NS - self.timer.earliest_ns) / MILLISECOND_NS;
+        let rule = self.timer.cause.unwrap_or(rules::CAMPAIGN);
+        let cause = facts.language.choose(match rule {
+            rules::FOLLOW => ["an `append` of your leader", "un `append` de votre leader"],
+            rules::GRANT => ["the vote that you had granted", "la voix que vous aviez accordée"],
+            _ => ["your last campaign", "votre dernière candidature"],
+        });
         violation!(
             facts,
-            self.timer.cause.unwrap_or(rules::CAMPAIGN),
-            "You campaigned for term {term} only {ms} ms after your election timer had to restart.",
-            "Vous vous êtes présenté au mandat {term} seulement {ms} ms après le moment où votre minuteur \
-             d'élection devait repartir."
+            rule,
+            "You campaigned for term {term} only {ms} ms after {cause}, which restarts the election timer.",
+            "Vous vous êtes présenté au mandat {term} seulement {ms} ms après {cause}, qui relance le minuteur \
+             d'élection."
         )
+        .citing([self.timer.event])
     }
 
     pub(super) fn send_grant(&mut self, to: usize, term: u64, facts: &Facts) -> Judged {
@@ -114,41 +136,45 @@ impl State {
             self.settle(|debt| is_current && *debt == Debt::Grant(to));
             return Ok(());
         }
-        let rule = self.find_permit(|permit| match permit {
-            Permit::Refusal { to: peer, rule, .. } if *peer == to => Some(*rule),
+        let refusal = self.find_permit(|permit| match *permit {
+            Permit::Refusal { to: peer, rule, term: of } if peer == to => Some((rule, of)),
             _ => None,
         });
-        let (peer, own) = (&facts.names[to], self.term);
-        let LogEnd { term: last_term, index } = self.log.first_end();
-        let voted = &facts.names[self.vote.unwrap_or(facts.own)];
-        Err(match rule {
-            Some(rule @ rules::OLD_TERM) => violation!(
-                facts,
-                rule,
-                "You granted your vote to {peer}, whose request was of an earlier term than your term {own}.",
-                "Vous avez accordé votre voix à {peer}, dont la demande précédait votre mandat {own}."
-            ),
-            Some(rule @ rules::UP_TO_DATE) => violation!(
-                facts,
-                rule,
-                "You granted your vote to {peer}, although your own log ended later: at index {index} with term \
-                 {last_term}.",
-                "Vous avez accordé votre voix à {peer}, alors que votre journal était plus à jour : il finissait à \
-                 l'index {index} avec le mandat {last_term}."
-            ),
-            Some(rule) if term == own => violation!(
-                facts,
-                rule,
-                "You granted your vote to {peer}, although your vote in term {own} had gone to {voted}.",
-                "Vous avez accordé votre voix à {peer}, alors que votre voix du mandat {own} était allée à {voted}."
-            ),
-            _ => violation!(
-                facts,
-                rules::ONE_VOTE,
-                "You granted {peer} your vote in term {term}, which answers none of its requests.",
-                "Vous avez accordé à {peer} votre voix du mandat {term}, ce qui ne répond à aucune de ses demandes."
-            ),
-        })
+        let (peer, end @ LogEnd { term: last_term, index }) =
+            (&facts.names[to], self.log.first_end());
+        Err(Some(match refusal {
+            Some(((rules::ONE_VOTE, of), _)) if of == term => return Err(None),
+            Some(((rule @ rules::OLD_TERM, own), event)) => {
+                let violation = violation!(
+                    facts,
+                    rule,
+                    "You granted your vote to {peer}, whose request was of an earlier term than your term {own}.",
+                    "Vous avez accordé votre voix à {peer}, dont la demande précédait votre mandat {own}."
+                );
+                facts.with_term(own, violation.citing([event]))
+            }
+            Some(((rule @ rules::UP_TO_DATE, _), event)) => {
+                let violation = violation!(
+                    facts,
+                    rule,
+                    "You granted your vote to {peer}, although your own log was more up to date: it ended at index \
+                     {index} with term {last_term}.",
+                    "Vous avez accordé votre voix à {peer}, alors que votre journal était plus à jour : il finissait à \
+                     l'index {index} avec le mandat {last_term}."
+                );
+                facts.with_entry(end, violation.citing([event]))
+            }
+            _ => {
+                self.check_term("vote", term, facts)?;
+                violation!(
+                    facts,
+                    rules::GRANT,
+                    "You granted {peer} your vote in term {term}, which answers none of its recent requests.",
+                    "Vous avez accordé à {peer} votre voix du mandat {term}, ce qui ne répond à aucune de ses demandes \
+                     récentes."
+                )
+            }
+        }))
     }
 
     /// A node whose term has changed during a flush may turn a yes into a no.
@@ -165,13 +191,27 @@ impl State {
             return Ok(());
         }
         self.check_term("vote", term, facts)?;
-        let peer = &facts.names[to];
-        Err(violation!(
+        let (peer, end @ LogEnd { term: last_term, index }) =
+            (&facts.names[to], self.log.first_end());
+        let request = self.find_permit(|it| (*it == Permit::Grant { to, term }).then_some(()));
+        let Some(((), event)) = request else {
+            return Err(Some(violation!(
+                facts,
+                rules::GRANT,
+                "You sent {peer} a `vote` of term {term} that answers none of its recent requests.",
+                "Vous avez envoyé à {peer} un `vote` du mandat {term} qui ne répond à aucune de ses demandes récentes."
+            )));
+        };
+        let violation = violation!(
             facts,
             rules::GRANT,
-            "You refused your vote to {peer} in term {term}, although no rule was against it.",
-            "Vous avez refusé votre voix à {peer} pour le mandat {term}, alors qu'aucune règle ne s'y opposait."
-        ))
+            "You refused your vote to {peer} in term {term}, although you had voted for nobody else in it, and its log \
+             was at least as up to date as yours, which ended at index {index} with term {last_term}.",
+            "Vous avez refusé votre voix à {peer} pour le mandat {term}, alors que vous n'y aviez voté pour personne \
+             d'autre, et que son journal était au moins aussi à jour que le vôtre, qui finissait à l'index {index} \
+             avec le mandat {last_term}."
+        );
+        Err(Some(violation.citing([event]).citing(facts.ledger.event_of(end))))
     }
 
     pub(super) fn send_acknowledgement(
@@ -179,13 +219,16 @@ impl State {
         (to, term, index): (usize, u64, usize),
         facts: &Facts,
     ) -> Judged {
-        let permit = self.find_permit(|permit| match permit {
-            Permit::Acknowledgement { to: peer, term: of, index: highest, log } => {
-                (*peer == to && *of == term).then(|| (*highest, log.at(index)))
-            }
-            _ => None,
-        });
-        if let Some((_, Some(entry))) = permit.filter(|(highest, _)| index <= *highest) {
+        let accepted = |index_min| {
+            self.find_permit(|permit| match permit {
+                Permit::Acknowledgement { to: peer, term: of, index: highest, log, .. } => {
+                    let fits = (*peer, *of) == (to, term) && *highest >= index_min;
+                    fits.then(|| (*highest, log.at(index)))
+                }
+                _ => None,
+            })
+        };
+        if let Some(((_, Some(entry)), _)) = accepted(index) {
             self.stored.promise_ballot((term, None));
             self.stored.promise_entry(entry);
             let is_current = term == self.term;
@@ -195,42 +238,81 @@ impl State {
             });
             return Ok(());
         }
-        let rule = self.find_permit(|permit| match permit {
-            Permit::Rejection { to: peer, rule, .. } if *peer == to => Some(*rule),
+        let highest = accepted(0).map(|((highest, _), event)| (highest, event));
+        Err(Some(self.explain_acknowledgement((to, term, index), highest, facts)))
+    }
+
+    /// `highest` is the last index of the recent `append` messages of this term that have fitted, with an event.
+    fn explain_acknowledgement(
+        &self,
+        (to, term, index): (usize, u64, usize),
+        highest: Option<(usize, usize)>,
+        facts: &Facts,
+    ) -> RuleViolation {
+        let rejection = self.find_permit(|permit| match *permit {
+            Permit::Rejection { to: peer, rule, term: own, previous } if peer == to => {
+                Some((rule, own, previous))
+            }
             _ => None,
         });
-        let (peer, own) = (&facts.names[to], self.term);
-        Err(match (rule, permit) {
-            (Some(rule @ rules::OLD_TERM), None) => violation!(
-                facts,
-                rule,
-                "You accepted an `append` of {peer} that was of an earlier term than your term {own}.",
-                "Vous avez accepté de {peer} un `append` qui précédait votre mandat {own}."
-            ),
-            (Some(rule), _) if self.owes(&Debt::Rejection(to)) => violation!(
-                facts,
-                rule,
-                "You acknowledged index {index} to {peer}, although your log had no entry with its `prev_index` and \
-                 `prev_term`.",
-                "Vous avez acquitté l'index {index} auprès de {peer}, alors que votre journal n'avait aucune entrée \
-                 conforme à son `prev_index` et à son `prev_term`."
-            ),
-            (_, Some((highest, _))) => violation!(
+        let peer = &facts.names[to];
+        match (rejection, highest) {
+            (Some(((rule @ rules::OLD_TERM, own, _), event)), None) => {
+                let violation = violation!(
+                    facts,
+                    rule,
+                    "You accepted an `append` of {peer} that was of an earlier term than your term {own}.",
+                    "Vous avez accepté de {peer} un `append` qui précédait votre mandat {own}."
+                );
+                facts.with_term(own, violation.citing([event]))
+            }
+            (Some(((rule @ rules::MATCH, _, previous), event)), _)
+                if self.owes(&Debt::Rejection(to)) =>
+            {
+                let LogEnd { term: previous_term, index: previous } = previous;
+                let own = self.log.at(previous).unwrap_or_else(|| self.log.shown_end());
+                let LogEnd { term: own_term, index: own_index } = own;
+                let mut violation = violation!(
+                    facts,
+                    rule,
+                    "You acknowledged index {index} to {peer}, whose `append` had `prev_index` {previous} and \
+                     `prev_term` {previous_term}. ",
+                    "Vous avez acquitté l'index {index} auprès de {peer}, dont l'`append` avait `prev_index` \
+                     {previous} et `prev_term` {previous_term}. "
+                );
+                violation.sentence += &if own_index < previous {
+                    translate!(
+                        facts.language,
+                        "But your log ended at index {own_index}.",
+                        "Or votre journal finissait à l'index {own_index}."
+                    )
+                } else {
+                    translate!(
+                        facts.language,
+                        "But your entry {own_index} had the term {own_term}.",
+                        "Or votre entrée {own_index} était du mandat {own_term}."
+                    )
+                };
+                facts.with_entry(own, violation.citing([event]))
+            }
+            (_, Some((highest, event))) => violation!(
                 facts,
                 rules::ACKNOWLEDGE,
-                "You acknowledged index {index} to {peer}, although its `append` only reached index {highest}.",
+                "You acknowledged index {index} to {peer}, although its `append` only reached index {highest}. No \
+                 later entry is known to match.",
                 "Vous avez acquitté l'index {index} auprès de {peer}, alors que son `append` s'arrêtait à l'index \
-                 {highest}."
-            ),
+                 {highest}. Aucune entrée suivante ne concorde à coup sûr."
+            )
+            .citing([event]),
             _ => violation!(
                 facts,
                 rules::ACKNOWLEDGE,
-                "You sent {peer} a success with the term {term}, but had accepted no `append` of that term from it. \
-                 An answer has the term in which it was decided.",
-                "Vous avez envoyé à {peer} un succès avec le mandat {term}, sans avoir accepté de lui un `append` de \
-                 ce mandat. Une réponse porte le mandat dans lequel elle a été décidée."
+                "You sent {peer} a success with the term {term}, but had accepted no recent `append` of that term from \
+                 it. An answer has the term in which it was decided.",
+                "Vous avez envoyé à {peer} un succès avec le mandat {term}, sans avoir récemment accepté de lui un \
+                 `append` de ce mandat. Une réponse porte le mandat dans lequel elle a été décidée."
             ),
-        })
+        }
     }
 
     pub(super) fn send_rejection(&mut self, to: usize, term: u64, facts: &Facts) -> Judged {
@@ -250,54 +332,56 @@ impl State {
         }
         self.check_term("appended", term, facts)?;
         let peer = &facts.names[to];
-        Err(violation!(
+        let accepted = self.find_permit(|permit| match *permit {
+            Permit::Acknowledgement { to: peer, previous, .. } if peer == to => Some(previous),
+            _ => None,
+        });
+        let Some((previous @ LogEnd { term: previous_term, index }, event)) = accepted else {
+            return Err(Some(violation!(
+                facts,
+                rules::REJECT,
+                "You sent {peer} a rejection, although no `append` had come from it lately.",
+                "Vous avez envoyé un rejet à {peer}, alors qu'aucun `append` n'était venu de lui récemment."
+            )));
+        };
+        let violation = violation!(
             facts,
             rules::ACKNOWLEDGE,
-            "You rejected an `append` of {peer} that had your term and fitted your log.",
-            "Vous avez rejeté un `append` de {peer} qui portait votre mandat et se raccordait à votre journal."
-        ))
+            "You rejected an `append` of {peer} that had your term and fitted your log, with `prev_index` {index} and \
+             `prev_term` {previous_term}.",
+            "Vous avez rejeté un `append` de {peer} qui portait votre mandat et se raccordait à votre journal, avec \
+             `prev_index` {index} et `prev_term` {previous_term}."
+        );
+        Err(Some(facts.with_entry(previous, violation.citing([event]))))
     }
 
     pub(super) fn send_append(&mut self, to: usize, append: &Append, facts: &Facts) -> Judged {
-        let Append { term, commit, previous, .. } = *append;
+        let Append { term, commit, .. } = *append;
         let is_leading = self.role == Role::Leader && term == self.term;
         if !is_leading && !self.has_permit(&Permit::Append(term)) {
-            self.check_term("append", term, facts)?;
-            return Err(violation!(
-                facts,
-                rules::MAJORITY,
-                "You sent `append` in term {term}, although you had not won that term, or no longer led it.",
-                "Vous avez envoyé `append` dans le mandat {term}, alors que vous ne l'aviez pas gagné, ou n'en étiez \
-                 plus le leader."
-            ));
+            return if term < self.term {
+                self.check_term("append", term, facts)
+            } else {
+                Err(None)
+            };
         }
         self.stored.promise_ballot((term, Some(facts.own)));
-        if !is_leading {
-            return Ok(());
+        if term == self.term {
+            self.show_entries(append, facts)?;
         }
-        for entry in [previous].into_iter().chain(append.places().map(|(place, _)| place)) {
-            if !self.log.may_have(entry) {
-                let LogEnd { term, index } = entry;
-                return Err(violation!(
-                    facts,
-                    rules::LOG_MATCHING,
-                    "By your `append`, entry {index} has the term {term}. Your log can have no such entry.",
-                    "D'après votre `append`, l'entrée {index} est du mandat {term}. Votre journal ne peut pas avoir \
-                     une telle entrée."
-                ));
-            }
-            self.log.confirm(entry);
-        }
-        self.stored.write_log(&self.log);
         if commit > self.commit {
-            return Err(violation!(
+            let violation = violation!(
                 facts,
                 self.rule_against_commit(commit, facts),
-                "You announced `commit` {commit}, although no majority had acknowledged that entry or a later one of \
-                 your own term {term}.",
-                "Vous avez annoncé `commit` {commit}, alors qu'aucune majorité n'avait acquitté cette entrée ou une \
-                 suivante de votre propre mandat {term}."
-            ));
+                "You announced `commit` {commit}, although no majority had acknowledged an entry of your own term \
+                 {term} at that index or behind it.",
+                "Vous avez annoncé `commit` {commit}, alors qu'aucune majorité n'avait acquitté, à cet index ou plus \
+                 loin, une entrée de votre propre mandat {term}."
+            );
+            return Err(Some(self.with_commit(commit, violation, facts)));
+        }
+        if !is_leading {
+            return Ok(());
         }
         self.count_own_copy(commit, facts);
         self.settle(|debt| match *debt {
@@ -306,18 +390,56 @@ impl State {
             _ => false,
         });
         if facts.is_scene {
-            self.owe(Debt::Heartbeat(to), facts.now_ns + HEARTBEAT_GAP_NS);
+            self.owe(Debt::Heartbeat(to), facts);
         }
         Ok(())
     }
 
-    fn rule_against_commit(&self, index: usize, facts: &Facts) -> Rule {
+    /// The entries that an `append` names are those of the node's log.
+    fn show_entries(&mut self, append: &Append, facts: &Facts) -> Judged {
+        for entry in [append.previous].into_iter().chain(append.places().map(|(place, _)| place)) {
+            if !self.log.may_have(entry) {
+                let LogEnd { term, index } = entry;
+                let violation = violation!(
+                    facts,
+                    rules::REPLICATE,
+                    "By your `append`, entry {index} has the term {term}, but your log can have no such entry. Either \
+                     the fields of that message are wrong, or you had stored entries wrongly.",
+                    "D'après votre `append`, l'entrée {index} est du mandat {term}, mais votre journal ne peut pas \
+                     avoir une telle entrée. Soit les champs de ce message sont faux, soit vous aviez mal rangé des \
+                     entrées."
+                );
+                let own = self.log.at(index).unwrap_or_else(|| self.log.shown_end());
+                return Err(Some(facts.with_entry(own, violation)));
+            }
+            self.log.confirm(entry);
+        }
+        self.stored.write_log(&self.log);
+        Ok(())
+    }
+
+    pub(super) fn rule_against_commit(&self, index: usize, facts: &Facts) -> Rule {
         match self.role {
             Role::Leader if index <= facts.acknowledged_by(self.term, facts.names.len() / 2) => {
                 rules::COMMIT_OWN_TERM
             }
             Role::Follower(Some(_)) => rules::COMMIT_LIMIT,
             _ => rules::COMMIT_MAJORITY,
+        }
+    }
+
+    /// Adds to a violation what the node had heard about the entry at this index.
+    pub(super) fn with_commit(
+        &self,
+        index: usize,
+        violation: RuleViolation,
+        facts: &Facts,
+    ) -> RuleViolation {
+        let violation =
+            violation.citing(self.log.at(index).and_then(|it| facts.ledger.event_of(it)));
+        match self.role {
+            Role::Leader => facts.with_acknowledgements(self.term, violation),
+            _ => violation.citing(facts.last_append_event),
         }
     }
 
@@ -328,161 +450,16 @@ impl State {
             && index > facts.acknowledged_by(self.term, facts.names.len() / 2 + 1)
     }
 
-    fn count_own_copy(&mut self, index: usize, facts: &Facts) {
+    pub(super) fn count_own_copy(&mut self, index: usize, facts: &Facts) {
         if self.needs_own_copy(index, facts) {
             self.stored.promise_entry(LogEnd { term: self.term, index });
         }
     }
 
-    pub(super) fn send_forward(&mut self, to: usize, op: &Op, facts: &Facts) -> Judged {
-        let is_leader =
-            self.role == Role::Follower(Some(to)) || self.has_permit(&Permit::Forward(to));
-        if !is_leader && facts.level == Level::Clients {
-            let (peer, term) = (&facts.names[to], self.term);
-            return Err(violation!(
-                facts,
-                rules::FORWARD,
-                "You forwarded a request to {peer}, although no `append` of your term {term} had come from it.",
-                "Vous avez transmis une requête à {peer}, alors qu'aucun `append` de votre mandat {term} n'était \
-                 venu de lui."
-            ));
+    /// The node passes a request on. It may try any peer, but only its leader can serve it.
+    pub(super) fn pass_on(&mut self, to: usize, debts: &[fn(RequestId) -> Debt], id: &RequestId) {
+        if self.role == Role::Follower(Some(to)) {
+            self.settle(|owed| debts.iter().any(|debt| debt(id.clone()) == *owed));
         }
-        let id = id_of(op);
-        self.settle(|debt| matches!(debt, Debt::Forward(of) | Debt::Reaction(of) if *of == id));
-        Ok(())
-    }
-}
-
-/// Messages to clients.
-impl State {
-    pub(super) fn send_reply(&mut self, id: &RequestId, reply: &Value, facts: &Facts) -> Judged {
-        match reply["code"].as_i64().filter(|_| reply["type"] == "error") {
-            None | Some(code::KEY_DOES_NOT_EXIST | code::PRECONDITION_FAILED) => {
-                self.check_result(id, reply, facts)?;
-            }
-            Some(code) => self.check_error(id, code, facts)?,
-        }
-        self.settle(|debt| {
-            matches!(debt, Debt::Forward(of) | Debt::Reaction(of) | Debt::Result(of) if of == id)
-        });
-        Ok(())
-    }
-
-    fn check_error(&self, id: &RequestId, code: i64, facts: &Facts) -> Judged {
-        let (client, request) = (&id.0, facts.ledger.requests.get(id));
-        if self.owes(&Debt::Forward(id.clone())) {
-            return Err(violation!(
-                facts,
-                rules::FORWARD,
-                "You answered {client} with error {code}, although you had a leader.",
-                "Vous avez répondu à {client} par l'erreur {code}, alors que vous aviez un leader."
-            ));
-        }
-        // An entry is lost for good when one of a later term is committed in its place, or before it.
-        let is_lost = |entry: &LogEnd| {
-            self.log.at(entry.index.min(self.commit)).is_some_and(|committed| {
-                committed.term > entry.term
-                    || (committed.index == entry.index && committed.term != entry.term)
-            })
-        };
-        let may_take_effect = request.is_none_or(|request| request.is_forwarded)
-            || !facts.ledger.places(id).iter().all(is_lost);
-        let is_binding = code::is_definite(code) && request.is_none_or(|it| !it.is_repeated);
-        if is_binding && may_take_effect && facts.level >= Level::Leaders {
-            return Err(violation!(
-                facts,
-                rules::REFUSAL,
-                "You answered {client} with error {code}, although its request had been passed on in an `append` or \
-                 a `forward`, and could still take effect.",
-                "Vous avez répondu à {client} par l'erreur {code}, alors que sa requête avait circulé dans un \
-                 `append` ou un `forward`, et pouvait encore prendre effet."
-            ));
-        }
-        Ok(())
-    }
-
-    fn check_result(&mut self, id: &RequestId, reply: &Value, facts: &Facts) -> Judged {
-        let (client, said, ledger) = (&id.0, format_body(reply), &facts.ledger);
-        let in_log =
-            ledger.places(id).iter().filter(|entry| self.log.at(entry.index) == Some(**entry));
-        let mut indexes: Vec<usize> = in_log.map(|entry| entry.index).collect();
-        indexes.sort_unstable();
-        let Some((&first, op)) =
-            indexes.first().and_then(|index| Some((index, ledger.op_at(&self.log, *index)?)))
-        else {
-            let is_read = ledger.requests.get(id).is_some_and(|it| it.body["type"] == "read");
-            return Err(violation!(
-                facts,
-                if is_read && facts.level == Level::Clients {
-                    rules::FRESH_READ
-                } else {
-                    rules::SERVE
-                },
-                "You answered {client} with {said}, although no replicated entry of your log held that request.",
-                "Vous avez répondu à {client} par {said}, alors qu'aucune entrée répliquée de votre journal ne \
-                 contenait cette requête."
-            ));
-        };
-        indexes.retain(|index| *index <= self.commit);
-        if indexes.is_empty() {
-            return Err(violation!(
-                facts,
-                self.rule_against_commit(first, facts),
-                "You answered {client} with {said}, although you could not yet take its entry {first} for committed.",
-                "Vous avez répondu à {client} par {said}, alors que vous ne pouviez pas encore tenir son entrée \
-                 {first} pour validée."
-            ));
-        }
-        let is_named = |index: &usize| {
-            ledger.op_at(&self.log, *index).is_some_and(|op| op.node == facts.name())
-        };
-        if !ledger.requests.contains_key(id) && !indexes.iter().any(is_named) {
-            let node = &op.node;
-            return Err(violation!(
-                facts,
-                rules::SERVE,
-                "You answered {client}, although the `op` of entry {first} names {node} as the node that replies.",
-                "Vous avez répondu à {client}, alors que l'`op` de l'entrée {first} désigne {node} pour répondre."
-            ));
-        }
-        self.check_value(op, &indexes, reply, facts)?;
-        self.count_own_copy(first, facts);
-        Ok(())
-    }
-
-    /// The entries at these indexes are committed, and hold the `op` or a copy of it.
-    fn check_value(&self, op: &Op, indexes: &[usize], reply: &Value, facts: &Facts) -> Judged {
-        let (client, said, ledger, first) =
-            (&op.client, format_body(reply), &facts.ledger, indexes[0]);
-        let request = ledger.requests.get(&id_of(op));
-        if request.is_some_and(|request| request.results >= indexes.len() && !request.is_repeated) {
-            return Err(violation!(
-                facts,
-                rules::SERVE,
-                "You answered {client} again, with {said}. Have you applied entry {first} twice?",
-                "Vous avez répondu une seconde fois à {client}, par {said}. Avez-vous appliqué deux fois l'entrée \
-                 {first} ?"
-            ));
-        }
-        // A read has no effect, so its copy may read again.
-        let counted = if op.request["type"] == "read" { indexes } else { &indexes[..1] };
-        let gives = |indexes: &[usize], skips_copies| {
-            indexes
-                .iter()
-                .any(|index| has_fields(reply, &ledger.result(&self.log, *index, skips_copies)))
-        };
-        if !gives(counted, true) {
-            let (request, due) =
-                (format_body(&op.request), format_body(&ledger.result(&self.log, first, true)));
-            return Err(violation!(
-                facts,
-                if gives(indexes, false) { rules::ONCE } else { rules::SERVE },
-                "You answered {client} with {said}. Its request {request} is entry {first}, and applying the log in \
-                 order gives {due}.",
-                "Vous avez répondu à {client} par {said}. Sa requête {request} est l'entrée {first}, et appliquer le \
-                 journal dans l'ordre donne {due}."
-            ));
-        }
-        Ok(())
     }
 }

@@ -1,6 +1,6 @@
 //! [`Log`]: what is known about the log of a node, and [`Stored`]: what a power cut may leave of its state.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use crate::shared::raft::messages::{Entry, LogEnd};
 
@@ -27,6 +27,11 @@ impl Log {
     pub(super) fn at(&self, index: usize) -> Option<LogEnd> {
         let term = if index == 0 { 0 } else { *self.terms.get(index - 1)? };
         Some(LogEnd { term, index })
+    }
+
+    /// The entries up to this index.
+    pub(super) fn through(&self, index: usize) -> impl DoubleEndedIterator<Item = LogEnd> {
+        (1..=index).filter_map(|index| self.at(index))
     }
 
     /// The earliest end that the log may have.
@@ -105,15 +110,15 @@ pub(super) type Ballot = (u64, Option<usize>);
 /// The states that may be on the disk, oldest first. A promise rules out those that would break it.
 ///
 /// Records are the program's own business, so a ballot may meet any of the logs, and a log may be written in parts.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub(super) struct Stored {
-    pub ballots: Vec<Ballot>,
+    pub ballots: BTreeSet<Ballot>,
     pub logs: Vec<Log>,
 }
 
 impl Stored {
     pub(super) fn new(ballot: Ballot, log: Log) -> Self {
-        Self { ballots: vec![ballot], logs: vec![log] }
+        Self { ballots: [ballot].into(), logs: vec![log] }
     }
 
     pub(super) fn write_log(&mut self, log: &Log) {
@@ -138,8 +143,9 @@ impl Stored {
 
     /// The term is durable, and so is the vote if there is one.
     pub(super) fn promise_ballot(&mut self, (term, vote): Ballot) {
-        let is_later = |stored: &Ballot| (stored.0, stored.1.is_some()) >= (term, vote.is_some());
-        self.ballots.retain(is_later);
+        self.ballots.retain(|stored| {
+            stored.0 > term || (stored.0 == term && vote.is_none_or(|_| stored.1 == vote))
+        });
     }
 
     /// The log is durable up to this entry, unless a later leader replaces a part of it.

@@ -2,11 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use tester::{MILLISECOND_NS, rulebook::Rule};
+use tester::{
+    MILLISECOND_NS, SECOND_NS,
+    rulebook::{Rule, RuleViolation},
+};
 
 use super::{
-    Facts, Level,
+    Level,
     clients::{RequestId, id_of},
+    facts::Facts,
     log::{Ballot, Log, Stored},
 };
 use crate::shared::raft::{
@@ -21,8 +25,12 @@ pub(super) const TIMEOUT_MAX_NS: u64 = 300 * MILLISECOND_NS;
 pub(super) const ANSWER_NS: u64 = TIMEOUT_MIN_NS;
 /// How long a message may wait for flushes, also in a program that collects them for a while.
 pub(super) const FLUSHES_NS: u64 = 45 * MILLISECOND_NS;
+/// How long a message may wait in the node's inbox, during a flush or until a short timer.
+pub(super) const QUEUE_NS: u64 = 45 * MILLISECOND_NS;
 /// A node that looks at its clock every 50 ms may send a heartbeat only every second time.
-pub(super) const HEARTBEAT_GAP_NS: u64 = 130 * MILLISECOND_NS;
+const HEARTBEAT_GAP_NS: u64 = 130 * MILLISECOND_NS;
+/// How long a program may take to start in real time.
+const START_NS: u64 = 10 * SECOND_NS;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Role {
@@ -46,11 +54,12 @@ pub(super) enum Permit {
         term: u64,
         rule: Rule,
     },
-    /// For the entries of this log up to the index.
+    /// For the entries of this log up to the index. `previous` is what the last `append` has asked for.
     Acknowledgement {
         to: usize,
         term: u64,
         index: usize,
+        previous: LogEnd,
         log: Log,
     },
     /// With the rule that a success would break.
@@ -58,11 +67,11 @@ pub(super) enum Permit {
         to: usize,
         term: u64,
         rule: Rule,
+        previous: LogEnd,
     },
-    /// These three outlast the role that they belong to.
+    /// These two outlast the role that they belong to.
     RequestVote(u64),
     Append(u64),
-    Forward(usize),
 }
 
 /// A message that the node must send in time, unless its term or its role changes.
@@ -77,9 +86,38 @@ pub(super) enum Debt {
     /// An `append` with at least this `commit`.
     Commit(usize),
     Forward(RequestId),
-    /// Any reply, or a `forward`.
+    /// Any reply, or passing the request on.
     Reaction(RequestId),
-    Result(RequestId),
+    /// The reply for the entry at this index.
+    Result(RequestId, usize),
+}
+
+impl Debt {
+    /// The deadline, if the debt begins now.
+    pub(super) fn due_ns(&self, facts: &Facts) -> u64 {
+        let allowed_ns = match *self {
+            Self::Heartbeat(peer) if facts.is_real_time => {
+                // A busy machine may delay one heartbeat, but hardly two in a row.
+                let progress = facts.progress.get(&(facts.announced.0, peer));
+                let sent_ns = progress.and_then(|progress| progress.sent_ns);
+                let was_late = sent_ns.is_some_and(|ns| ns + TIMEOUT_MIN_NS < facts.now_ns);
+                return facts.now_ns + TIMEOUT_MIN_NS + if was_late { 0 } else { facts.slack_ns() };
+            }
+            Self::Heartbeat(_) => HEARTBEAT_GAP_NS,
+            Self::FirstAppend(_) => FLUSHES_NS + facts.poll_ns,
+            Self::Commit(_) => ANSWER_NS + HEARTBEAT_GAP_NS,
+            _ => ANSWER_NS,
+        };
+        facts.now_ns + allowed_ns + facts.slack_ns()
+    }
+}
+
+/// A permit or a debt, with the time at which it ends and the event that has caused it.
+#[derive(Clone, Debug)]
+pub(super) struct Pending<T> {
+    pub item: T,
+    pub until_ns: u64,
+    pub event: usize,
 }
 
 /// The times between which the election timer fires.
@@ -89,8 +127,9 @@ pub(super) struct Timer {
     pub latest_ns: u64,
     /// A node may restart its timer only after a flush. Until this time the previous timeout may still end.
     pub previous_until_ns: u64,
-    /// The rule by which it has last restarted.
+    /// The rule by which it has last restarted, and the event.
     pub cause: Option<Rule>,
+    pub event: usize,
 }
 
 #[derive(Clone, Debug)]
@@ -103,14 +142,19 @@ pub(super) struct State {
     pub commit: usize,
     pub stored: Stored,
     pub timer: Timer,
-    /// Each with the time at which it ends.
-    pub permits: Vec<(Permit, u64)>,
-    pub debts: Vec<(Debt, u64)>,
+    pub permits: Vec<Pending<Permit>>,
+    pub debts: Vec<Pending<Debt>>,
+    /// True if it assumes a timeout that no message has shown yet.
+    pub is_guess: bool,
+    /// What only that timeout can excuse. If the guess proves wrong, this is the violation.
+    pub excused: Option<RuleViolation>,
 }
 
 impl State {
     /// A node that starts has heard from no leader, so it may campaign at once.
-    pub(super) fn start(ballot: Ballot, log: Log, commit: usize, now_ns: u64) -> Self {
+    pub(super) fn start(ballot: Ballot, log: Log, commit: usize, facts: &Facts) -> Self {
+        let latest_ns =
+            facts.now_ns + TIMEOUT_MAX_NS + if facts.is_real_time { START_NS } else { 0 };
         Self {
             term: ballot.0,
             vote: ballot.1,
@@ -118,27 +162,32 @@ impl State {
             commit: commit.min(log.terms().len()),
             stored: Stored::new(ballot, log.clone()),
             log,
-            timer: Timer { latest_ns: now_ns + TIMEOUT_MAX_NS, ..Timer::default() },
+            timer: Timer { latest_ns, event: facts.event, ..Timer::default() },
             permits: Vec::new(),
             debts: Vec::new(),
+            is_guess: false,
+            excused: None,
         }
     }
 
-    /// If the other state differs only in its times, this one takes the more lenient of each and stands for both.
+    /// If the other state differs only in its past and in its times, this one becomes as lenient and stands for both.
     pub(super) fn absorb(&mut self, other: &Self) -> bool {
-        fn is_alike<T: PartialEq>(own: &[(T, u64)], other: &[(T, u64)]) -> bool {
-            own.iter().map(|(item, _)| item).eq(other.iter().map(|(item, _)| item))
-        }
-        fn extend<T>(own: &mut [(T, u64)], other: &[(T, u64)]) {
-            own.iter_mut().zip(other).for_each(|(own, other)| own.1 = own.1.max(other.1));
-        }
         let is_same = (self.term, self.vote, self.commit) == (other.term, other.vote, other.commit)
-            && (&self.role, &self.log, &self.stored) == (&other.role, &other.log, &other.stored)
-            && is_alike(&self.permits, &other.permits)
-            && is_alike(&self.debts, &other.debts);
+            && (self.is_guess, &self.role, &self.log) == (other.is_guess, &other.role, &other.log)
+            && self.stored.logs == other.stored.logs
+            && self.debts.iter().map(|it| &it.item).eq(other.debts.iter().map(|it| &it.item));
         if is_same {
-            extend(&mut self.permits, &other.permits);
-            extend(&mut self.debts, &other.debts);
+            for permit in &other.permits {
+                match self.permits.iter_mut().find(|own| own.item == permit.item) {
+                    Some(own) => own.until_ns = own.until_ns.max(permit.until_ns),
+                    // A violation is explained by the last permits.
+                    None => self.permits.insert(0, permit.clone()),
+                }
+            }
+            for (own, other) in self.debts.iter_mut().zip(&other.debts) {
+                own.until_ns = own.until_ns.max(other.until_ns);
+            }
+            self.stored.ballots.extend(&other.stored.ballots);
             let (own, other) = (&mut self.timer, other.timer);
             own.earliest_ns = own.earliest_ns.min(other.earliest_ns);
             own.latest_ns = own.latest_ns.max(other.latest_ns);
@@ -147,31 +196,31 @@ impl State {
         is_same
     }
 
-    fn permit(&mut self, permit: Permit, facts: &Facts) {
-        let is_answer =
-            !matches!(permit, Permit::RequestVote(_) | Permit::Append(_) | Permit::Forward(_));
+    fn permit(&mut self, item: Permit, facts: &Facts) {
+        let is_answer = !matches!(item, Permit::RequestVote(_) | Permit::Append(_));
         let duration_ns = FLUSHES_NS + if is_answer { ANSWER_NS } else { 20 * MILLISECOND_NS };
-        self.permits.retain(|(other, _)| *other != permit);
-        self.permits.push((permit, facts.now_ns + duration_ns + facts.poll_ns));
+        let until_ns = facts.now_ns + duration_ns + facts.poll_ns + facts.slack_ns();
+        self.permits.retain(|other| other.item != item);
+        self.permits.push(Pending { item, until_ns, event: facts.event });
     }
 
-    pub(super) fn owe(&mut self, debt: Debt, due_ns: u64) {
-        if !self.owes(&debt) {
-            self.debts.push((debt, due_ns));
+    pub(super) fn owe(&mut self, item: Debt, facts: &Facts) {
+        if !self.owes(&item) {
+            self.debts.push(Pending { until_ns: item.due_ns(facts), item, event: facts.event });
         }
     }
 
     pub(super) fn owes(&self, debt: &Debt) -> bool {
-        self.debts.iter().any(|(owed, _)| owed == debt)
+        self.debts.iter().any(|owed| owed.item == *debt)
     }
 
     pub(super) fn settle(&mut self, is_paid: impl Fn(&Debt) -> bool) {
-        self.debts.retain(|(debt, _)| !is_paid(debt));
+        self.debts.retain(|debt| !is_paid(&debt.item));
     }
 
     fn set_ballot(&mut self, term: u64, vote: Option<usize>) {
         (self.term, self.vote) = (term, vote);
-        self.stored.ballots.push((term, vote));
+        self.stored.ballots.insert((term, vote));
     }
 
     fn restart_timer(&mut self, cause: Rule, facts: &Facts) {
@@ -180,28 +229,32 @@ impl State {
             *previous_until_ns = facts.now_ns + FLUSHES_NS;
         }
         *earliest_ns = facts.now_ns + TIMEOUT_MIN_NS;
-        self.timer.cause = Some(cause);
+        (self.timer.cause, self.timer.event) = (Some(cause), facts.event);
+        self.timer.latest_ns = facts.now_ns + TIMEOUT_MAX_NS;
+    }
+
+    /// The rules leave open whether the timer restarts now.
+    fn allow_timer_restart(&mut self, facts: &Facts) {
         self.timer.latest_ns = facts.now_ns + TIMEOUT_MAX_NS;
     }
 
     /// Leaves a role, or the leader. What the node had to do in it is no longer due.
     fn change_role(&mut self, role: Role, facts: &Facts) {
         let before = std::mem::replace(&mut self.role, role);
-        // The rules do not say whether the timer restarts when a candidate or a leader steps down.
         match before {
-            Role::Follower(None) => {}
-            Role::Follower(Some(leader)) => self.permit(Permit::Forward(leader), facts),
+            Role::Follower(_) => {}
             Role::Candidate(_) => {
                 self.permit(Permit::RequestVote(self.term), facts);
-                self.timer.latest_ns = facts.now_ns + TIMEOUT_MAX_NS;
+                self.allow_timer_restart(facts);
             }
             Role::Leader => {
                 self.permit(Permit::Append(self.term), facts);
-                self.timer = Timer { latest_ns: facts.now_ns + TIMEOUT_MAX_NS, ..Timer::default() };
+                self.timer = Timer { event: facts.event, ..Timer::default() };
+                self.allow_timer_restart(facts);
             }
         }
-        let may_propose = self.role == Role::Leader;
-        self.settle(|debt| may_propose || !matches!(debt, Debt::Reaction(_)));
+        self.debts.clear();
+        (self.is_guess, self.excused) = (false, None);
     }
 
     /// `step-down`.
@@ -212,8 +265,10 @@ impl State {
         }
     }
 
-    pub(super) fn may_campaign(&self, facts: &Facts) -> bool {
-        let has_timed_out = facts.now_ns + facts.tolerance_ns() >= self.timer.earliest_ns
+    /// True if the election timer may have fired, or may fire within this time.
+    pub(super) fn may_campaign(&self, ahead_ns: u64, facts: &Facts) -> bool {
+        let has_timed_out = facts.now_ns + ahead_ns + facts.tolerance_ns()
+            >= self.timer.earliest_ns
             || facts.now_ns <= self.timer.previous_until_ns;
         self.role != Role::Leader && (has_timed_out || !facts.is_scene)
     }
@@ -225,27 +280,35 @@ impl State {
         self.role = Role::Candidate([facts.own].into());
         self.restart_timer(rules::CAMPAIGN, facts);
         self.timer.previous_until_ns = 0;
-        facts.peers().for_each(|peer| self.owe(Debt::RequestVote(peer), facts.now_ns + ANSWER_NS));
+        facts.peers().for_each(|peer| self.owe(Debt::RequestVote(peer), facts));
     }
 
-    /// The state after a timer, if that may have changed it. Only a later message can tell.
-    pub(super) fn after_timer(&self, facts: &Facts) -> Option<Self> {
-        let is_unannounced = facts.peers().all(|peer| self.owes(&Debt::RequestVote(peer)));
-        if self.role == Role::Leader && facts.lacks_majority(self.term) {
-            // A leader that no majority answers may step down (thesis §6.2).
-            let mut state = self.clone();
-            state.change_role(Role::Follower(None), facts);
-            Some(state)
-        } else if self.may_campaign(facts) && !is_unannounced {
-            let mut state = self.clone();
-            state.campaign(facts);
-            Some(state)
-        } else {
-            None
+    /// The node turns out to have campaigned, perhaps later than was guessed.
+    pub(super) fn confirm_campaign(&mut self, facts: &Facts) {
+        if std::mem::take(&mut self.is_guess) {
+            (self.excused, self.timer.event) = (None, facts.event);
+            self.allow_timer_restart(facts);
         }
     }
 
-    /// `grant`, `one-vote`, `up-to-date` and `old-term`.
+    /// The state after a timer that fires within this time, if that may change it. Only a later message can tell.
+    pub(super) fn after_timer(&self, ahead_ns: u64, facts: &Facts) -> Option<Self> {
+        let is_unannounced = || facts.peers().all(|peer| self.owes(&Debt::RequestVote(peer)));
+        // A leader that no majority answers may step down (thesis §6.2).
+        let may_step_down = self.role == Role::Leader && facts.lacks_majority(self.term);
+        if !may_step_down && (!self.may_campaign(ahead_ns, facts) || is_unannounced()) {
+            return None;
+        }
+        let mut state = self.clone();
+        if may_step_down {
+            state.change_role(Role::Follower(None), facts);
+        } else {
+            state.campaign(facts);
+        }
+        Some(Self { is_guess: true, excused: self.excused.clone(), ..state })
+    }
+
+    /// `grant`, `up-to-date` and `old-term`.
     pub(super) fn on_request_vote(
         mut self,
         (to, term, end): (usize, u64, LogEnd),
@@ -264,7 +327,7 @@ impl State {
         } else if self.vote == Some(to) {
             // The first answer has granted the vote. A copy may get either, and may restart the timer.
             self.permit(Permit::Grant { to, term }, facts);
-            self.timer.latest_ns = facts.now_ns + TIMEOUT_MAX_NS;
+            self.allow_timer_restart(facts);
             vec![refuse(self, rules::ONE_VOTE)]
         } else if self.vote.is_some() {
             vec![refuse(self, rules::ONE_VOTE)]
@@ -275,13 +338,13 @@ impl State {
             self.set_ballot(term, Some(to));
             self.restart_timer(rules::GRANT, facts);
             self.permit(Permit::Grant { to, term }, facts);
-            self.owe(Debt::Grant(to), facts.now_ns + ANSWER_NS);
+            self.owe(Debt::Grant(to), facts);
             may_grant.then_some(self).into_iter().chain(refusing).collect()
         };
         states.into_iter().chain(ignoring).collect()
     }
 
-    /// `win` and `majority`.
+    /// `win`.
     pub(super) fn on_vote(&mut self, voter: usize, term: u64, is_granted: bool, facts: &Facts) {
         self.adopt(term, facts);
         let Role::Candidate(votes) = &mut self.role else { return };
@@ -293,7 +356,7 @@ impl State {
             self.log.tail = Some(self.term);
             self.stored.write_log(&self.log);
             for peer in facts.peers().filter(|_| facts.is_scene) {
-                self.owe(Debt::FirstAppend(peer), facts.now_ns + FLUSHES_NS + facts.poll_ns);
+                self.owe(Debt::FirstAppend(peer), facts);
             }
         }
     }
@@ -303,7 +366,8 @@ impl State {
         let Append { term, previous, .. } = *append;
         self.adopt(term, facts);
         if term < self.term {
-            self.permit(Permit::Rejection { to, term: self.term, rule: rules::OLD_TERM }, facts);
+            let rule = rules::OLD_TERM;
+            self.permit(Permit::Rejection { to, term: self.term, rule, previous }, facts);
             return vec![self];
         }
         if self.role != Role::Follower(Some(to)) {
@@ -325,19 +389,19 @@ impl State {
             self.log.doubt_after(before);
             self.stored.doubt_after(before, &self.log);
         }
-        self.permit(Permit::Rejection { to, term: self.term, rule: rules::MATCH }, facts);
-        self.owe(Debt::Rejection(to), facts.now_ns + ANSWER_NS);
+        self.permit(Permit::Rejection { to, term: self.term, rule: rules::MATCH, previous }, facts);
+        self.owe(Debt::Rejection(to), facts);
         self
     }
 
     /// `acknowledge`, `keep-entries` and `commit-limit`.
     fn accept(mut self, to: usize, append: &Append, facts: &Facts) -> Self {
-        let (term, index) = (self.term, append.previous.index + append.entries.len());
-        self.log.store(append.previous, &append.entries);
+        let (term, index, previous) = (self.term, append.last_index(), append.previous);
+        self.log.store(previous, &append.entries);
         self.stored.write_log(&self.log);
         // One answer may stand for several.
         let mut highest = index;
-        self.permits.retain(|(permit, _)| match permit {
+        self.permits.retain(|permit| match &permit.item {
             Permit::Acknowledgement { term: of, index, .. } if *of == term => {
                 highest = highest.max(*index);
                 false
@@ -345,8 +409,8 @@ impl State {
             _ => true,
         });
         let log = self.log.clone();
-        self.permit(Permit::Acknowledgement { to, term, index: highest, log }, facts);
-        self.owe(Debt::Acknowledgement(to, index), facts.now_ns + ANSWER_NS);
+        self.permit(Permit::Acknowledgement { to, term, index: highest, previous, log }, facts);
+        self.owe(Debt::Acknowledgement(to, index), facts);
         self.commit = self.commit.min(self.log.terms().len());
         self.commit_through(append.commit.min(index), facts);
         self
@@ -362,7 +426,7 @@ impl State {
         let index = facts.acknowledged_by(self.term, node_count / 2).min(length);
         if self.log.at(index).is_some_and(|entry| entry.term == self.term) {
             if index > self.commit && facts.is_scene {
-                self.owe(Debt::Commit(index), facts.now_ns + ANSWER_NS + HEARTBEAT_GAP_NS);
+                self.owe(Debt::Commit(index), facts);
             }
             self.commit_through(index, facts);
         } else if facts.level < Level::Leaders {
@@ -380,20 +444,18 @@ impl State {
             let op = facts.ledger.op_at(&self.log, index).filter(|op| op.node == facts.name());
             let is_waiting = |id: &_| facts.ledger.requests.get(id).is_some_and(|it| it.is_waiting);
             if let Some(id) = op.map(id_of).filter(is_waiting) {
-                self.owe(Debt::Result(id), facts.now_ns + ANSWER_NS);
+                self.owe(Debt::Result(id, index), facts);
             }
         }
         self.commit = self.commit.max(commit);
     }
 
-    /// `forward`. How soon a leader sends its entries depends on its followers, so the scenes judge that.
+    /// `forward`. A node without a leader may hold a request for as long as it likes. How soon a leader sends its
+    /// entries depends on its followers, so the scenes judge that.
     pub(super) fn on_request(&mut self, id: RequestId, facts: &Facts) {
-        let must_forward = facts.level == Level::Clients && facts.has_steady_leader(self.term);
-        let debt = match self.role {
-            Role::Leader => return,
-            Role::Follower(Some(_)) if must_forward => Debt::Forward(id),
-            _ => Debt::Reaction(id),
-        };
-        self.owe(debt, facts.now_ns + ANSWER_NS);
+        if matches!(self.role, Role::Follower(Some(_))) && facts.has_steady_leader(self.term) {
+            let debt = if facts.level == Level::Clients { Debt::Forward } else { Debt::Reaction };
+            self.owe(debt(id), facts);
+        }
     }
 }

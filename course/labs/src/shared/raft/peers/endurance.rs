@@ -1,4 +1,4 @@
-//! The steps that show what a node forgets or gives up: outages of minutes, and copies of old requests.
+//! The steps that show what a node forgets or gives up: outages of minutes, long logs, and copies of old requests.
 
 use serde_json::json;
 use tester::{
@@ -7,9 +7,13 @@ use tester::{
     tell,
 };
 
-use super::{Link, NAMES, World, moves::Moved, pick_late, view};
+use super::{
+    Link, NAMES, World,
+    moves::{MANY_ENTRIES, Moved},
+    pick_late, view,
+};
 use crate::shared::raft::{
-    messages::{LogEnd, Op},
+    messages::{LogEnd, Op, appended},
     model::Level,
 };
 
@@ -25,22 +29,32 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         if view(play).is_leader {
             self.members.iter_mut().for_each(|member| member.link = Link::Prompt);
             let silent = self.shuffled_peers(play)[0];
+            if self.level > Level::Vote {
+                self.reject_far_back(play, silent)?;
+            }
             self.members[silent].link = Link::Cut;
             if self.level > Level::Vote {
                 let request = self.new_request(play);
                 self.call(play, request);
             }
-            let (peer, seconds) = (NAMES[silent], self.sit_out(play, SILENT_PEER_MS)?);
+            let peer = NAMES[silent];
             tell!(
                 play,
-                "For {seconds} seconds, your messages to {peer} were lost. Then it answered again.",
-                "Pendant {seconds} secondes, vos messages pour {peer} se sont perdus. Puis il a de nouveau répondu."
+                "From then on, your messages to {peer} were lost.",
+                "Dès lors, vos messages pour {peer} se perdaient."
+            );
+            let seconds = self.sit_out(play, SILENT_PEER_MS)?;
+            tell!(
+                play,
+                "After {seconds} seconds, they reached it again.",
+                "Au bout de {seconds} secondes, ils lui sont de nouveau parvenus."
             );
             self.members[silent].link = Link::Prompt;
             self.await_progress(play, view(play).term)?;
         }
         self.lead_node(play)?;
         self.members.iter_mut().for_each(|member| member.link = Link::Cut);
+        tell!(play, "From then on, you were cut off.", "Dès lors, vous étiez isolé.");
         let seconds = self.sit_out(play, ISOLATION_MS)?;
         tell!(
             play,
@@ -54,6 +68,21 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
             self.wait(play, 5)?;
         }
         self.lead_node(play)
+    }
+
+    /// A late rejection points further back than one `append` reaches. The leader must still get to the end of its log.
+    fn reject_far_back(&mut self, play: &mut Play<'_, '_>, peer: usize) -> Moved {
+        let term = view(play).term;
+        let write = json!({ "type": "write", "key": self.keys[1], "value": 0 });
+        for _ in view(play).end.index..MANY_ENTRIES {
+            self.call(play, write.clone());
+            self.wait(play, 10)?;
+        }
+        self.await_progress(play, term)?;
+        self.wait(play, 10)?;
+        self.deliver(play, peer, appended(term, false, 0));
+        self.call(play, write);
+        self.await_progress(play, term)
     }
 
     /// Returns the seconds that have passed.

@@ -16,9 +16,10 @@ use tester::{
     scenes::{Move, Peers, Play, Stop},
 };
 
+pub(super) use self::story::describe_received;
 use super::{
     cluster::{Leader, Peer},
-    messages::{Append, Entry, LogEnd, Op, Sent},
+    messages::{Append, Entry, LogEnd, Op, Sent, appended, request_vote, vote},
     model::{
         Level, Raft, View,
         clients::{RequestId, id_of},
@@ -50,6 +51,8 @@ struct Member {
     link: Link,
     /// True if it rejects a heartbeat with a hint that does not lead back.
     misleads: bool,
+    /// The `prev_index` and the number of entries of the last `append` that it got, and whether that fitted.
+    last_append: (usize, usize, bool),
 }
 
 /// A term that a peer has won. Its messages may still arrive when it is over.
@@ -135,6 +138,7 @@ impl<const POWER_CUTS: u64> Peers for World<POWER_CUTS> {
             vote: (0, 0),
             link: Link::Slow,
             misleads: play.rng.ratio(1, 2),
+            last_append: (0, 0, false),
         };
         let members = names.iter().map(member).collect();
         story::tell_beginning(play);
@@ -193,7 +197,7 @@ impl<const POWER_CUTS: u64> Peers for World<POWER_CUTS> {
                 self.open
                     .remove(&(message.dest.clone(), message.in_reply_to().unwrap_or_default()));
             }
-            Sent::Vote { .. } | Sent::Other => {}
+            Sent::Vote { .. } | Sent::Request | Sent::Other => {}
         }
         Ok(())
     }
@@ -240,10 +244,6 @@ fn view(play: &Play<'_, '_>) -> View {
     play.model::<Raft>().view()
 }
 
-fn request_vote(term: u64, end: LogEnd) -> Value {
-    json!({ "type": "request_vote", "term": term, "last_index": end.index, "last_term": end.term })
-}
-
 /// The network.
 impl<const POWER_CUTS: u64> World<POWER_CUTS> {
     fn peers(&self) -> impl Iterator<Item = usize> + use<POWER_CUTS> {
@@ -264,7 +264,11 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         if is_stale && self.level < Level::Leaders {
             return;
         }
-        self.tell_received(play, from, &body);
+        let sentence = describe_received(play.stage, NAMES[from], &body);
+        match self.unless_told(("received", from), sentence) {
+            Some(sentence) => play.stage.send_told(NAMES[from], body.clone(), sentence),
+            None => play.stage.send(NAMES[from], body.clone()),
+        }
         self.delivered.push((from, body.clone()));
         // The copy of a request finds the state that the original has changed, and which is not flushed yet.
         let period = match body["type"].as_str() {
@@ -273,10 +277,9 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
             _ => 0,
         };
         if period > 0 && self.level >= Level::Disk && play.rng.ratio(1, period) {
-            story::tell_copy(play, NAMES[from]);
-            play.stage.send(NAMES[from], body.clone());
+            let sentence = story::describe_copy(NAMES[from], play.language());
+            play.stage.send_told(NAMES[from], body, sentence);
         }
-        play.stage.send(NAMES[from], body);
     }
 
     fn answer(&mut self, play: &mut Play<'_, '_>, from: usize, body: Value) {
@@ -315,23 +318,24 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
             (member.peer.term, member.vote) = (term, (term, voter));
         }
         let is_granted = self.may_vote(voter, self.own, term, end);
-        let Member { peer, vote, .. } = &mut self.members[voter];
-        peer.term = peer.term.max(term);
+        let member = &mut self.members[voter];
+        member.peer.term = member.peer.term.max(term);
         if is_granted {
-            *vote = (term, self.own);
+            member.vote = (term, self.own);
         }
-        let body = json!({ "type": "vote", "term": peer.term, "granted": is_granted });
+        let body = vote(member.peer.term, is_granted);
         self.answer(play, voter, body);
     }
 
     fn answer_append(&mut self, play: &mut Play<'_, '_>, follower: usize, append: &Append) {
         let (previous, node_count) = (append.previous.index, self.members.len());
-        self.attempts.insert((follower, previous, previous + append.entries.len()));
-        let Member { peer, link, misleads, .. } = &mut self.members[follower];
+        self.attempts.insert((follower, previous, append.last_index()));
+        let Member { peer, link, misleads, last_append, .. } = &mut self.members[follower];
         if follower == self.own || *link == Link::Cut {
             return;
         }
         let (success, mut index) = peer.append(append);
+        *last_append = (previous, append.entries.len(), success);
         if success {
             let indexes =
                 self.acknowledged.entry(append.term).or_insert_with(|| vec![0; node_count]);
@@ -344,8 +348,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         } else if play.rng.ratio(1, 4) {
             index = below(play, index + 1);
         }
-        let body =
-            json!({ "type": "appended", "term": peer.term, "success": success, "index": index });
+        let body = appended(peer.term, success, index);
         self.answer(play, follower, body);
     }
 }
@@ -503,8 +506,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
     fn call(&mut self, play: &mut Play<'_, '_>, request: Value) {
         let op = self.new_op(play, self.own, request);
         self.expect_entry(play, &op);
-        story::tell_request(play, &op);
-        play.stage.send(&op.client, op.request);
+        let sentence = story::describe_request(&op, play.language());
+        play.stage.send_told(&op.client, op.request, sentence);
     }
 
     /// If the node has shown that it leads, it must put this operation into its log.

@@ -4,13 +4,13 @@ use serde_json::json;
 use tester::{
     fail,
     scenes::{Peers, Play, Stop},
-    tell,
+    tell, translate,
 };
 
-use super::{Link, NAMES, Reign, World, below, pick_late, request_vote, view};
+use super::{Link, NAMES, Reign, World, below, pick_late, view};
 use crate::shared::raft::{
     cluster::HEARTBEAT_MS,
-    messages::LogEnd,
+    messages::{LogEnd, appended, request_vote, vote},
     model::{
         Level, View,
         clients::{RequestId, id_of},
@@ -25,7 +25,7 @@ const PROGRESS_MS: u64 = 1000;
 /// Such a wait ends sooner if the leader repeats itself as fast as its peers answer.
 const PROGRESS_MESSAGES: usize = 500;
 /// More than the solution sends in one `append`.
-const MANY_ENTRIES: usize = 70;
+pub(super) const MANY_ENTRIES: usize = 70;
 
 pub(super) type Moved = Result<(), Stop>;
 
@@ -161,19 +161,18 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         let request = self.new_request(play);
         self.call(play, request);
         self.wait_until(play, HEARTBEAT_MS + 10, |_, _| false)?;
-        let success = |term, index| json!({ "type": "appended", "term": term, "success": true, "index": index });
         let mut peers = self.shuffled_peers(play);
         peers.truncate(self.members.len() / 2);
         if let Some(earlier) = self.acknowledged.range(..term).next_back().map(|(term, _)| *term) {
             for peer in &peers {
-                self.deliver(play, *peer, success(earlier, view(play).end.index));
+                self.deliver(play, *peer, appended(earlier, true, view(play).end.index));
             }
             self.wait_until(play, 20, |_, _| false)?;
         }
         for peer in peers {
             let index = self.acknowledged.get(&term).map_or(0, |indexes| indexes[peer]);
             for index in [index, index.saturating_sub(1)].into_iter().filter(|_| index > 0) {
-                self.deliver(play, peer, success(term, index));
+                self.deliver(play, peer, appended(term, true, index));
             }
         }
         self.wait(play, 4 * HEARTBEAT_MS)
@@ -214,11 +213,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
             return play.skip();
         }
         let hint = below(play, end.index);
-        self.deliver(
-            play,
-            from,
-            json!({ "type": "appended", "term": term, "success": false, "index": hint }),
-        );
+        self.deliver(play, from, appended(term, false, hint));
         Ok(())
     }
 
@@ -231,9 +226,9 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         let peer = &mut self.members[from].peer;
         peer.term = peer.term.max(view(play).term + 1);
         let body = if self.acknowledged.is_empty() || play.rng.ratio(1, 2) {
-            json!({ "type": "vote", "term": peer.term, "granted": false })
+            vote(peer.term, false)
         } else {
-            json!({ "type": "appended", "term": peer.term, "success": false, "index": 0 })
+            appended(peer.term, false, 0)
         };
         self.deliver(play, from, body);
         Ok(())
@@ -310,8 +305,13 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
 
     pub(super) fn pass_time(&mut self, play: &mut Play<'_, '_>) -> Moved {
         let ms = play.pick(&[30, 60, 60, 120, 140, 200, 320]);
-        tell!(play, "{ms} ms passed.", "{ms} ms se sont écoulées.");
-        self.wait(play, ms)
+        self.tell_and_wait(play, ms)
+    }
+
+    /// The sentence names no duration, because the scene may end before it is over.
+    fn tell_and_wait(&mut self, play: &mut Play<'_, '_>, milliseconds: u64) -> Moved {
+        tell!(play, "Some time passed.", "Un moment s'est écoulé.");
+        self.wait(play, milliseconds)
     }
 
     /// The node campaigns, and gets answers: of this term and of earlier ones, and some twice.
@@ -384,8 +384,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         }
         let ms = play.pick(&[0, 140, 140]);
         if ms > 0 {
-            tell!(play, "{ms} ms passed.", "{ms} ms se sont écoulées.");
-            self.wait(play, ms)?;
+            self.tell_and_wait(play, ms)?;
         }
         let count = self.delivered.len();
         match play.rng.below(6) {
@@ -394,17 +393,18 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
             _ => self.send_any_entries(play)?,
         }
         let Some((from, body)) = self.delivered[count..].last().cloned() else { return Ok(()) };
-        tell!(
-            play,
-            "Copies of that message followed every 90 ms.",
-            "Des copies de ce message ont suivi toutes les 90 ms."
-        );
         let campaign_term = self.campaign_term;
         for _ in 0..5 {
             if self.wait_until(play, 90, |world, _| world.campaign_term > campaign_term)? {
                 break;
             }
-            play.stage.send(NAMES[from], body.clone());
+            let peer = NAMES[from];
+            let sentence = translate!(
+                play.language(),
+                "90 ms later, a copy of that message of {peer} arrived.",
+                "90 ms plus tard, une copie de ce message de {peer} est arrivée."
+            );
+            play.stage.send_told(peer, body.clone(), sentence);
         }
         Ok(())
     }
@@ -495,6 +495,30 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
             .find(|(id, is_own)| *is_own || !is_replicated(id))
     }
 
+    fn fail_to_replicate(&self, play: &mut Play<'_, '_>, peer: usize) -> Stop {
+        let (previous, count, has_fitted) = self.members[peer].last_append;
+        let (peer, last) = (NAMES[peer], view(play).end.index);
+        let advice = play.language().choose(if has_fitted {
+            [
+                "It fitted. After every success, go on behind its `index`.",
+                "Il se raccordait. Après chaque succès, reprenez derrière son `index`.",
+            ]
+        } else {
+            [
+                "It was rejected. After a rejection, go back by at least one entry, whatever the hint says.",
+                "Il a été rejeté. Après un rejet, reculez d'au moins une entrée, quelle que soit l'indication.",
+            ]
+        });
+        fail!(
+            play,
+            rules::REPLICATE,
+            "For a long time {peer} answered every `append`, but you did not bring its log up to index {last}. Your \
+             last `append` to it had `prev_index` {previous} and {count} entries. {advice}",
+            "Pendant longtemps, {peer} a répondu à chaque `append`, mais vous n'avez pas amené son journal jusqu'à \
+             l'index {last}. Votre dernier `append` pour lui avait `prev_index` {previous} et {count} entrées. {advice}"
+        )
+    }
+
     /// A node may send one entry at a time, so only one that repeats itself fails.
     pub(super) fn await_progress(&mut self, play: &mut Play<'_, '_>, term: u64) -> Moved {
         let is_done = |world: &Self, play: &Play<'_, '_>| {
@@ -515,15 +539,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
             }
             counts.push((self.attempts.len(), self.open.len()));
         }
-        if let Some(peer) = self.lagging_peer(view(play).end).map(|peer| NAMES[peer]) {
-            return Err(fail!(
-                play,
-                rules::REPLICATE,
-                "For a long time {peer} answered every `append`, but you did not bring its log up to date. After a \
-                 rejection, go back by at least one entry, whatever the hint says.",
-                "Pendant longtemps, {peer} a répondu à chaque `append`, mais vous n'avez pas mis son journal à \
-                 jour. Après un rejet, reculez d'au moins une entrée, quelle que soit l'indication."
-            ));
+        if let Some(peer) = self.lagging_peer(view(play).end) {
+            return Err(self.fail_to_replicate(play, peer));
         }
         match self.unserved(term) {
             Some(((client, msg_id), true)) => Err(fail!(

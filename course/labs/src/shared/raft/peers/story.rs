@@ -1,11 +1,16 @@
-//! The sentences of a generated scene. Heartbeats and their answers repeat, and are told once.
+//! The sentences of a generated scene. Heartbeats and their answers repeat, and are told once. A message to the node is
+//! told when it arrives.
 
 use serde_json::Value;
 use tester::{
-    explain::format_body, language::Language, message::Message, scenes::Play, tell, translate,
+    explain::format_body,
+    language::Language,
+    message::Message,
+    scenes::{Play, Stage},
+    tell, translate,
 };
 
-use super::{NAMES, World};
+use super::World;
 use crate::shared::raft::messages::{Append, Entry, LogEnd, Op, Sent};
 
 /// The entries of one `append` that a sentence lists.
@@ -20,17 +25,21 @@ pub(super) fn tell_beginning(play: &mut Play<'_, '_>) {
     );
 }
 
-pub(super) fn tell_request(play: &mut Play<'_, '_>, op: &Op) {
+pub(super) fn describe_request(op: &Op, language: Language) -> String {
     let (client, request) = (&op.client, format_body(&op.request));
-    tell!(
-        play,
+    translate!(
+        language,
         "The client {client} sent you {request}.",
         "Le client {client} vous a envoyé {request}."
-    );
+    )
 }
 
-pub(super) fn tell_copy(play: &mut Play<'_, '_>, peer: &str) {
-    tell!(play, "A message of {peer} came twice.", "Un message de {peer} est arrivé deux fois.");
+pub(super) fn describe_copy(peer: &str, language: Language) -> String {
+    translate!(
+        language,
+        "A copy of the last message of {peer} arrived.",
+        "Une copie du dernier message de {peer} est arrivée."
+    )
 }
 
 fn tell_reply(play: &mut Play<'_, '_>, client: &str, reply: &Value) {
@@ -81,61 +90,56 @@ fn describe_append(append: &Append, language: Language) -> String {
     }
 }
 
+/// The sentence for the arrival of a peer's message.
+pub(crate) fn describe_received(stage: &Stage<'_>, peer: &str, body: &Value) -> String {
+    let language = stage.language();
+    match Sent::parse(&Message::new(peer, stage.name(), body.clone()), language) {
+        Ok(Sent::RequestVote { term, end: LogEnd { term: last_term, index } }) => translate!(
+            language,
+            "{peer} asked for your vote in term {term} (`last_index` {index}, `last_term` {last_term}).",
+            "{peer} a demandé votre voix pour le mandat {term} (`last_index` {index}, `last_term` {last_term})."
+        ),
+        Ok(Sent::Vote { term, is_granted: true }) => translate!(
+            language,
+            "The vote of {peer} for you in term {term} arrived.",
+            "La voix que {peer} vous accorde pour le mandat {term} est arrivée."
+        ),
+        Ok(Sent::Vote { term, .. }) => translate!(
+            language,
+            "{peer} refused you its vote, with the term {term}.",
+            "{peer} vous a refusé sa voix, avec le mandat {term}."
+        ),
+        Ok(Sent::Append(append)) => {
+            let append = describe_append(&append, language);
+            translate!(language, "{peer} sent you {append}", "{peer} vous a envoyé {append}")
+        }
+        Ok(Sent::Acknowledgement { term, index }) => translate!(
+            language,
+            "{peer} acknowledged index {index} in term {term}.",
+            "{peer} a acquitté l'index {index} dans le mandat {term}."
+        ),
+        Ok(Sent::Rejection { term, hint }) => translate!(
+            language,
+            "{peer} rejected an `append`, with the term {term} and the hint {hint}.",
+            "{peer} a rejeté un `append`, avec le mandat {term} et l'indication {hint}."
+        ),
+        Ok(Sent::Forward(op)) => {
+            let op = describe_op(&op, language);
+            translate!(language, "{peer} forwarded {op}.", "{peer} vous a transmis {op}.")
+        }
+        _ => format!("{peer}: {}", format_body(body)),
+    }
+}
+
 impl<const POWER_CUTS: u64> World<POWER_CUTS> {
-    fn tell_once(
+    /// Returns the sentence, unless it was the last one about its subject.
+    pub(super) fn unless_told(
         &mut self,
-        play: &mut Play<'_, '_>,
         subject: (&'static str, usize),
         sentence: String,
-    ) {
-        if self.told.get(&subject) != Some(&sentence) {
-            play.tell(sentence.clone());
-            self.told.insert(subject, sentence);
-        }
-    }
-
-    pub(super) fn tell_received(&mut self, play: &mut Play<'_, '_>, from: usize, body: &Value) {
-        let (peer, language) = (NAMES[from], play.language());
-        let sentence = match Sent::parse(
-            &Message::new(peer, NAMES[self.own], body.clone()),
-            language,
-        ) {
-            Ok(Sent::RequestVote { term, end: LogEnd { term: last_term, index } }) => translate!(
-                language,
-                "{peer} asked for your vote in term {term} (`last_index` {index}, `last_term` {last_term}).",
-                "{peer} a demandé votre voix pour le mandat {term} (`last_index` {index}, `last_term` {last_term})."
-            ),
-            Ok(Sent::Vote { term, is_granted: true }) => translate!(
-                language,
-                "The vote of {peer} for you in term {term} arrived.",
-                "La voix que {peer} vous accorde pour le mandat {term} est arrivée."
-            ),
-            Ok(Sent::Vote { term, .. }) => translate!(
-                language,
-                "{peer} refused you its vote, with the term {term}.",
-                "{peer} vous a refusé sa voix, avec le mandat {term}."
-            ),
-            Ok(Sent::Append(append)) => {
-                let append = describe_append(&append, language);
-                translate!(language, "{peer} sent you {append}", "{peer} vous a envoyé {append}")
-            }
-            Ok(Sent::Acknowledgement { term, index }) => translate!(
-                language,
-                "{peer} acknowledged index {index} in term {term}.",
-                "{peer} a acquitté l'index {index} dans le mandat {term}."
-            ),
-            Ok(Sent::Rejection { term, hint }) => translate!(
-                language,
-                "{peer} rejected an `append`, with the term {term} and the hint {hint}.",
-                "{peer} a rejeté un `append`, avec le mandat {term} et l'indication {hint}."
-            ),
-            Ok(Sent::Forward(op)) => {
-                let op = describe_op(&op, language);
-                translate!(language, "{peer} forwarded {op}.", "{peer} vous a transmis {op}.")
-            }
-            _ => return,
-        };
-        self.tell_once(play, ("received", from), sentence);
+    ) -> Option<String> {
+        let last = self.told.insert(subject, sentence.clone());
+        Some(sentence).filter(|sentence| last.as_ref() != Some(sentence))
     }
 
     pub(super) fn tell_sent(
@@ -198,9 +202,12 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
                 (("forward", 0), sentence)
             }
             Sent::Reply(body) => return tell_reply(play, dest, body),
+            Sent::Request => return play.tell_sent(message),
             Sent::Other => return,
         };
-        self.tell_once(play, subject, sentence);
+        if let Some(sentence) = self.unless_told(subject, sentence) {
+            play.tell(sentence);
+        }
     }
 
     /// Tells that the node leads, and each entry of its term when it is first sent.
@@ -211,7 +218,9 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
             "You became the leader of term {term}.",
             "Vous êtes devenu le leader du mandat {term}."
         );
-        self.tell_once(play, ("leader", 0), sentence);
+        if let Some(sentence) = self.unless_told(("leader", 0), sentence) {
+            play.tell(sentence);
+        }
         for (place @ LogEnd { index, .. }, op) in append.places() {
             if place.term == term && place > self.last_told_entry {
                 self.last_told_entry = place;

@@ -3,7 +3,6 @@
 //! A history shows a mistake only if a client happens to see it. The messages show it when it is made, so
 //! [`Invariants`] checks each of them. After the faults, the nodes must elect a leader and serve requests again.
 
-mod invariants;
 #[cfg(test)]
 mod tests;
 
@@ -16,11 +15,11 @@ use tester::{
     explain::format_time,
     history::Operation,
     language::Language,
-    message::{Message, abbreviate, node_name},
+    message::Message,
     options::Options,
     rulebook::Rule,
     translate,
-    verdict::{Fact, Verdict, Violation},
+    verdict::{Verdict, Violation},
     workloads::{
         CustomWorkload, Workload, WorkloadKind,
         lin_kv::{self, LinKv},
@@ -28,13 +27,12 @@ use tester::{
     },
 };
 
-use self::invariants::{Checked, Invariants};
-use super::{messages::Sent, rules};
+use super::{invariants::Invariants, rules};
 
 pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
     name: "raft",
     create: |options| Ok(Box::new(Raft::new(options))),
-    invariants: None,
+    invariants: Some(|_| Some(Box::new(Invariants::default()))),
     reply_fields: ReplyFields::Only(&[]),
     has_refusals: true,
 });
@@ -46,17 +44,16 @@ const FINAL_REQUESTS_MAX: usize = 8;
 
 struct Raft {
     store: LinKv,
-    invariants: Invariants,
     language: Language,
     node_count: usize,
     time_limit_ns: u64,
-    /// The first message that broke a rule.
-    violation: Option<Violation>,
     started: BTreeSet<usize>,
     /// When all faults end. It is known when all nodes have answered `init`.
     healed_ns: Option<u64>,
     /// For each term, the nodes that have sent `append` or `appended` in the two seconds after that.
     active: BTreeMap<u64, BTreeSet<usize>>,
+    /// The terms of those `append` messages.
+    led_terms: BTreeSet<u64>,
     has_clients: bool,
     /// One final request of each kind that has not succeeded yet.
     unanswered: Vec<Value>,
@@ -67,14 +64,13 @@ impl Raft {
     fn new(options: &Options) -> Self {
         Self {
             store: LinKv::new(options),
-            invariants: Invariants::new(options.node_count, options.language),
             language: options.language,
             node_count: options.node_count,
             time_limit_ns: options.time_limit_ns,
-            violation: None,
             started: BTreeSet::new(),
             healed_ns: None,
             active: BTreeMap::new(),
+            led_terms: BTreeSet::new(),
             has_clients: false,
             unanswered: vec![
                 json!({ "type": "read", "key": 0 }),
@@ -90,35 +86,11 @@ impl Raft {
         Violation { rule: rule.name, guarantee, summary, ..Violation::default() }
     }
 
-    fn check_message(&mut self, node: usize, now_ns: u64, message: &Message) -> Checked {
-        let sent = Sent::parse(message, self.language).map_err(|clause| {
-            let (name, time) = (node_name(node), format_time(now_ns));
-            let body = abbreviate(&message.body, 240);
-            let sentence = translate!(
-                self.language,
-                "At {time}, {name} sent {body}, but {clause}.",
-                "À {time}, {name} a envoyé {body}, mais {clause}."
-            );
-            let text = translate!(self.language, "{name} sends {body}.", "{name} envoie {body}.");
-            (rules::FORMAT, sentence, vec![Fact { node, at_ns: now_ns, text }])
-        })?;
-        let is_after_faults = self
-            .healed_ns
-            .is_some_and(|healed_ns| (healed_ns..=healed_ns + ELECTION_NS_MAX).contains(&now_ns));
-        let is_replication =
-            matches!(sent, Sent::Append(_) | Sent::Acknowledgement { .. } | Sent::Rejection { .. });
-        if let Some(term) = sent.term().filter(|_| is_after_faults && is_replication) {
-            self.active.entry(term).or_default().insert(node);
-        }
-        self.invariants.check(node, &message.dest, now_ns, &sent)
-    }
-
     /// A single node sends no message from which its role could be seen.
     fn check_election(&self) -> Option<Violation> {
         let time = format_time(self.healed_ns.filter(|_| self.node_count > 1)?);
         let is_settled = |(term, nodes): (&u64, &BTreeSet<usize>)| {
-            nodes.len() > self.node_count / 2
-                && self.invariants.leader_of(*term).is_some_and(|leader| nodes.contains(&leader))
+            nodes.len() > self.node_count / 2 && self.led_terms.contains(term)
         };
         if self.active.iter().any(is_settled) {
             return None;
@@ -171,10 +143,16 @@ impl Workload for Raft {
         {
             self.healed_ns = Some(now_ns + self.time_limit_ns);
         }
-        if self.violation.is_none() && message.dest.starts_with('n') {
-            let broken = self.check_message(node, now_ns, message).err();
-            self.violation = broken
-                .map(|(rule, summary, facts)| Violation { facts, ..self.broken(rule, summary) });
+        let is_after_faults = self
+            .healed_ns
+            .is_some_and(|healed_ns| (healed_ns..=healed_ns + ELECTION_NS_MAX).contains(&now_ns));
+        if let Some(term) = message.body["term"].as_u64()
+            && is_after_faults
+            && message.dest.starts_with('n')
+            && matches!(message.kind(), "append" | "appended")
+        {
+            self.active.entry(term).or_default().insert(node);
+            self.led_terms.extend((message.kind() == "append").then_some(term));
         }
     }
 
@@ -202,8 +180,8 @@ impl Workload for Raft {
 
     fn check(&self, history: &[Operation], server_messages: u64) -> Verdict {
         let mut verdict = self.store.check(history, server_messages);
-        // A broken invariant is the cause of whatever the clients have seen.
-        verdict.violation = (self.violation.clone().or(verdict.violation))
+        verdict.violation = verdict
+            .violation
             .or_else(|| self.check_election())
             .or_else(|| self.check_final_requests(history));
         verdict

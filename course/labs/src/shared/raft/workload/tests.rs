@@ -6,6 +6,7 @@ use tester::{
     language::Language,
     message::{Message, node_name},
     options::Options,
+    rulebook::{Moment, Setting},
     workloads::Workload,
 };
 
@@ -38,27 +39,43 @@ fn append(node: usize, term: u64, log: &[(u64, &str)], commit: u64) -> Exchange 
     vec![(node, (node + 1) % 3, body)]
 }
 
-/// The rule that is broken if these exchanges begin at this time. It is explained in both languages.
+/// The rule that is broken if these exchanges begin at this time, with its sentence. Every message arrives, and one of
+/// the type `restart` stands for a power cut of its sender.
+fn judge(
+    start_ms: u64,
+    exchanges: &[Exchange],
+    language: Language,
+) -> Option<(&'static str, String)> {
+    let names = [0, 1, 2].map(node_name);
+    let mut raft =
+        Raft::new(&Options { language, time_limit_ns: SECOND_NS, ..Options::new(KIND, 3) });
+    let at = |node: usize, event| Moment {
+        event,
+        ..Moment::new(&names[node], &names, Setting::Run, language)
+    };
+    let mut invariants = KIND.invariants().unwrap()(&at(0, 0)).unwrap();
+    for (node, name) in names.iter().enumerate() {
+        raft.observe(node, 0, &Message::new(name, "c0", json!({ "type": "init_ok" })));
+    }
+    for (step, (from, to, body)) in exchanges.concat().into_iter().enumerate() {
+        let message = Message::new(&names[from], &names[to], body);
+        raft.observe(from, (start_ms + 100 * step as u64) * MILLISECOND_NS, &message);
+        if message.kind() == "restart" {
+            invariants.restart(&at(from, 2 * step), 0);
+        } else if let Err(violation) = invariants.send(&at(from, 2 * step), &message) {
+            return Some((violation.rule.name, violation.sentence));
+        }
+        invariants.receive(&at(to, 2 * step + 1), &message);
+    }
+    raft.check(&[], 0).violation.map(|violation| (violation.rule, violation.summary))
+}
+
+/// The same rule, which must be explained in both languages.
 fn broken_rule(start_ms: u64, exchanges: &[Exchange]) -> Option<&'static str> {
-    let [english, french] = Language::ALL.map(|language| {
-        let options = Options::new(KIND, 3);
-        let mut raft = Raft::new(&Options { language, time_limit_ns: SECOND_NS, ..options });
-        for node in 0..3 {
-            let ready = Message::new(&node_name(node), "c0", json!({ "type": "init_ok" }));
-            raft.observe(node, 0, &ready);
-        }
-        for (step, (from, to, body)) in (0..).zip(exchanges.concat()) {
-            let message = Message::new(&node_name(from), &node_name(to), body);
-            raft.observe(from, (start_ms + 100 * step) * MILLISECOND_NS, &message);
-        }
-        raft.check(&[], 0).violation
-    });
+    let [english, french] = Language::ALL.map(|language| judge(start_ms, exchanges, language));
     let (english, french) = english.zip(french)?;
-    assert!(english.summary != french.summary && english.guarantee != french.guarantee);
-    assert_eq!(english.facts.is_empty(), english.rule == "elect");
-    assert!(english.facts.iter().zip(&french.facts).all(|(one, other)| one.text != other.text));
-    assert!(english.facts.windows(2).all(|pair| pair[0].text != pair[1].text), "{english:?}");
-    Some(english.rule)
+    assert!(english.0 == french.0 && english.1 != french.1);
+    Some(english.0)
 }
 
 /// The rule that is broken if these exchanges follow the end of the faults, and a follower then answers in term 1.
@@ -78,6 +95,17 @@ fn a_vote_may_be_repeated_but_not_changed() {
     assert_eq!(broken_after(&[first_term(), vote(1, 2, 1)]), Some("one-vote"));
     assert_eq!(broken_after(&[first_term(), vote(0, 2, 1)]), Some("one-vote"));
     assert_eq!(broken_after(&[vote(0, 2, 1), first_term()]), Some("one-vote"));
+}
+
+#[test]
+fn a_power_cut_may_erase_only_a_vote_that_nobody_has_counted() {
+    let restart = |node| vec![(node, node, json!({ "type": "restart" }))];
+    let campaign = || election(2, 2, (2, 1));
+    assert_eq!(broken_after(&[first_term(), campaign(), vote(2, 1, 2)]), Some("one-vote"));
+    assert_eq!(broken_after(&[first_term(), campaign(), restart(2), vote(2, 1, 2)]), None);
+    assert_eq!(broken_after(&[first_term(), restart(1), vote(1, 2, 1)]), Some("durable-vote"));
+    assert_eq!(broken_after(&[first_term(), restart(0), vote(0, 2, 1)]), Some("durable-vote"));
+    assert_eq!(broken_after(&[first_term(), restart(0), append(0, 1, &[], 0)]), Some("majority"));
 }
 
 #[test]

@@ -1,4 +1,5 @@
-//! [`Haste`]: finds the promises that seem not to have waited for the disk. It accuses nobody: a power cut decides.
+//! [`DurabilityTracker`]: finds the promises that seem not to have waited for the disk. It judges nothing: a power cut
+//! decides.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +12,7 @@ use super::{
 
 /// For each part of the node's state, the number of records that must be flushed before it is durable.
 #[derive(Default)]
-pub(super) struct Haste {
+pub(super) struct DurabilityTracker {
     ballots: BTreeMap<Ballot, usize>,
     /// With the term of each entry.
     entries: Vec<(u64, usize)>,
@@ -25,7 +26,7 @@ pub(super) struct Haste {
     pub is_before_flush: bool,
 }
 
-impl Haste {
+impl DurabilityTracker {
     pub(super) fn begin_turn(&mut self) {
         self.promised_ballots.clear();
         (self.promised_index, self.has_received) = (0, false);

@@ -1,0 +1,208 @@
+//! [`Facts`]: what holds in every state of the node, and the events that a violation cites.
+
+use std::collections::BTreeMap;
+
+use tester::{
+    MILLISECOND_NS,
+    language::Language,
+    rulebook::{Moment, RuleViolation},
+    translate,
+};
+
+use super::{
+    Level,
+    clients::Ledger,
+    state::{ANSWER_NS, FLUSHES_NS, TIMEOUT_MAX_NS},
+};
+use crate::shared::raft::{
+    messages::LogEnd,
+    promises::{PowerCuts, Promise},
+    rules,
+};
+
+/// What a busy machine may add to any delay of a program that runs in real time.
+const REAL_TIME_SLACK_NS: u64 = 500 * MILLISECOND_NS;
+/// In real time no turn shows how often the node looks at its clock, so this period is assumed.
+const REAL_TIME_POLL_NS: u64 = 40 * MILLISECOND_NS;
+
+/// What one peer has answered in a term that the node leads.
+#[derive(Default)]
+pub(super) struct Progress {
+    /// The highest index that it has acknowledged, and the event in which it first did.
+    pub acknowledged: Option<(usize, usize)>,
+    pub answered_ns: u64,
+    /// When the node last sent it an `append`.
+    pub sent_ns: Option<u64>,
+}
+
+#[derive(Default)]
+pub(super) struct Facts {
+    pub level: Level,
+    pub language: Language,
+    pub names: Vec<String>,
+    /// The index of the node.
+    pub own: usize,
+    pub is_scene: bool,
+    pub is_real_time: bool,
+    /// In a random run, a node may be paused between two turns. There, this clock counts at most 10 ms of each gap.
+    pub now_ns: u64,
+    /// The last message that the node has received or sent, and the last one that it has received.
+    pub event: usize,
+    pub received_event: usize,
+    pub uses_disk: bool,
+    /// How often the node looks at its clock, if it has timers that do nothing.
+    pub poll_ns: u64,
+    /// The latest term in which an `append` has come, and when the first and the last one did.
+    pub followed: (u64, u64, u64),
+    /// The event of that last one.
+    pub last_append_event: Option<usize>,
+    /// The `term` and the `commit` of the last `append` that the node has sent.
+    pub announced: (u64, usize),
+    pub started_ns: u64,
+    /// By term and peer.
+    pub progress: BTreeMap<(u64, usize), Progress>,
+    /// For each peer, the latest event after which it can have confirmed the node's role.
+    pub confirmations: BTreeMap<usize, usize>,
+    /// The type of the last message to a peer that is not part of the protocol, and its event.
+    pub extension: Option<(String, usize)>,
+    pub ledger: Ledger,
+    /// The first message that had each term.
+    pub term_events: BTreeMap<u64, usize>,
+    /// The latest term that the node has vouched for.
+    pub term_promise: Option<(u64, Promise)>,
+    /// The latest term in which it has vouched for its log, with the highest index.
+    pub log_promise: Option<((u64, usize), Promise)>,
+    pub power_cuts: PowerCuts,
+}
+
+impl Facts {
+    pub(super) fn new(level: Level, at: &Moment) -> Option<Self> {
+        Some(Self {
+            level,
+            language: at.language,
+            names: at.names.clone(),
+            own: at.names.iter().position(|name| *name == at.name)?,
+            is_scene: at.is_scene(),
+            is_real_time: at.is_real_time,
+            now_ns: at.now_ns,
+            poll_ns: if at.is_real_time { REAL_TIME_POLL_NS } else { 0 },
+            started_ns: at.now_ns,
+            ..Self::default()
+        })
+    }
+
+    pub(super) fn name(&self) -> &str {
+        &self.names[self.own]
+    }
+
+    pub(super) fn peers(&self) -> impl Iterator<Item = usize> + use<> {
+        let own = self.own;
+        (0..self.names.len()).filter(move |node| *node != own)
+    }
+
+    /// How much earlier or later than the rules say a timer may fire.
+    pub(super) const fn tolerance_ns(&self) -> u64 {
+        self.poll_ns + 5 * MILLISECOND_NS
+    }
+
+    /// How much later than in virtual time any message may come.
+    pub(super) const fn slack_ns(&self) -> u64 {
+        if self.is_real_time { REAL_TIME_SLACK_NS } else { 0 }
+    }
+
+    fn of_term(&self, term: u64) -> impl Iterator<Item = &Progress> {
+        self.progress.range((term, 0)..(term + 1, 0)).map(|(_, progress)| progress)
+    }
+
+    /// The highest index that this many peers have acknowledged in the term.
+    pub(super) fn acknowledged_by(&self, term: u64, peer_count: usize) -> usize {
+        let mut indexes: Vec<usize> =
+            self.of_term(term).filter_map(|peer| Some(peer.acknowledged?.0)).collect();
+        indexes.sort_unstable();
+        indexes.iter().rev().nth(peer_count.saturating_sub(1)).copied().unwrap_or(0)
+    }
+
+    /// True if no majority has answered the last two heartbeats.
+    pub(super) fn lacks_majority(&self, term: u64) -> bool {
+        let is_recent = |peer: &&Progress| peer.answered_ns + 90 * MILLISECOND_NS > self.now_ns;
+        !self.is_scene || self.of_term(term).filter(is_recent).count() < self.names.len() / 2
+    }
+
+    pub(super) fn had_leader_lately(&self) -> bool {
+        let last_ns = self.followed.2.max(self.started_ns);
+        !self.is_scene
+            || self.is_real_time
+            || self.now_ns <= last_ns + TIMEOUT_MAX_NS + self.tolerance_ns()
+    }
+
+    /// True if the node has had the time to note the leader of this term, and no reason to doubt that it is there.
+    pub(super) const fn has_steady_leader(&self, term: u64) -> bool {
+        let (followed, first_ns, last_ns) = self.followed;
+        followed == term
+            && term > 0
+            && self.now_ns >= first_ns + FLUSHES_NS
+            && self.now_ns < last_ns + ANSWER_NS - FLUSHES_NS
+    }
+
+    /// True if the power has failed since this promise.
+    pub(super) fn precedes_restart(&self, promise: Promise) -> bool {
+        self.power_cuts.records_after(promise).is_some()
+    }
+}
+
+/// Each of these adds to a violation what it relies on.
+impl Facts {
+    /// The node had reached this term.
+    pub(super) fn with_term(&self, term: u64, violation: RuleViolation) -> RuleViolation {
+        let violation = violation.citing(self.term_events.get(&term).copied());
+        let promise = self.term_promise.filter(|(promised, _)| *promised == term);
+        let Some((_, promise)) = promise else { return violation };
+        self.power_cuts.explain((promise, rules::DURABLE_VOTE), violation, self.language)
+    }
+
+    /// The node had this entry in its log.
+    pub(super) fn with_entry(&self, entry: LogEnd, violation: RuleViolation) -> RuleViolation {
+        let violation = violation.citing(self.ledger.event_of(entry));
+        let Some((_, promise)) = self.log_promise else { return violation };
+        self.power_cuts.explain((promise, rules::DURABLE_LOG), violation, self.language)
+    }
+
+    /// These acknowledgements had reached the leader of the term.
+    pub(super) fn with_acknowledgements(
+        &self,
+        term: u64,
+        mut violation: RuleViolation,
+    ) -> RuleViolation {
+        let of_peer = |peer| self.progress.get(&(term, peer))?.acknowledged;
+        let describe = |peer: usize| {
+            let (name, index) = (&self.names[peer], of_peer(peer).map_or(0, |(index, _)| index));
+            translate!(self.language, "{index} from {name}", "{index} de {name}")
+        };
+        let indexes = self.peers().map(describe).collect::<Vec<_>>().join(", ");
+        violation.sentence += &translate!(
+            self.language,
+            " The highest acknowledgements of term {term} that had reached you were {indexes}.",
+            " Les plus hauts acquittements du mandat {term} qui vous étaient parvenus étaient {indexes}."
+        );
+        violation.citing(self.peers().filter_map(|peer| Some(of_peer(peer)?.1)))
+    }
+
+    /// The type and the event of a message that is not part of the protocol, if one was sent since this event.
+    pub(super) fn extension_since(&self, event: usize) -> Option<&(String, usize)> {
+        self.extension.as_ref().filter(|(_, sent)| *sent > event)
+    }
+
+    /// A message has been due since this event. The node may have sent one of its own in place of it.
+    pub(super) fn with_extension(&self, since: usize, violation: RuleViolation) -> RuleViolation {
+        let mut violation = violation.citing([since]);
+        let Some((kind, event)) = self.extension_since(since) else { return violation };
+        violation.sentence += &translate!(
+            self.language,
+            " You did send {kind}, but peers ignore every type that is not on the lab's page. So an extension such as \
+             pre-vote must fall back on the usual messages when nobody answers.",
+            " Vous avez bien envoyé {kind}, mais les pairs ignorent tout type absent de la page du TP. Une extension \
+             comme le pré-vote doit donc revenir aux messages habituels quand personne ne répond."
+        );
+        violation.citing([*event])
+    }
+}

@@ -1,0 +1,73 @@
+//! [`Promise`]: a message that must still hold after a power cut, and what [`PowerCuts`] have done to its records.
+
+use tester::{
+    language::Language,
+    rulebook::{Moment, Rule, RuleViolation},
+    translate,
+};
+
+/// A message by which a node has vouched for its term, its vote or its log.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Promise {
+    pub event: usize,
+    /// The type of the message.
+    kind: &'static str,
+    /// The records that the node had written by then, flushed or not.
+    records: usize,
+}
+
+impl Promise {
+    pub(super) fn new(at: &Moment, kind: &str) -> Self {
+        let kinds = ["vote", "append", "appended", "read_ok", "write_ok", "cas_ok"];
+        let kind = kinds.into_iter().find(|known| *known == kind).unwrap_or("error");
+        Self { event: at.event, kind, records: at.appended }
+    }
+}
+
+/// For each power cut of one node: the last event before it, and the number of records that it has left.
+#[derive(Default)]
+pub(super) struct PowerCuts(Vec<(usize, usize)>);
+
+impl PowerCuts {
+    pub(super) fn add(&mut self, at: &Moment) {
+        self.0.push((at.event, at.appended));
+    }
+
+    /// The records that the first power cut after this promise has left, if there was one.
+    pub(super) fn records_after(&self, promise: Promise) -> Option<usize> {
+        self.0.iter().find(|(event, _)| *event >= promise.event).map(|(_, records)| *records)
+    }
+
+    /// Cites the promise that a violation breaks. If the power has failed since, the broken rule is `durable`.
+    pub(super) fn explain(
+        &self,
+        (promise, durable): (Promise, Rule),
+        violation: RuleViolation,
+        language: Language,
+    ) -> RuleViolation {
+        let violation = violation.citing([promise.event]);
+        let Some(records) = self.records_after(promise) else { return violation };
+        let kind = promise.kind;
+        let cause = if records < promise.records {
+            translate!(
+                language,
+                "When your `{kind}` promised that, some of your records were not flushed, and a power cut erased them. \
+                 If this was among them, that message had left too early. Otherwise check how you write and \
+                 load it.",
+                "Quand votre `{kind}` l'a promis, certains de vos enregistrements attendaient un `flush`, et une \
+                 coupure les a effacés. Si cela en faisait partie, ce message était parti trop tôt. Sinon, vérifiez \
+                 comment vous l'écrivez et le rechargez."
+            )
+        } else {
+            translate!(
+                language,
+                "Your `{kind}` promised that before a power cut, which kept all records that you had written by then. \
+                 If you have forgotten it, it was not among them, or you loaded it wrongly.",
+                "Votre `{kind}` l'avait promis avant une coupure, qui a gardé tous les enregistrements écrits \
+                 jusque-là. Si vous l'avez oublié, cela n'en faisait pas partie, ou vous l'avez mal rechargé."
+            )
+        };
+        let sentence = format!("{} {cause}", violation.sentence);
+        RuleViolation { rule: durable, sentence, ..violation }
+    }
+}
