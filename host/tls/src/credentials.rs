@@ -5,6 +5,7 @@ use std::{
     fmt, fs, io,
     path::{Path, PathBuf},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::SystemTime,
 };
 
 use rustls::{
@@ -16,7 +17,7 @@ use rustls::{
     version::TLS13,
 };
 
-use crate::{certificate::Certificate, nodes_only::NodesOnly};
+use crate::{certificate::Certificate, clock::Clock, nodes_only::NodesOnly};
 
 /// The protocols that clients may choose inside TLS (ALPN, RFC 7301), the preferred one first. Clients that know both
 /// want HTTP/1.1 and JSON; gRPC clients know only HTTP/2.
@@ -128,7 +129,7 @@ pub fn client_config(
     own_certificate: Option<(&Path, &Path)>,
 ) -> Result<Arc<ClientConfig>, String> {
     let roots = roots(authority, &read(authority)?)?;
-    let builder = ClientConfig::builder_with_provider(provider())
+    let builder = ClientConfig::builder_with_details(provider(), Arc::new(Clock(SystemTime::now)))
         .with_protocol_versions(&[&TLS13])
         .map_err(describe)?
         .with_root_certificates(roots);
@@ -197,10 +198,11 @@ fn server(
     chain: Vec<CertificateDer<'static>>,
     key: PrivateKeyDer<'static>,
 ) -> Result<ServerConfig, Error> {
-    let mut config = ServerConfig::builder_with_provider(provider())
-        .with_protocol_versions(&[&TLS13])?
-        .with_client_cert_verifier(verifier)
-        .with_single_cert(chain, key)?;
+    let mut config =
+        ServerConfig::builder_with_details(provider(), Arc::new(Clock(SystemTime::now)))
+            .with_protocol_versions(&[&TLS13])?
+            .with_client_cert_verifier(verifier)
+            .with_single_cert(chain, key)?;
     // No session is resumed, so each connection is checked again: the certificate may have expired since.
     config.send_tls13_tickets = 0;
     Ok(config)

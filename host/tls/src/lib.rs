@@ -12,6 +12,7 @@
 
 mod authority;
 mod certificate;
+mod clock;
 mod credentials;
 mod nodes_only;
 mod refusal;

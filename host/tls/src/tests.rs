@@ -1,12 +1,17 @@
 //! TLS handshakes in memory: who is accepted, who is refused, and the reason that each side gets.
 
-use std::{fs, io, path::PathBuf, sync::Arc};
+use std::{
+    fs, io,
+    path::PathBuf,
+    sync::Arc,
+    time::{Duration, UNIX_EPOCH},
+};
 
 use rustls::{ClientConfig, ClientConnection, Connection, ServerConfig, ServerConnection};
 
 use crate::{
     Authority, Certificate, CertificateFiles, Credentials, IssuedCertificate, client_config,
-    describe_error,
+    clock::Clock, describe_error,
 };
 
 /// A temporary folder for the files of one test.
@@ -84,6 +89,19 @@ fn nodes_with_certificates_of_one_authority_connect() {
     let two = Credentials::open(folder.node("two", &authority, 1), false).unwrap();
     assert_eq!(handshake(one.for_dialing(), two.for_nodes()), Default::default());
     assert_eq!(one.own_certificate().name.as_deref(), Some("one"));
+}
+
+#[test]
+fn a_clock_before_1970_fails_the_handshake_without_a_panic() {
+    let folder = Folder::new("1969");
+    let node = Credentials::open(folder.node("node", &folder.authority("ca"), 1), false).unwrap();
+    let (mut client, server) = (ClientConfig::clone(&node.for_dialing()), node.for_nodes());
+    for clock in [&client.time_provider, &server.time_provider] {
+        assert!(format!("{clock:?}").starts_with("Clock"), "{clock:?}");
+    }
+    client.time_provider = Arc::new(Clock(|| UNIX_EPOCH - Duration::from_secs(1)));
+    let (error, _) = handshake(Arc::new(client), server);
+    assert!(error.contains("not valid yet"), "{error}");
 }
 
 #[test]
