@@ -247,8 +247,9 @@ pub enum Effect<Message> {
         /// The most bytes of entries to read. A single larger entry is read alone.
         bytes_max: u64,
     },
-    /// Answer a query from the tables once they contain all entries of earlier effects. This is for nodes whose
-    /// decisions depend on their data. A replicated system never needs it: its state machine decides in `apply`.
+    /// Answer a query from the tables once they contain all entries of earlier effects, and none of later ones. This
+    /// is for nodes whose decisions depend on their data. A replicated system never needs it: its state machine decides
+    /// in `apply`.
     Query {
         /// The id for [`Input::Queried`].
         id: QueryId,

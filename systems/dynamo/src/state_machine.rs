@@ -75,7 +75,11 @@ fn apply_command(tables: &mut Tables, entry: &Entry, command: Bytes) -> Result<(
         Command::Remove(hashes) => {
             hashes.iter().try_for_each(|(key, hash)| remove(tables, key, *hash))
         }
-        Command::SetClusterState(state) => store::set_cluster_state(tables, &state),
+        Command::SetClusterState(state) => {
+            // The node writes its checkpoint after each start and after the last change, also without any traffic.
+            store::delete_leftovers(tables)?;
+            store::set_cluster_state(tables, &state)
+        }
         Command::Part(part) => store::add_part(tables, &part)?
             .map_or(Ok(()), |command| apply_command(tables, entry, command)),
     }
@@ -145,5 +149,50 @@ fn remove(tables: &mut Tables, key: &Key, hash: u128) -> Result<(), FatalError> 
             store::replace(tables, key, Some(&row), Some(&Row { actor, object }))
         }
         _ => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bytes::Bytes;
+    use kernel::{NodeId, Wire};
+    use standalone::SingleReplica;
+
+    use super::{Actor, Change, Command, DynamoMachine, Key, Rules, store};
+    use crate::{message::Part, value::Kind, version_vector::RowNumber};
+
+    fn refused_change(number: u64) -> Command {
+        Command::Change {
+            key: Key { kind: Kind::Register, name: Bytes::from("key") },
+            change: Change::Delete,
+            seen: None,
+            actor: Actor { node: NodeId(1), row: RowNumber(number) },
+            rules: Rules { is_last_write_wins: false, is_format_10: true },
+            object_bytes_max: 0,
+        }
+    }
+
+    #[test]
+    fn the_next_checkpoint_deletes_a_refusal_and_the_parts_that_a_crash_has_left() {
+        let checkpoint = Command::SetClusterState(Bytes::new());
+        let part = Command::Part(Part { offset: 0, is_last: false, bytes: Bytes::from("part") });
+        for leftover in [part, refused_change(1)] {
+            let mut node = SingleReplica::<DynamoMachine>::default();
+            let digests = [&checkpoint, &leftover, &checkpoint].map(|command| {
+                node.apply_entry(kernel::EntryKind::Command, &command.to_bytes()).unwrap();
+                node.read_view().meta().digest
+            });
+            assert!(digests[0] != digests[1] && digests[0] == digests[2], "{leftover:?}");
+        }
+    }
+
+    #[test]
+    fn only_the_last_refusal_is_stored() {
+        let mut node = SingleReplica::<DynamoMachine>::default();
+        for command in [1, 2].map(refused_change) {
+            node.apply_entry(kernel::EntryKind::Command, &command.to_bytes()).unwrap();
+        }
+        let is_refused = |number| store::is_refused(&node.read_view(), RowNumber(number)).unwrap();
+        assert_eq!([1, 2].map(is_refused), [false, true]);
     }
 }

@@ -38,9 +38,6 @@ pub(crate) const REFUSED: TableId = TableId(101);
 const PARTS: TableId = TableId(108);
 const PRUNABLE: TableId = TableId(109);
 
-/// A refusal is removed when the numbers of changes are this much higher: its node has read it long before.
-const REFUSALS_KEPT: u64 = 1 << 20;
-
 /// An object on this node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Row {
@@ -284,13 +281,21 @@ pub(crate) fn discarded(view: &impl ReadTables) -> Result<Vec<(Bytes, u64)>, Fat
     rows.into_iter().map(|(bucket, count)| Ok((bucket, read_count(Some(&count))?))).collect()
 }
 
-/// Records that a change was refused, for the node that coordinates it.
+/// Records that a change was refused, for the node that coordinates it. That node reads it before the next entry.
 pub(crate) fn add_refused(tables: &mut Tables, change: RowNumber) -> Result<(), FatalError> {
-    let end = change.0.saturating_sub(REFUSALS_KEPT).to_be_bytes();
-    for (old, _) in tables.scan(REFUSED, &[], Some(&end), 8)? {
-        tables.delete(REFUSED, &old)?;
-    }
+    clear(tables, REFUSED)?;
     tables.put(REFUSED, &change.0.to_be_bytes(), &[])
+}
+
+/// Deletes the last refusal, and the parts of a command whose end was lost in a crash.
+pub(crate) fn delete_leftovers(tables: &mut Tables) -> Result<(), FatalError> {
+    clear(tables, REFUSED)?;
+    clear(tables, PARTS)
+}
+
+fn clear(tables: &mut Tables, table: TableId) -> Result<(), FatalError> {
+    let rows = tables.scan(table, &[], None, usize::MAX)?;
+    rows.iter().try_for_each(|(key, _)| tables.delete(table, key).map(drop))
 }
 
 /// True if this change was refused.
