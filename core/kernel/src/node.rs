@@ -57,9 +57,7 @@ pub trait Node {
 
     /// While disk space is short: its level, and the command in a request. Unless the level admits the command's
     /// [`growth`](crate::StateMachine::growth), the runtime refuses the request instead of passing it to the node.
-    fn limited_command<'a>(&self, _request: &'a Self::Request) -> Option<(DiskSpace, &'a Bytes)> {
-        None
-    }
+    fn limited_command<'a>(&self, request: &'a Self::Request) -> Option<(DiskSpace, &'a Bytes)>;
 }
 
 /// A node whose whole state can be saved between two inputs, to run its last inputs again.

@@ -8,7 +8,7 @@ use framework::{
     BoxFuture, Exclusion, LeaderlessNode, MetricsPage, backup::NewBackup, error::ApiError,
 };
 use host_io::{HostConfig, HostMetrics, Hosted, LinkStatus, Running, StartError};
-use kernel::{Effects, FatalError, Input, Instant, Membership, Node, NodeId};
+use kernel::{DiskSpace, Effects, FatalError, Input, Instant, Membership, Node, NodeId};
 
 use super::{LeaderlessStore, REPLICAS_DEFAULT, backup, exclusion, members, metrics, replicas_of};
 
@@ -40,6 +40,10 @@ impl Node for StoreNode {
 
     fn check(&self) {
         self.0.check();
+    }
+
+    fn limited_command<'a>(&self, request: &'a Self::Request) -> Option<(DiskSpace, &'a Bytes)> {
+        self.0.limited_command(request)
     }
 }
 

@@ -8,10 +8,10 @@ use archipel_engine::{
     Settings, SimulatedSystem, TraceEvent, run,
 };
 use kernel::{
-    AppliedResponses, Bytes, ClusterTime, DecodeError, Effect, Effects, Entry, EntryHead, EntryId,
-    EntryKind, FatalError, HardState, Index, Input, Instant, Node, NodeId, Origin, PeerId,
-    PersistNumber, ReadView, Reader, Record, Role, Session, StateMachine, TableId, Tables, Term,
-    Ticket, Wire, Writer,
+    AppliedResponses, Bytes, ClusterTime, DecodeError, DiskSpace, Effect, Effects, Entry,
+    EntryHead, EntryId, EntryKind, FatalError, HardState, Index, Input, Instant, Node, NodeId,
+    Origin, PeerId, PersistNumber, ReadView, Reader, Record, Role, Session, StateMachine, TableId,
+    Tables, Term, Ticket, Wire, Writer,
 };
 
 const TABLE: TableId = TableId(16);
@@ -212,6 +212,10 @@ impl Node for SingleNode {
 
     fn check(&self) {
         assert!(self.applied <= self.last.index);
+    }
+
+    fn limited_command<'a>(&self, _: &'a Self::Request) -> Option<(DiskSpace, &'a Bytes)> {
+        None
     }
 }
 

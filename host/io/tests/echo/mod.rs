@@ -5,10 +5,10 @@ use std::{collections::BTreeMap, time::Duration};
 
 use archipel_host_io::Boot;
 use kernel::{
-    AppliedResponses, Bytes, ClusterTime, DecodeError, Effect, Effects, Entry, EntryHead, EntryId,
-    EntryKind, FatalError, Image, Index, Input, Instant, Membership, Node, NodeId, Origin, PeerId,
-    PersistNumber, ReadView, Reader, Record, Refusal, StateMachine, TableId, Tables, Term, Ticket,
-    Wire, Writer,
+    AppliedResponses, Bytes, ClusterTime, DecodeError, DiskSpace, Effect, Effects, Entry,
+    EntryHead, EntryId, EntryKind, FatalError, Image, Index, Input, Instant, Membership, Node,
+    NodeId, Origin, PeerId, PersistNumber, ReadView, Reader, Record, Refusal, StateMachine,
+    TableId, Tables, Term, Ticket, Wire, Writer,
 };
 
 const RESEND: Duration = Duration::from_millis(50);
@@ -353,6 +353,10 @@ impl Node for Echo {
     }
 
     fn check(&self) {}
+
+    fn limited_command<'a>(&self, _: &'a Self::Request) -> Option<(DiskSpace, &'a Bytes)> {
+        None
+    }
 }
 
 /// A write that makes every state machine panic.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use dht::{Dht, Id, Request, Status};
-use kernel::{Datagram, Effect, Effects, Endpoint, Input, Instant, Node};
+use kernel::{Bytes, Datagram, DiskSpace, Effect, Effects, Endpoint, Input, Instant, Node};
 
 use super::{byzantine_node::ByzantineNode, lookup_trace::LookupTrace};
 
@@ -109,5 +109,9 @@ impl Node for Participant {
 
     fn check(&self) {
         self.dht().check();
+    }
+
+    fn limited_command<'a>(&self, request: &'a Self::Request) -> Option<(DiskSpace, &'a Bytes)> {
+        self.dht().limited_command(request)
     }
 }

@@ -21,7 +21,10 @@ mod tasks;
 
 use alloc::{collections::BTreeMap, vec::Vec};
 
-use kernel::{Datagram, Effect, Effects, Endpoint, Input, Instant, Node, PersistNumber, Ticket};
+use kernel::{
+    Bytes, Datagram, DiskSpace, Effect, Effects, Endpoint, Input, Instant, Node, PersistNumber,
+    Ticket,
+};
 
 use self::{
     external_address::ExternalAddress, maintenance::Maintenance, queries::PendingQueries,
@@ -186,6 +189,11 @@ impl Node for Dht {
         );
         assert!(self.tasks.len() <= tasks::TASKS_MAX, "the number of tasks is bounded");
         assert!(self.items.len() <= crate::storage::ITEMS_MAX, "the number of values is bounded");
+    }
+
+    /// A node of the hash table stores nothing on a disk.
+    fn limited_command<'a>(&self, _: &'a Self::Request) -> Option<(DiskSpace, &'a Bytes)> {
+        None
     }
 }
 

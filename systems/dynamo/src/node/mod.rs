@@ -553,6 +553,11 @@ impl Node for Dynamo {
             assert!(has_timer, "operation {} ends in bounded time", id.0);
         }
     }
+
+    /// The node refuses changes itself, because other replicas may have room for them.
+    fn limited_command<'a>(&self, _: &'a Self::Request) -> Option<(DiskSpace, &'a Bytes)> {
+        None
+    }
 }
 
 /// Sends a message that does not depend on a write.
