@@ -184,7 +184,8 @@ impl<N: Node> FlushThread<N> {
         FlushWork { database, flush, .. }: &FlushWork,
     ) -> Result<bool, FatalError> {
         let needed = space_at_once(database, flush);
-        if self.shared.space.is_nearly_used(needed) {
+        // The log has one more segment for a moment whenever it begins a new one. That must not use up the room.
+        if self.shared.space.is_nearly_used(needed + self.shared.limits.segment_bytes) {
             self.shared.end_backups(needed);
         }
         // On a small disk few writes may collect during a flush, so requests soon wait for it.
