@@ -132,6 +132,10 @@ impl SimulatedSystem for RestoredFromImage {
         self.plain.unrecorded_request(rng)
     }
 
+    fn growing_request(&self, bytes: u64) -> Option<Request> {
+        self.plain.growing_request(bytes)
+    }
+
     fn check_watch(&mut self, node: NodeId, view: &ReadView) -> Result<(), String> {
         self.plain.check_watch(node, view)
     }

@@ -6,7 +6,7 @@ use harness::wait_until;
 
 use crate::real::{
     cluster::start_node,
-    http::{get, post},
+    http::{get, post, send},
 };
 
 /// The quota in MiB, which the test fills.
@@ -47,4 +47,20 @@ fn deleting_keys_frees_quota_without_a_restart() {
     let files = || fs::read_dir(&tables).unwrap().count();
     wait_until("the file that was written anew is alone", || files() == 1);
     assert_eq!(get(port, "/kv/k1").status, 200);
+}
+
+#[test]
+fn stored_responses_do_not_count_towards_the_quota() {
+    let (_node, port) = start_node("kv", &["--quota-mib", "1"]);
+    let put = |key: &str, bytes: usize| {
+        post(port, "/kv", &format!(r#"{{"key":"{key}","value":"{}"}}"#, "v".repeat(bytes))).status
+    };
+    assert_eq!(put("large", (1 << 20) - 8000), 200);
+    for client in 0..200 {
+        let headers = format!("x-client-id: {client}\r\nx-serial: 1\r\n");
+        assert!(matches!(send(port, "DELETE", "/kv/none", &headers, "").status, 200 | 404));
+    }
+    let status = post(port, "/v3/maintenance/status", "{}").body;
+    assert!(status["dbSizeInUse"].as_str().unwrap().parse::<u64>().unwrap() > 1 << 20, "{status}");
+    assert_eq!(put("small", 1), 200);
 }

@@ -43,7 +43,8 @@ pub enum EntryKind {
     Command,
     /// A [`Membership`](crate::Membership), which is in force as soon as the entry is in the log.
     Configuration,
-    /// Advances cluster time, so that the state machine can expire what is due.
+    /// Advances cluster time, so that the state machine can expire what is due. It may have the leader's
+    /// [`DiskLimits`](crate::DiskLimits).
     Tick,
     /// The latest [`FormatVersion`] that the node which requested the entry can read.
     Format,
@@ -195,7 +196,7 @@ impl Entry {
         &self.0.head
     }
 
-    /// The command, the configuration or the format; empty for other kinds.
+    /// The command, the configuration, the format or the limits of a tick; otherwise empty.
     #[must_use]
     pub fn data(&self) -> &Bytes {
         &self.0.data

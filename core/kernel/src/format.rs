@@ -56,7 +56,9 @@ impl FormatVersion {
     /// 15. The first entry of a term sets the time of day, and leases keep their remaining time. Only keys and
     ///     functions count towards `maxmemory`, and published messages are not stored. A closed chat room is deleted
     ///     when its modes lapse. A journal has deletions as bitmaps. A compaction can include the current revision.
-    pub const LATEST: Self = Self(15);
+    /// 16. A tick may have the limits of the leader's disk, which refuse large results and new sessions. A chat room
+    ///     that a later operator has closed keeps the messages from before. A long delay takes its timer with it.
+    pub const LATEST: Self = Self(16);
 
     /// The format that the group writes, according to its tables.
     ///

@@ -5,7 +5,7 @@
 //!   2 Request            ticket u64 | wall_ms u64 | request
 //!   3 Timeout
 //!   4 Durable            through u64
-//!   5 Storage            1 failed, 2 full, 3 available, 4 and the level of space
+//!   5 Storage            1 failed, 2 full, 3 available, 4 and the level of space, 5 and the limits
 //!   6 Applied            index u64 | durable u64 | next deadline (0, or 1 and u64)
 //!   7 Fetched            id u64 | 1 and the entries, 2 compacted, 3 failed
 //!   8 SnapshotReady      meta | generation u64
@@ -22,7 +22,7 @@ use crate::{
     node::{FetchId, FetchOutcome, Input, QueryId},
     outcome::LogDiskStatus,
     record::SnapshotMeta,
-    space::DiskSpace,
+    space::{DiskLimits, DiskSpace},
 };
 
 impl<Message: Wire, Request: Wire> Wire for Input<Message, Request> {
@@ -163,9 +163,12 @@ impl Wire for LogDiskStatus {
             Self::Full => 2,
             Self::Available => 3,
             Self::Space(_) => 4,
+            Self::Limits(_) => 5,
         });
-        if let Self::Space(level) = self {
-            level.encode(writer);
+        match self {
+            Self::Space(level) => level.encode(writer),
+            Self::Limits(limits) => limits.encode(writer),
+            Self::Failed | Self::Full | Self::Available => {}
         }
     }
 
@@ -175,7 +178,8 @@ impl Wire for LogDiskStatus {
             2 => Self::Full,
             3 => Self::Available,
             4 => Self::Space(DiskSpace::decode(reader)?),
-            _ => return Err(DecodeError("a disk status from 1 to 4")),
+            5 => Self::Limits(DiskLimits::decode(reader)?),
+            _ => return Err(DecodeError("a disk status from 1 to 5")),
         })
     }
 }
@@ -221,6 +225,7 @@ mod tests {
             Input::DiskStatus(LogDiskStatus::Full),
             Input::DiskStatus(LogDiskStatus::Available),
             Input::DiskStatus(LogDiskStatus::Space(crate::DiskSpace::Low)),
+            Input::DiskStatus(LogDiskStatus::Limits(crate::DiskLimits::NONE)),
             Input::Applied {
                 index: Index(14),
                 durable: Index(15),

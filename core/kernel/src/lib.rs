@@ -49,9 +49,9 @@ pub use node::{Effect, Effects, FetchId, FetchOutcome, Image, Input, Node, Query
 pub use outcome::{FatalError, LogDiskStatus, Refusal};
 pub use record::{HardState, Record, SnapshotMeta};
 pub use rng::Rng;
-pub use space::{DiskSpace, Growth};
+pub use space::{DiskLimits, DiskSpace, Growth};
 pub use state_machine::{
-    AppliedResponses, StateMachine, apply_with_limit, command_name, variant_name,
+    AppliedResponses, StateMachine, apply_if, apply_with_limit, command_name, variant_name,
 };
 pub use tables::{Budget, DurableView, ReadView, TableId, Tables, TablesMeta};
 pub use time::{ClusterTime, Instant};

@@ -7,7 +7,7 @@ use crate::{
     codec::{DecodeError, Reader, Wire, Writer},
     format::FormatVersion,
     ids::{Index, NodeId},
-    space::DiskSpace,
+    space::{DiskLimits, DiskSpace},
 };
 
 /// Why a request was not executed. Except those of [`Refusal::is_final`], the same request may succeed later.
@@ -21,7 +21,7 @@ pub enum Refusal {
     Busy,
     /// A leadership transfer is in progress, which takes a moment.
     Transferring,
-    /// The disk is full. Reads and elections continue to work.
+    /// The disk is full, or has no room for the result of the command. Reads and elections continue to work.
     DiskFull,
     /// The command is larger than an entry may be.
     TooLarge {
@@ -43,6 +43,8 @@ pub enum Refusal {
     TooFewVoters,
     /// The command exceeds the work limit of an entry. All replicas have rolled it back.
     TooMuchWork,
+    /// The command has an idempotency key, and the stored ones have reached their limit.
+    TooManySessions,
 }
 
 impl Refusal {
@@ -86,6 +88,7 @@ impl fmt::Display for Refusal {
                 formatter.write_str(
 "the request reads or writes more rows than one request may, or takes too much memory")
             }
+            Self::TooManySessions => formatter.write_str("too many idempotency keys are stored"),
         }
     }
 }
@@ -101,6 +104,8 @@ pub enum LogDiskStatus {
     Available,
     /// The level of space has changed. It is ample at a start, and independent of `Full` and `Available`.
     Space(DiskSpace),
+    /// The limits have changed. There are none at a start.
+    Limits(DiskLimits),
 }
 
 /// An error after which the node must stop, because it could otherwise break a guarantee.
@@ -183,6 +188,7 @@ impl Wire for Refusal {
             Self::Stopping => writer.put_u8(10),
             Self::TooFewVoters => writer.put_u8(11),
             Self::TooMuchWork => writer.put_u8(12),
+            Self::TooManySessions => writer.put_u8(13),
         }
     }
 
@@ -200,7 +206,8 @@ impl Wire for Refusal {
             10 => Self::Stopping,
             11 => Self::TooFewVoters,
             12 => Self::TooMuchWork,
-            _ => return Err(DecodeError("a refusal kind from 1 to 12")),
+            13 => Self::TooManySessions,
+            _ => return Err(DecodeError("a refusal kind from 1 to 13")),
         })
     }
 }

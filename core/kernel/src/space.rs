@@ -6,9 +6,16 @@
 //!            │        refuses Growth::Unbounded
 //!            keeps a short log
 //! ```
-//! A command is refused before it enters the log, so replicas need not agree on any of this.
+//! These refusals come before the log, so replicas need not agree on them. How much a short command writes is only
+//! known once it is applied. So the leader also puts its [`DiskLimits`] into the log, where all replicas find them.
 
-use crate::codec::{DecodeError, Reader, Wire, Writer};
+use crate::{
+    codec::{DecodeError, Reader, Wire, Writer},
+    format::FormatVersion,
+};
+
+/// Since this format replicas enforce the [`DiskLimits`] in the log. Earlier versions ignore the data of a tick.
+pub const DISK_LIMITS_SINCE: FormatVersion = FormatVersion(16);
 
 /// How much space is left on a node's disk, compared with the reserve that it needs to delete data.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,10 +36,27 @@ pub enum DiskSpace {
 pub enum Growth {
     /// Nothing that lasts: it deletes data, or keeps the system running.
     None,
-    /// A little for data that exists, on the way to its deletion: a tombstone, a lease, a time to live.
+    /// A little for data that exists, on the way to its deletion: a lease, a time to live.
     Small,
+    /// As `Small`, or tombstones that a compaction removes. No limit applies to them: deleting has to be possible.
+    Tombstones,
     /// New data.
     Unbounded,
+}
+
+/// What fits on a node's disk. Those of the leader are the data of a tick.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct DiskLimits {
+    /// The most bytes that commands with large results may have added since the start of the log. A limit for that sum
+    /// stays right however many commands are in flight while the disk is measured.
+    pub large_growth_bytes_max: u64,
+    /// The most bytes of all sessions.
+    pub session_bytes_max: u64,
+}
+
+impl DiskLimits {
+    /// The limits of a group whose log has none.
+    pub const NONE: Self = Self { large_growth_bytes_max: u64::MAX, session_bytes_max: u64::MAX };
 }
 
 impl DiskSpace {
@@ -41,7 +65,7 @@ impl DiskSpace {
     pub fn admits(self, growth: Growth) -> bool {
         match self {
             Self::Ample | Self::Tight => true,
-            Self::Low => growth <= Growth::Small,
+            Self::Low => growth != Growth::Unbounded,
             Self::Scarce => growth == Growth::None,
         }
     }
@@ -64,6 +88,20 @@ impl Wire for DiskSpace {
             3 => Self::Low,
             4 => Self::Scarce,
             _ => return Err(DecodeError("a level of disk space from 1 to 4")),
+        })
+    }
+}
+
+impl Wire for DiskLimits {
+    fn encode(&self, writer: &mut Writer) {
+        writer.put_u64(self.large_growth_bytes_max);
+        writer.put_u64(self.session_bytes_max);
+    }
+
+    fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
+        Ok(Self {
+            large_growth_bytes_max: reader.take_u64()?,
+            session_bytes_max: reader.take_u64()?,
         })
     }
 }

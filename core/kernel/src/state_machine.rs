@@ -50,7 +50,8 @@ pub trait StateMachine: Send + 'static {
         String::new()
     }
 
-    /// How much a command can add to the tables. This decides whether a nearly full disk accepts it.
+    /// How much a command can add to the tables. This decides whether a nearly full disk accepts it, and whether
+    /// the [`DiskLimits`](crate::DiskLimits) apply. All replicas must agree on the latter, so a change needs a format.
     fn growth(_command: &Bytes) -> Growth {
         Growth::Unbounded
     }
@@ -89,13 +90,30 @@ pub fn apply_with_limit<S: StateMachine>(
     machine: &mut S,
     entry: &Entry,
     work_max: u64,
+    collectors: (&mut Tables, &mut AppliedResponses),
+) -> Result<bool, FatalError> {
+    apply_if(machine, entry, work_max, collectors, |_| true)
+}
+
+/// As [`apply_with_limit`], but also rolls a complete entry back unless `accepts` returns true for the tables after it.
+///
+/// # Errors
+/// As [`StateMachine::apply`].
+pub fn apply_if<S: StateMachine>(
+    machine: &mut S,
+    entry: &Entry,
+    work_max: u64,
     (tables, outcome): (&mut Tables, &mut AppliedResponses),
+    accepts: impl FnOnce(&Tables) -> bool,
 ) -> Result<bool, FatalError> {
     let savepoint = tables.begin_entry(work_max);
     let applied = machine.apply(entry, tables, outcome);
     // The work itself decides, because the machine may have ignored the error.
     if !tables.remove_work_limit() {
-        return applied.map(|()| true);
+        applied?;
+        if accepts(tables) {
+            return Ok(true);
+        }
     }
     tables.rollback_to(savepoint)?;
     outcome.take();

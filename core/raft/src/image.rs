@@ -12,9 +12,9 @@ use alloc::{
 use core::time::Duration;
 
 use kernel::{
-    Bytes, ClusterTime, DecodeError, DiskSpace, Entry, EntryId, FetchId, Generation, HardState,
-    Image, Incarnation, Index, Instant, Membership, NodeId, Origin, PeerId, PersistNumber, Reader,
-    Rng, Role, SnapshotMeta, Term, Ticket, Wire, Writer,
+    Bytes, ClusterTime, DecodeError, DiskLimits, DiskSpace, Entry, EntryId, FetchId, Generation,
+    HardState, Image, Incarnation, Index, Instant, Membership, NodeId, Origin, PeerId,
+    PersistNumber, Reader, Rng, Role, SnapshotMeta, Term, Ticket, Wire, Writer,
 };
 
 use crate::{message::Proposal, node::Raft};
@@ -119,6 +119,7 @@ macro_rules! as_on_the_wire {
 }
 
 as_on_the_wire!(
+    DiskLimits,
     DiskSpace,
     Entry,
     EntryId,

@@ -7,7 +7,7 @@
 use alloc::{collections::BTreeMap, vec::Vec};
 
 use kernel::{
-    Bytes, ClusterTime, DiskSpace, Effect, Effects, Entry, EntryId, FatalError, FetchId,
+    Bytes, ClusterTime, DiskSpace, Effect, Effects, Entry, EntryId, EntryKind, FatalError, FetchId,
     FetchOutcome, HardState, Index, Input, Instant, LogDiskStatus, Membership, Node, NodeId,
     PeerId, PersistNumber, Record, Rng, Role, Term,
 };
@@ -275,6 +275,9 @@ impl Raft {
             records.push(Record::Truncate(from));
         }
         for entry in &entries {
+            if matches!(entry.kind(), EntryKind::Configuration | EntryKind::Format) {
+                self.forget_logged_limits();
+            }
             self.history.append(entry);
             self.log.append(entry.clone());
         }
@@ -356,6 +359,7 @@ impl Raft {
             LogDiskStatus::Full => self.disk_full = true,
             LogDiskStatus::Available => self.disk_full = false,
             LogDiskStatus::Space(level) => self.space.own = level,
+            LogDiskStatus::Limits(limits) => self.space.limits = Some(limits),
         }
         if self.space.own != DiskSpace::Ample && !self.is_stopped {
             self.compact();

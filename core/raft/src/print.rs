@@ -93,7 +93,8 @@ impl Printer {
         let content = match entry.kind() {
             EntryKind::Noop => "noop".into(),
             EntryKind::Command => (self.command)(entry.data()),
-            EntryKind::Tick => "tick".into(),
+            EntryKind::Tick if entry.data().is_empty() => "tick".into(),
+            EntryKind::Tick => "limits".into(),
             EntryKind::Format => "format".into(),
             EntryKind::Configuration => Membership::from_bytes(entry.data().clone()).map_or_else(
                 |malformed| format!("{malformed}"),
@@ -330,6 +331,7 @@ const fn disk_status_name(fault: LogDiskStatus) -> &'static str {
         LogDiskStatus::Space(DiskSpace::Tight) => "tight",
         LogDiskStatus::Space(DiskSpace::Low) => "low",
         LogDiskStatus::Space(DiskSpace::Scarce) => "scarce",
+        LogDiskStatus::Limits(_) => "limits",
     }
 }
 

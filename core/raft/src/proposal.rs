@@ -138,6 +138,9 @@ impl Raft {
             match request {
                 Request::Command { .. } if self.disk_full => self.refuse(origin, Refusal::DiskFull),
                 Request::Command { data, session } => {
+                    if entries.is_empty() {
+                        self.log_changed_limits();
+                    }
                     self.mark_proposed(origin);
                     entries.push(self.make_command_entry(
                         origin,

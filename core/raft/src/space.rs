@@ -7,14 +7,21 @@
 //! A leader without room transfers leadership if the members with room are a quorum. A full node may still be elected,
 //! because it can be the only one with all committed entries.
 //!
+//! A leader puts the limits of its disk into a tick before it appends commands, and again when they have changed. So
+//! all replicas refuse the same commands whose results do not fit.
+//!
 //! The notice is a `ForwardReply` to incarnation 0, which no process has, so earlier versions ignore it.
 
-use alloc::collections::BTreeMap;
+use alloc::{collections::BTreeMap, vec};
 
-use kernel::{DiskSpace, Incarnation, Index, Instant, NodeId, Refusal, Ticket};
+use kernel::{
+    DiskLimits, DiskSpace, EntryKind, Incarnation, Index, Instant, NodeId, Refusal, Term, Ticket,
+    Wire,
+};
 
 use crate::{
     image::image,
+    leader::NewEntry,
     message::{ForwardOutcome, MessageBody},
     node::Raft,
     quorum,
@@ -35,6 +42,10 @@ const SHORT_RETAIN_BYTES_MAX: u64 = 4 << 20;
 pub(crate) struct GroupSpace {
     pub(crate) own: DiskSpace,
     notices: BTreeMap<NodeId, Notice>,
+    /// The limits of this replica's disk.
+    pub(crate) limits: Option<DiskLimits>,
+    /// The last limits that it has put into the log, and the term in which it did.
+    logged_limits: Option<(Term, DiskLimits)>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -110,6 +121,22 @@ impl Raft {
         voters.max_by_key(|node| leader_state.peers[node].matched)
     }
 
+    /// Appends a tick with the limits of this leader's disk, unless the log has them already.
+    pub(crate) fn log_changed_limits(&mut self) {
+        let Some(limits) = self.space.limits else { return };
+        let current = (self.hard_state.term, limits);
+        if self.space.logged_limits.replace(current) != Some(current) {
+            let index = self.log.last().index.next();
+            let tick = self.make_entry(NewEntry::of(EntryKind::Tick), &limits.to_bytes(), index);
+            self.append(None, vec![tick]);
+        }
+    }
+
+    /// Has the limits logged again after an entry that may raise the group's format. Earlier formats ignore them.
+    pub(crate) const fn forget_logged_limits(&mut self) {
+        self.space.logged_limits = None;
+    }
+
     /// Tells a member if space is short: a leader that of the group, a follower its own.
     pub(crate) fn send_space_notice(&mut self, to: NodeId) {
         let is_leader = self.leader_state().is_some();
@@ -145,6 +172,6 @@ impl Raft {
     }
 }
 
-image!(struct GroupSpace { own, notices });
+image!(struct GroupSpace { own, notices, limits, logged_limits });
 
 image!(struct Notice { level, expires_at });

@@ -27,5 +27,5 @@ pub use request_error::RequestError;
 pub use snapshot::{
     ReceiverEffect, SenderEffect, SnapshotMessage, SnapshotReceiver, SnapshotSender,
 };
-pub use space_gauge::{DiskUse, SpaceGauge};
+pub use space_gauge::{AppliedSizes, DiskUse, SpaceGauge};
 pub use startup_check::{TablesLogMismatch, check_tables_match_log};

@@ -4,6 +4,7 @@
 //! table 3   client u128 | slot u8          version u8 = 1 | time u64 | serial u64 | outcome
 //!                                          version u8 = 2 | time u64 | serial u64 | fingerprint u64 | outcome
 //! table 2   time u64 | client u128         nothing: when to check whether the client has expired
+//! table 6   nothing                        the size of both tables in bytes u64, unless it is small
 //!
 //! time      cluster time
 //! outcome   0 no response, 1 and the response, or 2 refused and rolled back
@@ -18,6 +19,9 @@
 //!
 //! A client expires after [`LIFETIME`] of cluster time without a command. A retry after that is executed again. A
 //! client that may wait so long must take a new id.
+//!
+//! The size of all sessions is limited. To delete one early would let a retry run twice, so at the limit a command that
+//! needs a new row is refused.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -26,6 +30,7 @@ use bytes::Bytes;
 use kernel::{
     ClientId, ClusterTime, DecodeError, FatalError, ReadView, Reader, Session, TableId, Tables,
     Writer,
+    tables::{each_row, pair_bytes},
 };
 use sha2::{Digest, Sha256};
 
@@ -34,6 +39,12 @@ pub const SESSIONS: TableId = TableId(3);
 
 /// When to check whether a client has expired.
 pub const EXPIRIES: TableId = TableId(2);
+
+/// The size of all sessions.
+const SIZE: TableId = TableId(6);
+
+/// Up to this size the sessions are counted at a start, which saves a write for each command.
+const COUNTED_BYTES_MAX: u64 = 1 << 20;
 
 /// The cluster time after which a client without new commands expires.
 pub const LIFETIME: Duration = Duration::from_secs(60 * 60);
@@ -85,6 +96,10 @@ pub(crate) enum DuplicateCheck {
 pub(crate) struct Sessions {
     /// The cluster time at which the next client may expire.
     next_expiry: Option<ClusterTime>,
+    /// The size of all rows in bytes.
+    bytes: u64,
+    /// The content of [`SIZE`].
+    stored_bytes: Option<u64>,
 }
 
 /// The content of a slot: the last command with a serial number for it.
@@ -105,12 +120,75 @@ const RESPONDED: u8 = 1;
 const REFUSED: u8 = 2;
 
 impl Sessions {
-    /// Reads the next expiry from the tables.
+    /// Reads the next expiry and the size from the tables.
     ///
     /// # Errors
     /// A [`FatalError`] if the tables cannot be read or are malformed.
     pub(crate) fn rebuild(view: &ReadView) -> Result<Self, FatalError> {
-        Ok(Self { next_expiry: first_expiry(&view.scan(EXPIRIES, &[], None, 1)?)? })
+        let next_expiry = first_expiry(&view.scan(EXPIRIES, &[], None, 1)?)?;
+        let stored_bytes = view.get(SIZE, &[])?.map(|row| Reader::new(row).take_u64()).transpose();
+        let stored_bytes = stored_bytes
+            .map_err(|_| FatalError::Corrupt("the size of the sessions is malformed".into()))?;
+        let bytes = stored_bytes.map_or_else(|| count_bytes(view), Ok)?;
+        Ok(Self { next_expiry, bytes, stored_bytes })
+    }
+
+    /// The size of all rows in bytes.
+    pub(crate) const fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// Stores the size if it has changed, and is too large to be counted at a start.
+    ///
+    /// # Errors
+    /// A [`FatalError`] if the tables cannot be read.
+    pub(crate) fn store_size(&mut self, tables: &mut Tables) -> Result<(), FatalError> {
+        let size = Some(self.bytes).filter(|bytes| *bytes > COUNTED_BYTES_MAX);
+        if core::mem::replace(&mut self.stored_bytes, size) == size {
+            return Ok(());
+        }
+        match size {
+            Some(bytes) => tables.put(SIZE, &[], &bytes.to_le_bytes()),
+            None => tables.delete(SIZE, &[]).map(drop),
+        }
+    }
+
+    /// True if a new command can be recorded: the sessions are below `bytes_max`, or it replaces an earlier one.
+    ///
+    /// # Errors
+    /// A [`FatalError`] if the tables cannot be read.
+    pub(crate) fn has_slot(
+        &self,
+        session: Session,
+        bytes_max: u64,
+        tables: &Tables,
+    ) -> Result<bool, FatalError> {
+        Ok(self.bytes < bytes_max
+            || tables.with_value(SESSIONS, &slot_key(session), |row| row.is_some())?)
+    }
+
+    /// The response if it may be stored. At `bytes_max`, its row must not be longer than the one that it replaces.
+    ///
+    /// # Errors
+    /// A [`FatalError`] if the tables cannot be read.
+    pub(crate) fn fitting<'r>(
+        &self,
+        session: Session,
+        response: Option<&'r Bytes>,
+        bytes_max: u64,
+        tables: &Tables,
+    ) -> Result<Option<&'r Bytes>, FatalError> {
+        if self.bytes < bytes_max {
+            return Ok(response);
+        }
+        let old_bytes =
+            tables.with_value(SESSIONS, &slot_key(session), |row| row.map_or(0, <[u8]>::len))?;
+        Ok(response.filter(|_| row(session, response, ClusterTime(0)).len() <= old_bytes))
+    }
+
+    /// Adds what the tables have grown by since `growth_before`.
+    const fn count_growth(&mut self, growth_before: i64, tables: &Tables) {
+        self.bytes = self.bytes.saturating_add_signed(tables.growth_bytes() - growth_before);
     }
 
     /// When a tick is needed, so that clients also expire in a group without commands.
@@ -184,12 +262,13 @@ impl Sessions {
         let key = slot_key(session);
         let has_expiry = tables.with_value(SESSIONS, &key, |row| row.is_some())?
             || !slots(session.client, 1, tables)?.is_empty();
+        let growth_before = tables.growth_bytes();
         tables.put(SESSIONS, &key, row)?;
-        if has_expiry {
-            Ok(())
-        } else {
-            self.schedule_expiry(session.client, now.after(LIFETIME), tables)
+        if !has_expiry {
+            self.schedule_expiry(session.client, now.after(LIFETIME), tables)?;
         }
+        self.count_growth(growth_before, tables);
+        Ok(())
     }
 
     /// Deletes clients whose last command is older than [`LIFETIME`]. Checks only a few at a time, and leaves the
@@ -206,7 +285,7 @@ impl Sessions {
             return Ok(());
         };
         // A scan from the beginning would pass all rows that were deleted since the last flush.
-        let from = next.0.to_be_bytes();
+        let (from, growth_before) = (next.0.to_be_bytes(), tables.growth_bytes());
         let rows = tables.scan(EXPIRIES, &from, None, EXPIRIES_PER_ENTRY)?;
         for (key, _) in &rows {
             let (expires_at, client) = decode_expiry(key)?;
@@ -216,6 +295,7 @@ impl Sessions {
             tables.delete(EXPIRIES, key)?;
             self.expire_client(client, now, tables)?;
         }
+        self.count_growth(growth_before, tables);
         self.next_expiry = first_expiry(&tables.scan(EXPIRIES, &from, None, 1)?)?;
         assert!(self.next_expiry.is_none_or(|later| later >= next), "clients expire in order");
         Ok(())
@@ -285,6 +365,18 @@ fn row(session: Session, response: Option<&Bytes>, now: ClusterTime) -> Vec<u8> 
     writer.put_u8(if response.is_some() { RESPONDED } else { NO_RESPONSE });
     writer.put_raw(response.map_or(&[], |response| response));
     writer.into_vec()
+}
+
+/// The size of all rows in bytes, as [`Tables::growth_bytes`] counts them: each key begins with its table.
+fn count_bytes(view: &ReadView) -> Result<u64, FatalError> {
+    let mut bytes = 0;
+    for table in [SESSIONS, EXPIRIES] {
+        each_row(view, table, (&[], None), |key, value| {
+            bytes += 1 + pair_bytes(&key, &value);
+            Ok::<_, FatalError>(())
+        })?;
+    }
+    Ok(bytes)
 }
 
 /// The first used slots of a client, at most `limit`.

@@ -1,5 +1,5 @@
-//! [`SpaceGauge`]: computes the [`DiskSpace`] of a node from the size of its files. The host and the simulator both
-//! use it.
+//! [`SpaceGauge`]: computes the [`DiskSpace`] and the [`DiskLimits`] of a node from the size of its files. The host and
+//! the simulator both use it.
 //!
 //! ```text
 //!   │ other files │ tables │ log, at least three segments │ room │ reserve │
@@ -7,7 +7,7 @@
 //! Growth is refused when the room is used up. The reserve is for what deleting needs: entries in the log, and the
 //! pages that a flush writes before it frees the old ones.
 
-use kernel::DiskSpace;
+use kernel::{DiskLimits, DiskSpace};
 
 /// A log needs the segment that it writes, the next one, and the last one until the tables contain its entries.
 const SEGMENTS_MIN: u64 = 3;
@@ -20,6 +20,21 @@ const SCALED_RESERVES_MAX: u64 = 16;
 
 /// With less room than so many times the fixed reserve, space is tight.
 const TIGHT_RESERVES: u64 = 4;
+
+/// Sessions may take one in so many bytes of the disk, and at most so many bytes.
+const DISK_PER_SESSIONS: u64 = 8;
+const SESSION_BYTES_MAX: u64 = 1 << 30;
+
+/// What an applier has counted, in bytes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct AppliedSizes {
+    /// What commands with large results have added since the start of the log.
+    pub large_growth_bytes: u64,
+    /// By how much the tables are larger than their durable part.
+    pub unflushed_bytes: u64,
+    /// The size of all sessions.
+    pub session_bytes: u64,
+}
 
 /// What a node has measured on its disk.
 #[derive(Clone, Copy, Debug)]
@@ -45,6 +60,8 @@ pub struct SpaceGauge {
     missing_log_bytes: u64,
     /// The most data since growth is refused; 0 while it is not.
     data_bytes_max: u64,
+    /// The last limits that were returned.
+    limits: Option<DiskLimits>,
 }
 
 impl SpaceGauge {
@@ -59,6 +76,7 @@ impl SpaceGauge {
             room_bytes,
             missing_log_bytes: 0,
             data_bytes_max: 0,
+            limits: None,
         }
     }
 
@@ -91,6 +109,31 @@ impl SpaceGauge {
             DiskSpace::Low | DiskSpace::Scarce => (0, self.data_bytes_max.max(disk.data_bytes)),
         };
         (core::mem::replace(&mut self.level, level) != level).then_some(level)
+    }
+
+    /// Computes the limits after [`SpaceGauge::update`], for a disk with a size of `disk_bytes`. Returns them if they
+    /// have changed by so much that this is worth an entry of the log.
+    pub fn update_limits(
+        &mut self,
+        (available_bytes, disk_bytes): (u64, u64),
+        applied: AppliedSizes,
+    ) -> Option<DiskLimits> {
+        let spare =
+            available_bytes.saturating_sub(self.kept_for_deletions() + self.reserve_bytes / 16);
+        // A flush needs up to twice the size of its rows. The rest is for the changes that are not reported.
+        let result_bytes = (spare / 5 * 2).saturating_sub(applied.unflushed_bytes);
+        let session_bytes = (disk_bytes / DISK_PER_SESSIONS).max(self.reserve_bytes / 4);
+        let limits = DiskLimits {
+            large_growth_bytes_max: applied.large_growth_bytes.saturating_add(result_bytes),
+            // Some file systems report another size each time.
+            session_bytes_max: 1 << session_bytes.clamp(1, SESSION_BYTES_MAX).ilog2(),
+        };
+        let is_similar = self.limits.is_some_and(|last| {
+            last.session_bytes_max == limits.session_bytes_max
+                && last.large_growth_bytes_max.abs_diff(limits.large_growth_bytes_max)
+                    <= result_bytes / 8
+        });
+        (!is_similar).then(|| *self.limits.insert(limits))
     }
 
     /// The level at the last measurement.
@@ -127,7 +170,7 @@ impl SpaceGauge {
 mod tests {
     use kernel::DiskSpace::{Ample, Low, Scarce, Tight};
 
-    use super::{DiskUse, SpaceGauge};
+    use super::{AppliedSizes, DiskUse, SpaceGauge};
 
     const fn disk(available_bytes: u64, data_bytes: u64) -> DiskUse {
         DiskUse { available_bytes, segments: 3, data_bytes, is_flush_waiting: false }
@@ -151,6 +194,21 @@ mod tests {
         let mut gauge = SpaceGauge::new(160, 320);
         assert_eq!(gauge.update(DiskUse { is_flush_waiting: true, ..disk(2000, 0) }), Some(Low));
         assert_eq!(gauge.update(disk(2000, 0)), Some(Ample));
+    }
+
+    #[test]
+    fn the_limit_of_large_results_follows_the_disk_and_counts_what_is_not_flushed() {
+        let mut gauge = SpaceGauge::new(160, 320);
+        let mut measure = |available_bytes, large_growth_bytes, unflushed_bytes| {
+            let applied = AppliedSizes { large_growth_bytes, unflushed_bytes, session_bytes: 0 };
+            let limits = gauge.update_limits((available_bytes, 20_000), applied);
+            limits.map(|limits| (limits.large_growth_bytes_max, limits.session_bytes_max))
+        };
+        assert_eq!(measure(10_140, 0, 0), Some((4000, 2048)));
+        assert_eq!(measure(9_640, 0, 0), None, "a small change");
+        assert_eq!(measure(10_140, 3000, 3000), None, "a result in memory leaves 1,000 bytes");
+        assert_eq!(measure(7_140, 3000, 0), Some((5800, 2048)), "it is flushed");
+        assert_eq!(measure(100, 3000, 0), Some((3000, 2048)));
     }
 
     #[test]

@@ -42,6 +42,12 @@ pub(crate) fn free_bytes(path: &Path) -> io::Result<u64> {
     Ok(stats.f_bavail.saturating_mul(stats.f_frsize))
 }
 
+/// The size of the disk that contains `path`, in bytes.
+pub(crate) fn disk_bytes(path: &Path) -> io::Result<u64> {
+    let stats = rustix::fs::statvfs(path)?;
+    Ok(stats.f_blocks.saturating_mul(stats.f_frsize))
+}
+
 /// Extends a file without content to `bytes_len`, and allocates its space without writing it.
 pub(crate) fn preallocate(file: &File, bytes_len: u64) -> io::Result<()> {
     if cfg!(target_os = "macos") {

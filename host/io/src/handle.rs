@@ -212,6 +212,12 @@ impl<N: Hosted> Handle<N> {
         self.shared.metrics.tables_used_bytes()
     }
 
+    /// The part of [`Handle::tables_used_bytes`] that the responses to requests with idempotency keys take.
+    #[must_use]
+    pub fn session_bytes(&self) -> u64 {
+        self.shared.space.applied().session_bytes
+    }
+
     /// Rewrites the database file without unused space, with the next flush. Returns the previous value of
     /// [`Handle::tables_rewritten`]; the work is done once that is larger.
     pub fn rewrite_tables(&self) -> u64 {

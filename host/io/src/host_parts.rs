@@ -153,6 +153,7 @@ where
     shared.generations.set_owner(Arc::new(NodeOwner(Arc::downgrade(shared))));
     shared.generations.insert(generation, Arc::clone(&tables));
     shared.metrics.tables_used_bytes.set(tables.bytes_after(0).unwrap_or(u64::MAX));
+    shared.space.set_applied(applier.sizes());
     shared.measure_space();
     let segments = SegmentThread { shared: Arc::clone(shared) };
     threads.spawn("segments", move || segments.run())?;

@@ -109,6 +109,10 @@ fn refusal_error(refusal: &Refusal) -> ApiError {
             ApiError::unavailable("leadership_lost", explain("Try again at once."))
         }
         Refusal::Busy => ApiError::unavailable("busy", explain("Try again in a moment.")),
+        Refusal::TooManySessions => ApiError::unavailable(
+            "busy",
+            explain("They expire within an hour. Use one X-Client-Id for many requests."),
+        ),
         Refusal::Transferring => {
             ApiError::unavailable("transferring", explain("Try again in a moment."))
         }

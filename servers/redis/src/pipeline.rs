@@ -331,8 +331,8 @@ pub(super) fn error_text(error: &RequestError) -> io::Result<String> {
             NO_MAJORITY.to_owned()
         }
         RequestError::Refused(Refusal::DiskFull) => {
-            "MISCONF The disk is full, so nothing was written. Reads still work. Delete keys or add space: see \
-             `archipel docs disks`."
+            "MISCONF The disk is full, or has no room for the result, so nothing was written. Reads still work. Delete \
+             keys or add space: see `archipel docs disks`."
                 .to_owned()
         }
         RequestError::Refused(Refusal::NotCaughtUp { .. }) => {

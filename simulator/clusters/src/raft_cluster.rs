@@ -208,6 +208,10 @@ impl<S: System> SimulatedSystem for RaftCluster<S> {
         self.system.unrecorded_request(rng)
     }
 
+    fn growing_request(&self, bytes: u64) -> Option<Request> {
+        self.system.growing_request(bytes)
+    }
+
     fn request_before(
         &self,
         call: &CallOf<Self>,

@@ -83,6 +83,11 @@ pub trait System {
         None
     }
 
+    /// A short request that adds about `bytes` to the tables, if the system has one.
+    fn growing_request(&self, _bytes: u64) -> Option<Request> {
+        None
+    }
+
     /// A request that must come before `call` when a scripted action makes it. `view` returns the tables of the node
     /// that is called, if it runs.
     fn request_before(

@@ -1,7 +1,7 @@
 //! Disks with a capacity, which the segments of a node's log and the pairs of its tables use up.
 //!
 //! A segment that does not fit is not created, and a flush that does not fit is merged with later writes. The node gets
-//! the same levels of space as on a host, from the same [`SpaceGauge`].
+//! the same levels of space and limits as on a host, from the same [`SpaceGauge`].
 
 use kernel::{
     DiskSpace, Input, LogDiskStatus, Node, NodeId, Refusal, StateMachine, Ticket,
@@ -41,25 +41,27 @@ impl<C: SimulatedSystem> Simulation<C> {
         Some(DiskUse { available_bytes, segments, data_bytes, is_flush_waiting })
     }
 
-    /// Tells a node if its level of space has changed. While space is tight, its tables are flushed at once, as the
-    /// log can only be compacted after that.
+    /// Tells a node if its level of space or its limits have changed. While space is tight, its tables are flushed at
+    /// once, as the log can only be compacted after that.
     pub(crate) fn measure_space(&mut self, node: NodeId) -> Result<(), Finding> {
-        if self.settings.disk.capacity_bytes.is_some() {
-            self.count_tables(node);
-        }
+        let Some(capacity_bytes) = self.settings.disk.capacity_bytes else { return Ok(()) };
+        self.count_tables(node);
         let Some((disk, process)) = self.disk_use(node).zip(self.process_mut(node)) else {
             return Ok(());
         };
         let changed = process.gauge.update(disk);
+        let sizes = (disk.available_bytes, capacity_bytes);
+        let limits = process.gauge.update_limits(sizes, process.applier.sizes());
         let is_tight = process.gauge.level() >= DiskSpace::Tight;
         process.log_writer.set_short_of_space(is_tight);
         if is_tight {
             self.flush_now(node);
         }
-        match changed {
-            Some(level) => self.push_input(node, Input::DiskStatus(LogDiskStatus::Space(level))),
-            None => Ok(()),
-        }
+        let changes = [limits.map(LogDiskStatus::Limits), changed.map(LogDiskStatus::Space)];
+        changes
+            .into_iter()
+            .flatten()
+            .try_for_each(|it| self.push_input(node, Input::DiskStatus(it)))
     }
 
     /// Counts the bytes of a node's durable pairs. If their disk fails, the process ends at its next use of it.

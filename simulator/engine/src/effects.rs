@@ -305,8 +305,8 @@ impl<C: SimulatedSystem> Simulation<C> {
                 self.counters.repairs += u64::from(matches!(end, AttemptResult::Answered(_)));
                 Ok(())
             }
-            Some(PendingRequest::Transfer) => {
-                self.last_transfer = Some(end);
+            Some(PendingRequest::Trial) => {
+                self.last_trial_result = Some(end);
                 Ok(())
             }
             None => Ok(()),

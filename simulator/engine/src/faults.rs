@@ -386,7 +386,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         self.trace_fault("transfer", &[node], FaultDuration::Momentary, format_args!(""));
         let request = self.system.transfer_request(to);
         let receiver = leader.filter(|_| is_cut_off).unwrap_or(node);
-        self.send_request(receiver, request, PendingRequest::Transfer)?;
+        self.send_request(receiver, request, PendingRequest::Trial)?;
         if let Some(leader) = leader.filter(|_| is_cut_off) {
             let links = self.computers.nodes().filter(|other| *other != leader);
             let links: Vec<Link> = links.map(|other| (other, leader)).collect();
@@ -421,7 +421,7 @@ impl<C: SimulatedSystem> Simulation<C> {
             self.send_request(
                 leader,
                 self.system.transfer_request(Some(node)),
-                PendingRequest::Transfer,
+                PendingRequest::Trial,
             )
         })
     }

@@ -131,6 +131,6 @@ pub(crate) enum PendingRequest {
     Change,
     /// The operator, which replaces a lost replica.
     Repair,
-    /// A transfer of leadership. Only the result of the last one is stored.
-    Transfer,
+    /// A transfer of leadership, or another request of a trial. Only the result of the last one is stored.
+    Trial,
 }

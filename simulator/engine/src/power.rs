@@ -299,7 +299,7 @@ impl<C: SimulatedSystem> Simulation<C> {
                 | PendingRequest::External(_)
                 | PendingRequest::Change
                 | PendingRequest::Repair
-                | PendingRequest::Transfer => Ok(()),
+                | PendingRequest::Trial => Ok(()),
             };
         };
         process.tickets_issued += 1;

@@ -106,6 +106,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         }
         self.run_transfer_trial()?;
         self.expect_stable_cluster()?;
+        self.run_large_result_trial()?;
         self.run_final_calls(FinalPhase::Service)?;
         self.run_final_calls(FinalPhase::Drain)?;
         self.conclude()

@@ -63,6 +63,11 @@ pub trait SimulatedSystem {
         None
     }
 
+    /// A short request that adds about `bytes` to the tables, if the system has one.
+    fn growing_request(&self, _bytes: u64) -> Option<<Self::Node as Node>::Request> {
+        None
+    }
+
     /// A request that must come before `call` when a scripted action makes it, such as one that opens a room. It is not
     /// part of the history. `view` returns the tables of the node that is called, if it runs.
     fn request_before(

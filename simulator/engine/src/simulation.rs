@@ -55,8 +55,8 @@ pub struct Simulation<C: SimulatedSystem> {
     pub(crate) victim: Option<NodeId>,
     /// Until when each new leader is isolated at once.
     pub(crate) isolates_leaders_until_ns: u64,
-    /// The result of the last transfer of leadership.
-    pub(crate) last_transfer: Option<AttemptResult>,
+    /// The result of the last request of a trial.
+    pub(crate) last_trial_result: Option<AttemptResult>,
     /// The majority that must work without the other nodes, during such a trial.
     pub(crate) trial_majority: Option<BTreeSet<NodeId>>,
     /// When a violation happened, if it is found only later.
@@ -106,7 +106,7 @@ impl<C: SimulatedSystem> Simulation<C> {
             drawn_faults: 0,
             victim,
             isolates_leaders_until_ns: 0,
-            last_transfer: None,
+            last_trial_result: None,
             trial_majority: None,
             violation_at_ns: None,
             highest_chunk: 0,

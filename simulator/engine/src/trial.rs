@@ -1,12 +1,16 @@
 //! The trials of a cluster after all faults have ended: a majority must work without the other nodes, leadership must
-//! reach the node that it is transferred to, and a leader without room must transfer it.
+//! reach the node that it is transferred to, a leader without room must transfer it, and a result that does not fit
+//! must be refused.
 
 use alloc::{collections::BTreeSet, format, vec, vec::Vec};
 
-use kernel::{DiskSpace, Input, LogDiskStatus, NodeId};
+use kernel::{
+    DiskLimits, DiskSpace, FormatVersion, Input, LogDiskStatus, NodeId, space::DISK_LIMITS_SINCE,
+};
 
 use crate::{
     clients::AttemptResult,
+    computer::RequestOf,
     faults::shuffle,
     finding::Finding,
     network::{Link, between},
@@ -34,6 +38,9 @@ const FAILURES_MAX: u64 = 40;
 
 /// The most entries that a voter may lack before leadership is transferred to it.
 const BEHIND_MAX: u64 = 100;
+
+/// The size of a result that does not fit, in bytes. All other requests of a trial together add far less.
+const LARGE_RESULT_BYTES: u64 = 1 << 20;
 
 /// The fault of a node in the minority. None of them can win an election.
 #[derive(Clone, Copy, Debug)]
@@ -231,6 +238,54 @@ impl<C: SimulatedSystem> Simulation<C> {
         self.push_input(leader, space(DiskSpace::Ample))
     }
 
+    /// Requires that a short command does not add more to the tables than the disks have room for. The limits stay, so
+    /// this is the last trial.
+    pub(crate) fn run_large_result_trial(&mut self) -> Result<(), Finding> {
+        let request = self.system.growing_request(LARGE_RESULT_BYTES);
+        let Some((request, leader)) = request.zip(self.latest_leader()) else { return Ok(()) };
+        let view = self.running_process(leader).applier.read_view();
+        let format = view.and_then(|view| FormatVersion::of_group(&view));
+        if self.counters.full_disks == 0 || !format.is_ok_and(|format| format >= DISK_LIMITS_SINCE)
+        {
+            return Ok(());
+        }
+        let nodes = self.alive();
+        self.trace_fault("full disk", &nodes, FaultDuration::Momentary, format_args!(""));
+        let limits = DiskLimits { large_growth_bytes_max: 0, ..DiskLimits::NONE };
+        for node in nodes {
+            self.push_input(node, Input::DiskStatus(LogDiskStatus::Limits(limits)))?;
+        }
+        let growth = |run: &Self| run.process(leader).map_or(0, |it| it.applier.growth_bytes());
+        let before = growth(self);
+        let result =
+            self.await_request(leader, request, "a command with a large result does not end")?;
+        let grown_bytes = u64::try_from(growth(self) - before).unwrap_or(0);
+        if matches!(result, AttemptResult::Answered(_)) && grown_bytes > LARGE_RESULT_BYTES / 2 {
+            return Err(Finding::Safety(format!(
+                "a short command has added {grown_bytes} bytes, although no disk has room for them"
+            )));
+        }
+        Ok(())
+    }
+
+    /// Sends a request, and waits for its end.
+    fn await_request(
+        &mut self,
+        node: NodeId,
+        request: RequestOf<C>,
+        problem: &str,
+    ) -> Result<AttemptResult, Finding> {
+        self.last_trial_result = None;
+        self.send_request(node, request, PendingRequest::Trial)?;
+        let deadline_ns = self.now_ns + TRIAL_TIMEOUT_NS;
+        loop {
+            if let Some(result) = self.last_trial_result.take() {
+                return Ok(result);
+            }
+            self.step_before(deadline_ns, problem)?;
+        }
+    }
+
     /// Draws a transfer: the leader, and a voter that has caught up. `None` if there is no other voter.
     fn draw_transfer(&mut self) -> Result<Option<(NodeId, NodeId)>, Finding> {
         let deadline_ns = self.now_ns + self.settings.progress_ns_max;
@@ -260,14 +315,11 @@ impl<C: SimulatedSystem> Simulation<C> {
     fn transfer_leadership(&mut self, leader: NodeId, to: NodeId) -> Result<bool, Finding> {
         let term = self.running_process(leader).term;
         self.trace_fault("transfer", &[leader], FaultDuration::Momentary, format_args!("to {to}"));
-        self.last_transfer = None;
         let request = self.system.transfer_request(Some(to));
-        self.send_request(leader, request, PendingRequest::Transfer)?;
         let deadline_ns = self.now_ns + TRIAL_TIMEOUT_NS;
-        while self.last_transfer.is_none() {
-            self.step_before(deadline_ns, "a transfer of leadership does not end")?;
-        }
-        if !matches!(self.last_transfer.take(), Some(AttemptResult::Answered(_))) {
+        let result =
+            self.await_request(leader, request, "a transfer of leadership does not end")?;
+        if !matches!(result, AttemptResult::Answered(_)) {
             return Ok(false);
         }
         while !self.oracle.has_led_after(to, term) {

@@ -334,6 +334,10 @@ impl<S: System> SimulatedSystem for ObservedCluster<S> {
         self.cluster.unrecorded_request(rng)
     }
 
+    fn growing_request(&self, bytes: u64) -> Option<Request> {
+        self.cluster.growing_request(bytes)
+    }
+
     fn request_before(
         &self,
         call: &CallOf<Self>,

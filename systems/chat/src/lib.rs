@@ -137,3 +137,6 @@ pub const MODES_SINCE: kernel::FormatVersion = kernel::FormatVersion(7);
 
 /// The first format version in which a closed room loses its history together with its modes.
 pub const GUARDED_HISTORY_SINCE: kernel::FormatVersion = kernel::FormatVersion(15);
+
+/// Since this format a lapse keeps the messages that an open room had before its operator came.
+pub const INHERITED_HISTORY_SINCE: kernel::FormatVersion = kernel::FormatVersion(16);

@@ -44,6 +44,7 @@ pub const USERS_ADDRESS: &[u8] = b"address";
 ///
 /// ```text
 /// key | key changes u64 | limit u32 | flags u8 | has masks u8 | was empty u8 | created ms u64
+/// inherited last u64, unless it is 0
 /// ```
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RoomModes {
@@ -61,6 +62,8 @@ pub struct RoomModes {
     pub was_empty: bool,
     /// When the room was created, in milliseconds since 1970; 0 if that is unknown.
     pub created_ms: u64,
+    /// The last message that everybody could read when a user became the operator of the abandoned room; 0 if none.
+    pub inherited_last: u64,
 }
 
 /// A flag of a room.
@@ -309,6 +312,9 @@ impl Wire for RoomModes {
         writer.put_u8(u8::from(self.has_masks));
         writer.put_u8(u8::from(self.was_empty));
         writer.put_u64(self.created_ms);
+        if self.inherited_last > 0 {
+            writer.put_u64(self.inherited_last);
+        }
     }
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
@@ -320,6 +326,7 @@ impl Wire for RoomModes {
             has_masks: take_flag(reader)?,
             was_empty: take_flag(reader)?,
             created_ms: reader.take_u64()?,
+            inherited_last: if reader.remaining() == 0 { 0 } else { reader.take_u64()? },
         })
     }
 }

@@ -18,7 +18,7 @@ impl Command {
             | Self::RaiseAlarm(_)
             | Self::DisarmAlarm(_) => Growth::None,
             // A deletion adds to the history, until that is compacted.
-            _ => Growth::Small,
+            _ => Growth::Tombstones,
         }
     }
 }

@@ -121,6 +121,9 @@ pub const SET_CLOCK_FORMAT: FormatVersion = FormatVersion(3);
 /// one.
 pub const TIMES_EARLY_DELAYS: FormatVersion = FormatVersion(7);
 
+/// The first format in which a long delay that ends early cancels its wall-clock timer.
+pub const CANCELS_LONG_DELAYS: FormatVersion = FormatVersion(16);
+
 /// The minimum time that a lease lasts after the start of a new term, in milliseconds, in the formats before
 /// [`kernel::lease::CARRIED_OVER_SINCE`].
 pub const TERM_GRACE_MS: u64 = 10_000;

@@ -190,7 +190,14 @@ pub(crate) fn fill_chat(address: &str) -> Vec<&'static str> {
         lines += &format!("PRIVMSG #room :line {number}, Grüße\r\n");
     }
     lines += "TOPIC #room :what it is about\r\nMODE #room +smlb 9 troll!*@*\r\nAWAY :at lunch\r\n";
+    lines += "JOIN #open\r\nPRIVMSG #open :inherited\r\nPART #open\r\n";
     talk(address, IRC, &lines);
+    let mut visitors = 0..;
+    wait_until("a visitor becomes the operator", || {
+        let nick = format!("visitor{}", visitors.next().unwrap());
+        let lines = format!("NICK {nick}\r\nUSER v 0 * :V\r\nJOIN #open\r\nPART #open\r\n");
+        talk(address, IRC, &lines).contains(&format!("@{nick}"))
+    });
     // Edited and deleted messages, and bans.
     send_json(
         address,
@@ -206,7 +213,11 @@ pub(crate) fn fill_chat(address: &str) -> Vec<&'static str> {
             json!({ "type": "ban", "room": "edits", "range": "192.0.2.0/24" }),
         ],
     );
-    vec!["GET /rooms/room/messages?limit=50", "GET /rooms/edits/messages?limit=50"]
+    vec![
+        "GET /rooms/room/messages?limit=50",
+        "GET /rooms/edits/messages?limit=50",
+        "GET /rooms/open/messages",
+    ]
 }
 
 /// Sends messages to the chat over a WebSocket, in small frames masked with zeros, and waits until all were handled.

@@ -24,6 +24,7 @@ mod memtable;
 mod merge;
 mod read_tables;
 mod read_view;
+mod result_size;
 mod scan;
 mod tree;
 mod undo;
@@ -231,6 +232,7 @@ impl Tables {
             self.undo.record(full_key, before, &self.active);
             self.count_replaced(old);
             self.replace_totals(new, old);
+            self.work.count_result(full_key, Some(value));
             Ok(())
         })
     }
@@ -250,6 +252,7 @@ impl Tables {
             assert!(is_new, "an inserted key is not in the table yet");
             self.undo.record(full_key, before, &self.active);
             self.replace_totals(new, None);
+            self.work.count_result(full_key, Some(value));
         });
     }
 
@@ -303,6 +306,7 @@ impl Tables {
                 let before = self.active.set(full_key, Write::deletion(full_key));
                 self.undo.record(full_key, before, &self.active);
                 self.replace_totals(None, old);
+                self.work.count_result(full_key, None);
             }
             Ok(old.is_some())
         })
@@ -359,6 +363,12 @@ impl Tables {
     #[must_use]
     pub const fn work(&self) -> u64 {
         self.work.used()
+    }
+
+    /// About how many bytes a flush has to write for the entry. Like its work, this is the same on every replica.
+    #[must_use]
+    pub const fn result_bytes(&self) -> u64 {
+        self.work.result_bytes()
     }
 
     /// Adds work that is no operation of the tables, such as a long computation.

@@ -6,6 +6,7 @@
 
 use core::cell::Cell;
 
+use super::result_size::ResultSize;
 use crate::{format::FormatVersion, outcome::FatalError};
 
 /// The most work of one entry, enough to delete 20 million keys of the key/value store. Such an entry keeps a node busy
@@ -35,6 +36,7 @@ pub(super) const fn write_cost(bytes: usize) -> u64 {
 pub(super) struct Meter {
     used: Cell<u64>,
     limit: u64,
+    result: ResultSize,
 }
 
 impl Default for Meter {
@@ -46,8 +48,22 @@ impl Default for Meter {
 
 impl Meter {
     /// A meter with a limit.
-    pub(super) const fn new(limit: u64) -> Self {
-        Self { used: Cell::new(0), limit }
+    pub(super) fn new(limit: u64) -> Self {
+        Self { used: Cell::new(0), limit, result: ResultSize::default() }
+    }
+
+    /// Adds a write to the result; `None` is a deletion. Without a limit there is no entry, as in a restore.
+    pub(super) fn count_result(&mut self, full_key: &[u8], value: Option<&[u8]>) {
+        match value {
+            _ if self.limit == u64::MAX => {}
+            Some(value) => self.result.put(full_key, value),
+            None => self.result.delete(full_key),
+        }
+    }
+
+    /// The size of the result in bytes.
+    pub(super) const fn result_bytes(&self) -> u64 {
+        self.result.bytes()
     }
 
     /// The work done so far.

@@ -383,6 +383,11 @@ impl Runner {
                     "full" => LogDiskStatus::Full,
                     "available" => LogDiskStatus::Available,
                     "low" => LogDiskStatus::Space(kernel::DiskSpace::Low),
+                    "limits" => LogDiskStatus::Limits(kernel::DiskLimits::NONE),
+                    "tight-limits" => LogDiskStatus::Limits(kernel::DiskLimits {
+                        large_growth_bytes_max: 0,
+                        session_bytes_max: 0,
+                    }),
                     other => return Err(format!("there is no disk status {other}").into()),
                 };
                 let header = format!("{node} disk {fault}");

@@ -12,12 +12,13 @@
 //! only once the log is durable that far.
 //!
 //! An entry that exceeds its work limit ([`WORK_MAX`](kernel::tables::WORK_MAX)) is rolled back and refused by every
-//! replica.
+//! replica. So is a command that exceeds the [`DiskLimits`](kernel::DiskLimits) in the log.
 //!
 //! A [`FatalError`] stops the applier. The faulty entry may be applied in part, so the applier neither responds nor
 //! reads nor flushes any more. The durable tables and the log are still correct.
 
 mod checkpoint;
+mod growth_limit;
 mod short;
 #[cfg(test)]
 mod tests;
@@ -30,13 +31,16 @@ use bytes::Bytes;
 use kernel::{
     AppliedResponses, ClusterTime, DurableView, Entry, EntryId, EntryKind, FatalError,
     FormatVersion, Index, Membership, Origin, PeerId, ReadView, Refusal, SnapshotMeta,
-    StateMachine, Tables, TablesMeta, Ticket, Wire, apply_with_limit, tables::Flush, wall_clock,
+    StateMachine, Tables, TablesMeta, Ticket, Wire, apply_if, space::DISK_LIMITS_SINCE,
+    tables::Flush, wall_clock,
 };
 
 use crate::{
     formats,
     sessions::{DuplicateCheck, Sessions},
+    space_gauge::AppliedSizes,
 };
+use growth_limit::{GrowthLimit, ResultFit};
 pub use short::{SHORT_WORK_MAX, ShortLimits, ShortProgress};
 use work_limit::WorkLimit;
 
@@ -104,6 +108,8 @@ enum MachineResult {
     Applied,
     /// All replicas refuse it.
     Refused,
+    /// All replicas refuse it, because its result does not fit on the leader's disk. A retry may succeed.
+    NoRoom,
     /// It exceeds the limits for short entries, and is to be applied later.
     TooLong,
 }
@@ -128,6 +134,7 @@ pub struct Applier<S> {
     /// The format that the group writes.
     format: FormatVersion,
     work_limit: WorkLimit,
+    growth_limit: GrowthLimit,
     /// Entries that are refused without being applied.
     refused: Vec<EntryId>,
     durable: Index,
@@ -137,8 +144,10 @@ pub struct Applier<S> {
     entry_bytes: u64,
     /// A flush that waits until the log is durable that far.
     waiting_flush: Option<Flush>,
-    /// The last entry of the flush in progress.
-    flushing: Option<Index>,
+    /// The last entry of the flush in progress, and the growth of the tables until then.
+    flushing: Option<(Index, i64)>,
+    /// The growth of the tables until the last durable entry, in bytes.
+    durable_growth_bytes: i64,
     /// True from a canceled flush until one succeeds. The log cannot be shortened meanwhile, so checkpoints would use
     /// up the space that is reserved for deletions.
     lacks_flush_space: bool,
@@ -169,6 +178,7 @@ impl<S: StateMachine> Applier<S> {
             term_start: ClusterTime::default(),
             format: FormatVersion::FIRST,
             work_limit: WorkLimit::default(),
+            growth_limit: GrowthLimit::NONE,
             refused: Vec::new(),
             durable,
             flush_limit: durable,
@@ -176,6 +186,7 @@ impl<S: StateMachine> Applier<S> {
             entry_bytes: 0,
             waiting_flush: None,
             flushing: None,
+            durable_growth_bytes: 0,
             lacks_flush_space: false,
             stopped: None,
         };
@@ -280,7 +291,7 @@ impl<S: StateMachine> Applier<S> {
         let flush =
             self.waiting_flush.take_if(|flush| flush.meta.applied.index <= self.flush_limit)?;
         assert!(flush.meta.applied.index > self.durable, "a flush contains new entries");
-        self.flushing = Some(flush.meta.applied.index);
+        self.flushing = Some((flush.meta.applied.index, flush.growth_bytes));
         Some(flush)
     }
 
@@ -299,11 +310,11 @@ impl<S: StateMachine> Applier<S> {
         storage: Arc<dyn DurableView>,
         outputs: &mut Vec<ApplierOutput>,
     ) {
-        let through = self.flushing.take().expect("a flush is in progress");
+        let (through, growth_bytes) = self.flushing.take().expect("a flush is in progress");
         assert!(through > self.durable, "the durable index only increases");
         assert!(through <= self.flush_limit, "the durable tables are not ahead of the durable log");
         assert!(through <= self.applied().index, "only applied entries are flushed");
-        self.durable = through;
+        (self.durable, self.durable_growth_bytes) = (through, growth_bytes);
         self.lacks_flush_space = false;
         self.tables.finish_flush(storage);
         self.view = None;
@@ -365,7 +376,7 @@ impl<S: StateMachine> Applier<S> {
             applier.tables = Tables::new(storage, meta);
             applier.entry_bytes = 0;
             applier.waiting_flush = None;
-            applier.flushing = None;
+            (applier.flushing, applier.durable_growth_bytes) = (None, 0);
             applier.rebuild()?;
             applier.finish_batch(outputs)
         })
@@ -412,6 +423,17 @@ impl<S: StateMachine> Applier<S> {
     #[must_use]
     pub const fn growth_bytes(&self) -> i64 {
         self.tables.growth_bytes()
+    }
+
+    /// The sizes that the limits of a disk depend on.
+    #[must_use]
+    pub fn sizes(&self) -> AppliedSizes {
+        let unflushed_bytes = self.growth_bytes() - self.durable_growth_bytes;
+        AppliedSizes {
+            large_growth_bytes: self.growth_limit.large_growth_bytes,
+            unflushed_bytes: u64::try_from(unflushed_bytes).unwrap_or(0),
+            session_bytes: self.sessions.bytes(),
+        }
     }
 
     /// True while a flush is in progress.
@@ -475,6 +497,7 @@ impl<S: StateMachine> Applier<S> {
         self.format = formats::group_format(&view)?;
         self.machine.rebuild(&view)?;
         self.sessions = Sessions::rebuild(&view)?;
+        self.growth_limit = GrowthLimit::read(&view)?;
         self.next_deadline = self.machine.deadline(&view)?;
         Ok(())
     }
@@ -499,11 +522,16 @@ impl<S: StateMachine> Applier<S> {
             _ => match self.run_machine(entry, short)? {
                 MachineResult::Applied => self.deliver_responses(outputs),
                 MachineResult::Refused => self.respond_with_refusal(entry, outputs),
+                MachineResult::NoRoom => self.refuse_request(entry, Refusal::DiskFull, outputs),
                 MachineResult::TooLong => return Ok(false),
             },
         }
         let work_before = self.tables.work();
         self.sessions.expire(entry.cluster_time(), &mut self.tables)?;
+        if self.format >= DISK_LIMITS_SINCE {
+            self.sessions.store_size(&mut self.tables)?;
+            self.growth_limit.update(entry, &mut self.tables)?;
+        }
         if let Some(short) = short {
             short.budget.count(self.tables.work() - work_before);
         }
@@ -529,9 +557,20 @@ impl<S: StateMachine> Applier<S> {
         if let Some(short) = short {
             self.tables.set_budget(short.budget.clone());
         }
+        let (growth_before, mut fit) = (self.tables.growth_bytes(), ResultFit::Exempt);
+        let fits = |tables: &Tables| {
+            fit = self.growth_limit.compare::<S>(entry, tables.result_bytes());
+            fit != ResultFit::TooLarge
+        };
         let collectors = (&mut self.tables, &mut self.responses);
-        if apply_with_limit(&mut self.machine, entry, limit, collectors)? {
+        if apply_if(&mut self.machine, entry, limit, collectors, fits)? {
+            if fit == ResultFit::Fits {
+                self.growth_limit.add(self.growth_bytes() - growth_before, &mut self.tables)?;
+            }
             return Ok(MachineResult::Applied);
+        }
+        if fit == ResultFit::TooLarge {
+            return Ok(MachineResult::NoRoom);
         }
         // Only the entry's own limit refuses it. The budget differs between replicas.
         if limit < work_max || short.is_some_and(|short| short.budget.is_exhausted()) {
@@ -612,7 +651,11 @@ impl<S: StateMachine> Applier<S> {
     }
 
     fn respond_with_refusal(&self, entry: &Entry, outputs: &mut Vec<ApplierOutput>) {
-        let refused = |ticket| ApplierOutput::Refused { ticket, refusal: Refusal::TooMuchWork };
+        self.refuse_request(entry, Refusal::TooMuchWork, outputs);
+    }
+
+    fn refuse_request(&self, entry: &Entry, refusal: Refusal, outputs: &mut Vec<ApplierOutput>) {
+        let refused = |ticket| ApplierOutput::Refused { ticket, refusal };
         outputs.extend(self.own_ticket(entry).map(refused));
     }
 
@@ -633,10 +676,18 @@ impl<S: StateMachine> Applier<S> {
             return Ok(true);
         };
         let ticket = self.own_ticket(entry);
+        let bytes_max = self.growth_limit.limits.session_bytes_max;
         match Sessions::check_duplicate(session, &self.tables)? {
+            DuplicateCheck::New if !self.sessions.has_slot(session, bytes_max, &self.tables)? => {
+                self.refuse_request(entry, Refusal::TooManySessions, outputs);
+            }
             DuplicateCheck::New => {
                 match self.run_machine(entry, short)? {
                     MachineResult::Applied => {}
+                    MachineResult::NoRoom => {
+                        self.refuse_request(entry, Refusal::DiskFull, outputs);
+                        return Ok(true);
+                    }
                     MachineResult::TooLong => return Ok(false),
                     MachineResult::Refused => {
                         let now = entry.cluster_time();
@@ -649,6 +700,7 @@ impl<S: StateMachine> Applier<S> {
                 let collected = self.responses.take();
                 let response = collected.iter().find(|(origin, _)| Some(*origin) == own);
                 let response = response.map(|(_, response)| response);
+                let response = self.sessions.fitting(session, response, bytes_max, &self.tables)?;
                 let now = entry.cluster_time();
                 self.sessions.record(session, (response, now), &mut self.tables)?;
                 self.push_responses(collected, outputs);

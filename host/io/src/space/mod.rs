@@ -13,11 +13,11 @@ use std::sync::{
 };
 
 use kernel::{DiskSpace, LogDiskStatus, Node, ReadView};
-use replica::{DiskUse, SpaceGauge};
+use replica::{AppliedSizes, DiskUse, SpaceGauge};
 
 use crate::{
     config::Limits,
-    file_system::{free_bytes, overwrites_in_place},
+    file_system::{disk_bytes, free_bytes, overwrites_in_place},
     folder::Layout,
     inbox::Event,
     mailbox::lock,
@@ -39,6 +39,8 @@ pub(crate) struct Space {
     ballast: Mutex<Ballast>,
     /// Held during a measurement, and while the number of segments changes.
     measuring: Mutex<()>,
+    /// What the applier has last reported.
+    applied: Mutex<AppliedSizes>,
     backups: BackupViews,
     /// True if the last flush could have had steps.
     pub(crate) allows_steps: AtomicBool,
@@ -63,6 +65,7 @@ impl Space {
             gauge: Mutex::new(SpaceGauge::new(limits.segment_bytes, reserve_bytes)),
             ballast: Mutex::new(ballast),
             measuring: Mutex::default(),
+            applied: Mutex::default(),
             backups: BackupViews::default(),
             allows_steps: AtomicBool::new(false),
             claimed_bytes: AtomicU64::new(0),
@@ -74,6 +77,15 @@ impl Space {
     /// The last measurement.
     pub(crate) fn gauge(&self) -> SpaceGauge {
         *lock(&self.gauge)
+    }
+
+    /// What the applier has last reported.
+    pub(crate) fn applied(&self) -> AppliedSizes {
+        *lock(&self.applied)
+    }
+
+    pub(crate) fn set_applied(&self, sizes: AppliedSizes) {
+        *lock(&self.applied) = sizes;
     }
 
     /// The disk space in bytes that a flush or one of its steps should need at most. Writes that were accepted and are
@@ -113,9 +125,11 @@ impl Space {
 }
 
 impl<N: Node> Shared<N> {
-    /// Measures the space, and tells the node if its level has changed.
+    /// Measures the space, and tells the node if its level or its limits have changed.
     pub(crate) fn measure_space(&self) {
         let Ok(_measuring) = self.space.measuring.try_lock() else { return };
+        // This comes first, so that writes which are flushed meanwhile count twice rather than not at all.
+        let applied = self.space.applied();
         let ballast = lock(&self.space.ballast);
         ballast.refill(self.space.ballast_bytes);
         let (Ok(free), Ok(segments)) = (free_bytes(self.layout.root()), self.layout.segments())
@@ -132,6 +146,11 @@ impl<N: Node> Shared<N> {
         let before = self.space.gauge().level();
         let changed = lock(&self.space.gauge).update(disk);
         self.metrics.disk_room_bytes.set(self.space.gauge().room_bytes());
+        let sizes = (disk.available_bytes, disk_bytes(self.layout.root()).unwrap_or(u64::MAX));
+        let limits = lock(&self.space.gauge).update_limits(sizes, applied);
+        if let Some(limits) = limits {
+            self.inbox.push(Event::Storage(LogDiskStatus::Limits(limits), String::new()));
+        }
         let Some(level) = changed else { return };
         self.inbox.push(Event::Storage(LogDiskStatus::Space(level), String::new()));
         if before < DiskSpace::Low && level >= DiskSpace::Low {

@@ -66,6 +66,11 @@ pub(crate) const fn overwrites_in_place(_: &Path) -> bool {
 }
 
 /// Only a node needs this.
+pub(crate) fn disk_bytes(_: &Path) -> io::Result<u64> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
+/// Only a node needs this.
 pub(crate) fn free_bytes(_: &Path) -> io::Result<u64> {
     Err(io::ErrorKind::Unsupported.into())
 }

@@ -13,7 +13,9 @@ pub async fn is_exceeded(server: &NodeServer, command: &Command) -> bool {
     let Some(bytes_max) = server.limits.tables_bytes_max else {
         return false;
     };
-    if !command.needs_space() || server.node.tables_used_bytes() < bytes_max {
+    // Sessions have a limit of their own, and no deletion would free their space.
+    let used_bytes = server.node.tables_used_bytes().saturating_sub(server.node.session_bytes());
+    if !command.needs_space() || used_bytes < bytes_max {
         return false;
     }
     let alarm = Alarm { kind: AlarmKind::NoSpace, member: server.node.me().node.0 };

@@ -157,4 +157,9 @@ impl System for Store {
         };
         Some(Request::Command { data: command.to_bytes(), session: None })
     }
+
+    fn growing_request(&self, bytes: u64) -> Option<Request> {
+        let call = command_args(&[b"setrange", b"large", bytes.to_string().as_bytes(), b"x"]);
+        Some(Request::Command { data: Command::Batch(batch(call)).to_bytes(), session: None })
+    }
 }

@@ -4,7 +4,7 @@
 
 use archipel_clusters::{Kv, RaftCluster, Store, System, WorkQueue};
 use engine::{ExternalResult, NodeAction, ScheduledAction, ScriptedAction, Settings, Simulation};
-use kernel::{Bytes, NodeId, Refusal, Rng, Wire};
+use kernel::{Bytes, FormatVersion, NodeId, Refusal, Rng, Wire};
 use raft::Request;
 use replica::RequestError;
 
@@ -49,8 +49,17 @@ impl<S: System> Trial<S> {
     /// Sends a command to a random node, and waits for half a second at most.
     fn send(&mut self, data: Bytes) -> Result<(), RequestError> {
         let node = NodeId(self.rng.between(1, NODES));
+        self.request(node, Request::Command { data, session: None })
+    }
+
+    fn reach_latest_format(&mut self) {
+        for node in (1..=NODES).map(NodeId) {
+            while self.request(node, Request::AnnounceFormat(FormatVersion::LATEST)).is_err() {}
+        }
+    }
+
+    fn request(&mut self, node: NodeId, request: Request) -> Result<(), RequestError> {
         self.requests += 1;
-        let request = Request::Command { data, session: None };
         self.cluster.submit_external(node, self.requests, request).unwrap();
         let deadline_ns = self.cluster.now_ns() + SECOND_NS / 2;
         assert!(
@@ -177,6 +186,21 @@ fn a_full_cluster_accepts_writes_again_with_many_seeds() {
     check_all(2..40);
 }
 
+#[test]
+fn a_result_that_is_larger_than_the_disk_is_refused() {
+    let command = store_command(["SETRANGE", "key", "600000", "x"].map(Bytes::from).into());
+    for seed in 0..2 {
+        let mut trial = Trial::<Store>::new(seed);
+        trial.reach_latest_format();
+        for _ in 0..20 {
+            assert!(trial.send(command.clone()).is_err(), "seed {seed}");
+        }
+        let accepted = trial.fill(&STORE);
+        assert!(accepted * VALUE_BYTES > CAPACITY_BYTES / 8, "seed {seed}: {accepted}");
+    }
+}
+
+/// The cluster writes the first format, which has no limits.
 #[test]
 fn deleting_a_result_that_is_larger_than_the_disk_ends_the_refusal() {
     let script = "for i=1,200 do redis.call('SET',i,string.rep('x',3000)) end";

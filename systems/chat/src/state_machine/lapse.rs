@@ -6,6 +6,8 @@
 //! open, with bans                                     the bans stay while there are messages; other modes end
 //! open                                                the modes end
 //! ```
+//! Anybody can become the operator of an abandoned open room, and close it. That must not delete what others have
+//! posted in public. So the messages that an operator has inherited stay, and only the later ones are erased.
 
 use bytes::Bytes;
 use kernel::{FatalError, FormatVersion, Tables};
@@ -16,15 +18,19 @@ use super::{
     require_access,
 };
 use crate::{
-    GUARDED_HISTORY_SINCE,
-    modes::{Flag, MaskList, RoomModes},
+    GUARDED_HISTORY_SINCE, INHERITED_HISTORY_SINCE, KEEP_LINES,
+    message::{ChatMessage, MessageKind},
+    modes::{Flag, MaskList, RoomModes, matches_user},
     readers,
     room::Role,
     store::{
-        bans, modes,
+        bans, messages, modes,
         rooms::{self, Room, RoomSettings},
     },
 };
+
+/// The sender of an erased message. No user has this nickname.
+const NOBODY: Bytes = Bytes::from_static(b"*");
 
 /// True if the group has reached [`GUARDED_HISTORY_SINCE`].
 pub(super) fn guards_history(tables: &mut Tables) -> Result<bool, FatalError> {
@@ -59,20 +65,25 @@ fn end_modes(
     limit: usize,
     tables: &mut Tables,
 ) -> Result<usize, FatalError> {
+    let mut steps = 0;
     if guards_history(tables)? {
         if is_closed(room, settings, modes, tables)? {
-            hide_history(room, settings, tables)?;
-            // The next review follows at once, and deletes the messages and the room. Until then it stays closed.
-            return Ok(limit);
+            let end = rooms::find(tables, room)?.expect("a room with settings exists").last + 1;
+            let Some(erased) = remove_messages((room, end), settings, modes, tables)? else {
+                // The next review follows at once, and deletes the messages and the room. Until then it stays closed.
+                return Ok(limit);
+            };
+            modes::remove_bans(tables, room, |mask| matches_user(mask, &[], None))?;
+            steps += erased;
         }
         if has_bans(room, tables)? {
             let RoomModes { has_masks, was_empty, created_ms, key_changes, .. } = *modes;
             let kept =
                 RoomModes { key_changes, has_masks, was_empty, created_ms, ..RoomModes::default() };
-            return modes::save(tables, room, &kept).map(|()| 0);
+            return modes::save(tables, room, &kept).map(|()| steps);
         }
     }
-    let steps = modes::clear(tables, room, limit)? + rooms::clear_roles(tables, room, limit)?;
+    steps += modes::clear(tables, room, limit)? + rooms::clear_roles(tables, room, limit)?;
     bans::clear(tables, room)?;
     settings.is_private = false;
     Ok(steps)
@@ -97,18 +108,57 @@ fn has_bans(room: &Bytes, tables: &Tables) -> Result<bool, FatalError> {
         || !rooms::with_role(tables, room, Role::Banned)?.is_empty())
 }
 
-fn hide_history(
-    name: &Bytes,
+/// Removes the messages before `end`, except inherited ones. Returns how many were erased among those, or `None` if
+/// there are none and all were hidden.
+fn remove_messages(
+    (name, end): (&Bytes, u64),
     settings: &mut RoomSettings,
+    modes: &RoomModes,
     tables: &mut Tables,
-) -> Result<(), FatalError> {
-    settings.clear_topic();
+) -> Result<Option<usize>, FatalError> {
     let room = rooms::find(tables, name)?.expect("a room with settings exists");
-    rooms::save(tables, name, &Room { first: room.last + 1, ..room })
+    let later = modes.inherited_last + 1..end;
+    // More messages would have displaced the inherited ones in a room with the usual retention.
+    if later.start <= room.first || end.saturating_sub(later.start) > KEEP_LINES.into() {
+        settings.clear_topic();
+        return rooms::save(tables, name, &Room { first: end, ..room }).map(|()| None);
+    }
+    let mut erased = 0;
+    for number in later {
+        let message = erase(name, number, tables)?;
+        match message.kind {
+            MessageKind::Topic => settings.clear_topic(),
+            // Its new text was written in the closed room.
+            MessageKind::Edit if message.reply_to >= room.first => {
+                erase(name, message.reply_to, tables)?;
+            }
+            _ => {}
+        }
+        erased += 1;
+    }
+    Ok(Some(erased))
+}
+
+/// Replaces a message by a deleted one without a sender, and returns it. Numbers have no gaps, so its row stays.
+fn erase(room: &Bytes, number: u64, tables: &mut Tables) -> Result<ChatMessage, FatalError> {
+    let message =
+        messages::find(tables, room, number)?.expect("a room has all messages from its first");
+    let erased = ChatMessage {
+        kind: MessageKind::Message,
+        user: NOBODY,
+        text: Bytes::new(),
+        subject: Bytes::new(),
+        reply_to: 0,
+        fields: Default::default(),
+        edited_ms: message.time_ms,
+        ..message
+    };
+    messages::replace(tables, room, number, &erased)?;
+    Ok(message)
 }
 
 /// Prepares an abandoned room for a user who becomes its operator. The messages that they may not read yet are deleted,
-/// and the time until the modes lapse begins anew.
+/// those of an open room are inherited, and the time until the modes lapse begins anew.
 pub(super) fn before_takeover(
     (room, user): (&Bytes, &Bytes),
     tables: &mut Tables,
@@ -118,14 +168,20 @@ pub(super) fn before_takeover(
     }
     let (stored_room, details) = require_access(tables, room, user)?;
     let first = readers::first_readable(tables, &details, user)?;
+    let before = modes::find(tables, room)?.unwrap_or_default();
     if first > stored_room.first {
-        rooms::save(tables, room, &Room { first, ..stored_room })?;
         let mut settings = rooms::settings(tables, room)?;
-        settings.clear_topic();
+        remove_messages((room, first), &mut settings, &before, tables)?;
         rooms::save_settings(tables, room, &settings)?;
     }
-    if let Some(modes) = modes::find(tables, room)?.filter(|modes| modes.was_empty) {
-        modes::save(tables, room, &RoomModes { was_empty: false, ..modes })?;
+    let mut modes = RoomModes { was_empty: false, ..before.clone() };
+    if tables.group_format()? >= INHERITED_HISTORY_SINCE
+        && !is_closed(room, &rooms::settings(tables, room)?, &modes, tables)?
+    {
+        modes.inherited_last = stored_room.last;
+    }
+    if modes != before {
+        modes::save(tables, room, &modes)?;
     }
     Ok(())
 }

@@ -50,6 +50,26 @@ impl Chat {
         }
     }
 
+    /// The senders and texts of the messages that a user can read.
+    fn texts(&self, user: &'static str) -> Vec<(Bytes, Bytes)> {
+        let (user, range) = (Bytes::from(user), HistoryRange::After(0));
+        let query = Query::History { room: ROOM, user, range, limit: 0 };
+        let Response::Page(page) = query.respond(&self.0.read_view()).unwrap() else {
+            panic!("the user can read the room")
+        };
+        page.messages.into_iter().map(|(_, message)| (message.user, message.text)).collect()
+    }
+
+    /// Lets a new owner of the nickname `vic` enter the abandoned room.
+    fn take_over(&mut self, client: u128) {
+        self.abandon();
+        self.0.wait_ms(1000);
+        self.claim("vic", client);
+        self.enter("vic", "").unwrap();
+        self.report("vic", PresenceChange::Present(PresenceStatus::Online));
+        assert_eq!(self.role("vic"), Some(Role::Operator));
+    }
+
     /// The names and topics in the public list of rooms.
     fn listed(&self) -> Vec<(Bytes, Bytes)> {
         let query = Query::Rooms { user: Bytes::new(), after: Bytes::new(), limit: 0 };
@@ -75,6 +95,37 @@ fn a_closed_room_is_deleted_when_its_modes_lapse() {
         chat.enter("anna", "").unwrap();
         assert_eq!((chat.role("anna"), chat.history("anna")), (Some(Role::Operator), vec![]));
     }
+}
+
+const ERASED: (Bytes, Bytes) = (Bytes::from_static(b"*"), Bytes::new());
+
+#[test]
+fn a_visitor_who_closes_an_open_room_deletes_only_what_is_posted_from_then_on() {
+    for mode in [INVITE_ONLY, KEY, Mode::Flag(Flag::Secret, true), mask(MaskList::Bans, "*!*@*")] {
+        let mut chat = Chat::with_history(&[]);
+        let public = chat.texts("");
+        chat.take_over(9);
+        chat.mode("vic", mode.clone()).unwrap();
+        chat.change("vic", RoomChange::Topic(Bytes::from("secret"))).unwrap();
+        chat.say("vic").unwrap();
+        chat.abandon();
+        chat.wait_hours(2);
+        assert_eq!(chat.texts(""), [&public[..], &[ERASED; 2]].concat(), "{mode:?}");
+        assert_eq!(chat.listed(), [(ROOM, Bytes::new())]);
+        chat.take_over(10);
+    }
+}
+
+#[test]
+fn a_visitor_cannot_delete_an_open_history_by_coming_back_with_a_mask() {
+    let mut chat = Chat::with_history(&[]);
+    let public = chat.texts("");
+    chat.take_over(9);
+    chat.change("vic", RoomChange::Modes(vec![INVITE_ONLY, mask(MaskList::Invited, "vic!*@*")]))
+        .unwrap();
+    chat.say("vic").unwrap();
+    chat.take_over(10);
+    assert_eq!(chat.texts("vic"), [&public[..], &[ERASED]].concat());
 }
 
 #[test]

@@ -520,9 +520,11 @@ impl Node for Dynamo {
                 effects.push(Effect::Stop(FatalError::Storage("a write of the log failed".into())));
             }
             Input::DiskStatus(LogDiskStatus::Space(level)) => self.set_space(level, effects),
-            Input::DiskStatus(status) => self.is_disk_full = status == LogDiskStatus::Full,
+            Input::DiskStatus(LogDiskStatus::Full) => self.is_disk_full = true,
+            Input::DiskStatus(LogDiskStatus::Available) => self.is_disk_full = false,
             // These are for nodes that replicate their log.
             Input::Fetched { .. }
+            | Input::DiskStatus(LogDiskStatus::Limits(_))
             | Input::WallClock { .. }
             | Input::SnapshotReady { .. }
             | Input::SnapshotSent { .. }

@@ -182,7 +182,7 @@ fn check_timers(
     each_row(view, TIMERS, (&[], None), |key, _| {
         let timer = timers::decode(&key)?;
         if matches!(timer.2, TimerEvent::WallClockDelay(..)) {
-            // This timer stays until it fires, whatever happens to its task.
+            // This timer may stay until it fires, whatever happens to its task.
             return Ok(());
         }
         // A time beyond the end of cluster time saturates. Such a timer never fires, so it needs no deadline.

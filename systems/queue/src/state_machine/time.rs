@@ -114,7 +114,7 @@ fn fire_timer(
             return Ok(1);
         }
         TimerEvent::WallClockDelay(id, until) => {
-            timers::remove(tables, TimerKind::WallClock, fires_at, &event)?;
+            timers::remove_by_wall_clock(tables, fires_at, &event)?;
             // The task may have been kicked or delayed again since then.
             if let Some(task) = task_at(tables, id, cluster_time)?
                 && task.state == (State::Delayed { until })

@@ -5,13 +5,12 @@ use kernel::{ClusterTime, FatalError, Tables};
 
 use super::{
     attempts,
-    counters::{self, WALL_CLOCK_OFFSET},
     held_tasks::{HELD, held_key},
     queues::{self, Queue},
     ready,
     tasks::{self, KEYS, PAYLOADS, RESULTS, TASKS},
     timers::{self, TimerEvent, TimerKind},
-    waiting::{self, BURIED, DELAYED, buried_key, delayed_key},
+    waiting::{self, BURIED, buried_key},
 };
 use crate::{
     URGENT_BELOW,
@@ -134,18 +133,7 @@ fn add_to_indexes(
     }
     match task.state {
         State::Ready => ready::add(tables, id, task)?,
-        State::Delayed { until } => {
-            tables.insert(DELAYED, &delayed_key(&task.queue, until, id), &[]);
-            if let Some(offset_ns) = counters::find(tables, WALL_CLOCK_OFFSET)? {
-                let fires_at = ClusterTime(until.0.saturating_add(offset_ns));
-                timers::add(
-                    tables,
-                    TimerKind::WallClock,
-                    fires_at,
-                    &TimerEvent::WallClockDelay(id, until),
-                )?;
-            }
-        }
+        State::Delayed { until } => waiting::add_delayed(tables, (&task.queue, id), until)?,
         State::Reserved { holder: Some(holder), .. } => {
             tables.insert(HELD, &held_key(holder, id), &[]);
         }
@@ -166,9 +154,7 @@ fn remove_from_indexes(
 ) -> Result<(), FatalError> {
     match task.state {
         State::Ready => ready::remove(tables, id, task)?,
-        State::Delayed { until } => {
-            waiting::remove(tables, DELAYED, &delayed_key(&task.queue, until, id))?;
-        }
+        State::Delayed { until } => waiting::remove_delayed(tables, (&task.queue, id), until)?,
         State::Reserved { holder: Some(holder), .. } => {
             waiting::remove(tables, HELD, &held_key(holder, id))?;
         }

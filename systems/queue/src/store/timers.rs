@@ -10,10 +10,10 @@
 //!    3    | wall clock           |    5     | task | end in cluster time u64   a delay ends
 //! ```
 //! Timers that usually fire and timers that are usually cancelled, because their task is completed before, are stored
-//! separately. Timers of kind 3 use the wall clock and are never cancelled; when they fire, their task is usually ready
-//! already. For each kind, a counter has a lower bound for its first timer. So an entry reads one number for each kind
-//! to see that no timer is due, and a scan can start behind deleted timers. The many cancelled timers are skipped only
-//! once, and never in the search for a delay.
+//! separately. Timers of kind 3 use the wall clock, and are cancelled only for long delays; when they fire, their task
+//! is usually ready already. For each kind, a counter has a lower bound for its first timer. So an entry reads one
+//! number for each kind to see that no timer is due, and a scan can start behind deleted timers. The many cancelled
+//! timers are skipped only once, and never in the search for a delay.
 
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -43,7 +43,7 @@ pub(crate) enum TimerKind {
     LikelyToFire,
     /// It is usually cancelled before it fires.
     LikelyCancelled,
-    /// It fires by the wall clock, and is never cancelled.
+    /// It fires by the wall clock.
     WallClock,
 }
 
@@ -125,6 +125,15 @@ pub(crate) fn remove(
     let existed = tables.delete(TIMERS, &timer_key(kind, fires_at, event))?;
     assert!(existed, "each timer must exist");
     Ok(())
+}
+
+/// Removes a timer by the wall clock, unless it is gone: it can be cancelled by the same entry in which it fires.
+pub(crate) fn remove_by_wall_clock(
+    tables: &mut Tables,
+    fires_at: ClusterTime,
+    event: &TimerEvent,
+) -> Result<(), FatalError> {
+    tables.delete(TIMERS, &timer_key(TimerKind::WallClock, fires_at, event)).map(drop)
 }
 
 /// A lower bound for the time at which the next timer fires; `None` if there is no timer.

@@ -2,16 +2,28 @@
 //! were buried.
 //!
 //! ```text
-//! queue | until u64 | task u64 ─▶ nothing        numbers are big-endian
+//! queue | until u64 | task u64 ─▶ when its wall-clock timer fires u64, or nothing
 //! queue | position u64         ─▶ task u64
 //! ```
+//! Numbers are big-endian.
 
 use alloc::vec::Vec;
 
 use kernel::{ClusterTime, DecodeError, FatalError, TableId, Tables};
 
-use super::{ReadTables, corrupt, last_number, last_task, name_key, prefix_end, queues};
-use crate::task::TaskId;
+use super::{
+    ReadTables, corrupt,
+    counters::{self, WALL_CLOCK_OFFSET},
+    last_number, last_task, name_key, prefix_end, queues,
+    timers::{self, TimerEvent, TimerKind},
+};
+use crate::{
+    CANCELS_LONG_DELAYS,
+    task::{TaskId, add_ms},
+};
+
+/// The wall-clock timer of a delay up to this length is never cancelled, because it soon fires. In milliseconds.
+const SHORT_DELAY_MS: u64 = 3_600_000;
 
 /// The delayed tasks of each queue.
 pub(crate) const DELAYED: TableId = TableId(41);
@@ -24,6 +36,38 @@ pub(crate) fn delayed_key(queue: &[u8], until: ClusterTime, id: TaskId) -> Vec<u
     key.extend_from_slice(&until.0.to_be_bytes());
     key.extend_from_slice(&id.to_key());
     key
+}
+
+/// Adds the row of a delayed task, and the timer that ends the delay by the wall clock.
+pub(crate) fn add_delayed(
+    tables: &mut Tables,
+    (queue, id): (&[u8], TaskId),
+    until: ClusterTime,
+) -> Result<(), FatalError> {
+    let offset_ns = counters::find(tables, WALL_CLOCK_OFFSET)?;
+    let fires_at = offset_ns.map(|offset_ns| ClusterTime(until.0.saturating_add(offset_ns)));
+    let is_long = until > add_ms(tables.meta().cluster_time, SHORT_DELAY_MS)
+        && tables.group_format()? >= CANCELS_LONG_DELAYS;
+    let row = fires_at.filter(|_| is_long).map(|fires_at| fires_at.0.to_be_bytes());
+    tables.insert(DELAYED, &delayed_key(queue, until, id), row.as_ref().map_or(&[], |row| row));
+    fires_at.map_or(Ok(()), |fires_at| {
+        timers::add(tables, TimerKind::WallClock, fires_at, &TimerEvent::WallClockDelay(id, until))
+    })
+}
+
+/// Removes the row of a delayed task. The timer of a long delay goes too, or it could outlast its task by years.
+pub(crate) fn remove_delayed(
+    tables: &mut Tables,
+    (queue, id): (&[u8], TaskId),
+    until: ClusterTime,
+) -> Result<(), FatalError> {
+    let key = delayed_key(queue, until, id);
+    let row = tables.without_counting(|tables| tables.get(DELAYED, &key))?;
+    if let Some(row) = row.filter(|row| !row.is_empty()) {
+        let fires_at = ClusterTime(last_number(&row)?);
+        timers::remove_by_wall_clock(tables, fires_at, &TimerEvent::WallClockDelay(id, until))?;
+    }
+    remove(tables, DELAYED, &key)
 }
 
 /// The row key of a dead letter.

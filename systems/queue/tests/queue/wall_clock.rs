@@ -73,6 +73,25 @@ fn a_delay_from_before_the_first_clock_ends_in_time_after_an_outage() {
 }
 
 #[test]
+fn a_long_delay_leaves_no_timer_behind() {
+    const DAY_MS: u64 = 86_400_000;
+    let mut store = Store::of_format(FormatVersion::LATEST);
+    set_clock(&mut store, 0);
+    for delay_ms in [DAY_MS, 365 * DAY_MS] {
+        store.apply(&put(Schedule::AfterMs(delay_ms), PRIORITY_NORMAL));
+    }
+    // Both timers of the first task are due in one tick.
+    store.wait_ms(DAY_MS);
+    store.run_ticks();
+    assert_eq!(ready(&store), 1);
+    // After an outage, the time of the timer no longer follows from the clock.
+    set_clock(&mut store, 20_000);
+    store.apply(&Command::Delete { task: TaskId(2), claim: None });
+    assert_eq!(store.read_view().scan(kernel::TableId(45), &[], None, 9).unwrap(), []);
+    store.check();
+}
+
+#[test]
 fn many_early_delays_are_timed_in_steps() {
     const TASKS: u32 = 2500;
     let mut store = Store::new();

@@ -120,6 +120,13 @@ impl Trial {
         wait_for_within(FLUSH_WAIT_MAX, what, || send(self).ok())
     }
 
+    /// Waits until the disk has all that is applied now.
+    fn wait_until_flushed(&self) {
+        let applied = self.node.cluster.status(0).unwrap()["applied"].as_u64().unwrap();
+        let is_flushed = || self.node.cluster.metric(0, "archipel_tables_durable_index") >= applied;
+        wait_for_within(FLUSH_WAIT_MAX, "a flush", || is_flushed().then_some(()));
+    }
+
     fn room_bytes(&self) -> u64 {
         self.node.cluster.metric(0, ROOM)
     }

@@ -1,5 +1,7 @@
 //! The replicated store, in which a short command can write more than the disk has.
 
+use std::thread;
+
 use harness::wait_until;
 
 use super::{DiskFull, Trial, VALUE_BYTES, Workload, check, filler, recover};
@@ -81,20 +83,39 @@ fn deleting_ends_a_full_disk() {
 
 #[test]
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]
-fn a_copy_that_does_not_fit_is_kept_until_it_is_deleted() {
+fn a_result_that_does_not_fit_is_refused() {
     let mut trial = Trial::start(Store::SYSTEM, 1);
     let item = filler(VALUE_BYTES);
     for _ in 0..1400 {
         execute(&trial, &["RPUSH", "list", &item]).unwrap();
     }
-    execute_line(&trial, "COPY list copy").unwrap();
-    trial.node.restart();
-    wait_until("growth is refused", || execute_line(&trial, "SET a b").is_err());
-    assert_eq!(execute_line(&trial, "LLEN copy").unwrap(), Reply::Integer(1400));
-    execute_line(&trial, "DEL copy").unwrap();
-    trial.when_accepted("another copy", |trial| execute_line(trial, "COPY list copy"));
-    assert_eq!(execute_line(&trial, "LLEN copy").unwrap(), Reply::Integer(1400));
+    let script = ["EVAL", SCRIPT, "0", "1000", "64000", "result"];
+    for _ in 0..2 {
+        for line in ["COPY list copy", "SORT list BY none STORE copy", "SETRANGE copy 60000000 x"] {
+            assert!(execute_line(&trial, line).is_err(), "{line}");
+        }
+        assert!(execute(&trial, &script).is_err());
+        assert_eq!(execute_line(&trial, "DBSIZE").unwrap(), Reply::Integer(1));
+        execute_line(&trial, "RPUSH list more").unwrap();
+        trial.node.restart();
+    }
+    execute_line(&trial, "LTRIM list 0 199").unwrap();
+    trial.when_accepted("a copy that fits", |trial| execute_line(trial, "COPY list copy"));
+    assert_eq!(execute_line(&trial, "LLEN copy").unwrap(), Reply::Integer(200));
     recover(&mut trial, &mut Store);
+}
+
+#[test]
+#[ignore = "needs root: `cargo xtask ci --only real` runs it"]
+fn results_that_fit_one_by_one_do_not_exceed_the_disk_together() {
+    let trial = &Trial::start(Store::SYSTEM, 1);
+    let write = |id| execute_line(trial, &format!("SETRANGE result{id} 20000000 x")).is_ok();
+    let accepted = thread::scope(|scope| {
+        let clients = Vec::from_iter((0..12).map(|id| scope.spawn(move || write(id))));
+        clients.into_iter().map(|client| u64::from(client.join().unwrap())).sum::<u64>()
+    });
+    assert!(accepted < 8, "{accepted} results of 20 MB were accepted");
+    trial.wait_until_flushed();
 }
 
 #[test]
@@ -104,7 +125,8 @@ fn small_keys_that_need_a_page_each_can_be_deleted() {
     for batch in 0..140 {
         execute(&trial, &["EVAL", SCRIPT, "0", "200", "4000", &batch.to_string()]).unwrap();
     }
-    execute(&trial, &["EVAL", SCRIPT, "0", "60000", "100", "small"]).unwrap();
+    let script = ["EVAL", SCRIPT, "0", "60000", "100", "small"];
+    trial.when_accepted("the small keys", |trial| execute(trial, &script));
     wait_until("growth is refused", || trial.room_bytes() == 0);
     trial.node.restart();
     assert_eq!(execute_line(&trial, "DBSIZE").unwrap(), Reply::Integer(88_000));

@@ -1,6 +1,7 @@
 //! Tests of the applier with a state machine that counts its commands, so that a command executed twice is noticed.
 
 mod cases;
+mod limits;
 mod random;
 
 use alloc::{format, sync::Arc, vec::Vec};

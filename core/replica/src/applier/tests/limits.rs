@@ -1,0 +1,159 @@
+//! Tests of the disk limits in the log.
+
+use alloc::{string::String, vec, vec::Vec};
+
+use bytes::Bytes;
+use kernel::{
+    AppliedResponses, ClientId, ClusterTime, DiskLimits, Entry, EntryHead, EntryKind, FatalError,
+    FormatVersion, Growth, ReadView, Refusal, Session, StateMachine, Tables, Wire,
+    space::DISK_LIMITS_SINCE,
+};
+
+use super::{Applier, ApplierOutput, SUMS, base_of, describe, head, minutes, peer};
+use crate::map_storage::MapStorage;
+
+const KIB: u64 = 1 << 10;
+const DONE: &str = "done";
+
+/// A command has a key, the size of the value to write there in KiB, and that of its response in bytes. Those with the
+/// key 0 count as deletions.
+struct Filler;
+
+impl StateMachine for Filler {
+    fn apply(
+        &mut self,
+        entry: &Entry,
+        tables: &mut Tables,
+        responses: &mut AppliedResponses,
+    ) -> Result<(), FatalError> {
+        if let ([key, kib, response_bytes], Some(origin)) = (&entry.data()[..], entry.origin()) {
+            tables.put(SUMS, &[*key], &vec![0; usize::from(*kib) << 10])?;
+            responses.respond(origin, vec![0; usize::from(*response_bytes)].into());
+        }
+        Ok(())
+    }
+
+    fn query(_: &ReadView, query: Bytes) -> Result<Bytes, FatalError> {
+        Ok(query)
+    }
+
+    fn growth(command: &Bytes) -> Growth {
+        if command[0] == 0 { Growth::Tombstones } else { Growth::Unbounded }
+    }
+}
+
+struct Replica {
+    applier: Applier<Filler>,
+    storage: MapStorage,
+    now: ClusterTime,
+}
+
+impl Replica {
+    fn new(format: FormatVersion, limits: DiskLimits) -> Self {
+        let storage = base_of(format);
+        let mut replica = Self { applier: Self::open(&storage), storage, now: ClusterTime(0) };
+        replica.tick(&limits.to_bytes());
+        replica
+    }
+
+    fn open(storage: &MapStorage) -> Applier<Filler> {
+        Applier::new(peer(1), Filler, Tables::new(storage.read_view(), storage.meta.clone()))
+            .unwrap()
+    }
+
+    fn restart(&mut self) {
+        self.applier.allow_flush(self.applier.applied().index);
+        self.storage.apply_flush(&self.applier.flush(true).unwrap());
+        self.applier = Self::open(&self.storage);
+    }
+
+    fn next_head(&self) -> EntryHead {
+        EntryHead { cluster_time: self.now, ..head(self.applier.applied().index.0 + 1) }
+    }
+
+    fn tick(&mut self, data: &[u8]) {
+        let head = EntryHead { kind: EntryKind::Tick, origin: None, ..self.next_head() };
+        self.applier.apply(&[Entry::new(head, data)], &mut Vec::new()).unwrap();
+    }
+
+    /// Applies a command, perhaps with a client and a serial number, and describes its end.
+    fn send(&mut self, command: [u8; 3], session: Option<(u128, u64)>) -> String {
+        let session = session.map(|(client, serial)| Session::new(ClientId(client), serial));
+        let entry = Entry::new(EntryHead { session, ..self.next_head() }, &command);
+        let mut outputs = Vec::new();
+        self.applier.apply(&[entry], &mut outputs).unwrap();
+        match &outputs[0] {
+            ApplierOutput::Response { .. } => DONE.into(),
+            _ => describe(&outputs)[0].split_once(": ").unwrap().1.into(),
+        }
+    }
+}
+
+const fn room(kib: u64) -> DiskLimits {
+    DiskLimits { large_growth_bytes_max: kib * KIB, ..DiskLimits::NONE }
+}
+
+fn refused(refusal: &Refusal) -> String {
+    alloc::format!("{refusal}")
+}
+
+#[test]
+fn large_results_are_refused_once_together_they_exceed_the_limit() {
+    let mut replica = Replica::new(DISK_LIMITS_SINCE, room(250));
+    assert_eq!([1, 2].map(|key| replica.send([key, 100, 0], None)), [DONE; 2]);
+    assert!(replica.applier.sizes().unflushed_bytes >= 200 * KIB);
+    replica.restart();
+    let digest = replica.applier.digest();
+    for key in [3, 1] {
+        assert_eq!(replica.send([key, 100, 0], None), refused(&Refusal::DiskFull), "key {key}");
+    }
+    assert_eq!(replica.applier.digest(), digest, "the commands are rolled back");
+    assert_eq!(replica.send([3, 60, 0], None), DONE, "the result is small");
+    assert_eq!(replica.send([0, 200, 0], None), DONE, "a deletion has no limit");
+}
+
+#[test]
+fn a_retry_of_a_command_without_room_succeeds_once_there_is_some() {
+    let mut replica = Replica::new(DISK_LIMITS_SINCE, room(0));
+    assert_eq!(replica.send([1, 100, 0], Some((1, 1))), refused(&Refusal::DiskFull));
+    replica.tick(&room(101).to_bytes());
+    assert_eq!(replica.send([1, 100, 0], Some((1, 1))), DONE);
+}
+
+#[test]
+fn earlier_formats_ignore_the_limits() {
+    let limits = DiskLimits { large_growth_bytes_max: 0, session_bytes_max: 0 };
+    let mut replica = Replica::new(FormatVersion(DISK_LIMITS_SINCE.0 - 1), limits);
+    assert_eq!(replica.applier.digest(), replica.storage.meta.digest);
+    assert_eq!(replica.send([1, 100, 0], Some((1, 1))), DONE);
+}
+
+#[test]
+fn at_their_limit_sessions_do_not_grow_and_still_detect_retries() {
+    // One size is counted at a start, and the other one is stored.
+    for session_bytes_max in [4 * KIB, 1100 * KIB] {
+        let limits = DiskLimits { session_bytes_max, ..DiskLimits::NONE };
+        let mut replica = Replica::new(DISK_LIMITS_SINCE, limits);
+        let first_refused = (0..5000).find(|id| replica.send([1, 0, 200], Some((*id, 1))) != DONE);
+        let bytes = replica.applier.sizes().session_bytes;
+        assert!((session_bytes_max..session_bytes_max + 300).contains(&bytes), "{bytes}");
+        replica.restart();
+        assert_eq!(replica.applier.sizes().session_bytes, bytes);
+
+        let new_client = Some((first_refused.unwrap(), 1));
+        let digest = replica.applier.digest();
+        assert_eq!(replica.send([2, 1, 0], new_client), refused(&Refusal::TooManySessions));
+        assert_eq!(replica.send([2, 1, 0], Some((0, 1))), DONE, "a retry");
+        assert_eq!(replica.applier.digest(), digest, "neither is executed");
+        assert_eq!(replica.send([2, 1, 0], None), DONE);
+        let longer = [(); 2].map(|()| replica.send([2, 1, 250], Some((0, 33))));
+        assert_eq!(longer, [DONE, "forgotten"]);
+        assert!(replica.applier.sizes().session_bytes <= bytes);
+
+        replica.now = minutes(61);
+        (0..1000).for_each(|_| replica.tick(&[]));
+        replica.restart();
+        assert_eq!(replica.applier.sizes().session_bytes, 0);
+        assert_eq!(replica.send([2, 1, 0], new_client), DONE);
+    }
+}
