@@ -57,9 +57,7 @@ pub trait Node {
 
     /// While disk space is short: its level, and the command in a request. Unless the level admits the command's
     /// [`growth`](crate::StateMachine::growth), the runtime refuses the request instead of passing it to the node.
-    fn limited_command<'a>(&self, _request: &'a Self::Request) -> Option<(DiskSpace, &'a Bytes)> {
-        None
-    }
+    fn limited_command<'a>(&self, request: &'a Self::Request) -> Option<(DiskSpace, &'a Bytes)>;
 }
 
 /// A node whose whole state can be saved between two inputs, to run its last inputs again.
@@ -247,8 +245,9 @@ pub enum Effect<Message> {
         /// The most bytes of entries to read. A single larger entry is read alone.
         bytes_max: u64,
     },
-    /// Answer a query from the tables once they contain all entries of earlier effects. This is for nodes whose
-    /// decisions depend on their data. A replicated system never needs it: its state machine decides in `apply`.
+    /// Answer a query from the tables once they contain all entries of earlier effects, and none of later ones. This
+    /// is for nodes whose decisions depend on their data. A replicated system never needs it: its state machine decides
+    /// in `apply`.
     Query {
         /// The id for [`Input::Queried`].
         id: QueryId,
