@@ -61,7 +61,7 @@ fn judge(
         let message = Message::new(&names[from], &names[to], body);
         raft.observe(from, (start_ms + 100 * step as u64) * MILLISECOND_NS, &message);
         if message.kind() == "restart" {
-            invariants.restart(&at(from, 2 * step), 0);
+            invariants.restart(&at(from, 2 * step));
         } else if let Err(violation) = invariants.send(&at(from, 2 * step), &message) {
             return Some((violation.rule.name, violation.sentence));
         }
