@@ -225,8 +225,7 @@ fn print_scene(scene: &Scene, outcome: &Outcome, is_verbose: bool) {
 }
 
 fn list(suite: &Suite, scenes: &[&Scene], is_json: bool) {
-    let all =
-        suite.groups().flat_map(|it| it.scenes.iter().map(|scene| (it.group.1, scene)));
+    let all = suite.groups().flat_map(|it| it.scenes.iter().map(|scene| (it.group.1, scene)));
     let chosen = all.filter(|(_, scene)| scenes.iter().any(|chosen| chosen.name == scene.name));
     if is_json {
         let to_json = |(group, scene): (&str, &Scene)| {

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use tester::{
     explain::format_body,
     fail,
-    message::Message,
+    message::{Message, abbreviate},
     scenes::{Stage, Stop},
     tell, translate,
     workloads::replies::items,
@@ -161,8 +161,8 @@ impl Thread {
             }
             [Message { src, .. }, ..] => tell!(
                 stage,
-                "You received what {src} had sent you up to a second after `{id}`.",
-                "Vous avez reçu ce que {src} vous avait envoyé jusqu'à une seconde après `{id}`."
+                "You received only what {src} had sent you in the second after `{id}`.",
+                "Vous avez reçu seulement ce que {src} vous avait envoyé dans la seconde suivant `{id}`."
             ),
         }
         for message in messages {
@@ -188,12 +188,13 @@ impl Thread {
             self.run(stage, delay_ms, None)?;
             return self.check_read(stage, 0);
         }
-        let id = &self.posts[number].id;
+        let (id, shown) = (&self.posts[number].id, abbreviate(&reply["messages"], 200));
         Err(fail!(
             stage,
             MISSING,
-            "A client read, and you did not show `{id}`, although it had nothing left to wait for.",
-            "Un client a lu, et vous n'avez pas affiché `{id}`, qui n'avait pourtant plus rien à attendre."
+            "A client read, and got {shown}. You did not show `{id}`, although it had nothing left to wait for.",
+            "Un client a lu, et a reçu {shown}. Vous n'avez pas affiché `{id}`, qui n'avait pourtant plus rien à \
+             attendre."
         ))
     }
 }

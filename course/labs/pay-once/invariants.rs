@@ -111,6 +111,18 @@ impl Account {
                 "Vous avez répondu {answer}, c'est-à-dire le solde actuel. La première réponse à {name} était {first}."
             )
             .citing(self.last_answer)
+        } else if let Some((other, event)) = self.payments.iter().find_map(|(other, payment)| {
+            Some((other, payment.answer.filter(|(balance, _)| *balance == answer)?.1))
+        }) {
+            violation!(
+                at,
+                SAME_ANSWER,
+                "You answered {answer}, which was your answer to the payment {other}. The first answer to {name} was \
+                 {first}. By what do you recognise a copy?",
+                "Vous avez répondu {answer}, comme au paiement {other}. La première réponse à {name} était {first}. \
+                 À quoi reconnaissez-vous une copie ?"
+            )
+            .citing([event])
         } else {
             violation!(
                 at,

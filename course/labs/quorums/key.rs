@@ -220,9 +220,12 @@ impl Key {
                  {newer} étaient : {names}. Ce `{kind}` devait donc la stocker sur un nœud de plus, et l'attendre. \
                  Votre réplique ne compte pas si la valeur lui manque, comme cette réponse le suggère."
             );
-            return promise
-                .explain(at, violation)
-                .citing(own.holders.iter().map(|(_, event)| *event));
+            let mut violation = promise.explain(at, violation);
+            violation.sentence += at.language.choose([
+                " Either you wait for too few replies, or you count your own replica too early.",
+                " Soit vous attendez trop peu de réponses, soit vous comptez votre réplique trop tôt.",
+            ]);
+            return violation.citing(own.holders.iter().map(|(_, event)| *event));
         }
         let late_set = older.and_then(|it| it.last_set).filter(|event| *event > promise.request.id);
         let is_lost = promise.may_be_erased() || promise.precedes_power_cut() && late_set.is_none();

@@ -230,12 +230,20 @@ impl Queue {
                 "C'était sa quatrième livraison. Elle aurait dû devenir une lettre morte."
             )
         } else if let Some(Delivery { worker, .. }) = twin {
-            violation!(
+            let question = at.language.choose(match self.restarted_ns {
+                Some(_) => [
+                    " Do your tokens begin anew after a power cut?",
+                    " Vos jetons repartent-ils de zéro après une coupure ?",
+                ],
+                None => ["", ""],
+            });
+            let violation = violation!(
                 at,
                 NEW_TOKEN,
-                "But {worker} has the same token for it, so you cannot tell the two apart.",
-                "Or {worker} a le même jeton pour elle : vous ne pouvez donc pas les distinguer."
-            )
+                "But {worker} has the same token for it, so you cannot tell the two apart.{question}",
+                "Or {worker} a le même jeton pour elle : vous ne pouvez donc pas les distinguer.{question}"
+            );
+            return Err(violation.citing(task.events.iter().copied()));
         } else {
             task.may_be_done = self.guessed.contains(&(name, token.clone()));
             (task.unseen_ns, task.is_exhausted) = (None, false);

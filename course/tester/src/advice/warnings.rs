@@ -32,8 +32,10 @@ pub(super) const SLIPS: &[Slip] = &[
     Slip {
         signs: &["this timer is due in"],
         advice: [
-            "The library counts in seconds. For 200 milliseconds, write 0.2.",
-            "La bibliothèque compte en secondes. Pour 200 millisecondes, écrivez 0.2.",
+            "If you meant milliseconds: the library counts in seconds, so 200 ms are 0.2. If not, ask \
+             what this timer ends.",
+            "Si vous pensiez à des millisecondes : la bibliothèque compte en secondes, et 200 ms s'écrivent 0.2. \
+             Sinon, demandez-vous à quoi ce minuteur met fin.",
         ],
     },
     Slip {

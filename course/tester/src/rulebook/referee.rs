@@ -28,6 +28,8 @@ struct JudgedNode {
     /// The lab's model comes first, because it can say more about a wrong reply.
     models: Vec<Box<dyn Model>>,
     wake_ns: Option<u64>,
+    /// The event of the message that it is handling.
+    input: Option<usize>,
     /// When each record on its disk was appended.
     appended_ns: Vec<u64>,
 }
@@ -93,8 +95,10 @@ impl Referee {
         let mut models = Vec::from_iter(self.rulebook.and_then(|rulebook| (rulebook.model)(&at)));
         let mixes_programs = self.rulebook.is_some_and(|rulebook| rulebook.mixes_programs);
         models.push(Box::new(Replies::new(mixes_programs)));
-        self.nodes
-            .insert(turn.node, JudgedNode { at, models, wake_ns: None, appended_ns: Vec::new() });
+        self.nodes.insert(
+            turn.node,
+            JudgedNode { at, models, wake_ns: None, input: None, appended_ns: Vec::new() },
+        );
     }
 
     /// `input` is the turn's message, with the number by which it is cited.
@@ -105,6 +109,7 @@ impl Referee {
             || node.at.is_real_time
             || node.wake_ns.is_some_and(|wake_ns| wake_ns <= turn.now_ns + MILLISECOND_NS);
         let input = input.filter(|(_, message)| is_judged(&message.src));
+        node.input = input.map(|(event, _)| event);
         self.common.event = input.map_or(self.common.event, |(event, _)| event);
         self.consult(turn, |model, at| {
             model.begin_turn(at);
@@ -116,8 +121,9 @@ impl Referee {
     pub(crate) fn send(&mut self, turn: Turn<'_>, event: usize, message: &Message) {
         if is_judged(&message.dest) {
             self.common.event = event;
+            let input = self.nodes.get(&turn.node).and_then(|node| node.input);
             self.consult(turn, |model, at| {
-                model.send(at, message).map_err(|it| it.citing([event]))
+                model.send(at, message).map_err(|it| it.citing([event]).citing(input))
             });
         }
     }

@@ -73,14 +73,8 @@ impl Run {
         let (at, violation) = self.referee.found()?;
         let (name, time, sentence) = (&at.name, format_time(at.now_ns), &violation.sentence);
         let node = self.names.iter().position(|other| other == name)?;
-        let mut citations = violation.citations.clone();
-        // The message that the node was handling is part of every story.
-        let of_turn = self.judged.iter().enumerate().rev();
+        let citations = violation.citations.clone();
         let is_now = |step: usize| self.trace.steps[step].at_ns == at.now_ns;
-        let mut of_turn = of_turn.take_while(|(_, it)| it.node == node && is_now(it.step));
-        if let Some((event, _)) = of_turn.find(|(_, it)| it.is_input) {
-            citations.entry(event).or_default();
-        }
         let operation_of = |event: &usize| {
             let number = self.judged.get(*event)?.number;
             self.clients.origins.binary_search_by_key(&number, |origin| origin.message).ok()

@@ -47,7 +47,8 @@ impl Story<'_> {
     pub(super) fn shortened(&self) -> Vec<String> {
         let sentences = self.sentences();
         let count = sentences.len();
-        let is_long = count > SENTENCES_MAX && self.citations.len() > 1;
+        // The referee itself cites the wrong message and the one that has caused it.
+        let is_long = count > SENTENCES_MAX && self.citations.len() > 2;
         let ending = if is_long { ENDING_SENTENCES } else { SENTENCES_MAX };
         let mut is_told = vec![false; count];
         let mut room = ending;
@@ -171,7 +172,7 @@ mod tests {
         let mut events =
             vec![put("a"), told("A came."), put("b"), Event::PowerCut(0), told("Cut.")];
         events.extend(('A'..='Z').map(|letter| told(&letter.to_string())));
-        let story = shorten(events, &[(1, 0), (4, 3)], &[0, 2]);
+        let story = shorten(events, &[(1, 0), (4, 3)], &[0, 2, 3]);
         let gap = "(20 events are left out here.)";
         assert_eq!(story, ["A came.", "c1 sent you b.", "Cut.", gap, "U", "V", "W", "X", "Y", "Z"]);
     }
