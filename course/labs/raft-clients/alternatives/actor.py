@@ -75,7 +75,8 @@ class Actor:
 
     async def call_disk(self, kind: str) -> Body:
         message_id = next(self.message_ids)
-        reply = self.disk_calls[message_id] = self.loop.create_future()
+        reply: asyncio.Future[Body] = self.loop.create_future()
+        self.disk_calls[message_id] = reply
         self.write("disk", {"type": kind, "msg_id": message_id})
         return await reply
 

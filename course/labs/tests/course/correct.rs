@@ -1,5 +1,5 @@
-//! Whole correct programs that are not today's solutions: the short ones, those in a lab's folder `alternatives`, and those
-//! of a release.
+//! Whole correct programs that are not today's solutions: the short ones, those in a lab's folder `alternatives`,
+//! and those of a release.
 
 use std::fs;
 

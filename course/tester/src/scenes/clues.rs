@@ -1,4 +1,4 @@
-//! Clues to a failure that its script does not know: warnings, a stray or misspelt message, a distant timer, and the log.
+//! Clues to a failure that no model sees: warnings, a stray or misspelt message, a distant timer, and the log.
 
 use std::collections::BTreeSet;
 

@@ -271,7 +271,6 @@ impl State {
             {
                 let LogEnd { term: previous_term, index: previous } = previous;
                 let own = self.log.at(previous).unwrap_or_else(|| self.log.shown_end());
-                let LogEnd { term: own_term, index: own_index } = own;
                 let mut violation = violation!(
                     facts,
                     rule,
@@ -280,19 +279,7 @@ impl State {
                     "Vous avez acquitté l'index {index} auprès de {peer}, dont l'`append` avait `prev_index` \
                      {previous} et `prev_term` {previous_term}. "
                 );
-                violation.sentence += &if own_index < previous {
-                    translate!(
-                        facts.language,
-                        "But your log ended at index {own_index}.",
-                        "Or votre journal finissait à l'index {own_index}."
-                    )
-                } else {
-                    translate!(
-                        facts.language,
-                        "But your entry {own_index} had the term {own_term}.",
-                        "Or votre entrée {own_index} était du mandat {own_term}."
-                    )
-                };
+                violation.sentence += &describe_mismatch(own, previous, facts);
                 facts.with_entry(own, violation.citing([event]))
             }
             (_, Some((highest, event))) => violation!(
@@ -462,4 +449,21 @@ impl State {
             self.settle(|owed| debts.iter().any(|debt| debt(id.clone()) == *owed));
         }
     }
+}
+
+/// Why an `append` whose `prev_index` is `previous` does not fit. `own` is the node's entry there, or its last one.
+fn describe_mismatch(own: LogEnd, previous: usize, facts: &Facts) -> String {
+    let LogEnd { term, index } = own;
+    if index < previous {
+        return translate!(
+            facts.language,
+            "But your log ended at index {index}.",
+            "Or votre journal finissait à l'index {index}."
+        );
+    }
+    translate!(
+        facts.language,
+        "But your entry {index} had the term {term}.",
+        "Or votre entrée {index} était du mandat {term}."
+    )
 }
