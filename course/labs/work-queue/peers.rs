@@ -152,6 +152,11 @@ impl<const IS_DURABLE: bool> Users<IS_DURABLE> {
             let completion = self.deliveries.get(count).map(|it| complete(&it.task, &it.token));
             self.ask_quietly(play, "c4", completion)?;
         }
+        tell!(
+            play,
+            "c4 had asked for {CROWD} tasks, and completed each one that it got.",
+            "c4 avait demandé {CROWD} tâches, et fini chacune de celles qu'il avait reçues."
+        );
         let first: Vec<Value> = self.tasks.iter().take(4).chain(&tasks[..1]).map(put).collect();
         first.into_iter().try_for_each(|request| self.ask(play, request))?;
         self.take_all(play)

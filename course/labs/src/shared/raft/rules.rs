@@ -60,8 +60,10 @@ rules! {
         "Un suiveur stocke les entrées qu'il acquitte, et n'en supprime que là où elles contredisent celles du \
          leader. Le leader compte sur les autres.";
     COMMIT_LIMIT = "commit-limit":
-        "A follower commits no further than the last entry that the same `append` has confirmed.",
-        "Un suiveur ne valide rien au-delà de la dernière entrée que le même `append` a confirmée.";
+        "A follower commits no further than the `commit` of its leader's `append`, and than the last entry that the \
+         same `append` has confirmed.",
+        "Un suiveur ne valide rien au-delà du `commit` de l'`append` de son leader, ni de la dernière entrée que le \
+         même `append` a confirmée.";
     COMMIT_MAJORITY = "commit-majority":
         "A leader commits an entry, and answers its client, only after a majority has acknowledged it in this term.",
         "Un leader ne valide une entrée, et ne répond à son client, qu'une fois qu'une majorité l'a acquittée pendant \

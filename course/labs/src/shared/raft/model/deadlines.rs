@@ -86,8 +86,10 @@ impl State {
                 "An `append` of {name} did not fit your log, but you sent no `appended` that rejects it.",
                 "Un `append` de {name} ne se raccordait pas, mais aucun `appended` ne l'a rejeté.";
             Debt::FirstAppend(_) => WIN:
-                "A majority had voted for you in term {term}, but you did not send {name} an `append` at once.",
-                "Une majorité vous avait élu au mandat {term}, mais {name} n'a pas reçu aussitôt un `append`.";
+                "A majority had voted for you in term {term}, but you did not send {name} an `append` at once. \
+                 Did you count those votes? They had only the fields that the lab's page lists.",
+                "Une majorité vous avait élu au mandat {term}, mais {name} n'a pas reçu aussitôt un `append`. \
+                 Avez-vous compté ces voix ? Elles n'avaient que les champs cités par la page du TP.";
             Debt::Heartbeat(_) => HEARTBEAT:
                 "You led term {term}, but {name} got no `append` for more than 100 ms.",
                 "Vous étiez leader du mandat {term}, mais {name} est resté plus de 100 ms sans `append`.";
