@@ -41,10 +41,10 @@ fn the_debug_page_has_exactly_the_fields_of_the_course() {
     let (_node, port) = start_node("kv", &[]);
     put_key(port, "foo", "bar");
     let debug = get(port, "/debug").body;
-    // Besides the write, the log has the first entry of the term, and possibly the founding members and the node's
-    // announcement.
+    // Besides the write, the log has the first entry of the term, and possibly the founding members, the node's
+    // announcement and the limits of its disk.
     let length = debug["logLength"].as_u64().unwrap();
-    assert!((2..=4).contains(&length), "{debug}");
+    assert!((2..=5).contains(&length), "{debug}");
     assert_eq!(
         debug,
         serde_json::json!({
