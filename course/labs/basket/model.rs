@@ -218,8 +218,9 @@ impl Baskets {
         } else {
             translate!(
                 at.language,
-                " What you had received from {node} is the same as what it sent after that change.",
-                " Ce que vous aviez reçu de {node} est identique à ce qu'il a envoyé après cette modification."
+                " {node} sent the same gossip before and after that change, so no other node can learn of it.",
+                " {node} a envoyé la même chose avant et après cette modification : aucun autre nœud ne peut donc \
+                 l'apprendre."
             )
         }
     }

@@ -222,8 +222,10 @@ impl Key {
             );
             let mut violation = promise.explain(at, violation);
             violation.sentence += at.language.choose([
-                " Either you wait for too few replies, or you count your own replica too early.",
-                " Soit vous attendez trop peu de réponses, soit vous comptez votre réplique trop tôt.",
+                " Do you send `set` at all, wait for a majority of replies, and count your own replica only once it \
+                 has the value on its disk?",
+                " Envoyez-vous bien `set`, attendez-vous une majorité de réponses, et ne comptez-vous votre réplique \
+                 qu'une fois la valeur sur son disque ?",
             ]);
             return violation.citing(own.holders.iter().map(|(_, event)| *event));
         }
