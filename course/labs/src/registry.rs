@@ -103,7 +103,11 @@ impl Suite {
 mod tests {
     use std::collections::BTreeMap;
 
-    use tester::{options::Options, verdict::Verdict, workloads};
+    use tester::{
+        options::Options,
+        verdict::Verdict,
+        workloads::{self, shared_rules::REPLY},
+    };
 
     use super::RULEBOOKS;
     use crate::Lab;
@@ -130,8 +134,8 @@ mod tests {
     fn a_name_stands_for_one_rule_of_a_lab() {
         for rulebook in RULEBOOKS {
             let mut texts = BTreeMap::new();
-            // A lab may state a rule of all labs more exactly.
-            for rule in rulebook.rules.iter().copied().flatten() {
+            // Some labs state the rule about replies in their own words.
+            for rule in rulebook.all_rules().filter(|rule| **rule != REPLY) {
                 assert_eq!(texts.insert(rule.name, rule.text), None, "{}", rulebook.lab);
             }
         }
