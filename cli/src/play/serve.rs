@@ -26,8 +26,8 @@ use super::runs::Runs;
 
 /// The most bytes of a request.
 const REQUEST_BYTES_MAX: usize = 64 << 10;
-/// The same for a request that may contain a program.
-const PROGRAM_REQUEST_BYTES_MAX: usize = 1 << 20;
+/// The same for a request that may contain a program and its modules.
+const PROGRAM_REQUEST_BYTES_MAX: usize = 2 << 20;
 
 /// What the server serves.
 #[derive(Debug)]

@@ -47,7 +47,7 @@ const OPTIONS: &[&str] = &[
     "--disable-renderer-backgrounding",
 ];
 
-/// A browser with one page.
+/// A browser. Commands go to one of its tabs.
 #[derive(Debug)]
 pub(crate) struct Browser {
     /// It is dropped before its folder.
@@ -73,11 +73,23 @@ impl Browser {
         let connection = BufReader::new(ours);
         let mut browser =
             Self { _process: process, _folder: folder, connection, calls: 0, page: String::new() };
-        let target = browser.call("Target.createTarget", json!({ "url": "about:blank" }));
-        let attached = json!({ "targetId": target["targetId"], "flatten": true });
-        let attached = browser.call("Target.attachToTarget", attached);
-        browser.page = attached["sessionId"].as_str().expect("a page can be driven").to_owned();
+        browser.open_tab();
         browser
+    }
+
+    /// Opens an empty tab, to which all further commands go. Returns its name for [`Self::switch_to`].
+    pub(crate) fn open_tab(&mut self) -> String {
+        self.page.clear();
+        let target = self.call("Target.createTarget", json!({ "url": "about:blank" }));
+        let attached = json!({ "targetId": target["targetId"], "flatten": true });
+        let attached = self.call("Target.attachToTarget", attached);
+        self.page = attached["sessionId"].as_str().expect("a page can be driven").to_owned();
+        self.page.clone()
+    }
+
+    pub(crate) fn switch_to(&mut self, tab: &str) {
+        tab.clone_into(&mut self.page);
+        self.call("Page.bringToFront", json!({}));
     }
 
     /// Sends a command to the browser, or to its page once there is one, and returns the result.

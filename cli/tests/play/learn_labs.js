@@ -24,6 +24,38 @@ window.learner = {
     learner.area().dispatchEvent(new Event("input"));
   },
 
+  /** The texts under "Versions" whose rows match a selector. */
+  versions(selector = "details") {
+    document.querySelector(".show-versions").click();
+    const dialog = document.querySelector("dialog.versions[open]");
+    const texts = [...dialog.querySelectorAll(`${selector} > pre`)].map((it) => it.textContent);
+    dialog.close();
+    return texts;
+  },
+
+  /** Presses a button if the page has it, and waits until the editor has done what it asks for. */
+  async press(selector) {
+    const button = document.querySelector(selector);
+    button?.click();
+    await learner.until(() => !document.querySelector(".lab .editor[aria-busy=true]"));
+    return button !== null;
+  },
+
+  /** True if the browser would ask before it leaves the page. */
+  objectsToLeaving: () => !dispatchEvent(new Event("beforeunload", { cancelable: true })),
+
+  fillStorage() {
+    for (let size = 1 << 22; size >= 1; size >>= 1) {
+      try {
+        for (;;) localStorage.setItem(`filler ${Math.random()}`, "x".repeat(size));
+      } catch { /* The next ones are smaller. */ }
+    }
+  },
+
+  freeStorage() {
+    for (const key of Object.keys(localStorage)) if (key.startsWith("filler")) localStorage.removeItem(key);
+  },
+
   /** What each program with a button prints, by its name. */
   async runPrograms(language) {
     const printed = {};

@@ -1,6 +1,6 @@
 //! The labs in the book's page through `archipel learn`, which keeps the program on disk and checks it.
 
-use std::fs;
+use std::{fs, path::Path};
 
 use harness::wait_until;
 use labs::{CodeLanguage, Lab, Version};
@@ -28,6 +28,13 @@ pub(super) fn open_lab(browser: &mut Browser, address: &str, code_language: Code
 
 pub(super) fn type_program(browser: &mut Browser, program: &str) {
     browser.evaluate(&format!("learner.type({})", json!(program)));
+}
+
+/// Chooses a file after a click on "Load".
+pub(super) fn load(browser: &mut Browser, file: &Path) {
+    let input = json!({ "expression": "document.querySelector('.lab input')" });
+    let input = browser.call("Runtime.evaluate", input)["result"]["objectId"].take();
+    browser.call("DOM.setFileInputFiles", json!({ "files": [file], "objectId": input }));
 }
 
 pub(super) fn text_of(browser: &mut Browser, selector: &str) -> String {
@@ -64,7 +71,7 @@ pub(super) fn watch_run(browser: &mut Browser) {
     click(browser, ".lab-player button");
 }
 
-fn address(learn: &Learn, page: &str) -> String {
+pub(super) fn address(learn: &Learn, page: &str) -> String {
     format!("http://{}/en/{page}.html#token={}", learn.host, learn.secret)
 }
 
@@ -120,7 +127,7 @@ fn the_page_and_another_editor_share_one_file() {
     open_lab(&mut browser, &page, CodeLanguage::Python);
     type_program(&mut browser, "# typed");
     wait_for_file("# typed");
-    browser.wait_for("!Object.keys(localStorage).some((key) => key.endsWith('-unsaved'))");
+    browser.wait_for("!Object.keys(localStorage).some((key) => key.includes(' unsaved '))");
     fs::write(&file, "# outside").unwrap();
     browser.wait_for("learner.read() === '# outside'");
 

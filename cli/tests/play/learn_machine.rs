@@ -9,8 +9,11 @@ use std::{
     process::Command,
 };
 
-use harness::{Folder, Process, archipel, is_running, wait_for, wait_until};
+use harness::{Folder, Process, archipel, free_port, is_running, wait_for, wait_until};
+use labs::{CodeLanguage, Lab, Version};
 use serde_json::{Value, json};
+
+use crate::play::learn_labs::code;
 
 const ANNOUNCEMENT: &str = "The course is at http://";
 
@@ -26,13 +29,15 @@ impl Learn {
     pub(super) fn start(configure: impl FnOnce(&mut Command)) -> Self {
         let folder = Folder::new("learn");
         fs::create_dir(folder.join("labs")).unwrap();
-        let mut command = command_in(&folder);
-        configure(command.args(["learn", "--no-open", "--port", "0"]));
-        let process = Process::watch(&mut command);
-        let line = process.wait_for_line(ANNOUNCEMENT).replace(ANNOUNCEMENT, "");
-        let (host, secret) =
-            (line.split('/').next().unwrap(), line.split("#token=").nth(1).unwrap());
-        Self { host: host.to_owned(), secret: secret.trim().to_owned(), process, folder }
+        let (process, host, secret) = serve(&folder, free_port(), configure);
+        Self { process, host, secret, folder }
+    }
+
+    /// Ends the server if it runs, and starts another one on the same port.
+    pub(super) fn restart(&mut self) {
+        self.process.kill();
+        let port = self.host.rsplit(':').next().unwrap().parse().unwrap();
+        (self.process, self.host, self.secret) = serve(&self.folder, port, |_| {});
     }
 
     /// The learner's terminal, in the same folder.
@@ -76,6 +81,20 @@ impl Learn {
     }
 }
 
+/// Returns the process, its host and its secret.
+fn serve(
+    folder: &Folder,
+    port: u16,
+    configure: impl FnOnce(&mut Command),
+) -> (Process, String, String) {
+    let mut command = command_in(folder);
+    configure(command.args(["learn", "--no-open", "--port", &port.to_string()]));
+    let process = Process::watch(&mut command);
+    let line = process.wait_for_line(ANNOUNCEMENT).replace(ANNOUNCEMENT, "");
+    let (host, secret) = (line.split('/').next().unwrap(), line.split("#token=").nth(1).unwrap());
+    (process, host.to_owned(), secret.trim().to_owned())
+}
+
 fn command_in(folder: &Folder) -> Command {
     let mut command = archipel();
     command
@@ -101,7 +120,7 @@ fn without_the_secret_of_this_start_the_book_can_only_be_read() {
         (format!("Host: {}", learn.host), program("echo", "", &Value::Null).to_string());
     let bearer = |secret: &str| format!("{host}\r\nAuthorization: Bearer {secret}");
     for headers in [host.clone(), bearer(""), bearer(&other.secret), bearer(&learn.secret[..63])] {
-        for action in ["progress", "solved", "read", "write", "start", "continue", "stop"] {
+        for action in ["progress", "solved", "read", "modules", "write", "start", "continue", "stop"] {
             assert_eq!(
                 learn.send(&format!("POST /learn/{action}"), &headers, &fields).0,
                 401,
@@ -294,4 +313,53 @@ fn the_program_of_a_lesson_is_ended_at_the_limit_of_its_memory() {
     let result = learn.ask("start", &json!({ "id": "a", "request": request }));
     assert_eq!(result["output"], "begun\n");
     assert!(result["end"]["error"][0].as_str().unwrap().contains("256 MiB of memory"), "{result}");
+}
+
+#[test]
+fn the_short_and_the_full_starter_have_a_folder_each_whatever_their_texts_are() {
+    let learn = Learn::start(|_| {});
+    let write = |lab: &str, is_short: bool, text: &str| {
+        let mut fields = program(lab, text, &Value::Null);
+        fields["short"] = is_short.into();
+        fields["version"] = learn.ask("read", &fields)["version"].clone();
+        let saved = learn.ask("write", &fields);
+        assert_eq!(saved["text"], text);
+        saved["place"].as_str().unwrap().to_owned()
+    };
+    // An earlier release has left the program of a session, and has not noted its starter.
+    let short = code(Lab::named("work-queue").unwrap(), CodeLanguage::Python, Version::ShortStarter);
+    fs::create_dir(learn.path("work-queue")).unwrap();
+    fs::write(learn.path("work-queue/lab.toml"), "lab = \"work-queue\"\n").unwrap();
+    fs::write(learn.path("work-queue/main.py"), &short).unwrap();
+    for _ in 0..2 {
+        assert_eq!(write("work-queue", false, &short), "labs/work-queue-full/main.py");
+        assert_eq!(write("work-queue", true, "no header"), "labs/work-queue/main.py");
+        assert_eq!(write("room", false, "full"), "labs/room/main.py");
+        assert_eq!(write("room", true, "short"), "labs/room-short/main.py");
+    }
+    harness::run(learn.terminal().args(["lab", "new", "quorums", "--python", "--short"])).success();
+    fs::write(learn.path("quorums/main.py"), "no header").unwrap();
+    assert_eq!(write("quorums", true, "short"), "labs/quorums/main.py");
+}
+
+#[test]
+fn modules_are_read_and_written_only_inside_the_folder_of_their_lab() {
+    let (learn, none) = (Learn::start(|_| {}), Value::Null);
+    let mut fields = program("echo", "import store", &none);
+    let modules = json!({ "parts/log.py": "é", "store.py": "" });
+    fields["modules"] = modules.clone();
+    learn.ask("write", &fields);
+    fs::write(learn.folder.join("private.py"), "private").unwrap();
+    symlink(learn.folder.join("private.py"), learn.path("echo/file.py")).unwrap();
+    symlink(learn.folder.path(), learn.path("echo/folder")).unwrap();
+    assert_eq!(learn.ask("modules", &fields), modules);
+    let absolute = learn.folder.join("private.py");
+    let outside = ["../private.py", absolute.to_str().unwrap(), "file.py", "folder/private.py"];
+    for name in outside.into_iter().chain(["lab.toml", "Main.py", ".vscode/tasks.json", "a\\b.py"]) {
+        fields["modules"] = json!({ name: "changed" });
+        assert!(learn.post("write", &fields).1.contains("cannot be a module"), "{name}");
+    }
+    assert_eq!(fs::read_to_string(absolute).unwrap(), "private");
+    fields["modules"] = json!({ "store.py": "a".repeat(600_000) });
+    assert!(learn.post("write", &fields).1.contains("512 KiB"));
 }

@@ -14,21 +14,21 @@ use tester::language::Language;
 use crate::play::{
     browser::Browser,
     click,
-    learn_labs::{LEARNER, check, code, open_lab, result, text_of, type_program, watch_run},
+    learn_labs::{LEARNER, check, code, load, open_lab, result, text_of, type_program, watch_run},
     learn_machine::add_node,
 };
 
 use CodeLanguage::{Python, TypeScript};
 
 /// The site in the folder `course` of a file server.
-struct Site {
+pub(super) struct Site {
     server: Process,
-    address: String,
-    folder: Folder,
+    pub(super) address: String,
+    pub(super) folder: Folder,
 }
 
 impl Site {
-    fn start() -> Self {
+    pub(super) fn start() -> Self {
         let folder = Folder::new("site");
         harness::run(archipel().args(["learn", "--out"]).arg(folder.join("course"))).success();
         let mut python = command("python3");
@@ -41,7 +41,7 @@ impl Site {
         Self { server, address, folder }
     }
 
-    fn page(&self, lab: &Lab) -> String {
+    pub(super) fn page(&self, lab: &Lab) -> String {
         format!("{}/en/{}.html", self.address, lab.page(Language::English).location())
     }
 
@@ -316,17 +316,61 @@ fn on_the_site_work_is_kept_carried_over_downloaded_and_loaded() {
     // Another program has packed the folder again, with compression.
     fs::write(site.folder.join("durable-queue/main.ts"), "\u{feff}// Changed é.\r\n").unwrap();
     zipfile(&["--create", "changed.zip", "durable-queue"]);
-    browser.evaluate("window.confirm = () => true");
     for (file, expected) in [(site.folder.join("changed.zip"), "// Changed é.\n"), (zip, &mine)] {
-        let input = browser.call(
-            "Runtime.evaluate",
-            json!({ "expression": "document.querySelector('.lab input')" }),
-        );
-        browser.call(
-            "DOM.setFileInputFiles",
-            json!({ "files": [file], "objectId": input["result"]["objectId"] }),
-        );
+        load(&mut browser, &file);
         browser.wait_for(&format!("learner.read() === {}", json!(expected)));
+    }
+}
+
+/// The files of a program for `echo`. Each process must have its own `count`.
+const WITH_MODULES: [(CodeLanguage, [(&str, &str); 3]); 2] = [
+    (
+        Python,
+        [
+            ("main.py", "from node import Node\nimport store\nnode = Node()\nstore.serve(node)\nnode.run()"),
+            (
+                "store.py",
+                "from parts import count\ncount.starts += 1\nassert count.starts == 1\ndef serve(node):\n    \
+                 node.on('echo')(lambda it: node.reply(it, {'type': 'echo_ok', 'echo': it['body']['echo']}))",
+            ),
+            ("parts/count.py", "starts = 0"),
+        ],
+    ),
+    (
+        TypeScript,
+        [
+            (
+                "main.ts",
+                "import { Node } from './node.ts';\nimport { serve } from './parts/store.ts';\n\
+                 const node = new Node();\nserve(node);\nnode.run();",
+            ),
+            (
+                "parts/store.ts",
+                "import { starts } from '../count.ts';\nif (starts.push(1) > 1) throw new Error();\n\
+                 const echo = (node) => node.on('echo', (it) => node.reply(it, { type: 'echo_ok', echo: it.body.echo }));\n\
+                 export { echo as serve };",
+            ),
+            ("count.ts", "export const starts: number[] = [];"),
+        ],
+    ),
+];
+
+#[test]
+#[ignore = "needs Chromium and the modules for browsers: `cargo xtask ci --only play` runs it"]
+fn on_the_site_a_loaded_program_imports_its_modules() {
+    let (site, mut browser) = (Site::start(), Browser::start());
+    for (code_language, files) in WITH_MODULES {
+        let folder = site.folder.join(code_language.name());
+        fs::create_dir_all(folder.join("parts")).unwrap();
+        files.iter().for_each(|(name, text)| fs::write(folder.join(name), text).unwrap());
+        let zip = folder.with_extension("zip");
+        harness::run(command("python3").args(["-m", "zipfile", "-c"]).args([&zip, &folder])).success();
+        open_lab(&mut browser, &site.page(named("echo")), code_language);
+        load(&mut browser, &zip);
+        browser.wait_for(&format!("learner.read() === {}", json!(files[0].1)));
+        click(&mut browser, ".lab .run");
+        let passed = result(&mut browser);
+        assert!(passed.starts_with("You have solved"), "{passed}");
     }
 }
 

@@ -1,61 +1,261 @@
-// Where a learner's program is kept: in the lab's folder if the page can use the machine, and else in the browser.
+// A program in an editor, kept the same as the saved one. No text that was typed is lost:
+//
+//   1. Until it is saved, it is an unsaved copy, with which the next page begins.
+//   2. A write replaces only the version from which its text was made. Otherwise the learner chooses.
+//   3. Whatever replaces it, other than a small edit, leaves it as an earlier version.
 
-import { askMachine, machine } from "./machine.js";
-import { readStored, store } from "./stored.js";
-import { texts } from "./texts.js";
+import { Copies } from "./copies.js";
+import { createEditor } from "./editor.js";
+import { UnreachableError } from "./machine.js";
+import { FolderPlace } from "./places.js";
+import { button, create, messageOf, texts, withCode } from "./texts.js";
 
 /**
- * A program as it is stored. `version` changes with it, and both are null if there is none yet.
- * @typedef {{ text: string | null, version: string | null, place: string }} Stored
+ * @typedef {import("./places.js").Modules} Modules
+ * @typedef {import("./places.js").Saved} Saved
+ * @typedef {import("./copies.js").Content} Content
+ * @typedef {object} DraftOptions
+ * @property {import("./places.js").Place} place
+ * @property {string} language
+ * @property {string} starter
+ * @property {{ host: HTMLElement, notice: HTMLElement, status: HTMLElement }} view
+ * @property {() => void} onRun
+ * @property {() => Promise<Content | undefined>} [begin] What takes the place of the starter, if nothing is saved.
  */
 
-/** The program of one lab in one language. */
+/** How often the page looks for a change that was made outside it. */
+const POLL_MS = 1000;
+/** How often a version is kept while the learner types. */
+const ROUTINE_MS = 10 * 60 * 1000;
+
+/** True if one change has taken away a paragraph, or most of a short text. @type {(a: string, b: string) => boolean} */
+function deletesMuch(before, after) {
+  let [start, end] = [0, 0];
+  const shared = Math.min(before.length, after.length);
+  while (start < shared && before[start] === after[start]) start += 1;
+  while (start + end < shared && before.at(-1 - end) === after.at(-1 - end)) end += 1;
+  return before.length - start - end >= Math.min(200, Math.max(5, before.length / 2));
+}
+
 export class Draft {
+  /** The text when it was last the same as the saved one, or the starter. */
+  #savedText = "";
+  /** @type {string | null} The saved version on which the text in the editor is based. */
+  #version = null;
+  /** @type {Modules} What the next write adds. */
+  #newModules = {};
+  /** The text before the latest change. */
+  #previous = "";
+  #isTyped = false;
+  #routineAt = 0;
+  #isClosed = false;
+  #queue = Promise.resolve();
+  #timer = 0;
+  hasConflict = false;
+
+  /** @param {DraftOptions} options */
+  static async open(options) {
+    const { place, language, starter, view, onRun } = options;
+    const saved = await place.read().catch((error) => {
+      if (error instanceof UnreachableError) return place.lastKnown();
+      throw error;
+    });
+    const copies = new Copies(place);
+    const isKept = place instanceof FolderPlace && (await leaveBrowser(place, saved, copies));
+    const unsaved = copies.adoptUnsaved();
+    const begun = saved.text === null && !unsaved ? await options.begin?.() : undefined;
+    const savedText = saved.text ?? begun?.text ?? starter;
+    const text = unsaved?.text ?? savedText;
+    const editor = await createEditor(view.host, { text, language, onChange: () => draft.#noteChange(), onRun });
+    const draft = new Draft(options, editor, copies);
+    [draft.#savedText, draft.#previous, draft.#newModules] = [savedText, text, (unsaved ?? begun)?.modules ?? {}];
+    draft.#version = unsaved && text !== saved.text ? unsaved.base ?? null : saved.version;
+    if (isKept) draft.tell(texts.keptFromBrowser);
+    draft.#protect();
+    draft.synchronize();
+    draft.#timer = setInterval(() => document.hidden || draft.synchronize(), POLL_MS);
+    return draft;
+  }
+
   /**
-   * @param {string} lab
-   * @param {string} language
-   * @param {boolean} isShort The short form of a lab has its own program in the browser.
+   * @param {DraftOptions} options
+   * @param {import("./editor.js").Editor} editor
+   * @param {Copies} copies
    */
-  constructor(lab, language, isShort = false) {
-    this.name = { lab, language };
-    this.key = `archipel-lab-${lab}${isShort ? "-short" : ""}-${language.toLowerCase()}`;
-    /** The first editor of the book had JavaScript, which is TypeScript too. */
-    this.oldKey = language === "TypeScript" && !isShort ? `archipel-lab-${lab}` : null;
-    /** @type {string | null} The version on which the text in the editor is based. */
-    this.version = null;
+  constructor({ place, starter, view }, editor, copies) {
+    this.place = place;
+    this.starter = starter;
+    this.view = view;
+    this.editor = editor;
+    this.copies = copies;
   }
 
-  /** What the browser has, also if the program is now kept in a folder. */
-  readBrowser() {
-    const old = this.oldKey && readStored(this.oldKey)?.replace('"./node.js"', '"./node.ts"');
-    return readStored(this.key) ?? old ?? null;
+  /** Modules that come with a starter are saved at its first change. */
+  get isChanged() {
+    const hasNewModules = Object.keys(this.#newModules).length > 0;
+    return this.editor.read() !== this.#savedText || (hasNewModules && this.#version !== null);
   }
 
-  /** @returns {Promise<Stored>} */
-  async read() {
-    if (machine) return askMachine("read", { ...this.name, lang: texts.lang });
-    const text = this.readBrowser();
-    return { text, version: text, place: texts.browser };
+  /** The text in the editor, and all its modules. @returns {Promise<Content>} */
+  async content() {
+    const modules = { ...(await this.place.readModules()), ...this.#newModules };
+    return { text: this.editor.read(), modules };
   }
 
-  /** What was typed, but has not reached the folder. */
-  readUnsaved() {
-    return machine ? readStored(`${this.key}-unsaved`) : null;
+  /** Waits for the last write, and leaves the editor's place to another draft. */
+  async close() {
+    this.view.host.replaceChildren();
+    clearInterval(this.#timer);
+    await this.synchronize();
+    this.#isClosed = true;
   }
 
-  /** @param {string | null} text */
-  keepUnsaved(text) {
-    if (machine) store(`${this.key}-unsaved`, text);
+  /** @type {(text: string, ...actions: Node[]) => void} */
+  tell(text, ...actions) {
+    const isAsking = this.hasConflict && actions.length === 0;
+    if (!isAsking) this.view.notice.replaceChildren(...(text ? withCode(text) : []), ...actions);
+  }
+
+  /** Runs reads and writes one after the other. @param {() => Promise<void>} task */
+  #enqueue(task) {
+    this.#queue = this.#queue.then(() => (this.#isClosed ? undefined : task())).catch((error) => {
+      const kept = !this.isChanged ? "" : this.#protect() ? texts.keptInBrowser : texts.keptInTab;
+      const reason = withCode(`${this.isChanged ? texts.notSaved : ""} ${messageOf(error)} ${kept}`.trim());
+      this.view.status.replaceChildren(create("span", { className: "bad" }, ...reason));
+    });
+    return this.#queue;
+  }
+
+  /** The same for what the learner has asked for, and is waiting for. @param {() => Promise<void>} task */
+  async #perform(task) {
+    this.view.host.ariaBusy = "true";
+    await this.#enqueue(task);
+    this.view.host.ariaBusy = "false";
+  }
+
+  /** Has an unsaved copy for as long as there is a change. Returns false if only this tab has that copy. */
+  #protect() {
+    const content = { text: this.editor.read(), modules: this.#newModules, base: this.#version };
+    if (this.isChanged) return this.copies.keepUnsaved(content);
+    this.copies.dropUnsaved();
+    return true;
+  }
+
+  /** Returns false if only this tab has the version. @type {import("./copies.js").Copies["keep"]} */
+  keep(reason, content) {
+    const isOurs = content.text === this.starter && Object.keys(content.modules).length === 0;
+    return isOurs || this.copies.keep(reason, content);
+  }
+
+  #noteChange() {
+    const [before, after] = [this.#previous, this.editor.read()];
+    if (before === after) return;
+    [this.#previous, this.#isTyped] = [after, true];
+    this.#protect();
+    if (deletesMuch(before, after)) {
+      this.keep("deleted", { text: before, modules: {} });
+    } else if (Date.now() - this.#routineAt > ROUTINE_MS) {
+      this.#routineAt = Date.now();
+      this.keep("routine", { text: before, modules: {} });
+    }
+    this.synchronize();
+  }
+
+  /** Shows a text that was not typed. @param {string} text */
+  #show(text) {
+    [this.#previous, this.#isTyped] = [text, false];
+    this.editor.replace(text);
+    this.#protect();
   }
 
   /**
-   * Stores a text, unless the stored one has changed meanwhile. Returns what is stored afterwards.
-   * @param {string} text
-   * @returns {Promise<Stored>}
+   * Saves what was typed, or shows what was changed outside. If both have happened, the learner chooses.
+   * @param {boolean} mustExist True if even the unchanged starter is saved.
    */
-  async write(text) {
-    if (machine) return askMachine("write", { ...this.name, lang: texts.lang, text, version: this.version });
-    if (this.readBrowser() === this.version && !store(this.key, text)) throw new Error(texts.noStorage);
-    return this.read();
+  synchronize(mustExist = false) {
+    return this.#enqueue(() => this.#exchange(mustExist));
   }
+
+  /** @param {boolean} mustExist */
+  async #exchange(mustExist) {
+    if (this.hasConflict) return;
+    const text = this.editor.read();
+    const writes = this.isChanged || (mustExist && this.#version === null);
+    const saved = await (writes ? this.place.write(text, this.#newModules, this.#version) : this.place.read());
+    if (saved.text !== null && saved.text !== text && this.isChanged) {
+      if (saved.version !== this.#version) this.#askWhichToKeep(saved.text);
+      return;
+    }
+    const isReplaced = saved.text !== text && saved.version !== this.#version;
+    if (isReplaced && (this.#isTyped || deletesMuch(text, saved.text ?? ""))) {
+      this.keep("outside", { text, modules: {} });
+    }
+    if (saved.text !== null) [this.#savedText, this.#newModules] = [saved.text, {}];
+    this.#version = saved.version;
+    if (isReplaced && saved.text !== null) this.#show(saved.text);
+    this.#protect();
+    this.view.status.textContent = `${saved.text === null ? texts.willBeSaved : texts.saved} ${saved.place}`;
+  }
+
+  /** The saved modules that these would overwrite. @param {Modules} modules */
+  async #overwrittenBy(modules) {
+    const saved = Object.keys(modules).length > 0 ? await this.place.readModules() : {};
+    const isOverwritten = (/** @type {string[]} */ [name, text]) => name in modules && modules[name] !== text;
+    return Object.fromEntries(Object.entries(saved).filter(isOverwritten));
+  }
+
+  /** @param {string} otherText */
+  #askWhichToKeep(otherText) {
+    const choose = (/** @type {boolean} */ keepsMine) => () => this.#perform(async () => {
+      const [modules, { text, version }] = [await this.#overwrittenBy(this.#newModules), await this.place.read()];
+      if (!this.hasConflict) return;
+      const mine = { text: this.editor.read(), modules: this.#newModules };
+      if (text !== null && !this.keep("conflict", keepsMine ? { text, modules } : mine) && !confirm(texts.discard)) {
+        return;
+      }
+      [this.#savedText, this.#version, this.hasConflict] = [text ?? this.starter, version, false];
+      if (text !== null && !keepsMine) {
+        this.#newModules = {};
+        this.#show(text);
+      }
+      this.tell("");
+      this.#protect();
+      await this.#exchange(false);
+    });
+    this.hasConflict = true;
+    this.keep("conflict", { text: otherText, modules: {} });
+    this.view.status.textContent = `${texts.notSaved} ${this.#protect() ? texts.keptInBrowser : texts.keptInTab}`;
+    const choices = [button(texts.keepMine, "mine", choose(true)), button(texts.keepTheirs, "theirs", choose(false))];
+    this.tell(texts.conflict, ...choices);
+  }
+
+  /**
+   * Replaces the text and adds modules, as the learner has asked.
+   * @type {(reason: import("./copies.js").Reason, content: Content) => Promise<void>}
+   */
+  replace(reason, { text, modules }) {
+    return this.#perform(async () => {
+      const old = { modules: await this.#overwrittenBy(modules), text: this.editor.read() };
+      const losesSomething = ![text, this.starter].includes(old.text) || Object.keys(old.modules).length > 0;
+      if (losesSomething && !this.keep(reason, old) && !confirm(texts.discard)) return;
+      this.#newModules = { ...this.#newModules, ...modules };
+      this.#show(text);
+      this.tell(losesSomething ? texts.keptAsVersion : "");
+      await this.#exchange(Object.keys(modules).length > 0);
+    });
+  }
+}
+
+/**
+ * Takes over what was written in this page while it was open without the secret. Returns true if the folder has another
+ * program, so that the one of the browser has become an earlier version.
+ * @type {(place: FolderPlace, saved: Saved, copies: Copies) => Promise<boolean>}
+ */
+async function leaveBrowser({ inBrowser }, saved, copies) {
+  const [{ text }, modules] = [await inBrowser.read(), await inBrowser.readModules()];
+  if (text === null) return false;
+  const isOther = saved.text !== null && saved.text !== text;
+  const content = { text, modules, base: null };
+  if (isOther ? copies.keep("browser", content) : new Copies(inBrowser).keepUnsaved(content)) inBrowser.clear();
+  return isOther;
 }

@@ -178,7 +178,8 @@ class Process:
         except Suspended:
             pass
         self.streams = (sys.stdout, sys.stderr)
-        self.modules = {name: sys.modules.pop(name) for name in OWN_MODULES if name in sys.modules}
+        own = (*OWN_MODULES, *learner_files)
+        self.modules = {name: sys.modules.pop(name) for name in own if name in sys.modules}
 
     def run(self) -> None:
         end: dict[str, object] = {"kind": "exit", "code": 0}
@@ -233,6 +234,8 @@ interrupted = (current, sys.stdout, sys.stderr)
 processes: dict[str, Process] = {}
 sources: dict[str, Any] = {}
 codes: dict[str, CodeType] = {}
+# The file of each of the learner's modules and packages, by its name in an import.
+learner_files: dict[str, str] = {}
 
 
 def compiled(source: str, name: str, flags: int = 0) -> CodeType:
@@ -367,10 +370,12 @@ def mute_finalizers(phase: str, _: object) -> None:
 
 
 class OwnModules:
-    """Imports the library and the event loop, and gives `random` and `uuid` the process's source of random numbers."""
+    """Imports the learner's modules, the library and the event loop. `random` and `uuid` get the process's seed."""
 
     def find_spec(self, name: str, *_: object) -> ModuleSpec | None:
         loader: Any = self
+        if name in learner_files:
+            return ModuleSpec(name, loader, is_package=learner_files[name].endswith("/__init__.py"))
         if name == "asyncio":
             stand_in = ModuleType("stand-in")
             vars(stand_in).update(__getattr__=lambda _: 0)
@@ -382,6 +387,9 @@ class OwnModules:
 
     def exec_module(self, module: Any) -> None:
         name = module.__name__
+        if name in learner_files:
+            exec(compiled(sources["modules"].get(learner_files[name], ""), learner_files[name]), vars(module))
+            return
         source, file = {"node": ("library", LIBRARY), EVENT_LOOP: ("event_loop", "event_loop.py")}.get(name, ("", ""))
         exec(compiled(sources[source], file) if source else _imp.get_frozen_object(name), vars(module))
         if name == EVENT_LOOP:
@@ -399,6 +407,15 @@ class OwnModules:
             module.Random.seed = seed
             module.seed = module._inst.seed
             module.seed()
+
+
+def list_learner_files() -> None:
+    for file in sources.get("modules", {}):
+        *packages, last = file.split("/")
+        for depth in range(1, len(packages) + 1):
+            learner_files[".".join(packages[:depth])] = "/".join([*packages[:depth], "__init__.py"])
+        if last.endswith(".py") and last != "__init__.py":
+            learner_files[".".join([*packages, last.removesuffix(".py")])] = file
 
 
 def interrupt_endless_loop() -> None:
@@ -433,6 +450,7 @@ def respond(request: str) -> str:
         atexit._clear()
     elif verb == "sources":
         sources.update(json.loads(rest))
+        list_learner_files()
     elif verb == "locate":
         interrupt_endless_loop()
     return ""

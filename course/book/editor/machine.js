@@ -1,11 +1,22 @@
 // The reader's machine, if this page was opened with the secret of a running `archipel learn`.
 // `course/editor-server/src/lib.rs` lists the requests.
 
-import { readStored } from "./stored.js";
+import { durable, readStored } from "./stored.js";
 import { texts } from "./texts.js";
 
-/** Another site could put this page in a frame, and have the reader click on it. */
-const secret = window === window.top ? readStored("archipel-secret") : null;
+/** `archipel learn` has ended, or was started again and has another secret. */
+export class UnreachableError extends Error {}
+
+/**
+ * They are read for each request, because another tab may have been opened with a newer one. `page/lab.js` leaves the
+ * secret in the address only if it cannot store it.
+ */
+function listSecrets() {
+  // Another site could put this page in a frame, and have the reader click on it.
+  if (window !== window.top) return [];
+  const inAddress = /^#token=(\w+)$/.exec(location.hash)?.[1];
+  return [...new Set([inAddress, durable.read("archipel-secret"), readStored("archipel-secret")])].filter(Boolean);
+}
 
 /**
  * @param {string} action
@@ -13,19 +24,29 @@ const secret = window === window.top ? readStored("archipel-secret") : null;
  * @returns {Promise<any>}
  */
 export async function askMachine(action, fields = {}) {
-  const headers = { Authorization: `Bearer ${secret}`, "Content-Type": "application/json" };
-  const request = { method: "POST", headers, body: JSON.stringify(fields), keepalive: action === "stop" };
-  const response = await fetch(new URL(`../../learn/${action}`, import.meta.url), request).catch(() => null);
-  if (!response || response.status === 401) throw new Error(texts.serverEnded);
-  if (!response.ok) throw new Error(await response.text());
-  return response.json();
+  /** @type {() => never} */
+  const fail = () => {
+    throw new UnreachableError(texts.serverEnded);
+  };
+  for (const secret of listSecrets()) {
+    const headers = { Authorization: `Bearer ${secret}`, "Content-Type": "application/json" };
+    const request = { method: "POST", headers, body: JSON.stringify(fields), keepalive: action === "stop" };
+    const response = await fetch(new URL(`../../learn/${action}`, import.meta.url), request).catch(fail);
+    if (response.status === 401) continue;
+    const body = await response.text().catch(fail);
+    if (!response.ok) throw new Error(body);
+    return JSON.parse(body);
+  }
+  throw new UnreachableError(texts.newAddress);
 }
 
 /**
- * The labs that are solved on this machine, or null if the page cannot use it.
+ * The labs that are solved on this machine, or null if the programs are not saved there. With the secret of an earlier
+ * start they still are, as soon as the reader has opened the new address.
  * @type {{ solved: string[] } | null}
  */
-export const machine = secret ? await askMachine("progress").catch(() => null) : null;
+export const machine = listSecrets().length === 0 ? null
+  : await askMachine("progress").catch((error) => (error instanceof UnreachableError ? { solved: [] } : null));
 
 /** @returns {import("./sandbox.js").Session} */
 export function openMachine() {

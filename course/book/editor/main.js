@@ -1,7 +1,9 @@
 // The editors of a page of the book, which `page/lab.js` loads.
 //
-//   lab, program ─▶ editor                       CodeMirror, or a text area
-//                ─▶ draft, archive               the saved program; a lab's folder as a ZIP file
+//   lab, program ─▶ draft ─▶ editor              CodeMirror, or a text area
+//                         ─▶ places              the saved program, in a folder or in the browser
+//                         ─▶ copies              unsaved texts and earlier versions, which `versions` shows
+//                ─▶ backup ─▶ folder ─▶ archive  all work, or a lab's folder, as a ZIP file
 //                ─▶ machine                      `archipel learn` runs it with the reader's Python or Node
 //                ─▶ sandbox ─▶ worker ─▶ python  or the browser runs it, with driver.py and event_loop.py
 //                                     ─▶ node    with typescript, node-globals and digest

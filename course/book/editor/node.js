@@ -25,7 +25,7 @@ export function startNode(compile, createGlobals, { isAsync, watchesLoops }) {
   const processes = new Map();
   /** @type {Map<string, Module>} */
   const modules = new Map();
-  let sources = { library: "", programs: [""] };
+  const sources = { library: "", programs: [""], modules: /** @type {Record<string, string>} */ ({}) };
   /** @type {{ out: string, log: string, wake?: number, end?: End }} */
   let response = { out: "", log: "" };
   let [costs, remainingRounds] = [{ out: 0, log: 0 }, Infinity];
@@ -68,15 +68,26 @@ export function startNode(compile, createGlobals, { isAsync, watchesLoops }) {
   /** @type {(process: Process, program: string, seed: bigint) => void} */
   function runProgram(process, program, seed) {
     const { globals, builtins } = createGlobals(process, seed);
-    /** @type {object | undefined} */
-    let library;
-    /** @type {import("./typescript.js").Importer} */
-    function $import(specifier, names, line) {
+    const files = new Map([...Object.entries(sources.modules), ["node.ts", sources.library]]);
+    /** @type {Map<string, object | null>} The exports of each file; null while it runs for the first time. */
+    const loaded = new Map();
+    /** @param {string} file */
+    function load(file) {
+      const source = files.get(file);
+      if (source !== undefined && !loaded.has(file)) loaded.set(file, null).set(file, run(source, file));
+      if (loaded.get(file) === null) endProcess({ kind: "unavailable", name: `circular import of ${file}` });
+      return loaded.get(file);
+    }
+    /** @type {(importer: string, ...rest: Parameters<import("./typescript.js").Importer>) => object} */
+    function importFrom(importer, specifier, names, line) {
       const builtin = builtins[specifier.replace(/^node:/, "")];
-      if (specifier === "./node.ts") library ??= run(sources.library, "node.ts");
-      const found = specifier === "./node.ts" ? library : builtin && { ...builtin, default: builtin };
+      const path = () => decodeURI(new URL(specifier, `file:///${importer}`).pathname.slice(1));
+      const found = specifier.startsWith(".") ? load(path()) : builtin && { ...builtin, default: builtin };
       const missing = names.find((name) => !(name in (found ?? {})));
       if (found && !missing) return found;
+      if (found && missing === "default" && path() !== "node.ts") {
+        endProcess({ kind: "unavailable", name: "export default" });
+      }
       if (found && !builtin) {
         const message = `The requested module '${specifier}' does not provide an export named '${missing}'`;
         throw Object.assign(new SyntaxError(message), { line });
@@ -84,10 +95,10 @@ export function startNode(compile, createGlobals, { isAsync, watchesLoops }) {
       if (!specifier.startsWith(".")) endProcess({ kind: "unavailable", name: builtin ? missing : specifier });
       throw Object.assign(new Error(`Cannot find module '${specifier}'`), { code: "ERR_MODULE_NOT_FOUND", line });
     }
-    const scope = { ...globals, $import, $loop: countRound };
     /** @type {(source: string, file: string) => object} */
     function run(source, file) {
-      const isMain = file === "main.ts";
+      const [isMain, $import] = [file === "main.ts", importFrom.bind(null, file)];
+      const scope = { ...globals, $import, $loop: countRound };
       const options = { file, globals: Object.keys(scope), isAsync: isAsync && isMain, watchesLoops };
       const module = modules.get(source) ?? compile(source, options);
       modules.set(source, module);
@@ -188,7 +199,7 @@ export function startNode(compile, createGlobals, { isAsync, watchesLoops }) {
         processes.set(node, process);
       }
       if (verb === "kill") processes.delete(node);
-      if (verb === "sources") sources = JSON.parse(request.slice(verb.length));
+      if (verb === "sources") Object.assign(sources, JSON.parse(request.slice(verb.length)));
       if (verb === "locate") remainingRounds = ROUNDS_BEFORE_HANG;
       return "";
     },

@@ -1,10 +1,13 @@
-// A lesson's program, which the reader can run and change.
+// A lesson's program, which the reader can run and change. The browser saves the changes.
 
-import { createEditor } from "./editor.js";
+import { Copies } from "./copies.js";
+import { Draft } from "./draft.js";
 import { loadText } from "./files.js";
 import { machine, openMachine } from "./machine.js";
+import { placeOfLesson } from "./places.js";
 import { hasSandbox, openSandbox } from "./sandbox.js";
 import { button, create, messageOf, texts } from "./texts.js";
+import { showVersions } from "./versions.js";
 
 /** @type {Record<string, string | undefined>} */
 const EXTENSIONS = { Python: "py", TypeScript: "ts" };
@@ -23,12 +26,17 @@ function describe({ output, end }) {
   return problem ? [output, create("span", { className: "bad" }, problem + place)] : [output || texts.noOutput];
 }
 
-/** @type {(panel: HTMLElement, language: string, source: string, open: typeof openSandbox) => void} */
-function addButtons(panel, language, source, open) {
+/** @type {(panel: HTMLElement, file: string, source: string, open: typeof openSandbox) => Promise<void>} */
+async function addButtons(panel, file, source, open) {
+  const [{ language = "" }, place] = [panel.dataset, placeOfLesson(file)];
   const output = create("pre", { className: "output", hidden: true, role: "status" });
-  const host = create("div", { className: "editor", hidden: true });
-  /** @type {import("./editor.js").Editor | undefined} */
-  let editor;
+  const view = {
+    host: create("div", { className: "editor", hidden: true }),
+    notice: create("div", { className: "notice", role: "status" }),
+    status: create("small", { className: "place" }),
+  };
+  /** @type {Promise<Draft> | undefined} */
+  let draft;
   /** @type {import("./sandbox.js").Session | null} */
   let session = null;
 
@@ -37,6 +45,7 @@ function addButtons(panel, language, source, open) {
     session = open();
     [runButton.textContent, output.hidden, output.textContent] = [texts.stop, false, texts.loading];
     try {
+      const editor = (await draft)?.editor;
       const result = await session.ask({ ask: "run", language, lang: texts.lang, program: editor?.read() ?? source });
       if (result.error) throw new Error(result.error);
       output.replaceChildren(...describe(result));
@@ -49,15 +58,18 @@ function addButtons(panel, language, source, open) {
   }
 
   async function edit() {
-    if (editor) return editor.replace(source);
+    if (draft) return (await draft).replace("reset", { text: source, modules: {} });
     for (const listing of panel.querySelectorAll("pre:has(code)")) listing.setAttribute("hidden", "");
-    [host.hidden, editButton.textContent] = [false, texts.reset];
-    editor = await createEditor(host, { text: source, language, onChange() {}, onRun: run });
+    [view.host.hidden, editButton.textContent] = [false, texts.reset];
+    draft = Draft.open({ place, language, starter: source, view, onRun: run });
+    const opened = await draft;
+    editButton.after(button(texts.versions, "show-versions", () => showVersions(opened)));
   }
 
   const [runButton, editButton] = [button(texts.run, "run main", run), button(texts.edit, "edit", edit)];
-  const buttons = create("p", { className: "buttons" }, runButton, editButton);
-  panel.querySelector("pre")?.after(host, buttons, output);
+  const buttons = create("p", { className: "buttons" }, runButton, editButton, view.status);
+  panel.querySelector("pre")?.after(view.notice, view.host, buttons, output);
+  if (((await place.read()).text ?? source) !== source || new Copies(place).findUnsaved()) await edit();
 }
 
 /** @param {HTMLElement} program */
@@ -65,9 +77,10 @@ export async function startProgram(program) {
   for (const panel of /** @type {NodeListOf<HTMLElement>} */ (program.querySelectorAll("[data-language]"))) {
     const language = panel.dataset.language ?? "";
     if (!EXTENSIONS[language] || (!machine && !hasSandbox)) continue;
-    const source = await loadText(`programs/${program.dataset.program}.${EXTENSIONS[language]}`);
-    if (hasSandbox && !NEEDS_MACHINE.test(source)) addButtons(panel, language, source, openSandbox);
-    else if (machine) addButtons(panel, language, source, openMachine);
+    const file = `${program.dataset.program}.${EXTENSIONS[language]}`;
+    const source = await loadText(`programs/${file}`);
+    if (hasSandbox && !NEEDS_MACHINE.test(source)) await addButtons(panel, file, source, openSandbox);
+    else if (machine) await addButtons(panel, file, source, openMachine);
   }
   program.classList.add("started");
 }

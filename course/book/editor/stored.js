@@ -1,25 +1,67 @@
-// The browser's storage, which may be turned off or full.
+// The browser's storage, which may be turned off or full. What does not fit there lasts as long as the tab.
 
-/** @param {string} key */
-export function readStored(key) {
+/** The beginning of this site's keys. All sites of a host have one storage. */
+export const SITE = `archipel ${new URL("../../", import.meta.url).pathname} `;
+
+/** @type {<T>(action: () => T) => T | null} */
+function attempt(action) {
   try {
-    return localStorage.getItem(key);
+    return action();
   } catch {
     return null;
   }
 }
 
+/** @param {() => Storage} open Even this can throw. */
+const area = (open) => ({
+  read: (/** @type {string} */ key) => attempt(() => open().getItem(key)),
+  /** Returns false if that is not possible. @type {(key: string, text: string) => boolean} */
+  write: (key, text) => attempt(() => open().setItem(key, text)) !== null,
+  remove: (/** @type {string} */ key) => attempt(() => open().removeItem(key)),
+  keys: () => attempt(() => Object.keys(open())) ?? [],
+});
+
+/** What all tabs share, and what is still there tomorrow. */
+export const durable = area(() => localStorage);
+const session = area(() => sessionStorage);
+/** @type {Map<string, string>} */
+const memory = new Map();
+
+/** @type {(key: string, text: string) => void} */
+export function storeInTab(key, text) {
+  if (session.write(key, text)) memory.delete(key);
+  else memory.set(key, text);
+}
+
+/** @param {string} key */
+function removeFromTab(key) {
+  session.remove(key);
+  memory.delete(key);
+}
+
 /**
- * Stores a text, or removes it. Returns false if that is not possible.
- * @param {string} key
- * @param {string | null} text
+ * Returns false if only this tab has the text. The durable storage then keeps what it had before.
+ * @type {(key: string, text: string) => boolean}
  */
 export function store(key, text) {
-  try {
-    if (text === null) localStorage.removeItem(key);
-    else localStorage.setItem(key, text);
-    return true;
-  } catch {
-    return false;
-  }
+  const isDurable = durable.write(key, text);
+  if (isDurable) removeFromTab(key);
+  else storeInTab(key, text);
+  return isDurable;
 }
+
+/** @param {string} key */
+export function remove(key) {
+  durable.remove(key);
+  removeFromTab(key);
+}
+
+export const readStored = (/** @type {string} */ key) => memory.get(key) ?? session.read(key) ?? durable.read(key);
+
+/** Null if the text is not JSON. @type {(text: string | null) => any} */
+export const parse = (text) => attempt(() => JSON.parse(text ?? ""));
+
+export const keysInTab = () => [...memory.keys(), ...session.keys()];
+
+export const keysWith = (/** @type {string} */ prefix) =>
+  [...new Set([...keysInTab(), ...durable.keys()])].filter((key) => key.startsWith(prefix));

@@ -54,7 +54,10 @@ export function loadCompiler(script) {
   return (source, { file, globals, isAsync, watchesLoops }) => {
     let imports = "";
     const stripped = removeTypes(source);
-    const exported = [...stripped.matchAll(/^export\s+(?:const|class|function)\s+([\w$]+)/gm)].map(([, name]) => name);
+    const declared = stripped.matchAll(/^export\s+(?:const|let|class|(?:async\s+)?function\*?)\s+([\w$]+)/gm);
+    const listed = [...stripped.matchAll(/^export\s+\{([^}]*)\}(?!\s*from)/gm)].flatMap(([, list]) => list.split(","));
+    const exported = [...[...declared].map(([, name]) => name), ...listed.filter((item) => item.trim())]
+      .map((item) => item.trim().split(/\s+as\s+/).reverse().join(": "));
     let code = stripped
       .replace(/^[ \t]*import\b(?:([^;"'()]*?)\bfrom)?\s*(["'])(.+?)\2/gm, (all, clause, _quote, specifier, offset) => {
         imports += declareImport(clause ?? "", specifier, stripped.slice(0, offset).split("\n").length);

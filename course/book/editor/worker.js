@@ -113,8 +113,11 @@ export function runWorker(startPython, startNode, loadCompiler, createGlobals, c
   addEventListener("message", ({ data: setup, ports: [port] }) => {
     const started = (async () => {
       const call = watchTurns(await startRuntime(setup), setup, port);
-      if (setup.files.course) return startTester(setup, call);
-      return (/** @type {{ program: string }} */ { program }) => runProgram(program, call);
+      const respond = setup.files.course ? await startTester(setup, call) : null;
+      return (/** @type {{ program: string, modules?: object }} */ { modules, ...request }) => {
+        if (modules) call(`sources ${JSON.stringify({ modules })}`);
+        return respond ? respond(request) : runProgram(request.program, call);
+      };
     })();
     port.onmessage = ({ data }) =>
       started.then((respond) => respond(data)).catch((error) => ({ error: `${error}` }))

@@ -8,7 +8,11 @@
   function takeSecret() {
     const [, secret] = /^#token=(\w+)$/.exec(location.hash) ?? [];
     if (!secret) return false;
-    localStorage.setItem(SECRET, secret);
+    try {
+      localStorage.setItem(SECRET, secret);
+    } catch {
+      sessionStorage.setItem(SECRET, secret); // The other storage is full.
+    }
     history.replaceState(null, "", location.pathname + location.search);
     return true;
   }

@@ -1,7 +1,10 @@
 //! The files of the editor, which pages load only if they have a lab or a program. The server puts them into
 //! `play/editor/`, beside the WebAssembly modules.
 
-use labs::CodeLanguage;
+use std::sync::LazyLock;
+
+use labs::{CodeLanguage, labs};
+use serde_json::{Value, json};
 
 use crate::example_programs;
 
@@ -11,21 +14,39 @@ macro_rules! scripts {
     };
 }
 
+/// All programs that a reader can change, for `backup.js`.
+static PROGRAMS: LazyLock<String> = LazyLock::new(|| {
+    let mut of_labs = Vec::new();
+    for lab in labs() {
+        for is_short in [false, true].into_iter().filter(|it| !it || lab.has_short_starter()) {
+            for language in lab.code_languages().map(CodeLanguage::name) {
+                of_labs.push(json!({ "lab": lab.name, "language": language, "isShort": is_short }));
+            }
+        }
+    }
+    let lessons: Value = example_programs().map(|(name, _)| name).collect();
+    json!({ "labs": of_labs, "lessons": lessons }).to_string()
+});
+
 /// The names and texts of the scripts, of the labs' library, and of the lessons' programs.
 pub fn editor_files() -> impl Iterator<Item = (String, &'static str)> {
     let scripts = scripts![
         "archive.js",
+        "backup.js",
+        "copies.js",
         "digest.js",
         "draft.js",
         "driver.py",
         "editor.js",
         "event_loop.py",
         "files.js",
+        "folder.js",
         "lab.js",
         "machine.js",
         "main.js",
         "node-globals.js",
         "node.js",
+        "places.js",
         "program.js",
         "python.js",
         "result.js",
@@ -33,10 +54,12 @@ pub fn editor_files() -> impl Iterator<Item = (String, &'static str)> {
         "stored.js",
         "texts.js",
         "typescript.js",
+        "versions.js",
         "worker.js"
     ];
     let library = CodeLanguage::ALL.into_iter().flat_map(CodeLanguage::companions);
     let library = library.map(|(name, text)| (format!("library/{name}"), *text));
     let programs = example_programs().map(|(name, text)| (format!("programs/{name}"), text));
-    scripts.into_iter().map(|(name, text)| (name.to_owned(), text)).chain(library).chain(programs)
+    let own = scripts.into_iter().chain([("programs.json", PROGRAMS.as_str())]);
+    own.map(|(name, text)| (name.to_owned(), text)).chain(library).chain(programs)
 }

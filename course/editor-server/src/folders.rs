@@ -1,5 +1,5 @@
-//! [`Folders`]: the learner's folders that the page may read and write. A request names only a lab of the course and a
-//! language, never a path, and no symbolic link is followed.
+//! [`Folders`]: the learner's folders that the page may read and write. A request names a lab of the course, a
+//! language and a starter, never a folder, and no symbolic link is followed.
 
 use std::{
     fs,
@@ -8,10 +8,12 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use folder::{LearnerFolder, Reader, Sources, folder_names};
-use labs::PageLab;
+use folder::{LearnerFolder, Reader, Sources, folder_names, second_folder_names};
+use labs::{PageLab, Version};
 use serde_json::{Value, json};
 use tester::{language::Language, translate};
+
+use crate::modules;
 
 const PROGRAM_BYTES_MAX: usize = 256 << 10;
 
@@ -33,19 +35,25 @@ impl Folders {
     }
 
     /// The folder of a lab with its program, which may not exist yet. It is named like the lab. If that name is taken,
-    /// by the other language or by something else, the language is appended.
-    pub(crate) fn find(&self, named: PageLab) -> Result<LearnerFolder, String> {
-        let PageLab { lab, code_language, language } = named;
-        let main = format!("main.{}", code_language.extension());
-        let paths = folder_names(lab, code_language).map(|name| self.root.join(name));
+    /// by the other language or by something else, the language is appended. If the learner has begun with the lab's
+    /// other starter before, this one is appended.
+    pub(crate) fn find(&self, request: &Value) -> Result<LearnerFolder, String> {
+        let PageLab { lab, code_language, language } = PageLab::of(request)?;
+        let (main, starter) = (format!("main.{}", code_language.extension()), starter_of(request)?);
+        let [first, second] =
+            [folder_names(lab, code_language), second_folder_names(lab, code_language, starter)]
+                .map(|names| names.map(|name| self.root.join(name)));
         let open = |path: &PathBuf| LearnerFolder::at(&path.join(&main));
         let is_of_lab = |folder: &LearnerFolder| {
             folder.path().symlink_metadata().is_ok_and(|found| found.is_dir())
                 && folder.given().symlink_metadata().is_ok_and(|found| found.is_file())
                 && folder.lab(None, language).is_ok_and(|found| found.argument == lab.argument)
         };
-        let existing = self.current.iter().chain(&paths).map(open).find(is_of_lab);
-        existing.or_else(|| paths.iter().map(open).find(LearnerFolder::is_unused)).ok_or_else(|| {
+        let all = self.current.iter().chain(&first).chain(&second);
+        let existing: Vec<LearnerFolder> = all.map(open).filter(is_of_lab).collect();
+        let paths = if existing.is_empty() { first } else { second };
+        let own = existing.into_iter().find(|folder| folder.starter(lab) == starter);
+        own.or_else(|| paths.iter().map(open).find(LearnerFolder::is_unused)).ok_or_else(|| {
             let [one, other] = paths.each_ref().map(|path| path.display());
             translate!(
                 language,
@@ -55,8 +63,8 @@ impl Folders {
         })
     }
 
-    pub(crate) fn read(&self, named: PageLab) -> Result<Value, String> {
-        let folder = self.find(named)?;
+    pub(crate) fn read(&self, request: &Value) -> Result<Value, String> {
+        let (folder, named) = (self.find(request)?, PageLab::of(request)?);
         let (file, stored) = (folder.given(), read_program(&folder, named.language)?);
         let text =
             stored.as_ref().map(|text| text.trim_start_matches('\u{feff}').replace("\r\n", "\n"));
@@ -66,31 +74,36 @@ impl Folders {
         )
     }
 
-    /// Writes the program, unless its file has another version than `replaced`.
-    pub(crate) fn write(
-        &self,
-        named: PageLab,
-        text: &str,
-        replaced: Option<&str>,
-    ) -> Result<Value, String> {
-        let PageLab { lab, code_language, language } = named;
-        let folder = self.find(named)?;
+    /// Writes the program and its modules, unless its file has another text than that of the request's version.
+    pub(crate) fn write(&self, request: &Value) -> Result<Value, String> {
+        let named @ PageLab { lab, code_language, language } = PageLab::of(request)?;
+        let (folder, text) =
+            (self.find(request)?, request["text"].as_str().ok_or("`text` must be a string")?);
         if text.len() > PROGRAM_BYTES_MAX {
             return Err(too_large(folder.given(), language));
         }
-        match read_program(&folder, language)? {
-            None => {
-                let sources = Sources::new(code_language, text.to_owned());
-                folder.create(lab, &sources, &[], Reader { language, adapt: self.adapt })?;
-            }
-            Some(stored) if replaced == Some(&version(&stored)) => {
-                let line_end = if stored.contains("\r\n") { "\r\n" } else { "\n" };
-                folder.save(&stored, &text.replace('\n', line_end), language)?;
+        let stored = read_program(&folder, language)?;
+        let has_returns = stored.as_ref().is_some_and(|stored| stored.contains("\r\n"));
+        let sources = Sources {
+            code_language,
+            program: if has_returns { text.replace('\n', "\r\n") } else { text.to_owned() },
+            modules: modules::of_request(&request["modules"], &folder, named)?,
+            starter: Some(starter_of(request)?),
+        };
+        match stored {
+            None => drop(folder.create(lab, &sources, &[], Reader { language, adapt: self.adapt })?),
+            Some(old) if request["version"] == version(&old) || old == sources.program => {
+                folder.save(lab, &old, &sources, language)?;
             }
             Some(_) => {}
         }
-        self.read(named)
+        self.read(request)
     }
+}
+
+fn starter_of(request: &Value) -> Result<Version, String> {
+    let is_short = request["short"] == true && PageLab::of(request)?.lab.has_short_starter();
+    Ok(if is_short { Version::ShortStarter } else { Version::Starter })
 }
 
 fn read_program(folder: &LearnerFolder, language: Language) -> Result<Option<String>, String> {

@@ -5,8 +5,9 @@
 //! |---|---|---|
 //! | `progress` | | the labs that are `solved` |
 //! | `solved` | `lab`, whose check has passed in the page | |
-//! | `read` | `lab`, `language`, `lang` | the program's `text`, `version` and `place` |
-//! | `write` | the same, `text`, and the `version` that it replaces | what is stored afterwards |
+//! | `read` | `lab`, `language`, `lang`, and perhaps `short` | the program's `text`, `version` and `place` |
+//! | `modules` | the same | the text of each other file, by its path |
+//! | `write` | the same, `text`, the `version` that it replaces, and perhaps `modules` | what is stored afterwards |
 //! | `start` | a new `id`, and a `request` | the first line that a new [`session`] writes |
 //! | `continue` | `id`, and perhaps a `request` | its next line, or `{hasEnded}` |
 //! | `stop` | `id` | |
@@ -15,6 +16,7 @@
 //! link or form can set. The server has checked `Host` and `Origin` before.
 
 mod folders;
+mod modules;
 pub mod session;
 
 use std::{
@@ -108,16 +110,13 @@ impl Machine {
                 self.progress.update(|progress| progress.set_solved(&progress_key(lab)));
                 json!({})
             }
-            "read" => self.folders.read(PageLab::of(fields)?)?,
-            "write" => self.folders.write(
-                PageLab::of(fields)?,
-                text("text")?,
-                fields["version"].as_str(),
-            )?,
+            "read" => self.folders.read(fields)?,
+            "modules" => modules::read(&self.folders.find(fields)?, PageLab::of(fields)?)?,
+            "write" => self.folders.write(fields)?,
             "start" => {
                 let mut request = fields["request"].clone();
                 if request["ask"].as_str().ok_or("a session begins with a request")? == "check" {
-                    let folder = self.folders.find(PageLab::of(&request)?)?;
+                    let folder = self.folders.find(&request)?;
                     request["file"] =
                         folder.given().to_str().ok_or("the folder's name must be Unicode")?.into();
                 }

@@ -1,19 +1,40 @@
-//! `lab.toml`: the file in a learner's folder that names the lab.
+//! `lab.toml`: the file in a learner's folder that names the lab, and the starter if the lab has two.
+
+use labs::Version;
 
 use crate::text::decode;
 
 /// The file in a learner's folder that names the lab.
 pub const LAB_FILE: &str = "lab.toml";
 
+/// The starters, as the file names them.
+const STARTERS: [(Version, &str); 2] = [(Version::Starter, "full"), (Version::ShortStarter, "short")];
+
 /// The file for the lab with this name or path.
-pub(crate) fn text(name: &str) -> String {
-    format!("lab = {}\n", toml::Value::from(name))
+pub(crate) fn text(name: &str, starter: Option<Version>) -> String {
+    let line = starter.map(|starter| format!("starter = \"{}\"\n", starter_name(starter)));
+    format!("lab = {}\n{}", toml::Value::from(name), line.unwrap_or_default())
 }
 
-/// The name or the path of the lab. The line may have been copied from a web page or typed in a word processor, so
-/// spaces and double quotes of all kinds are accepted.
+pub(crate) fn starter_name(starter: Version) -> &'static str {
+    STARTERS[usize::from(starter == Version::ShortStarter)].1
+}
+
+/// The starter that the file names.
+pub(crate) fn parse_starter(bytes: &[u8]) -> Option<Version> {
+    let name = value(bytes, "starter")?;
+    STARTERS.into_iter().find(|(_, known)| *known == name).map(|(starter, _)| starter)
+}
+
+/// The name or the path of the lab.
 #[must_use]
 pub fn parse(bytes: &[u8]) -> Option<String> {
+    value(bytes, "lab")
+}
+
+/// The line may have been copied from a web page or typed in a word processor, so spaces and double quotes of all kinds
+/// are accepted.
+fn value(bytes: &[u8], key: &str) -> Option<String> {
     let text = decode(bytes);
     let to_plain = |character| match character {
         '“' | '”' | '«' | '»' => '"',
@@ -24,7 +45,7 @@ pub fn parse(bytes: &[u8]) -> Option<String> {
     let as_typed = text.parse::<toml::Table>();
     let table =
         as_typed.or_else(|_| text.chars().map(to_plain).collect::<String>().parse()).ok()?;
-    Some(table.get("lab")?.as_str()?.trim().to_owned())
+    Some(table.get(key)?.as_str()?.trim().to_owned())
 }
 
 #[cfg(test)]

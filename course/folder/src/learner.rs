@@ -6,7 +6,7 @@ use std::{
     time::SystemTime,
 };
 
-use labs::{CodeLanguage, Lab};
+use labs::{CodeLanguage, Lab, Version};
 use runner::{Program, Toolchain};
 use tester::{language::Language, translate};
 
@@ -41,6 +41,23 @@ pub fn main_extensions() -> impl Iterator<Item = &'static str> {
 #[must_use]
 pub fn folder_names(lab: &Lab, code_language: CodeLanguage) -> [String; 2] {
     [lab.name.clone(), format!("{}-{}", lab.name, code_language.tag())]
+}
+
+/// The same for a learner who also has a folder with the lab's other starter.
+#[must_use]
+pub fn second_folder_names(lab: &Lab, code_language: CodeLanguage, starter: Version) -> [String; 2] {
+    let name = format!("{}-{}", lab.name, lab_file::starter_name(starter));
+    let with_language = format!("{name}-{}", code_language.tag());
+    [name, with_language]
+}
+
+/// All names that we give to the folders of a lab.
+pub fn all_folder_names(lab: &Lab) -> impl Iterator<Item = String> {
+    let names = CodeLanguage::ALL.into_iter().flat_map(|it| {
+        let second = |starter| second_folder_names(lab, it, starter);
+        [folder_names(lab, it), second(Version::Starter), second(Version::ShortStarter)]
+    });
+    names.flatten()
 }
 
 impl LearnerFolder {
@@ -86,6 +103,16 @@ impl LearnerFolder {
     #[must_use]
     pub fn lab_name(&self) -> Option<String> {
         lab_file::parse(&fs::read(self.file(LAB_FILE)).ok()?)
+    }
+
+    /// The starter with which its program has begun.
+    #[must_use]
+    pub fn starter(&self, lab: &Lab) -> Version {
+        self.noted_starter().unwrap_or_else(|| lab.starter_of(&self.text()))
+    }
+
+    fn noted_starter(&self) -> Option<Version> {
+        lab_file::parse_starter(&fs::read(self.file(LAB_FILE)).ok()?)
     }
 
     /// True if the user has named a folder that defines a lab, or is meant to, or the manifest in one.
@@ -298,7 +325,8 @@ impl LearnerFolder {
         staging.add_folder(&self.path).map_err(cannot_write)?;
         let name = definition::name_from(&self.path, lab).map_err(cannot_write)?;
         let mut files = sources.files();
-        files.push((LAB_FILE.to_owned(), lab_file::text(&name).into_bytes()));
+        let lab_file = lab_file::text(&name, sources.starter_to_note(lab));
+        files.push((LAB_FILE.to_owned(), lab_file.into_bytes()));
         let is_replaced = fs::read_to_string(&main).is_ok_and(|text| replaceable.contains(&text));
         let is_in_the_way = |(name, content): &&NamedFile| match self.file(name) {
             path if !is_taken(&path) => false,
@@ -335,15 +363,23 @@ impl LearnerFolder {
         Ok(main)
     }
 
-    /// Replaces the text of the program, unless that is no longer `old`. A full disk or a crash leaves the old text.
+    /// Replaces the text of the program and these modules, unless that text is no longer `old`. A full disk leaves all
+    /// files as they were.
     ///
     /// # Errors
-    /// If there is no program, or it cannot be written.
-    pub fn save(&self, old: &str, new: &str, language: Language) -> CourseResult<()> {
+    /// If there is no program, or a file cannot be written.
+    pub fn save(&self, lab: &Lab, old: &str, new: &Sources, language: Language) -> CourseResult<()> {
         let main = self.main(language)?;
+        let starter = new.starter_to_note(lab).filter(|_| self.noted_starter().is_none());
+        let lab_file = starter.zip(self.lab_name()).map(|(starter, name)| {
+            (LAB_FILE.to_owned(), lab_file::text(&name, Some(starter)).into_bytes())
+        });
         let save = || {
             let mut staging = Staging::default();
-            staging.add(&main, new.as_bytes(), &main)?;
+            for (name, content) in lab_file.iter().chain(&new.modules) {
+                staging.add(&self.file(name), &content[..], &self.file(name))?;
+            }
+            staging.add(&main, new.program.as_bytes(), &main)?;
             if fs::read(&main)? == old.as_bytes() { staging.commit() } else { Ok(()) }
         };
         save().map_err(|error| CourseError::of_file(&error, &main))
@@ -379,8 +415,10 @@ mod tests {
             (starter.program.clone(), Some("echo".into()))
         );
 
-        learner.save(&starter.program, "mine", language).unwrap();
-        learner.save(&starter.program, "from an older tab", language).unwrap();
+        for text in ["mine", "from an older tab"] {
+            let new = Sources::new(CodeLanguage::Python, text.to_owned());
+            learner.save(lab, &starter.program, &new, language).unwrap();
+        }
         let refused = learner.create(lab, &starter, &[], reader).unwrap_err();
         assert!(refused.message.contains("main.py exists") && !learner.is_unused());
         assert_eq!(learner.text(), "mine");

@@ -19,7 +19,10 @@ const PATHS_MAX: usize = 500;
 impl LearnerFolder {
     /// The files that go with the program: those that it imports, and in a lab's own folder all in its language. Any
     /// other folder may be that of all downloads.
-    pub(crate) fn modules(&self, language: Language) -> CourseResult<Vec<NamedFile>> {
+    ///
+    /// # Errors
+    /// If there is no program, or a file cannot be read.
+    pub fn modules(&self, language: Language) -> CourseResult<Vec<NamedFile>> {
         let main = self.main(language)?;
         let mut names = self.imported_files();
         if let Some(code_language) = self.code_language().filter(|_| self.has_lab_file()) {

@@ -7,7 +7,7 @@ use tester::{language::Language, translate};
 use crate::CourseResult;
 
 /// The name of a file in a folder, with slashes, and its content.
-pub(crate) type NamedFile = (String, Vec<u8>);
+pub type NamedFile = (String, Vec<u8>);
 
 /// What a learner's folder gets, or what runs without one.
 #[derive(Clone, Debug)]
@@ -17,14 +17,16 @@ pub struct Sources {
     /// The text of `main`.
     pub program: String,
     /// The learner's other files.
-    pub(crate) modules: Vec<NamedFile>,
+    pub modules: Vec<NamedFile>,
+    /// The starter with which the program has begun. Without it, the comment at its top decides.
+    pub starter: Option<Version>,
 }
 
 impl Sources {
     /// A program without modules.
     #[must_use]
     pub const fn new(code_language: CodeLanguage, program: String) -> Self {
-        Self { code_language, program, modules: Vec::new() }
+        Self { code_language, program, modules: Vec::new(), starter: None }
     }
 
     /// A starter or our solution.
@@ -45,7 +47,13 @@ impl Sources {
                 "Ce TP n'est pas proposé en {name} : son dossier ne contient pas de solution.{extension}."
             )
         })?;
-        Ok(Self::new(code_language, program))
+        let starter = Some(version).filter(|it| *it == Version::ShortStarter);
+        Ok(Self { starter, ..Self::new(code_language, program) })
+    }
+
+    /// What `lab.toml` must say about the starter, so that it is known whatever becomes of the comment at the top.
+    pub(crate) fn starter_to_note(&self, lab: &Lab) -> Option<Version> {
+        self.starter.filter(|it| *it == Version::ShortStarter || *it != lab.starter_of(&self.program))
     }
 
     /// All files, the program first.

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, path::Path};
 
-use folder::{LAB_FILE, LearnerFolder, folder_names, text::decode};
+use folder::{LAB_FILE, LearnerFolder, all_folder_names, text::decode};
 use labs::CodeLanguage;
 use serde::Serialize;
 use tester::{language::Language, translate};
@@ -18,6 +18,8 @@ use crate::{
 /// Endings of a teacher's own files, such as earlier results. Any other file beside the submissions is one too.
 const TEACHERS_FILES: [&str; 11] =
     ["csv", "json", "log", "md", "ods", "sh", "toml", "xlsx", "xml", "yaml", "yml"];
+/// Names of a teacher's notes. Any other document, such as `ann.txt`, may be what a student has handed in.
+const NOTES: [&str; 6] = ["feedback", "grades", "note", "notes", "readme", "todo"];
 /// The most folders and zip files that are opened on the way to an export.
 const WRAPPERS_MAX: usize = 4;
 
@@ -366,7 +368,7 @@ fn is_export(entries: &Entries) -> bool {
 /// True if all entries are folders of labs, such as `echo` and `echo-typescript`.
 fn has_only_lab_folders(entries: &Entries) -> bool {
     let names =
-        || labs::labs().flat_map(|lab| CodeLanguage::ALL.map(|it| folder_names(lab, it))).flatten();
+        || labs::labs().flat_map(all_folder_names);
     let labels = possible_submissions(entries);
     !labels.is_empty() && labels.iter().all(|label| names().any(|name| name == *label))
 }
@@ -380,7 +382,7 @@ fn is_teachers_file(name: &str) -> bool {
     TEACHERS_FILES.contains(&extension(name).as_str())
         || is_library
         || name == "index.html"
-        || stem(name).eq_ignore_ascii_case("readme")
+        || NOTES.contains(&stem(name).to_lowercase().as_str()) && !is_program_ending(&extension(name))
 }
 
 #[cfg(test)]
@@ -491,6 +493,9 @@ mod tests {
             "without README",
         ];
         assert_eq!(rows(&paths), expected);
+        let notes = ["Notes.txt", "ann/main.py", "bob.txt", "notes.py"];
+        let expected = ["ann -: main.py", "bob -: bob.txt", "notes -: notes.py", "without Notes.txt"];
+        assert_eq!(rows(&notes), expected);
         let sections = [
             "a/x/Al_1_assignsubmission_file/main.py",
             "a/x/Bo_2_assignsubmission_file/main.py",

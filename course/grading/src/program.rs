@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use folder::{
-    LAB_FILE, definition, folder_names, main_extensions, parse_lab_file,
+    LAB_FILE, all_folder_names, definition, main_extensions, parse_lab_file,
     text::{decode, decode_utf16, imported_words},
 };
 use labs::{CodeLanguage, Lab, Version};
@@ -139,8 +139,7 @@ impl<'a> Source<'a> {
 }
 
 fn is_folder_of(lab: &Lab, name: &str) -> bool {
-    let mut names = CodeLanguage::ALL.into_iter().flat_map(|it| folder_names(lab, it));
-    names.any(|known| known.eq_ignore_ascii_case(name))
+    all_folder_names(lab).any(|known| known.eq_ignore_ascii_case(name))
 }
 
 pub(crate) fn is_program_ending(ending: &str) -> bool {

@@ -72,6 +72,7 @@ pub(super) const BROWSER: &[&str] = &[
     "answers_are_graded_and_stay_in_the_browser",
     "a_reader_breaks_a_cluster_with_a_bug",
     "a_lab_is_solved_in_each_language_with_the_folder_on_disk",
+    "after_a_restart_the_old_tab_shows_the_program_and_the_new_address_saves_what_was_typed",
     // The player, with a simulated cluster and with a learner's program
     "single_keys_inject_and_repair_faults",
     "a_learner_sees_log_and_state_and_breaks_the_program_with_a_partition",

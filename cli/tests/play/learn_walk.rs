@@ -1,0 +1,184 @@
+//! A random walk of a learner with two tabs, who types, reloads, restarts the server and fills the storage.
+//!
+//! Each line that is typed is unique. Until the learner discards it, it must be in its tab's editor, in the saved
+//! program, or among the unsaved texts that the page offers. What they discard must be under "Versions".
+
+use std::{env, fs};
+
+use harness::wait_for;
+use kernel::Rng;
+use labs::CodeLanguage;
+use serde_json::json;
+
+use crate::play::{
+    browser::Browser,
+    learn_labs::{LEARNER, address},
+    learn_machine::Learn,
+};
+
+const STEPS: usize = 150;
+
+struct Tab {
+    name: String,
+    language: CodeLanguage,
+}
+
+/// A line that must not be lost.
+struct Line {
+    text: String,
+    tab: usize,
+    language: CodeLanguage,
+}
+
+struct Walk {
+    learn: Learn,
+    is_running: bool,
+    /// Without the secret, the page is that of a static site.
+    has_secret: bool,
+    browser: Browser,
+    tabs: Vec<Tab>,
+    current: usize,
+    lines: Vec<Line>,
+    steps: Vec<String>,
+}
+
+impl Walk {
+    fn run(seed: u64, has_secret: bool) {
+        let mut walk = Self {
+            learn: Learn::start(|_| {}),
+            is_running: true,
+            has_secret,
+            browser: Browser::start(),
+            tabs: Vec::new(),
+            current: 0,
+            lines: Vec::new(),
+            steps: Vec::new(),
+        };
+        for current in 0..2 {
+            let name = walk.browser.open_tab();
+            walk.tabs.push(Tab { name, language: CodeLanguage::Python });
+            walk.current = current;
+            walk.load(true);
+        }
+        let mut rng = Rng::new(seed);
+        for number in 0..STEPS {
+            let step = walk.step(number, &mut rng);
+            println!("{number}: {step} in tab {}", walk.current);
+            walk.steps.push(step.to_owned());
+            walk.check_lines();
+        }
+        assert!(walk.steps.iter().any(|step| step == "discard"), "{:?}", walk.steps);
+    }
+
+    fn step(&mut self, number: usize, rng: &mut Rng) -> &'static str {
+        match rng.below(26) {
+            0..10 => self.type_line(format!("line-{number}-")),
+            10..13 => {
+                self.current = 1 - self.current;
+                self.browser.switch_to(&self.tabs[self.current].name);
+                "other tab"
+            }
+            13 | 14 => {
+                let tab = &mut self.tabs[self.current];
+                tab.language = CodeLanguage::ALL.into_iter().find(|it| *it != tab.language).unwrap();
+                self.choose_language();
+                "other language"
+            }
+            15 | 16 if self.is_running => self.load(false),
+            17 if self.is_running => self.load(true),
+            18 if self.is_running => self.reopen(),
+            15..20 => {
+                self.learn.restart();
+                self.is_running = true;
+                "restart"
+            }
+            20 => {
+                self.learn.process.kill();
+                self.is_running = false;
+                "stop"
+            }
+            21 => {
+                let (step, script) = [("fill", "learner.fillStorage()"), ("free", "learner.freeStorage()")]
+                    [usize::from(rng.ratio(1, 2))];
+                self.browser.evaluate(script);
+                step
+            }
+            22 => self.discard(".reset"),
+            _ => self.discard(if rng.ratio(1, 2) { ".mine" } else { ".theirs" }),
+        }
+    }
+
+    fn type_line(&mut self, text: String) -> &'static str {
+        self.browser.evaluate(&format!("learner.type(`${{learner.read()}}\\n{text}`)"));
+        self.lines.push(Line { text, tab: self.current, language: self.tabs[self.current].language });
+        "type"
+    }
+
+    fn load(&mut self, is_new_address: bool) -> &'static str {
+        let page = address(&self.learn, "queue-labs/echo");
+        let with_secret = is_new_address && self.has_secret;
+        self.browser.open(if with_secret { &page } else { page.split('#').next().unwrap() });
+        self.browser.evaluate(&format!("{LEARNER}; window.confirm = () => true"));
+        self.choose_language();
+        if is_new_address { "new address" } else { "reload" }
+    }
+
+    fn choose_language(&mut self) {
+        let name = self.tabs[self.current].language.name();
+        self.browser.evaluate(&format!("learner.choose('{name}')"));
+    }
+
+    /// Leaves the tab for a new one, unless the page warns.
+    fn reopen(&mut self) -> &'static str {
+        if self.browser.evaluate("learner.objectsToLeaving()") == true {
+            return "stay";
+        }
+        self.browser.open("about:blank");
+        self.tabs[self.current].name = self.browser.open_tab();
+        self.load(false);
+        "new tab"
+    }
+
+    /// Presses a button that gives up a text, if the page has it.
+    fn discard(&mut self, button: &str) -> &'static str {
+        let press = format!("learner.press('.lab {button}')");
+        if self.browser.evaluate(&press) == false {
+            return "nothing to discard";
+        }
+        let discarded = self.browser.evaluate("learner.versions(':is(.reset, .conflict)').join()");
+        let (discarded, kept) = (discarded.as_str().unwrap(), self.browser.evaluate("learner.read()"));
+        self.lines.retain(|line| !discarded.contains(&line.text) || kept.as_str().unwrap().contains(&line.text));
+        "discard"
+    }
+
+    fn check_lines(&mut self) {
+        let language = self.tabs[self.current].language;
+        let key = json!(format!("archipel / echo-{} text", language.tag()));
+        let script = format!("[learner.read(), learner.versions('.unsaved'), localStorage[{key}]].join()");
+        let main = format!("main.{}", language.extension());
+        wait_for("all lines of this tab", || {
+            let mut texts = self.browser.evaluate(&script).as_str().unwrap().to_owned();
+            for folder in ["echo".to_owned(), format!("echo-{}", language.tag())] {
+                texts.extend(fs::read_to_string(self.learn.path(&folder).join(&main)));
+            }
+            let mut own = self.lines.iter().filter(|it| it.tab == self.current && it.language == language);
+            own.all(|line| texts.contains(&line.text)).then_some(())
+        });
+    }
+}
+
+fn seed() -> u64 {
+    env::var("ARCHIPEL_SEED").map_or(1, |seed| seed.parse().unwrap())
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn a_random_walk_loses_no_line_that_is_saved_in_a_folder() {
+    Walk::run(seed(), true);
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn a_random_walk_loses_no_line_that_is_saved_in_the_browser() {
+    Walk::run(seed() + 1000, false);
+}

@@ -1,0 +1,107 @@
+// What the browser keeps beside a saved program: texts that could not be saved yet, and earlier versions.
+//
+// Each copy has a key of its own, so no tab overwrites that of another. An unsaved text has no limit and no expiry: it
+// is removed only when it is saved, or when another copy has taken it over.
+
+import { SITE, durable, keysInTab, keysWith, parse, readStored, remove, store, storeInTab } from "./stored.js";
+
+/**
+ * @typedef {import("./places.js").Modules} Modules
+ * @typedef {keyof typeof import("./texts.js").texts.reasons} Reason
+ * @typedef {{ text: string, modules: Modules, base?: string | null }} Content
+ * `base` is the version of the saved program from which an unsaved text was made.
+ * @typedef {Content & { key: string, reason: Reason, time: number }} Copy
+ */
+
+/** Each reason has its own limit, so that routine versions never displace a text that the learner has discarded. */
+const VERSIONS_PER_REASON = 5;
+/** The earlier versions of all programs together. Browsers allow a host about five million characters. */
+const CHARACTERS_MAX = 1_500_000;
+
+const newId = () => crypto.getRandomValues(new Uint32Array(2)).join("-");
+
+/** @type {(keys: string[]) => Copy[]} The newest first. */
+const readCopies = (keys) => keys.map((key) => ({ ...parse(readStored(key)), key }))
+  .filter(({ text }) => typeof text === "string").sort((one, other) => other.time - one.time);
+
+/** @type {(one: Content, other: Content) => boolean} */
+export const isSame = (one, other) =>
+  one.text === other.text && JSON.stringify(one.modules) === JSON.stringify(other.modules);
+
+addEventListener("beforeunload", (event) => {
+  if (keysInTab().some((key) => key.startsWith(SITE) && key.includes(" copy unsaved "))) event.preventDefault();
+});
+
+/** The copies of one program. */
+export class Copies {
+  /** @type {Copy | undefined} The unsaved text of an earlier page, with which this one has begun. */
+  #adopted;
+
+  /** @param {import("./places.js").Place} place */
+  constructor({ key, oldKeys: [oldKey] }) {
+    this.prefix = `${key}copy `;
+    this.ownKey = `${this.prefix}unsaved ${newId()}`;
+    /** Where a tab notes its own copy, to find it after a reload. */
+    this.noteKey = `${key}own`;
+    const old = oldKey ? durable.read(`${oldKey}-unsaved`) : null;
+    if (old !== null && this.#add(`${this.prefix}unsaved old`, "unsaved", { text: old, modules: {}, base: null })) {
+      durable.remove(`${oldKey}-unsaved`);
+    }
+  }
+
+  /** @type {(key: string, reason: Reason, content: Content) => boolean} */
+  #add(key, reason, { text, modules, base }) {
+    return store(key, JSON.stringify({ text, modules, base, reason, time: Date.now() }));
+  }
+
+  /** All of them, the newest first. */
+  list() {
+    return readCopies(keysWith(this.prefix));
+  }
+
+  /** The text that this tab could not save before, or else the latest one of any tab. */
+  findUnsaved() {
+    const unsaved = this.list().filter(({ reason }) => reason === "unsaved");
+    return unsaved.find(({ key }) => key === readStored(this.noteKey)) ?? unsaved.at(0);
+  }
+
+  /** Continues that text. It stays where it is until this page has stored it durably. */
+  adoptUnsaved() {
+    this.#adopted = this.findUnsaved();
+    return this.#adopted;
+  }
+
+  /** Returns false if only this tab has it. @param {Content} content */
+  keepUnsaved(content) {
+    storeInTab(this.noteKey, this.ownKey);
+    const isDurable = this.#add(this.ownKey, "unsaved", content);
+    if (isDurable) this.#removeAdopted();
+    return isDurable;
+  }
+
+  dropUnsaved() {
+    remove(this.ownKey);
+    this.#removeAdopted();
+  }
+
+  #removeAdopted() {
+    const adopted = this.#adopted;
+    // Its tab may still be open, and the learner may have typed on there.
+    if (adopted && readCopies([adopted.key]).some((now) => isSame(now, adopted))) remove(adopted.key);
+    this.#adopted = undefined;
+  }
+
+  /** Keeps an earlier version. Returns false if only this tab has it. @type {(why: Reason, it: Content) => boolean} */
+  keep(reason, content) {
+    const older = this.list().filter((copy) => copy.reason === reason);
+    if (!this.#add(`${this.prefix}earlier ${newId()}`, reason, content)) return false;
+    const others = older.filter((copy) => !isSame(copy, content)).slice(0, VERSIONS_PER_REASON - 1);
+    for (const copy of older) if (!others.includes(copy)) remove(copy.key);
+    let characters = 0;
+    for (const { key } of readCopies(keysWith(SITE).filter((name) => name.includes(" copy earlier ")))) {
+      if (characters > CHARACTERS_MAX) remove(key);
+      characters += readStored(key)?.length ?? 0;
+    }
+    return true;
+  }
+}
