@@ -20,6 +20,7 @@ const PAGES: &[(&str, &str)] = &[
     ("write-a-lab", include_str!("../../course/labs/README.md")),
     ("play", include_str!("../../docs/play.md")),
     ("faults", include_str!("../../docs/faults.md")),
+    ("chaos", include_str!("../../docs/chaos.md")),
     ("histories", include_str!("../../docs/histories.md")),
     ("operation", include_str!("../../docs/deploy/README.md")),
     ("hosts", include_str!("../../docs/deploy/hosts.md")),

@@ -1,6 +1,7 @@
 //! archipel: real distributed systems that you can run, break and understand.
 
 mod arguments;
+mod chaos;
 mod check;
 mod completions;
 mod docs;
@@ -107,6 +108,7 @@ fn fail(error: &CommandError, wants_json: bool) -> Exit {
 fn run(ParsedArguments { command, matches }: ParsedArguments) -> CommandResult {
     match command {
         Command::Server(command) => server_commands::run(command, &matches),
+        Command::Chaos(options) => chaos::run(&options),
         Command::Check(options) => check::run(&options),
         Command::Sim(options) => sim::run(&options),
         Command::Lab(command) => lab::run(&command),

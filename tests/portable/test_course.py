@@ -299,6 +299,17 @@ class OtherCommands(Learner):
         (self.folder / "history.jsonl").write_text("".join(json.dumps(event) + "\n" for event in events), "utf-16")
         self.archipel("check history.jsonl")
 
+    def test_chaos_kills_nodes_and_cuts_them_off(self) -> None:
+        store = Path(__file__).resolve().parents[1] / "tests/chaos/planted_store.py"
+        options = "--name {name} --port {port} --peers {peers} --data {folder}".split()
+        lines = [
+            f"command = {json.dumps([sys.executable, str(store), *options])}",
+            "peer = '{name}={address}'\nrecovery = '2m'\ntimeout = '5s'\nrate = 10",
+            "[client]\nwrite = 'PUT /kv/{key} {value}'\nread = 'GET /kv/{key}'\nnot-done = [503]",
+        ]
+        (self.folder / "cluster.toml").write_text("\n".join(lines), "utf-16")
+        self.assertEqual(self.archipel("chaos --scenario failover,leader-cut-off").count(" passed "), 2)
+
     @unittest.skipUnless(IS_WINDOWS, "the other systems have the servers")
     def test_the_commands_of_the_servers_say_how_to_get_them(self) -> None:
         self.assertRegex(self.archipel("--help"), r"\n  up +Start a cluster")

@@ -2,11 +2,12 @@
 //!
 //! ```text
 //!   simulated   seeds  bugs  images
-//!   real        real  promises  deploy       etcd  redis  beanstalkd  dht: beside the originals and their clients
+//!   real        real  promises  deploy  chaos   etcd  redis  beanstalkd  dht: beside the originals and their clients
 //! ```
 
 mod beanstalkd;
 mod bugs;
+mod chaos;
 mod deploy;
 mod dht;
 mod etcd;

@@ -16,11 +16,11 @@ pub const TABLE: &str = "\
 Exit codes:
   0  success
   1  the key or task does not exist or is not as expected, tasks have failed,
-     or a lab or a history has failed its check
+     or a lab, a server or a history has failed its check
   2  the command, configuration or data folder is wrong; nothing was done
   3  not done: no node responded, or there is no majority; try again
   4  unknown: a write or a fault may or may not have happened, or the check of
-     a lab or a history could not decide
+     a lab, a server or a history could not decide
   5  not done: the cluster refused the request
   6  the data of this node is damaged; the other nodes still have it
   7  `archipel doctor` found a problem, but the cluster serves clients

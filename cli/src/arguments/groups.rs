@@ -6,7 +6,7 @@ use clap::Command;
 
 /// The heading of each group, with its commands.
 const GROUPS: [(&str, &[&str]); 4] = [
-    ("Learn", &["learn", "lab", "exercise", "play", "fault", "sim", "check", "replay"]),
+    ("Learn", &["learn", "lab", "exercise", "play", "fault", "sim", "chaos", "check", "replay"]),
     ("Run", &["up", "node", "shop", "dht"]),
     ("Use", &["kv", "queue", "chat", "dynamo", "docs", "openapi", "completions", "man"]),
     (

@@ -19,6 +19,7 @@ use command::{
 };
 
 use crate::{
+    chaos::ChaosOptions,
     check::CheckOptions,
     completions::CompletionsOptions,
     docs::DocsOptions,
@@ -57,6 +58,7 @@ fn version() -> String {
 pub(crate) enum Command {
     #[command(flatten)]
     Server(ServerCommand),
+    Chaos(ChaosOptions),
     Check(CheckOptions),
     Learn(LearnOptions),
     Exercise(ExerciseOptions),

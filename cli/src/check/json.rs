@@ -1,6 +1,6 @@
 //! The results as JSON.
 
-use ::checker::{Consistency, ConsistencyReport, ModelResult, Operation};
+use ::checker::{Consistency, ConsistencyReport, ModelResult, Operation, Outcomes};
 use serde_json::{Value, json};
 
 use super::{describe, history_file::RecordedHistory, report};
@@ -12,8 +12,11 @@ pub(super) fn results_to_json(recorded: &RecordedHistory, results: &ConsistencyR
         .map(|model| model_to_json(recorded, model, results.result(model)))
         .collect();
     let strongest: Vec<&str> = results.strongest().into_iter().map(Consistency::name).collect();
+    let Outcomes { reads, writes, failed, unknown } = recorded.history.outcomes();
     let mut all = json!({
         "operations": recorded.history.operations().len(),
+        "outcomes": { "ok": reads + writes, "failed": failed, "unknown": unknown },
+        "warning": report::warning(recorded, results),
         "strongest": strongest,
         "models": models,
     });

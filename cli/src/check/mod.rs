@@ -12,11 +12,12 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use ::checker::{Consistency, ConsistencyReport, Limits, ModelResult};
+use ::checker::{Consistency, ConsistencyReport, History, Limits, ModelResult};
 use clap::Args;
 use command::exit::{CommandError, CommandResult, Exit};
 
 use history_file::RecordedHistory;
+pub(crate) use page::escape;
 
 /// Check how consistent a recorded history of client operations is.
 ///
@@ -113,6 +114,13 @@ pub(crate) fn run(options: &CheckOptions) -> CommandResult {
         ModelResult::Violated(_) => Exit::Missing,
         ModelResult::Unknown(_) => Exit::Unknown,
     })
+}
+
+/// The page for a history that was written to the file `name`, if it violates a model.
+pub(crate) fn page_of(name: &str, history: History) -> Option<String> {
+    let lines = (1..=history.events().len()).collect();
+    let results = ConsistencyReport::check(&history, ::chaos::CHECKER_LIMITS);
+    page::draw(&RecordedHistory { name: name.to_owned(), history, lines }, &results)
 }
 
 /// Writes the page if a model is violated, and returns a sentence about it. With `--json` the page is written only if

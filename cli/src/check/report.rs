@@ -2,7 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use ::checker::{Consistency, ConsistencyReport, Evidence, ModelResult, UndecidedReason};
+use ::checker::{
+    Consistency, ConsistencyReport, Evidence, ModelResult, OpEnd, OpInput, Outcomes,
+    UndecidedReason,
+};
 use command::table::Table;
 
 use super::{describe, history_file::RecordedHistory};
@@ -13,6 +16,13 @@ const OPERATIONS_MAX: usize = 10;
 /// Prints whether the history is linearizable, the operation that cannot be explained, and the results for all models.
 pub(super) fn print(recorded: &RecordedHistory, results: &ConsistencyReport) {
     println!("{}", verdict(recorded, results));
+    let Outcomes { reads, writes, failed, unknown } = recorded.history.outcomes();
+    if failed + unknown > 0 {
+        println!("Outcomes: {} ok, {failed} failed, {unknown} unknown.", reads + writes);
+    }
+    if let Some(warning) = warning(recorded, results) {
+        println!("Warning: {warning}");
+    }
     print_witness(recorded, results);
     println!();
     let mut table = Table::new(&["MODEL", "RESULT", "EVIDENCE"]);
@@ -44,6 +54,30 @@ pub(super) fn verdict(recorded: &RecordedHistory, results: &ConsistencyReport) -
     let (operations, keys) =
         (count_noun(operations.len(), "operation"), count_noun(keys.len(), "key"));
     format!("{} {is} ({operations} on {keys}).", recorded.name)
+}
+
+/// Says why a history without a violation shows little, if it does.
+pub(super) fn warning(
+    recorded: &RecordedHistory,
+    results: &ConsistencyReport,
+) -> Option<&'static str> {
+    let Outcomes { reads, writes, failed, unknown } = recorded.history.outcomes();
+    let compares = recorded.history.operations().iter().any(|operation| {
+        matches!(operation.end, OpEnd::Ok(..)) && !matches!(operation.input.op, OpInput::Write(_))
+    });
+    if *results.result(Consistency::Linearizable) != ModelResult::Holds {
+        None
+    } else if reads + writes == 0 {
+        Some("no operation has succeeded, so this says nothing about the store.")
+    } else if !compares {
+        Some("no read has succeeded, so a lost write would not show.")
+    } else if failed + unknown > 9 * (reads + writes) {
+        Some(
+            "fewer than one in ten operations have succeeded, so this says little about the store.",
+        )
+    } else {
+        None
+    }
 }
 
 /// Names the strongest models that the history satisfies.

@@ -15,7 +15,7 @@ use crate::play::{
 };
 
 fn wait_for_status(browser: &mut Browser, text: &str) {
-    browser.wait_for(&format!("document.querySelector('.place').textContent.includes({text:?})"));
+    browser.wait_for(&format!("document.querySelector('.lab .place').textContent.includes({text:?})"));
 }
 
 fn wait_for_text(browser: &mut Browser, text: &str) {
@@ -28,10 +28,13 @@ fn wait_for_file(learn: &Learn, path: &str, text: &str) {
 
 /// Clicks a button, and returns the file that the browser saves in this empty folder.
 fn download(browser: &mut Browser, button: &str, folder: &Folder) -> PathBuf {
-    browser.call("Page.setDownloadBehavior", json!({ "behavior": "allow", "downloadPath": folder.path() }));
+    browser.call(
+        "Page.setDownloadBehavior",
+        json!({ "behavior": "allow", "downloadPath": folder.path() }),
+    );
     click(browser, button);
     wait_for("the download", || {
-        let mut paths = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+        let mut paths = fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap().path());
         paths.find(|path| path.extension() == Some("zip".as_ref()))
     })
 }
@@ -108,7 +111,8 @@ fn two_sites_have_their_own_drafts_and_one_file_takes_all_work_to_another_comput
     }
     open_lab(&mut browser, &format!("{}/en/sessions/02.html#exercise", site.address), Python);
     type_program(&mut browser, "# of session 2");
-    browser.evaluate("document.dispatchEvent(new CustomEvent('archipel-solved', { detail: 'echo' }))");
+    browser
+        .evaluate("document.dispatchEvent(new CustomEvent('archipel-solved', { detail: 'echo' }))");
     click(&mut browser, ".lab .show-versions");
     let downloads = Folder::new("downloads");
     let backup = download(&mut browser, ".download-all", &downloads);
@@ -123,9 +127,15 @@ fn two_sites_have_their_own_drafts_and_one_file_takes_all_work_to_another_comput
     assert!(browser.evaluate("sessionStorage.said").as_str().unwrap().ends_with(": echo-python"));
     wait_for_file(&learn, "echo/main.py", "# mine");
     wait_for_file(&learn, "work-queue/main.py", "# of session 2");
-    assert_eq!(browser.evaluate(&format!("{LEARNER}; learner.versions('.conflict')")), json!(["# newer"]));
+    assert_eq!(
+        browser.evaluate(&format!("{LEARNER}; learner.versions('.conflict')")),
+        json!(["# newer"])
+    );
     let listed = harness::run(learn.terminal().args(["lab", "list"])).success();
-    assert!(listed.lines().any(|line| line.contains("echo") && line.contains("solved")), "{listed}");
+    assert!(
+        listed.lines().any(|line| line.contains("echo") && line.contains("solved")),
+        "{listed}"
+    );
 }
 
 #[test]

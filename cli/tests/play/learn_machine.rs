@@ -120,7 +120,9 @@ fn without_the_secret_of_this_start_the_book_can_only_be_read() {
         (format!("Host: {}", learn.host), program("echo", "", &Value::Null).to_string());
     let bearer = |secret: &str| format!("{host}\r\nAuthorization: Bearer {secret}");
     for headers in [host.clone(), bearer(""), bearer(&other.secret), bearer(&learn.secret[..63])] {
-        for action in ["progress", "solved", "read", "modules", "write", "start", "continue", "stop"] {
+        for action in
+            ["progress", "solved", "read", "modules", "write", "start", "continue", "stop"]
+        {
             assert_eq!(
                 learn.send(&format!("POST /learn/{action}"), &headers, &fields).0,
                 401,
@@ -327,7 +329,8 @@ fn the_short_and_the_full_starter_have_a_folder_each_whatever_their_texts_are() 
         saved["place"].as_str().unwrap().to_owned()
     };
     // An earlier release has left the program of a session, and has not noted its starter.
-    let short = code(Lab::named("work-queue").unwrap(), CodeLanguage::Python, Version::ShortStarter);
+    let short =
+        code(Lab::named("work-queue").unwrap(), CodeLanguage::Python, Version::ShortStarter);
     fs::create_dir(learn.path("work-queue")).unwrap();
     fs::write(learn.path("work-queue/lab.toml"), "lab = \"work-queue\"\n").unwrap();
     fs::write(learn.path("work-queue/main.py"), &short).unwrap();
@@ -355,7 +358,8 @@ fn modules_are_read_and_written_only_inside_the_folder_of_their_lab() {
     assert_eq!(learn.ask("modules", &fields), modules);
     let absolute = learn.folder.join("private.py");
     let outside = ["../private.py", absolute.to_str().unwrap(), "file.py", "folder/private.py"];
-    for name in outside.into_iter().chain(["lab.toml", "Main.py", ".vscode/tasks.json", "a\\b.py"]) {
+    for name in outside.into_iter().chain(["lab.toml", "Main.py", ".vscode/tasks.json", "a\\b.py"])
+    {
         fields["modules"] = json!({ name: "changed" });
         assert!(learn.post("write", &fields).1.contains("cannot be a module"), "{name}");
     }

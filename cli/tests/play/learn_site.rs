@@ -327,7 +327,10 @@ const WITH_MODULES: [(CodeLanguage, [(&str, &str); 3]); 2] = [
     (
         Python,
         [
-            ("main.py", "from node import Node\nimport store\nnode = Node()\nstore.serve(node)\nnode.run()"),
+            (
+                "main.py",
+                "from node import Node\nimport store\nnode = Node()\nstore.serve(node)\nnode.run()",
+            ),
             (
                 "store.py",
                 "from parts import count\ncount.starts += 1\nassert count.starts == 1\ndef serve(node):\n    \
@@ -364,7 +367,8 @@ fn on_the_site_a_loaded_program_imports_its_modules() {
         fs::create_dir_all(folder.join("parts")).unwrap();
         files.iter().for_each(|(name, text)| fs::write(folder.join(name), text).unwrap());
         let zip = folder.with_extension("zip");
-        harness::run(command("python3").args(["-m", "zipfile", "-c"]).args([&zip, &folder])).success();
+        harness::run(command("python3").args(["-m", "zipfile", "-c"]).args([&zip, &folder]))
+            .success();
         open_lab(&mut browser, &site.page(named("echo")), code_language);
         load(&mut browser, &zip);
         browser.wait_for(&format!("learner.read() === {}", json!(files[0].1)));

@@ -80,7 +80,8 @@ impl Walk {
             }
             13 | 14 => {
                 let tab = &mut self.tabs[self.current];
-                tab.language = CodeLanguage::ALL.into_iter().find(|it| *it != tab.language).unwrap();
+                tab.language =
+                    CodeLanguage::ALL.into_iter().find(|it| *it != tab.language).unwrap();
                 self.choose_language();
                 "other language"
             }
@@ -98,8 +99,9 @@ impl Walk {
                 "stop"
             }
             21 => {
-                let (step, script) = [("fill", "learner.fillStorage()"), ("free", "learner.freeStorage()")]
-                    [usize::from(rng.ratio(1, 2))];
+                let (step, script) =
+                    [("fill", "learner.fillStorage()"), ("free", "learner.freeStorage()")]
+                        [usize::from(rng.ratio(1, 2))];
                 self.browser.evaluate(script);
                 step
             }
@@ -110,7 +112,11 @@ impl Walk {
 
     fn type_line(&mut self, text: String) -> &'static str {
         self.browser.evaluate(&format!("learner.type(`${{learner.read()}}\\n{text}`)"));
-        self.lines.push(Line { text, tab: self.current, language: self.tabs[self.current].language });
+        self.lines.push(Line {
+            text,
+            tab: self.current,
+            language: self.tabs[self.current].language,
+        });
         "type"
     }
 
@@ -146,22 +152,27 @@ impl Walk {
             return "nothing to discard";
         }
         let discarded = self.browser.evaluate("learner.versions(':is(.reset, .conflict)').join()");
-        let (discarded, kept) = (discarded.as_str().unwrap(), self.browser.evaluate("learner.read()"));
-        self.lines.retain(|line| !discarded.contains(&line.text) || kept.as_str().unwrap().contains(&line.text));
+        let (discarded, kept) =
+            (discarded.as_str().unwrap(), self.browser.evaluate("learner.read()"));
+        self.lines.retain(|line| {
+            !discarded.contains(&line.text) || kept.as_str().unwrap().contains(&line.text)
+        });
         "discard"
     }
 
     fn check_lines(&mut self) {
         let language = self.tabs[self.current].language;
         let key = json!(format!("archipel / echo-{} text", language.tag()));
-        let script = format!("[learner.read(), learner.versions('.unsaved'), localStorage[{key}]].join()");
+        let script =
+            format!("[learner.read(), learner.versions('.unsaved'), localStorage[{key}]].join()");
         let main = format!("main.{}", language.extension());
         wait_for("all lines of this tab", || {
             let mut texts = self.browser.evaluate(&script).as_str().unwrap().to_owned();
             for folder in ["echo".to_owned(), format!("echo-{}", language.tag())] {
                 texts.extend(fs::read_to_string(self.learn.path(&folder).join(&main)));
             }
-            let mut own = self.lines.iter().filter(|it| it.tab == self.current && it.language == language);
+            let mut own =
+                self.lines.iter().filter(|it| it.tab == self.current && it.language == language);
             own.all(|line| texts.contains(&line.text)).then_some(())
         });
     }

@@ -71,6 +71,22 @@ fn each_verdict_has_its_exit_code() {
 }
 
 #[test]
+fn a_history_in_which_nothing_has_succeeded_gets_a_warning() {
+    let folder = CheckFolder::new("check-outcomes");
+    let timeout = |process| {
+        let invoke = format!("{{\"process\":{process},\"type\":\"invoke\",\"f\":\"read\"}}\n");
+        format!("{invoke}{{\"process\":{process},\"type\":\"info\"}}\n")
+    };
+    let history: String = (0..192).map(timeout).collect();
+    let (code, printed) = folder.check(&history, &[]);
+    let expected = "Outcomes: 0 ok, 0 failed, 192 unknown.\nWarning: no operation has succeeded";
+    assert!(code == 0 && printed.contains(expected), "{printed}");
+    let json: serde_json::Value =
+        serde_json::from_str(&folder.check(&history, &["--json"]).1).unwrap();
+    assert!(json["outcomes"]["unknown"] == 192 && json["warning"].is_string(), "{json}");
+}
+
+#[test]
 fn the_page_does_not_overwrite_other_files() {
     let history_folder = CheckFolder::new("check-page");
     let stale = block("{\"process\":1,\"type\":\"invoke\"");

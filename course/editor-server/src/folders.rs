@@ -91,7 +91,9 @@ impl Folders {
             starter: Some(starter_of(request)?),
         };
         match stored {
-            None => drop(folder.create(lab, &sources, &[], Reader { language, adapt: self.adapt })?),
+            None => {
+                folder.create(lab, &sources, &[], Reader { language, adapt: self.adapt })?;
+            }
             Some(old) if request["version"] == version(&old) || old == sources.program => {
                 folder.save(lab, &old, &sources, language)?;
             }

@@ -13,15 +13,18 @@ const BYTES_MAX: usize = 512 << 10;
 
 /// The modules in a folder. The library is among them only if it differs from ours.
 pub(crate) fn read(folder: &LearnerFolder, named: PageLab) -> Result<Value, String> {
-    let mut files =
-        if folder.is_unused() { Vec::new() } else { folder.modules(named.language)? };
+    let mut files = if folder.is_unused() { Vec::new() } else { folder.modules(named.language)? };
     let is_ours = |(name, content): &NamedFile| {
         let mut library = named.code_language.companions().iter();
         library.any(|(known, ours)| known == name && decode(content) == *ours)
     };
     files.retain(|file| !is_ours(file) && !passes_a_link(folder, &file.0));
     check_size(&files, folder, named.language)?;
-    Ok(files.into_iter().map(|(name, content)| (name, decode(&content).into())).collect::<Map<_, _>>().into())
+    Ok(files
+        .into_iter()
+        .map(|(name, content)| (name, decode(&content).into()))
+        .collect::<Map<_, _>>()
+        .into())
 }
 
 /// The modules that a request adds to a folder.
@@ -60,7 +63,11 @@ fn passes_a_link(folder: &LearnerFolder, name: &str) -> bool {
     paths.any(|path| folder.file(path).is_symlink())
 }
 
-fn check_size(files: &[NamedFile], folder: &LearnerFolder, language: Language) -> Result<(), String> {
+fn check_size(
+    files: &[NamedFile],
+    folder: &LearnerFolder,
+    language: Language,
+) -> Result<(), String> {
     if files.iter().map(|(name, content)| name.len() + content.len()).sum::<usize>() <= BYTES_MAX {
         return Ok(());
     }

@@ -8,7 +8,8 @@ use crate::text::decode;
 pub const LAB_FILE: &str = "lab.toml";
 
 /// The starters, as the file names them.
-const STARTERS: [(Version, &str); 2] = [(Version::Starter, "full"), (Version::ShortStarter, "short")];
+const STARTERS: [(Version, &str); 2] =
+    [(Version::Starter, "full"), (Version::ShortStarter, "short")];
 
 /// The file for the lab with this name or path.
 pub(crate) fn text(name: &str, starter: Option<Version>) -> String {

@@ -45,7 +45,11 @@ pub fn folder_names(lab: &Lab, code_language: CodeLanguage) -> [String; 2] {
 
 /// The same for a learner who also has a folder with the lab's other starter.
 #[must_use]
-pub fn second_folder_names(lab: &Lab, code_language: CodeLanguage, starter: Version) -> [String; 2] {
+pub fn second_folder_names(
+    lab: &Lab,
+    code_language: CodeLanguage,
+    starter: Version,
+) -> [String; 2] {
     let name = format!("{}-{}", lab.name, lab_file::starter_name(starter));
     let with_language = format!("{name}-{}", code_language.tag());
     [name, with_language]
@@ -368,7 +372,13 @@ impl LearnerFolder {
     ///
     /// # Errors
     /// If there is no program, or a file cannot be written.
-    pub fn save(&self, lab: &Lab, old: &str, new: &Sources, language: Language) -> CourseResult<()> {
+    pub fn save(
+        &self,
+        lab: &Lab,
+        old: &str,
+        new: &Sources,
+        language: Language,
+    ) -> CourseResult<()> {
         let main = self.main(language)?;
         let starter = new.starter_to_note(lab).filter(|_| self.noted_starter().is_none());
         let lab_file = starter.zip(self.lab_name()).map(|(starter, name)| {

@@ -27,6 +27,8 @@ pub mod text;
 pub use carry_over::Earlier;
 pub use error::{Cause, CourseError, CourseResult};
 pub use lab_file::{LAB_FILE, parse as parse_lab_file};
-pub use learner::{LearnerFolder, Stamp, all_folder_names, folder_names, main_extensions, second_folder_names};
+pub use learner::{
+    LearnerFolder, Stamp, all_folder_names, folder_names, main_extensions, second_folder_names,
+};
 pub use readme::Reader;
 pub use sources::{NamedFile, Sources};

@@ -53,7 +53,8 @@ impl Sources {
 
     /// What `lab.toml` must say about the starter, so that it is known whatever becomes of the comment at the top.
     pub(crate) fn starter_to_note(&self, lab: &Lab) -> Option<Version> {
-        self.starter.filter(|it| *it == Version::ShortStarter || *it != lab.starter_of(&self.program))
+        self.starter
+            .filter(|it| *it == Version::ShortStarter || *it != lab.starter_of(&self.program))
     }
 
     /// All files, the program first.

@@ -367,8 +367,7 @@ fn is_export(entries: &Entries) -> bool {
 
 /// True if all entries are folders of labs, such as `echo` and `echo-typescript`.
 fn has_only_lab_folders(entries: &Entries) -> bool {
-    let names =
-        || labs::labs().flat_map(all_folder_names);
+    let names = || labs::labs().flat_map(all_folder_names);
     let labels = possible_submissions(entries);
     !labels.is_empty() && labels.iter().all(|label| names().any(|name| name == *label))
 }
@@ -382,7 +381,8 @@ fn is_teachers_file(name: &str) -> bool {
     TEACHERS_FILES.contains(&extension(name).as_str())
         || is_library
         || name == "index.html"
-        || NOTES.contains(&stem(name).to_lowercase().as_str()) && !is_program_ending(&extension(name))
+        || NOTES.contains(&stem(name).to_lowercase().as_str())
+            && !is_program_ending(&extension(name))
 }
 
 #[cfg(test)]
@@ -494,7 +494,8 @@ mod tests {
         ];
         assert_eq!(rows(&paths), expected);
         let notes = ["Notes.txt", "ann/main.py", "bob.txt", "notes.py"];
-        let expected = ["ann -: main.py", "bob -: bob.txt", "notes -: notes.py", "without Notes.txt"];
+        let expected =
+            ["ann -: main.py", "bob -: bob.txt", "notes -: notes.py", "without Notes.txt"];
         assert_eq!(rows(&notes), expected);
         let sections = [
             "a/x/Al_1_assignsubmission_file/main.py",

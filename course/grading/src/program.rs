@@ -10,7 +10,7 @@ use folder::{
     LAB_FILE, all_folder_names, definition, main_extensions, parse_lab_file,
     text::{decode, decode_utf16, imported_words},
 };
-use labs::{CodeLanguage, Lab, Version};
+use labs::{Lab, Version};
 use runner::Toolchain;
 use tester::{language::Language, translate};
 
@@ -326,7 +326,9 @@ pub(crate) fn list<'a>(mut names: impl Iterator<Item = &'a str>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{CodeLanguage, Files, Lab, Language, Version, choose};
+    use labs::CodeLanguage;
+
+    use super::{Files, Lab, Language, Version, choose};
 
     const PROGRAM: &str = "from node import Node\nNode().run()\n";
     const OTHER: &str = "from node import Node\nnode = Node()\nnode.run()\n";

@@ -34,7 +34,7 @@ pub use lockstep::Lockstep;
 pub use machine::{FILE_TOO_LARGE, clusters_max};
 pub use paced::Paced;
 pub use process::{Pipes, Process, describe_exit};
-pub use program::{Program, Time, TimeWish, choose_time, let_take_turns};
+pub use program::{Program, Time, TimeWish, choose_time, find_on_path, let_take_turns};
 pub use real_time::run_in_real_time;
 pub use replay::{OWN_FOLDER, Replay};
 pub use scratch::ScratchFolder;

@@ -14,7 +14,7 @@ use crate::{
     limits::Limits,
     os::{
         Signal,
-        group::{Group, fatal_signal},
+        group::{CAN_PAUSE, Group, fatal_signal},
     },
     program::Program,
     usage::Usage,
@@ -96,6 +96,19 @@ impl Process {
     #[must_use]
     pub fn excess(&self, limits: &Limits) -> Option<(&'static str, String)> {
         Usage::of(self).excess(limits)
+    }
+
+    /// True if [`Self::set_paused`] has an effect on this system.
+    pub const CAN_PAUSE: bool = CAN_PAUSE;
+
+    /// Stops or continues all its processes, without their noticing.
+    pub fn set_paused(&mut self, is_paused: bool) {
+        self.signal(if is_paused { Signal::Pause } else { Signal::Resume });
+    }
+
+    /// Kills all its processes. Unlike dropping it, this does not wait for their end.
+    pub fn kill(&mut self) {
+        self.signal(Signal::Kill);
     }
 
     pub(crate) fn signal(&mut self, signal: Signal) {

@@ -244,7 +244,9 @@ fn find_file(name: &OsStr) -> Result<PathBuf, String> {
     })
 }
 
-pub(crate) fn find_on_path(name: &Path) -> Option<PathBuf> {
+/// The file that the first word of a command means. On Windows, `python3` is also `python` or `py`.
+#[must_use]
+pub fn find_on_path(name: &Path) -> Option<PathBuf> {
     let folders = if has_separator(name.as_os_str()) {
         vec![PathBuf::new()]
     } else {

@@ -6,7 +6,7 @@
 use alloc::{string::String, vec::Vec};
 use core::fmt;
 
-use crate::operation::{self, HistoryError, OperationHistory, OperationInput, Process};
+use crate::operation::{self, HistoryError, OpEnd, OperationHistory, OperationInput, Process};
 
 /// An operation on one key.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -87,7 +87,35 @@ pub struct History {
     operations: OperationHistory<KeyedInput>,
 }
 
+/// How many operations of a history have ended in each way.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Outcomes {
+    /// Reads that got a response.
+    pub reads: u64,
+    /// All other operations that got one, including comparisons that found another value.
+    pub writes: u64,
+    /// Operations that definitely had no effect.
+    pub failed: u64,
+    /// Operations whose outcome is unknown, or that have not ended.
+    pub unknown: u64,
+}
+
 impl History {
+    /// Counts the operations by their ends. Only those with a response can violate a model.
+    #[must_use]
+    pub fn outcomes(&self) -> Outcomes {
+        let mut outcomes = Outcomes::default();
+        for operation in self.operations() {
+            match operation.end {
+                OpEnd::Ok(_, OpOutput::Found(_)) => outcomes.reads += 1,
+                OpEnd::Ok(..) => outcomes.writes += 1,
+                OpEnd::Failed(_) => outcomes.failed += 1,
+                OpEnd::Unknown => outcomes.unknown += 1,
+            }
+        }
+        outcomes
+    }
+
     /// Adds the next event.
     ///
     /// # Errors

@@ -31,7 +31,7 @@ mod verdict;
 mod zones;
 
 pub use consistency::{Consistency, ConsistencyReport, Evidence, ModelResult, UndecidedReason};
-pub use history::{Event, EventKind, History, KeyedInput, OpInput, OpOutput, Operation};
+pub use history::{Event, EventKind, History, KeyedInput, OpInput, OpOutput, Operation, Outcomes};
 pub use linearizability::{Limits, ReachedLimit};
 pub use operation::{HistoryError, OpEnd, OperationHistory, OperationInput, Process};
 pub use sequential::SEQUENTIAL_OPERATIONS_MAX;

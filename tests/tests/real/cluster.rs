@@ -5,10 +5,11 @@ use std::{
     ops::{Deref, DerefMut},
 };
 
+use fault_proxy::Network;
 use harness::{CommandResult, free_port, run, wait_for, wait_until};
 use serde_json::json;
 
-use crate::real::{client::Client, network::Network};
+use crate::real::client::Client;
 
 /// Options for a shorter request timeout than by default, so that a client continues soon after its request was lost
 /// with a node.
@@ -58,7 +59,7 @@ impl Cluster {
     pub(crate) fn with_network(test: &str, count: usize) -> Self {
         let mut processes = harness::Cluster::new(test, count);
         let ports: Vec<u16> = processes.nodes.iter().map(|node| node.peer_port).collect();
-        let network = Network::new(&ports);
+        let network = Network::per_link(&ports).expect("the system gives ports");
         processes.connect_through(|from, to| network.port(from, to));
         Self { processes, network: Some(network) }
     }

@@ -13,7 +13,6 @@ mod chat;
 mod client;
 mod cluster;
 mod load;
-mod network;
 mod recorder;
 mod report;
 mod scripts;

@@ -11,16 +11,7 @@ use std::{
     time::Instant,
 };
 
-use checker::{Event, EventKind, History, Limits, OpInput, OpOutput, Process, Verdict};
-
-/// Counts how operations ended.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Tally {
-    pub(crate) reads: u64,
-    pub(crate) writes: u64,
-    pub(crate) refused: u64,
-    pub(crate) unknown: u64,
-}
+use checker::{Event, EventKind, History, Limits, OpInput, Outcomes, Process, Verdict};
 
 /// The history so far, shared by all clients of a test.
 #[derive(Debug)]
@@ -78,27 +69,12 @@ impl Recorder {
 
     /// The number of completed writes so far, including failed comparisons.
     pub(crate) fn writes(&self) -> u64 {
-        self.tally().writes
-    }
-
-    /// The number of operations by result.
-    pub(crate) fn tally(&self) -> Tally {
-        let mut tally = Tally::default();
-        for event in self.history().events() {
-            match &event.kind {
-                EventKind::Ok(OpOutput::Found(_)) => tally.reads += 1,
-                EventKind::Ok(_) => tally.writes += 1,
-                EventKind::Fail => tally.refused += 1,
-                EventKind::Info => tally.unknown += 1,
-                EventKind::Invoke { .. } => {}
-            }
-        }
-        tally
+        self.history().outcomes().writes
     }
 
     /// Checks the history: no acknowledged write is lost, and no read is stale. A history that is not linearizable is
     /// written to `folder`.
-    pub(crate) fn judge(&self, folder: &Path) -> Tally {
+    pub(crate) fn judge(&self, folder: &Path) -> Outcomes {
         let history = self.history();
         match checker::check_linearizability(&history, Limits::default()) {
             Verdict::Linearizable => {}
@@ -115,8 +91,7 @@ impl Recorder {
             }
             Verdict::Unknown => panic!("the history is too entangled to be judged"),
         }
-        drop(history);
-        self.tally()
+        history.outcomes()
     }
 }
 

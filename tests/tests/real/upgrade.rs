@@ -43,7 +43,7 @@ fn soak_an_upgrade_of_a_store_loses_and_refuses_no_write() {
     report(&format!(
         "store upgraded: {} reads and {} writes done, {} not, since the key was not as expected; no request failed, \
          no write is lost, and all nodes hold the same history and {pairs} pairs",
-        tally.reads, tally.writes, tally.refused
+        tally.reads, tally.writes, tally.failed
     ));
 }
 

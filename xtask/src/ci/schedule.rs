@@ -214,7 +214,7 @@ mod tests {
 
     #[test]
     fn linters_come_first_and_a_finding_of_theirs_ends_the_run() {
-        let first = ["format", "lints", "scripts", "tidy", "tools"];
+        let first = ["format", "lints", "tidy", "tools"];
         for steps in [Level::Quick.steps(), Level::Full.steps()] {
             assert_eq!(sorted(run(&steps, "")[..first.len()].to_vec()), first);
             assert_eq!(sorted(run(&steps, "format")), first);

@@ -97,8 +97,9 @@ pub(super) const STEPS: &[Step] = &[
         levels: BOTH, lane: First, after: &[], needs: nothing, work: Check(workspace::format) },
     Step { name: "tidy", holds: "the house rules, and every patch of the zoo applies",
         levels: BOTH, lane: First, after: &[], needs: nothing, work: Check(tidy::check) },
+    // It waits for an installation, during which the tests can be built.
     Step { name: "scripts", holds: "linters and type checkers report nothing in Python, TypeScript and JavaScript",
-        levels: BOTH, lane: First, after: &[TOOLS], needs: scripts::needs, work: Check(scripts::check) },
+        levels: BOTH, lane: Builds, after: &[TOOLS], needs: scripts::needs, work: Check(scripts::check) },
     Step { name: TOOLS, holds: "third-party programs are installed",
         levels: BOTH, lane: Builds, after: &[], needs: nothing, work: Check(install_all) },
     Step { name: TEST, holds: "the specification, the simulator, real clusters, and the promises to earlier releases",

@@ -144,7 +144,7 @@ fn evidence_cell(recorded: &RecordedHistory, finding: &ModelResult) -> String {
 }
 
 /// Escapes a text for HTML.
-fn escape(text: &str) -> String {
+pub(crate) fn escape(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 

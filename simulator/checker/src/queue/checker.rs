@@ -31,15 +31,34 @@ pub struct Guarantees {
 #[must_use]
 pub fn check_queue(history: &QueueHistory, guarantees: &Guarantees) -> Option<RuleViolation> {
     let timeline = QueueTimeline::of(history);
-    let violation = timeline.tasks.iter().find_map(|(name, task_timeline)| {
-        let (rule, mut operations) = check_task(&timeline, (name, task_timeline), guarantees)?;
+    first_violation(&timeline, |name, task| check_task(&timeline, (name, task), guarantees))
+        .or_else(|| order::find_violation(&timeline, guarantees.ready_lag_ns))
+        .or_else(|| deduplication::find_violation(&timeline))
+}
+
+/// Checks only the rules of every work queue, whatever its order, its tokens and its clock: it delivers nothing that
+/// was not put or that is completed, and it loses nothing. The times in `history` must be 0.
+#[must_use]
+pub fn check_deliveries(history: &QueueHistory, is_drained: bool) -> Option<RuleViolation> {
+    let (timeline, guarantees) =
+        (QueueTimeline::of(history), Guarantees { is_drained, ..Guarantees::default() });
+    first_violation(&timeline, |name, task| {
+        endings::find_never_put(task)
+            .or_else(|| endings::find_delivery_after_end(task))
+            .or_else(|| endings::find_left_over(&timeline, name, &guarantees))
+    })
+}
+
+fn first_violation(
+    timeline: &QueueTimeline<'_>,
+    check: impl Fn(&[u8], &TaskTimeline<'_>) -> Found,
+) -> Option<RuleViolation> {
+    timeline.tasks.iter().find_map(|(name, task_timeline)| {
+        let (rule, mut operations) = check(name, task_timeline)?;
         operations.sort_unstable();
         operations.dedup();
         Some(RuleViolation { rule, task: name.to_vec(), operations })
-    });
-    violation
-        .or_else(|| order::find_violation(&timeline, guarantees.ready_lag_ns))
-        .or_else(|| deduplication::find_violation(&timeline))
+    })
 }
 
 fn check_task(

@@ -24,7 +24,7 @@ mod rule;
 mod spans;
 mod timeline;
 
-pub use checker::{Guarantees, check_queue};
+pub use checker::{Guarantees, check_deliveries, check_queue};
 pub use operations::{ConnectionId, Delivery, QueueInput, QueueOutput, Retry, TakenTask, Task};
 pub use rule::{Rule, RuleViolation};
 

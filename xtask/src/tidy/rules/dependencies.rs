@@ -70,11 +70,14 @@ fn layer(folder: &str) -> u8 {
         "services/service" | "host/tls" | "host/storage" | "client/api" | "client/resp" => 0,
         "host/folder-listing" => 0,
         "servers/etcd/bbolt" | "servers/etcd/messages" | "simulator/player/excerpt" => 0,
-        "simulator/checker" | "course/tester" | "bench/load" | "cli/command"
-        | "cli/fault-proxy" => 0,
+        "simulator/checker"
+        | "course/tester"
+        | "bench/load"
+        | "cli/command"
+        | "simulator/fault-proxy" => 0,
         "core/log" | "host/io" | "servers/framework" | "course/runner" | "tests/harness" => 1,
         "servers/system-access" | "host/event-loop" | "simulator/engine" | "simulator/mutants" => 2,
-        "course/labs" | "cli/session-thread" => 2,
+        "course/labs" | "course/chaos" | "cli/session-thread" => 2,
         "simulator/player" | "course/folder" | "cli/supervisor" => 4,
         "course/checking" | "cli/shop-demo" => 5,
         "course/grading" | "course/editor-server" | "cli" => 6,

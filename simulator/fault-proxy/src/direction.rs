@@ -28,7 +28,15 @@ struct Connection {
     receiver: TcpStream,
 }
 
-/// What passes from one node to another.
+/// Why nothing more is copied one way.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum End {
+    /// The node has sent everything. It may still wait for a response.
+    Finished,
+    Broken,
+}
+
+/// The connections that one node opens to another, with what passes over them both ways.
 #[derive(Debug, Default)]
 pub struct Direction {
     /// True if nothing passes.
@@ -36,6 +44,10 @@ pub struct Direction {
     /// True if no new connection passes any more.
     is_removed: AtomicBool,
     delay_us: AtomicU64,
+    /// Of so many responses, one is lost; none if this is 0.
+    loss_interval: AtomicU64,
+    response_count: AtomicU64,
+    passed_bytes: AtomicU64,
     /// The longest cut that a connection outlasts; `None` if there is no limit.
     silence_max: Option<Duration>,
     connections: Mutex<Vec<Weak<Connection>>>,
@@ -66,6 +78,17 @@ impl Direction {
     /// Sets how long data is on its way, for existing and new connections.
     pub fn set_delay(&self, delay: Duration) {
         self.delay_us.store(delay.as_micros().try_into().unwrap_or(u64::MAX), Ordering::Relaxed);
+    }
+
+    /// Ends a connection in place of one response in `interval`, so that its request has arrived and the sender cannot
+    /// tell. With 0, all responses pass.
+    pub fn lose_responses(&self, interval: u64) {
+        self.loss_interval.store(interval, Ordering::Relaxed);
+    }
+
+    /// How much has passed so far, both ways.
+    pub fn passed_bytes(&self) -> u64 {
+        self.passed_bytes.load(Ordering::Relaxed)
     }
 
     fn delay(&self) -> Duration {
@@ -114,30 +137,33 @@ impl Direction {
         connections.push(Arc::downgrade(&connection));
         drop(connections);
         let Connection { sender, receiver } = &*connection;
-        thread::scope(|scope| {
-            // The receiver sends only its handshake.
-            scope.spawn(|| {
-                let _ = self.copy(receiver, sender);
+        let carry_one_way = |from, to: &TcpStream, is_response| {
+            let end = self.copy(from, to, is_response).unwrap_or(End::Broken);
+            if end == End::Broken
+                || self.silence_max.is_some()
+                || to.shutdown(Shutdown::Write).is_err()
+            {
                 self.close(&connection);
-            });
-            let _ = self.copy(sender, receiver);
-            self.close(&connection);
+            }
+        };
+        thread::scope(|scope| {
+            scope.spawn(|| carry_one_way(receiver, sender, true));
+            carry_one_way(sender, receiver, false);
         });
     }
 
-    /// Copies everything until the end, or until a cut lasts longer than a connection.
-    fn copy(&self, mut from: &TcpStream, mut to: &TcpStream) -> io::Result<()> {
-        let mut buffer = vec![0; BUFFER_BYTES];
+    /// Copies everything until the end, or until a fault ends the connection.
+    fn copy(&self, mut from: &TcpStream, to: &TcpStream, is_response: bool) -> io::Result<End> {
+        // On the heap, each thread would get a far larger block of the allocator.
+        let mut buffer = [0; BUFFER_BYTES];
         loop {
             let count = from.read(&mut buffer)?;
             if !self.delay().is_zero() {
-                return self.copy_with_delay(&mut buffer, count, from, to);
+                return Ok(self.copy_with_delay(&mut buffer, count, from, to, is_response));
             }
-            // The end of a connection does not pass a cut link either.
-            if self.is_cut() && !self.outlasts_cut() || count == 0 {
-                return Ok(());
+            if let Some(end) = self.pass(&buffer[..count], to, is_response) {
+                return Ok(end);
             }
-            to.write_all(&buffer[..count])?;
         }
     }
 
@@ -148,8 +174,9 @@ impl Direction {
         buffer: &mut [u8],
         mut count: usize,
         mut from: &TcpStream,
-        mut to: &TcpStream,
-    ) -> io::Result<()> {
+        to: &TcpStream,
+        is_response: bool,
+    ) -> End {
         let (pieces, on_the_way) = mpsc::sync_channel(PIECES_MAX);
         thread::scope(|scope| {
             scope.spawn(move || {
@@ -157,15 +184,30 @@ impl Direction {
                     count = from.read(buffer).unwrap_or(0);
                 }
             });
-            for (sent, piece) in on_the_way {
+            let end = on_the_way.into_iter().find_map(|(sent, piece): (Instant, Vec<u8>)| {
                 thread::sleep(self.delay().saturating_sub(sent.elapsed()));
-                if self.is_cut() && !self.outlasts_cut() || to.write_all(&piece).is_err() {
-                    break;
-                }
-            }
+                self.pass(&piece, to, is_response)
+            });
             // The reader may still be waiting.
-            from.shutdown(Shutdown::Read)
+            let _ = from.shutdown(Shutdown::Read);
+            end.unwrap_or(End::Broken)
         })
+    }
+
+    /// Forwards a piece as soon as the direction is not cut. An empty one is the end, which does not pass a cut either.
+    fn pass(&self, piece: &[u8], mut to: &TcpStream, is_response: bool) -> Option<End> {
+        if self.is_cut() && !self.outlasts_cut() {
+            return Some(End::Broken);
+        }
+        if piece.is_empty() {
+            return Some(End::Finished);
+        }
+        let interval = self.loss_interval.load(Ordering::Relaxed);
+        let is_lost = is_response
+            && interval > 0
+            && self.response_count.fetch_add(1, Ordering::Relaxed).is_multiple_of(interval);
+        self.passed_bytes.fetch_add(piece.len() as u64, Ordering::Relaxed);
+        (is_lost || to.write_all(piece).is_err()).then_some(End::Broken)
     }
 
     /// Waits while the direction is cut. True if an open connection continues afterwards.

@@ -1,9 +1,10 @@
-//! A proxy for the connections between nodes on one machine, which can cut or delay them.
+//! A proxy for the connections between nodes on one machine, which can cut or delay them, and lose responses.
 //!
 //! A cut link forwards nothing and refuses nothing, like an unplugged cable. Each connection has two threads: they cost
 //! less than an event loop, because a message needs only one read and one write.
 
 mod direction;
+mod network;
 
 use std::{
     io,
@@ -13,6 +14,7 @@ use std::{
 };
 
 pub use direction::Direction;
+pub use network::Network;
 
 /// A [`Direction`] with a port of its own. Its connections end with this value.
 #[derive(Debug)]
@@ -37,13 +39,24 @@ impl Link {
     /// # Errors
     /// If there is no free port.
     pub fn open_with(to: u16, direction: Arc<Direction>) -> io::Result<Self> {
+        Self::open_shared(to, direction, |_| None)
+    }
+
+    /// Opens a port for several senders. A connection belongs to `direction` unless `choose` names another.
+    fn open_shared(
+        to: u16,
+        direction: Arc<Direction>,
+        choose: impl Fn(&TcpStream) -> Option<Arc<Direction>> + Send + Sync + 'static,
+    ) -> io::Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
         let link = Self { port: listener.local_addr()?.port(), direction };
-        let direction = Arc::clone(&link.direction);
+        let (direction, choose) = (Arc::clone(&link.direction), Arc::new(choose));
         thread::spawn(move || {
             for sender in listener.incoming().take_while(|_| !direction.is_removed()).flatten() {
-                let direction = Arc::clone(&direction);
-                thread::spawn(move || direction.forward(sender, to));
+                let (direction, choose) = (Arc::clone(&direction), Arc::clone(&choose));
+                let forward = move || choose(&sender).unwrap_or(direction).forward(sender, to);
+                // Without a thread the connection is closed, and the sender may try again.
+                let _ = thread::Builder::new().spawn(forward);
             }
         });
         Ok(link)
@@ -62,7 +75,7 @@ impl Drop for Link {
 mod tests {
     use std::{
         io::{Write, read_to_string},
-        net::{TcpListener, TcpStream},
+        net::{Shutdown, TcpListener, TcpStream},
         time::{Duration, Instant},
     };
 
@@ -80,5 +93,22 @@ mod tests {
         drop(sender);
         assert_eq!(read_to_string(receiver).unwrap(), "one");
         assert!(sent.elapsed() >= delay);
+    }
+
+    #[test]
+    fn a_sender_that_has_finished_still_gets_its_response_unless_that_is_lost() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let link = Link::open(listener.local_addr().unwrap().port()).unwrap();
+        for (interval, expected) in [(0, "response"), (1, "")] {
+            link.direction.lose_responses(interval);
+            let mut sender = TcpStream::connect(("127.0.0.1", link.port)).unwrap();
+            sender.write_all(b"request").unwrap();
+            sender.shutdown(Shutdown::Write).unwrap();
+            let (mut receiver, _) = listener.accept().unwrap();
+            assert_eq!(read_to_string(&receiver).unwrap(), "request");
+            receiver.write_all(b"response").unwrap();
+            drop(receiver);
+            assert_eq!(read_to_string(sender).unwrap(), expected);
+        }
     }
 }

@@ -1,0 +1,49 @@
+//! The files of a scenario, beside the logs of its nodes.
+
+use std::{
+    fs::{self, File},
+    io::{self, BufWriter, Write},
+    path::Path,
+};
+
+use ::chaos::{Scenario, ScenarioReport, Verdict};
+
+use super::{json, page};
+use crate::check::{self, history_file};
+
+pub(super) const TIMELINE: &str = "timeline.html";
+pub(super) const HISTORY: &str = "history.jsonl";
+/// The page of `archipel check`.
+pub(super) const HISTORY_PAGE: &str = "history.html";
+const REQUESTS: &str = "requests.jsonl";
+
+/// Removes the results of an earlier run, which could be taken for those of this one.
+pub(super) fn remove_earlier(folder: &Path, scenarios: &[Scenario]) {
+    for scenario in scenarios {
+        for name in [TIMELINE, HISTORY, HISTORY_PAGE, REQUESTS] {
+            let _ = fs::remove_file(folder.join(scenario.name()).join(name));
+        }
+    }
+}
+
+pub(super) fn save(report: &mut ScenarioReport) -> io::Result<()> {
+    if report.operations.is_empty() {
+        return Ok(());
+    }
+    let create = |name| File::create(report.folder.join(name)).map(BufWriter::new);
+    let mut requests = create(REQUESTS)?;
+    for operation in &report.operations {
+        writeln!(requests, "{}", json::of_operation(report, operation))?;
+    }
+    requests.flush()?;
+    let mut has_history_page = false;
+    if let Some(history) = report.history.take() {
+        history_file::write(&history, create(HISTORY)?)?;
+        let is_violated = matches!(report.verdict, Verdict::Violated(_));
+        if let Some(page) = is_violated.then(|| check::page_of(HISTORY, history)).flatten() {
+            fs::write(report.folder.join(HISTORY_PAGE), page)?;
+            has_history_page = true;
+        }
+    }
+    fs::write(report.folder.join(TIMELINE), page::draw(report, has_history_page))
+}

@@ -1,0 +1,229 @@
+//! `archipel chaos`: tests any server under faults. The crate `chaos` does the work; this prints and saves its reports.
+
+mod files;
+mod json;
+mod page;
+mod text;
+
+use std::{
+    fs::{self, File},
+    io::{Read, Write},
+    path::{self, Path, PathBuf},
+    time::Duration,
+};
+
+use ::chaos::{Config, ConfigError, EXAMPLE, Observer, Options, Scenario, ScenarioReport, Verdict};
+use clap::{Args, builder::PossibleValuesParser};
+use command::{
+    duration::{self, HOUR, SECOND},
+    exit::{CommandError, CommandResult, Exit},
+    invocation::adapt,
+    progress::Progress,
+    shell::quote,
+    table::{escape_line, escape_lines, print_json},
+};
+use serde_json::{Value, json};
+
+const FILE_BYTES_MAX: u64 = 64 << 10;
+
+/// Test any server under crashes and partitions.
+///
+/// Starts the nodes that a short file describes, sends them requests over real sockets, and kills, pauses and cuts off
+/// nodes meanwhile. Then it checks whether the responses can all be true, and shows those that cannot. The server may be
+/// written in any language. `archipel docs chaos` explains the file.
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  archipel chaos --init
+  archipel chaos cluster.toml
+  archipel chaos cluster.toml --scenario leader-cut-off
+  archipel chaos cluster.toml --scenario random --time 10m --json
+
+Exit codes:
+  0  no violation
+  1  a violation, or a node has crashed
+  2  the file is wrong, or a node does not start
+  4  undecided: the cluster has not served requests, or not in time")]
+pub(crate) struct ChaosOptions {
+    /// The file that describes the server.
+    #[arg(value_name = "FILE", default_value = "cluster.toml")]
+    file: PathBuf,
+    /// Write an example to the file, unless it exists.
+    #[arg(long, conflicts_with_all = ["scenario", "time", "seed", "out"])]
+    init: bool,
+    /// Run only these scenarios.
+    #[arg(
+        long,
+        value_name = "NAME",
+        value_delimiter = ',',
+        value_parser = PossibleValuesParser::new(Scenario::ALL.map(Scenario::name))
+    )]
+    scenario: Vec<String>,
+    /// The most time for all scenarios together. The random faults take what the others leave.
+    #[arg(long, value_name = "DURATION", default_value = "1m", value_parser = duration::parser(SECOND, 5 * SECOND..=HOUR))]
+    time: Duration,
+    /// Chooses the requests and the faults. A run with the same seed is similar, but not the same.
+    #[arg(long, value_name = "NUMBER")]
+    seed: Option<u64>,
+    /// The folder for logs, histories and timelines. By default it is beside the file, as `cluster-results`.
+    #[arg(long, value_name = "FOLDER")]
+    out: Option<PathBuf>,
+    /// Print the results as JSON.
+    #[arg(long)]
+    json: bool,
+}
+
+/// Prints and saves each scenario when it has ended.
+struct Printer<'a> {
+    options: &'a ChaosOptions,
+    progress: Progress,
+    verdicts: Vec<(Scenario, Verdict)>,
+    /// What is printed after the table of all scenarios.
+    details: Vec<String>,
+    json: Vec<Value>,
+}
+
+impl Observer for Printer<'_> {
+    fn on_step(&mut self, scenario: Scenario, step: &str) {
+        self.progress.show(&format!("  {:<15} {step} …", scenario.name()));
+    }
+
+    fn on_report(&mut self, mut report: ScenarioReport) {
+        self.progress.clear();
+        if let Err(error) = files::save(&mut report) {
+            report.notes.push(format!(
+                "The results cannot be saved in {}: {error}.",
+                report.folder.display()
+            ));
+        }
+        if !self.options.json {
+            println!("{}", escape_lines(&text::row(&report)));
+        }
+        self.details.extend(text::details(&report));
+        self.json.push(json::of_scenario(&report));
+        self.verdicts.push((report.scenario, report.verdict));
+    }
+}
+
+/// Runs the command.
+pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
+    if options.init {
+        return write_example(options);
+    }
+    let config = read_config(&options.file)?;
+    // Each connection has threads that allocate a few bytes. With huge pages, they would take several times the memory.
+    #[cfg(target_os = "linux")]
+    let _ = rustix::thread::disable_transparent_huge_pages(true);
+    let is_chosen = |it: &Scenario| {
+        options.scenario.is_empty() || options.scenario.iter().any(|name| name == it.name())
+    };
+    let scenarios: Vec<Scenario> = Scenario::ALL.into_iter().filter(is_chosen).collect();
+    let seed =
+        options.seed.unwrap_or_else(|| u64::from(u16::from_le_bytes(host_io::random_secret())));
+    let stem = options.file.file_stem().unwrap_or_default().to_string_lossy();
+    let folder = options
+        .out
+        .clone()
+        .unwrap_or_else(|| options.file.with_file_name(format!("{stem}-results")));
+    files::remove_earlier(&folder, &scenarios);
+    if !options.json {
+        let nodes = if config.node_count() == 1 {
+            "1 node".to_owned()
+        } else {
+            format!("{} nodes", config.node_count())
+        };
+        println!("Testing {nodes} for {}, with seed {seed}.\n", config.guarantee());
+    }
+    let progress = Progress::new(options.json);
+    let mut printer =
+        Printer { options, progress, verdicts: Vec::new(), details: Vec::new(), json: Vec::new() };
+    let ran = ::chaos::run(
+        &config,
+        Options { scenarios: &scenarios, seed, time: options.time, folder: &folder },
+        &mut printer,
+    );
+    printer.progress.clear();
+    ran.map_err(CommandError::usage)?;
+    let (verdict, exit, sentence) = conclude(&printer.verdicts, &options.file);
+    if options.json {
+        print_json(
+            &json!({ "verdict": verdict, "seed": seed, "folder": folder, "scenarios": printer.json }),
+        );
+    } else {
+        printer.details.iter().for_each(|details| println!("\n{}", escape_lines(details)));
+        let folder = folder.display();
+        println!(
+            "\n{}",
+            escape_lines(&format!("{sentence}\nThe logs, requests and timelines are in {folder}."))
+        );
+    }
+    Ok(exit)
+}
+
+/// The verdict on the whole run: its name, the exit code, and a sentence.
+fn conclude(verdicts: &[(Scenario, Verdict)], file: &Path) -> (&'static str, Exit, String) {
+    let has = |is_kind: fn(&Verdict) -> bool| verdicts.iter().find(|(_, verdict)| is_kind(verdict));
+    if let Some((scenario, _)) = has(|it| matches!(it, Verdict::Violated(_))) {
+        let command = format!(
+            "archipel chaos {} --scenario {}",
+            quote(&file.to_string_lossy()),
+            scenario.name()
+        );
+        let sentence =
+            format!("The server has failed. To try one scenario again: {}", adapt(&command));
+        return ("violated", Exit::CHECK_FAILED, sentence);
+    }
+    if has(|it| matches!(it, Verdict::Undecided(_))).is_some()
+        || has(|it| *it == Verdict::Passed).is_none()
+    {
+        return (
+            "undecided",
+            Exit::Unknown,
+            "Undecided: there is no violation, but too little was tested.".to_owned(),
+        );
+    }
+    ("passed", Exit::Success, "No violation was found.".to_owned())
+}
+
+fn read_config(file: &Path) -> CommandResult<Config> {
+    let (name, mut bytes) = (file.display(), Vec::new());
+    File::open(file).and_then(|it| it.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes)).map_err(
+        |error| {
+            CommandError::usage(format!(
+                "{name} cannot be read: {error}. `archipel chaos --init` writes an example."
+            ))
+        },
+    )?;
+    if bytes.len() as u64 > FILE_BYTES_MAX {
+        return Err(CommandError::usage(format!(
+            "{name} has more than 64 KiB, so it does not describe a cluster."
+        )));
+    }
+    let whole =
+        path::absolute(file).map_err(|error| CommandError::usage(format!("{name}: {error}.")))?;
+    Config::parse(&folder::text::decode(&bytes), whole.parent().unwrap_or(&whole)).map_err(
+        |ConfigError { line, message }| {
+            CommandError::usage(format!("{name}, line {line}: {message}"))
+        },
+    )
+}
+
+fn write_example(options: &ChaosOptions) -> CommandResult {
+    let name = options.file.to_string_lossy();
+    let write = || {
+        File::create_new(&options.file)?
+            .write_all(EXAMPLE.as_bytes())
+            .inspect_err(|_| drop(fs::remove_file(&options.file)))
+    };
+    write().map_err(|error| CommandError::usage(format!("{name} was not written: {error}.")))?;
+    if options.json {
+        print_json(&json!({ "file": name }));
+    } else {
+        let command = adapt(&format!("archipel chaos {}", quote(&name)));
+        println!(
+            "{}",
+            escape_line(&format!("Describe your server in {name}, and then run: {command}"))
+        );
+    }
+    Ok(Exit::Success)
+}

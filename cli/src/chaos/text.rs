@@ -1,0 +1,103 @@
+//! A scenario as text: its row in the table, and the story of what went wrong.
+
+use std::{fmt::Write, time::Duration};
+
+use ::chaos::{ScenarioReport, Verdict, Violation, log_excerpt};
+use command::table::{escape_line, truncate};
+
+use super::files::TIMELINE;
+
+/// The lines of each node's log in a story. After a crash, they must hold a stack trace.
+const LOG_LINES: usize = 5;
+const CRASH_LOG_LINES: usize = 20;
+const LINE_CHARACTERS_MAX: usize = 160;
+
+pub(super) const fn verdict_name(verdict: &Verdict) -> &'static str {
+    match verdict {
+        Verdict::Passed => "passed",
+        Verdict::Violated(_) => "violated",
+        Verdict::Undecided(_) => "undecided",
+        Verdict::Skipped(_) => "skipped",
+    }
+}
+
+pub(super) fn row(report: &ScenarioReport) -> String {
+    let name = report.scenario.name();
+    let (mark, verdict) = match &report.verdict {
+        Verdict::Passed => ('✓', "passed"),
+        Verdict::Violated(violation) => ('✗', violation.rule),
+        Verdict::Undecided(_) => ('?', "undecided"),
+        Verdict::Skipped(reason) => return format!("– {name:<15} skipped, {reason}"),
+    };
+    let mut row = format!(
+        "{mark} {name:<15} {verdict:<11} {:4.1} s   {}",
+        report.time.as_secs_f64(),
+        counts(report)
+    );
+    for note in &report.notes {
+        let _ = write!(row, "\n  {:<15} {note}", "");
+    }
+    row
+}
+
+pub(super) fn counts(report: &ScenarioReport) -> String {
+    let [done, not_done, unknown] = report.outcomes();
+    format!("requests: {done} done, {not_done} not done, {unknown} unknown")
+}
+
+/// What there is to say about a scenario that has not passed.
+pub(super) fn details(report: &ScenarioReport) -> Option<String> {
+    let name = report.scenario.name();
+    let mut text = match &report.verdict {
+        Verdict::Passed | Verdict::Skipped(_) => return None,
+        Verdict::Undecided(reason) => format!("{name}: {reason}\n"),
+        Verdict::Violated(violation) => {
+            format!("{name}: {}\n\n{}", violation.summary, story(report, violation))
+        }
+    };
+    for (node, lines) in logs(report, 1) {
+        let _ = writeln!(text, "\n  The log of {node} until then:");
+        for line in lines {
+            let _ = writeln!(text, "  {}", truncate(&escape_line(&line), LINE_CHARACTERS_MAX));
+        }
+    }
+    let _ = write!(text, "\n  Timeline: {}", report.folder.join(TIMELINE).display());
+    Some(text)
+}
+
+/// The last lines of the nodes that matter, `factor` times as many as a terminal gets.
+pub(super) fn logs(report: &ScenarioReport, factor: usize) -> Vec<(&str, Vec<String>)> {
+    let (nodes, until, count) = match &report.verdict {
+        Verdict::Violated(violation) if violation.crash.is_some() => {
+            (report.involved_nodes(violation), Duration::MAX, CRASH_LOG_LINES)
+        }
+        Verdict::Violated(violation) => {
+            (report.involved_nodes(violation), report.span(violation).1, LOG_LINES)
+        }
+        _ => ((0..report.nodes.len()).collect(), Duration::MAX, LOG_LINES),
+    };
+    let names = nodes.into_iter().map(|node| report.nodes[node].as_str());
+    names.map(|name| (name, log_excerpt(&report.folder, name, until, count * factor))).collect()
+}
+
+fn story(report: &ScenarioReport, violation: &Violation) -> String {
+    let mut text = String::new();
+    for line in report.story(violation) {
+        let time = format!("{:7.3}", line.time.as_secs_f64());
+        let Some(operation) = line.operation.map(|index| &report.operations[index]) else {
+            let _ = writeln!(text, "  {time}  {}", line.text);
+            continue;
+        };
+        let took =
+            operation.ended.map(|end| format!(" after {} ms", (end - operation.began).as_millis()));
+        let (node, response) =
+            (&report.nodes[operation.node], truncate(&escape_line(&operation.response), 60));
+        let what = truncate(&escape_line(&line.text), LINE_CHARACTERS_MAX);
+        let _ = writeln!(
+            text,
+            "  {time}    at {node}, {what}  [{response}{}]",
+            took.unwrap_or_default()
+        );
+    }
+    text
+}

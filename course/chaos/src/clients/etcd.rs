@@ -1,0 +1,60 @@
+//! Requests of etcd v3, as JSON over the gateway that etcd 3.4 and later have on their port for clients.
+
+use base64::{Engine, prelude::BASE64_STANDARD};
+use serde_json::{Value, json};
+
+use super::{
+    Call, Client, Context, Response,
+    http::{self, Request},
+};
+use crate::{Outcome, config::Meaning};
+
+pub(super) struct Etcd(pub(super) Context);
+
+impl Client for Etcd {
+    fn call(&self, call: &Call) -> Response {
+        let encoded = |field| BASE64_STANDARD.encode(call.text(field));
+        let key = encoded("key");
+        let (path, body) = match call.kind() {
+            "read" => {
+                ("range", json!({ "key": key, "serializable": self.0.config.is_serializable }))
+            }
+            "write" => ("put", json!({ "key": key, "value": encoded("value") })),
+            _ => {
+                let compare = json!({ "key": key, "target": "VALUE", "value": encoded("from") });
+                let put = json!({ "requestPut": { "key": key, "value": encoded("to") } });
+                ("txn", json!({ "compare": [compare], "success": [put] }))
+            }
+        };
+        let request = Request {
+            method: "POST".to_owned(),
+            path: format!("/v3/kv/{path}"),
+            body: body.to_string(),
+        };
+        let (call, received) = match http::exchange(&self.0, call, request) {
+            Ok(exchanged) => exchanged,
+            Err(failure) => return failure,
+        };
+        let response: Value = serde_json::from_str(&received.body).unwrap_or_default();
+        if received.is_error || response["header"].is_null() {
+            let is_refused =
+                received.meaning(&self.0.config, call.kind()) == Some(Meaning::NotDone);
+            return call.end(
+                if is_refused { Outcome::NotDone } else { Outcome::Unknown },
+                received.text(),
+            );
+        }
+        let value =
+            response["kvs"][0]["value"].as_str().and_then(|text| BASE64_STANDARD.decode(text).ok());
+        let result = match call.kind() {
+            "read" => json!({ "value": value.as_deref().map(String::from_utf8_lossy) }),
+            "cas" if response["succeeded"] != true => json!({ "refused": true }),
+            _ => json!({}),
+        };
+        let header = |name: &str| response["header"][name].as_str().unwrap_or("?");
+        call.end(
+            Outcome::Done(result),
+            format!("revision {}, term {}", header("revision"), header("raft_term")),
+        )
+    }
+}

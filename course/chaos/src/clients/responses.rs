@@ -1,0 +1,182 @@
+//! Turns what a server has sent into an [`Outcome`], by the patterns and fields of the configuration.
+
+use serde_json::{Value, json};
+
+use super::{Call, Context, Response};
+use crate::{
+    Outcome,
+    config::{ClientConfig, Meaning, Pattern},
+};
+
+/// A response in any protocol.
+#[derive(Debug)]
+pub(super) struct Received {
+    /// Only HTTP has one.
+    pub(super) status: Option<u16>,
+    pub(super) is_error: bool,
+    pub(super) body: String,
+}
+
+impl Received {
+    pub(super) fn matches(&self, pattern: &Pattern) -> bool {
+        pattern.status.is_none_or(|status| Some(status) == self.status)
+            && self.body.contains(&pattern.text)
+    }
+
+    /// What the most specific pattern says about it. Of two that are alike, the later meaning counts.
+    pub(super) fn meaning(&self, config: &ClientConfig, kind: &str) -> Option<Meaning> {
+        let applies = |meaning| match meaning {
+            Meaning::NotDone | Meaning::Unknown => true,
+            Meaning::Missing => matches!(kind, "read" | "cas" | "take"),
+            Meaning::Mismatch => kind == "cas",
+            Meaning::Declined => kind == "pay",
+        };
+        let found =
+            config.meanings.iter().filter(|(pattern, it)| applies(*it) && self.matches(pattern));
+        found
+            .max_by_key(|(pattern, _)| (!pattern.text.is_empty(), pattern.status.is_some()))
+            .map(|(_, it)| *it)
+    }
+
+    pub(super) fn text(&self) -> String {
+        let status = self.status.map(|status| format!("{status} ")).unwrap_or_default();
+        format!("{status}{}", self.body.trim()).trim_end().to_owned()
+    }
+}
+
+impl Context {
+    pub(super) fn interpret(&self, call: &Call, received: &Received) -> Response {
+        let body = received.body.trim();
+        let parsed = || serde_json::from_str(body).unwrap_or_else(|_| Value::from(body));
+        let result = match received.meaning(&self.config, call.kind()) {
+            Some(Meaning::NotDone) => return call.end(Outcome::NotDone, received.text()),
+            Some(Meaning::Mismatch | Meaning::Declined) => Ok(json!({ "refused": true })),
+            Some(Meaning::Missing) if call.kind() == "cas" => Ok(json!({ "refused": true })),
+            Some(Meaning::Missing) => extract(&self.config, call, &Value::Null),
+            None if !received.is_error => extract(&self.config, call, &parsed()),
+            Some(Meaning::Unknown) | None => return call.end(Outcome::Unknown, received.text()),
+        };
+        if call.kind() == "setup" {
+            let _ = self.setup.set(parsed());
+        }
+        conclude(call, result, &received.text())
+    }
+}
+
+/// A response that lacks a field tells nothing for certain.
+pub(super) fn conclude(call: &Call, result: Result<Value, &str>, text: &str) -> Response {
+    match result {
+        Ok(result) => call.end(Outcome::Done(result), text),
+        Err(field) => {
+            call.end(Outcome::Unknown, format!("no integer `{field}` in the response: {text}"))
+        }
+    }
+}
+
+/// The result of a request that was done. The error is the name of a field that `body` lacks.
+pub(super) fn extract<'a>(
+    config: &'a ClientConfig,
+    call: &Call,
+    body: &Value,
+) -> Result<Value, &'a str> {
+    // A response that is no object or list is the value itself.
+    let field = |name| match body {
+        Value::Object(_) | Value::Array(_) => find(body, config.field(name)),
+        _ => Some(body),
+    };
+    let text = |name| field(name).and_then(text_of).filter(|text| !text.is_empty());
+    let integer = |name| field(name).and_then(integer_of).ok_or_else(|| config.field(name));
+    Ok(match call.kind() {
+        "read" if call.request["key"].is_string() => json!({ "value": text("value") }),
+        "read" if call.request["after"].is_number() => {
+            let mut messages = Vec::new();
+            collect_messages(config, body, &mut messages);
+            // A request that cannot say where to begin gets the messages from the first one on.
+            let template = config.requests.get("join").or_else(|| config.requests.get("read"));
+            if template.is_some_and(|text| !text.is_empty() && !text.contains("{after}")) {
+                messages.retain(|it| it["number"].as_i64() > call.request["after"].as_i64());
+            }
+            json!({ "messages": messages })
+        }
+        "read" => json!({ "balance": integer("balance")? }),
+        "take" => json!({ "task": text("task"), "taken": body }),
+        "post" => json!({ "number": integer("number")? }),
+        _ => json!({}),
+    })
+}
+
+/// All objects that have both a number and a text.
+fn collect_messages(config: &ClientConfig, value: &Value, messages: &mut Vec<Value>) {
+    let field = |name| value.get(config.field(name));
+    match (field("number").and_then(integer_of), field("text").and_then(text_of)) {
+        (Some(number), Some(text)) => messages.push(json!({ "number": number, "text": text })),
+        _ => children(value).for_each(|child| collect_messages(config, child, messages)),
+    }
+}
+
+fn children(value: &Value) -> impl Iterator<Item = &Value> {
+    let fields = value.as_object().into_iter().flat_map(|object| object.values());
+    fields.chain(value.as_array().into_iter().flatten())
+}
+
+/// The field with a path such as `data.0.value`, at any depth. Outer fields come first.
+pub(super) fn find<'a>(value: &'a Value, path: &str) -> Option<&'a Value> {
+    let own = value.pointer(&format!("/{}", path.replace('.', "/")));
+    own.or_else(|| children(value).find_map(|child| find(child, path)))
+}
+
+pub(super) fn text_of(value: &Value) -> Option<String> {
+    match value {
+        Value::Null => None,
+        Value::String(text) => Some(text.clone()),
+        _ => Some(value.to_string()),
+    }
+}
+
+fn integer_of(value: &Value) -> Option<i64> {
+    let number: f64 = text_of(value)?.parse().ok()?;
+    (number.fract() == 0.0 && number.abs() < 1e15).then_some(number as i64)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{path::Path, sync::OnceLock, time::Instant};
+
+    use super::{Call, Context, Outcome, Received, json};
+    use crate::{Config, EXAMPLE, cluster::Addresses};
+
+    #[test]
+    fn the_most_specific_pattern_decides_and_any_other_failure_is_unknown() {
+        let patterns =
+            "not-done = [500, 'not leader']\nunknown = '500 timeout'\nfields.value = 'pair.v'";
+        let text = EXAMPLE.replace("not-done = [503]", patterns).replace("[404]", "['500 no key']");
+        let config = Config::parse(&text, Path::new(".")).unwrap().client;
+        let addresses = Addresses { ports: Vec::new(), aliases: Vec::new() };
+        let context = Context { config, addresses, setup: OnceLock::new() };
+        let found = |value| Outcome::Done(json!({ "value": value }));
+        for (kind, status, body, outcome) in [
+            ("read", 200, "7\n", found(Some("7"))),
+            ("read", 200, "\"7\"", found(Some("7"))),
+            ("read", 200, r#"{"data":[{"pair":{"v":7}}]}"#, found(Some("7"))),
+            ("read", 200, r#"{"pair":null}"#, found(None)),
+            ("read", 500, "there is no key", found(None)),
+            ("read", 404, "", Outcome::Unknown),
+            ("write", 500, "there is no key", Outcome::NotDone),
+            ("write", 500, "timeout", Outcome::Unknown),
+            ("write", 200, "I am not leader", Outcome::NotDone),
+            ("write", 503, "", Outcome::Unknown),
+            ("write", 204, "", Outcome::Done(json!({}))),
+            ("cas", 409, "", Outcome::Done(json!({ "refused": true }))),
+        ] {
+            let request = json!({ "type": kind, "key": "a" });
+            let call = Call { node: 0, number: 0, request, deadline: Instant::now() };
+            let received =
+                Received { status: Some(status), is_error: status > 299, body: body.to_owned() };
+            assert_eq!(
+                context.interpret(&call, &received).outcome,
+                outcome,
+                "{kind} {status} {body}"
+            );
+        }
+    }
+}

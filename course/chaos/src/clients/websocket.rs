@@ -1,0 +1,165 @@
+//! Requests over WebSocket. A connection has one request at a time, and is used again only after its reply.
+//!
+//! A reader of a room keeps its connection after `join`. Each `read` then collects what the node has pushed meanwhile.
+
+use std::{
+    collections::BTreeMap,
+    io,
+    net::TcpStream,
+    sync::{Mutex, PoisonError},
+    time::{Duration, Instant},
+};
+
+use serde_json::Value;
+use tokio_tungstenite::tungstenite::{
+    self, Message, client::IntoClientRequest, protocol::WebSocketConfig,
+};
+
+use super::{
+    Call, Client, Context, RESPONSE_BYTES_MAX, Response, escape_for_json,
+    http::escape_for_url,
+    responses::{self, Received},
+};
+use crate::{Outcome, config::Meaning};
+
+/// How long a read collects pushes.
+const READ_TIME: Duration = Duration::from_millis(40);
+
+type Socket = tungstenite::WebSocket<TcpStream>;
+/// The node of a connection, and the reader that has joined on it.
+type Owner = (usize, Option<u64>);
+
+pub(super) struct WebSockets {
+    context: Context,
+    /// The connections that are not in use.
+    idle: Mutex<BTreeMap<Owner, Vec<Socket>>>,
+}
+
+impl Client for WebSockets {
+    fn call(&self, call: &Call) -> Response {
+        let reader = call.request["reader"]
+            .as_u64()
+            .filter(|_| self.context.config.requests.contains_key("join"));
+        let idle = || self.idle.lock().unwrap_or_else(PoisonError::into_inner);
+        let socket = idle().entry((call.node, reader)).or_default().pop();
+        let exchange = || {
+            let mut socket = socket.map_or_else(|| self.open(call, reader.is_some()), Ok)?;
+            let response = match reader {
+                Some(_) => self.collect_pushes(&mut socket, call)?,
+                None => self.ask(&mut socket, call)?,
+            };
+            // The reply may still come, and the next request would take it for its own.
+            if response.outcome != Outcome::Unknown {
+                idle().entry((call.node, reader)).or_default().push(socket);
+            }
+            Ok(response)
+        };
+        exchange().unwrap_or_else(|last| last)
+    }
+}
+
+impl WebSockets {
+    pub(super) fn new(context: Context) -> Self {
+        Self { context, idle: Mutex::default() }
+    }
+
+    fn open(&self, call: &Call, joins: bool) -> Result<Socket, Response> {
+        let (context, config) = (&self.context, &self.context.config);
+        let refused =
+            |reason: String| call.end(Outcome::NotDone, format!("no WebSocket: {reason}"));
+        let path = context.fill(&config.path, call, escape_for_url)?;
+        let url = format!(
+            "ws://127.0.0.1:{}/{}",
+            context.addresses.ports[call.node],
+            path.trim_start_matches('/')
+        );
+        let mut request = url.into_client_request().map_err(|error| refused(error.to_string()))?;
+        for (name, text) in &config.headers {
+            let Ok(value) = context.fill(text, call, escape_for_json) else { continue };
+            let header = name.parse::<tungstenite::http::HeaderName>().ok().zip(value.parse().ok());
+            let (name, value) =
+                header.ok_or_else(|| refused(format!("{name} is no valid header")))?;
+            request.headers_mut().insert(name, value);
+        }
+        let limits = WebSocketConfig::default()
+            .read_buffer_size(8 << 10)
+            .max_message_size(Some(RESPONSE_BYTES_MAX));
+        let opened =
+            tungstenite::client::client_with_config(request, context.connect(call)?, Some(limits));
+        let (mut socket, _) = opened.map_err(|error| refused(error.to_string()))?;
+        for text in config.hello.iter().chain(config.requests.get("join").filter(|_| joins)) {
+            let message = Message::text(context.fill(text, call, escape_for_json)?);
+            socket.send(message).map_err(|error| refused(error.to_string()))?;
+        }
+        Ok(socket)
+    }
+
+    /// The reply is the next message that a pattern matches, or without a pattern for replies any message.
+    fn ask(&self, socket: &mut Socket, call: &Call) -> Result<Response, Response> {
+        let config = &self.context.config;
+        let text = self.context.fill(self.context.template(call), call, escape_for_json)?;
+        socket.send(Message::text(text)).map_err(|error| call.fail(&to_io_error(error)))?;
+        loop {
+            let received = receive(socket, call.deadline).map_err(|error| call.fail(&error))?;
+            let is_reply =
+                config.reply.is_empty() || config.reply.iter().any(|it| received.matches(it));
+            if is_reply || received.meaning(config, call.kind()).is_some() {
+                return Ok(self.context.interpret(call, &received));
+            }
+        }
+    }
+
+    /// The error is a response too, after which the reader must join again.
+    fn collect_pushes(&self, socket: &mut Socket, call: &Call) -> Result<Response, Response> {
+        let (config, deadline) = (&self.context.config, Instant::now() + READ_TIME);
+        let (mut pushes, mut last) = (Vec::new(), String::from("no message"));
+        let is_open = loop {
+            match receive(socket, deadline) {
+                Ok(received) => {
+                    pushes.push(serde_json::from_str::<Value>(&received.body).unwrap_or_default());
+                    last = received.text();
+                    if matches!(
+                        received.meaning(config, "join"),
+                        Some(Meaning::NotDone | Meaning::Unknown)
+                    ) {
+                        break false;
+                    }
+                }
+                Err(error) => {
+                    break matches!(
+                        error.kind(),
+                        io::ErrorKind::TimedOut | io::ErrorKind::WouldBlock
+                    );
+                }
+            }
+        };
+        let result = responses::extract(config, call, &pushes.into());
+        if !is_open && result.as_ref().is_ok_and(|it| it["messages"][0].is_null()) {
+            return Err(
+                call.end(Outcome::Unknown, format!("the connection has ended after {last}"))
+            );
+        }
+        let response = responses::conclude(call, result, &last);
+        if is_open { Ok(response) } else { Err(response) }
+    }
+}
+
+fn receive(socket: &mut Socket, deadline: Instant) -> io::Result<Received> {
+    loop {
+        let remaining = deadline.checked_duration_since(Instant::now()).filter(|it| !it.is_zero());
+        socket.get_ref().set_read_timeout(Some(remaining.ok_or(io::ErrorKind::TimedOut)?))?;
+        let message = socket.read().map_err(to_io_error)?;
+        if message.is_text() || message.is_binary() {
+            let body = String::from_utf8_lossy(&message.into_data()).into_owned();
+            return Ok(Received { status: None, is_error: false, body });
+        }
+    }
+}
+
+fn to_io_error(error: tungstenite::Error) -> io::Error {
+    match error {
+        tungstenite::Error::Io(error) => error,
+        tungstenite::Error::Capacity(_) => io::Error::other(error),
+        _ => io::ErrorKind::UnexpectedEof.into(),
+    }
+}

@@ -1,0 +1,110 @@
+//! [`Log`]: what a node prints, in a file whose lines begin with their time in the scenario.
+
+use std::{
+    collections::VecDeque,
+    fs::{self, File},
+    io::{self, BufRead, BufReader, PipeWriter, Read, Write},
+    path::{Path, PathBuf},
+    sync::{Arc, Mutex, PoisonError, mpsc},
+    thread,
+    time::{Duration, Instant},
+};
+
+/// A file of this size is renamed to `NAME.log.old`, so a node that prints without end cannot fill the disk.
+const FILE_BYTES_MAX: usize = 8 << 20;
+/// A longer line is divided.
+const LINE_BYTES_MAX: u64 = 4096;
+/// A process that has escaped its group may keep the pipe open.
+const END_WAIT_MAX: Duration = Duration::from_secs(1);
+
+#[derive(Debug)]
+struct Writer {
+    path: PathBuf,
+    file: File,
+    bytes: usize,
+    began: Instant,
+}
+
+#[derive(Debug)]
+pub(crate) struct Log {
+    writer: Arc<Mutex<Writer>>,
+    /// Is disconnected when the latest pipe has been read to its end.
+    end: Option<mpsc::Receiver<()>>,
+}
+
+impl Writer {
+    fn add(&mut self, text: &str) -> io::Result<()> {
+        if self.bytes > FILE_BYTES_MAX {
+            fs::rename(&self.path, self.path.with_added_extension("old"))?;
+            (self.file, self.bytes) = (File::create(&self.path)?, 0);
+        }
+        let line = format!("{:7.3}  {}\n", self.began.elapsed().as_secs_f64(), text.trim_end());
+        self.bytes += line.len();
+        self.file.write_all(line.as_bytes())
+    }
+}
+
+impl Log {
+    pub(crate) fn create(folder: &Path, name: &str, began: Instant) -> io::Result<Self> {
+        let path = folder.join(format!("{name}.log"));
+        let _ = fs::remove_file(path.with_added_extension("old"));
+        let writer = Writer { file: File::create(&path)?, path, bytes: 0, began };
+        Ok(Self { writer: Arc::new(Mutex::new(writer)), end: None })
+    }
+
+    /// Adds a line of our own.
+    pub(crate) fn note(&self, text: &str) {
+        let _ =
+            self.writer.lock().unwrap_or_else(PoisonError::into_inner).add(&format!("[{text}]"));
+    }
+
+    /// A pipe whose lines go to the file.
+    pub(crate) fn open_pipe(&mut self) -> io::Result<PipeWriter> {
+        let ((reader, pipe), (is_open, end)) = (io::pipe()?, mpsc::channel());
+        let writer = Arc::clone(&self.writer);
+        thread::Builder::new().spawn(move || {
+            let (mut reader, mut line) = (BufReader::new(reader), Vec::new());
+            while reader
+                .by_ref()
+                .take(LINE_BYTES_MAX)
+                .read_until(b'\n', &mut line)
+                .is_ok_and(|it| it > 0)
+            {
+                // With a full disk, the node must still be able to print.
+                let _ = writer
+                    .lock()
+                    .unwrap_or_else(PoisonError::into_inner)
+                    .add(&String::from_utf8_lossy(&line));
+                line.clear();
+            }
+            drop(is_open);
+        })?;
+        self.end = Some(end);
+        Ok(pipe)
+    }
+
+    /// Waits until all that an ended process has printed is in the file.
+    pub(crate) fn wait_for_end(&mut self) {
+        let _ = self.end.take().map(|end| end.recv_timeout(END_WAIT_MAX));
+    }
+}
+
+/// The last `count` lines that the process with this name has printed until a time. They are not escaped.
+#[must_use]
+pub fn log_excerpt(folder: &Path, name: &str, until: Duration, count: usize) -> Vec<String> {
+    let files =
+        [".log.old", ".log"].map(|ending| File::open(folder.join(format!("{name}{ending}"))));
+    let lines = files
+        .into_iter()
+        .flatten()
+        .flat_map(|file| BufReader::new(file).lines().map_while(Result::ok));
+    let time = |line: &String| line.split_whitespace().next()?.parse::<f64>().ok();
+    let mut last = VecDeque::new();
+    for line in lines.take_while(|line| time(line).is_none_or(|time| time <= until.as_secs_f64())) {
+        last.push_back(line);
+        if last.len() > count {
+            last.pop_front();
+        }
+    }
+    last.into()
+}

@@ -1,0 +1,48 @@
+//! [`Ports`]: the ports of one cluster.
+//!
+//! A node that is down must find its ports free again. So they are below those that systems give to outgoing
+//! connections, and in a block whose first port stays in use, which keeps other runs away.
+
+use std::{
+    hash::{BuildHasher, RandomState},
+    io,
+    net::{Ipv4Addr, TcpListener},
+};
+
+use crate::config::NODES_MAX;
+
+const FIRST: u16 = 9_400;
+const BLOCK_COUNT: u16 = 90;
+const BLOCK_SIZE: u16 = 2 * NODES_MAX + 2;
+
+#[derive(Debug)]
+pub(super) struct Ports {
+    first: u16,
+    _reservation: TcpListener,
+}
+
+impl Ports {
+    pub(super) fn reserve() -> io::Result<Self> {
+        let start = (RandomState::new().hash_one(()) % u64::from(BLOCK_COUNT)) as u16;
+        let bind = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).ok();
+        let reserve = |block: u16| {
+            let first = FIRST + (start + block) % BLOCK_COUNT * BLOCK_SIZE;
+            let reservation = bind(first)?;
+            let is_free = (first + 1..first + BLOCK_SIZE).all(|port| bind(port).is_some());
+            is_free.then_some(Self { first, _reservation: reservation })
+        };
+        (0..BLOCK_COUNT).find_map(reserve).ok_or_else(|| {
+            let last = FIRST + BLOCK_COUNT * BLOCK_SIZE - 1;
+            io::Error::other(format!("too many ports from {FIRST} to {last} are in use"))
+        })
+    }
+
+    /// Its last digit is the node's number.
+    pub(super) const fn for_clients(&self, node: usize) -> u16 {
+        self.first + 1 + node as u16
+    }
+
+    pub(super) const fn for_peers(&self, node: usize) -> u16 {
+        self.for_clients(node) + BLOCK_SIZE / 2
+    }
+}

@@ -1,0 +1,290 @@
+//! [`ClientConfig`]: the table `[client]`, which says how to send requests and what the responses mean.
+
+use std::collections::BTreeMap;
+
+use toml::{Spanned, Value};
+
+use super::{
+    Checked, Mistake, at, check_placeholders, choose,
+    file::{Any, Client, Text},
+    words,
+};
+use crate::{template, workloads::WorkloadKind};
+
+/// The placeholders of every request.
+const OF_REQUEST: &[&str] = &["request", "name", "port"];
+/// The fields of responses.
+const FIELDS: [&str; 5] = ["value", "task", "number", "text", "balance"];
+/// With these errors, Redis has not executed a command.
+const REFUSED_BY_REDIS: [&str; 6] =
+    ["READONLY", "LOADING", "MASTERDOWN", "MOVED", "CLUSTERDOWN", "NOREPLICAS"];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Protocol {
+    Http,
+    Redis,
+    Etcd,
+    WebSocket,
+    Adapter,
+}
+
+/// What a response can mean, other than plain success.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Meaning {
+    NotDone,
+    Unknown,
+    /// The key has no value, or the queue no task.
+    Missing,
+    Mismatch,
+    Declined,
+}
+
+/// Matches a response by its status, by a part of its text, or by both.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Pattern {
+    pub(crate) status: Option<u16>,
+    pub(crate) text: String,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct ClientConfig {
+    pub(crate) protocol: Protocol,
+    /// The template of each type of request. It is empty where the protocol needs none.
+    pub(crate) requests: BTreeMap<&'static str, String>,
+    pub(crate) meanings: Vec<(Pattern, Meaning)>,
+    fields: BTreeMap<String, String>,
+    pub(crate) headers: BTreeMap<String, String>,
+    pub(crate) path: String,
+    pub(crate) hello: Vec<String>,
+    pub(crate) reply: Vec<Pattern>,
+    pub(crate) is_serializable: bool,
+    pub(crate) adapter: Vec<String>,
+}
+
+impl ClientConfig {
+    pub(super) fn of(table: &Spanned<Client>, workload: WorkloadKind) -> Checked<Self> {
+        let client = table.get_ref();
+        let protocols = [
+            ("http", Protocol::Http),
+            ("redis", Protocol::Redis),
+            ("etcd", Protocol::Etcd),
+            ("websocket", Protocol::WebSocket),
+            ("adapter", Protocol::Adapter),
+        ];
+        let protocol = choose(client.protocol.as_ref(), &protocols)?;
+        if protocol == Protocol::Etcd && workload != WorkloadKind::Registers {
+            return Err(at(table, "The protocol of etcd has only the workload \"registers\"."));
+        }
+        let adapter = match (&client.command, protocol == Protocol::Adapter) {
+            (Some(command), true) => words(command, &["name", "number", "index", "port"])?,
+            (None, false) => Vec::new(),
+            (Some(command), false) => {
+                return Err(at(
+                    command,
+                    "In [client], only protocol = \"adapter\" has a `command`.",
+                ));
+            }
+            (None, true) => return Err(at(table, "Add the `command` that starts the adapter.")),
+        };
+        let mut fields = BTreeMap::new();
+        for (name, own) in &client.fields {
+            fields.insert(choose(Some(name), &FIELDS.map(|it| (it, it)))?.to_owned(), own.clone());
+        }
+        for text in client.hello.iter().chain(&client.path).chain(client.headers.values()) {
+            check_request_placeholders(client, text, &[])?;
+        }
+        let plain = |text: &Text| text.get_ref().clone();
+        Ok(Self {
+            protocol,
+            requests: read_requests(table, workload, protocol)?,
+            meanings: read_meanings(client, protocol)?,
+            fields,
+            headers: client
+                .headers
+                .iter()
+                .map(|(name, text)| (name.clone(), plain(text)))
+                .collect(),
+            path: client.path.as_ref().map_or_else(|| "/".to_owned(), plain),
+            hello: client.hello.iter().map(plain).collect(),
+            reply: client.reply.as_ref().map_or_else(|| Ok(Vec::new()), patterns)?,
+            is_serializable: client.serializable,
+            adapter,
+        })
+    }
+
+    /// What the server calls a field of its responses.
+    pub(crate) fn field<'a>(&'a self, name: &'a str) -> &'a str {
+        self.fields.get(name).map_or(name, String::as_str)
+    }
+}
+
+/// The types of a workload's requests. Each has the placeholders that it needs, and those that it may have.
+const fn request_types(
+    workload: WorkloadKind,
+) -> &'static [(&'static str, &'static [&'static str], &'static [&'static str])] {
+    match workload {
+        WorkloadKind::Registers => &[
+            ("write", &["key", "value"], &[]),
+            ("read", &["key"], &[]),
+            ("cas", &["key", "from", "to"], &[]),
+        ],
+        WorkloadKind::Queue => {
+            &[("put", &["task"], &[]), ("take", &[], &[]), ("complete", &[], &[])]
+        }
+        WorkloadKind::Room => {
+            &[("post", &["text"], &["id"]), ("read", &[], &["after"]), ("join", &[], &["after"])]
+        }
+        WorkloadKind::Payments => &[("pay", &["amount"], &["payment"]), ("read", &[], &[])],
+    }
+}
+
+fn read_requests(
+    table: &Spanned<Client>,
+    workload: WorkloadKind,
+    protocol: Protocol,
+) -> Checked<BTreeMap<&'static str, String>> {
+    let client = table.get_ref();
+    let cas = client
+        .cas
+        .as_ref()
+        .and_then(|it| Some(Text::new(it.span(), it.get_ref().as_str()?.to_owned())));
+    let written = [
+        ("setup", &client.setup),
+        ("read", &client.read),
+        ("write", &client.write),
+        ("cas", &cas),
+        ("put", &client.put),
+        ("take", &client.take),
+        ("complete", &client.complete),
+        ("post", &client.post),
+        ("join", &client.join),
+        ("pay", &client.pay),
+    ];
+    let has_templates = !matches!(protocol, Protocol::Etcd | Protocol::Adapter);
+    let types = request_types(workload);
+    let mut requests = BTreeMap::new();
+    for (kind, text) in written.into_iter().filter_map(|(kind, text)| Some((kind, text.as_ref()?)))
+    {
+        let known =
+            types.iter().chain(&[("setup", &[][..], &[][..])]).copied().find(|it| it.0 == kind);
+        let is_possible = has_templates && (kind != "join" || protocol == Protocol::WebSocket);
+        let Some((_, needed, optional)) = known.filter(|_| is_possible) else {
+            return Err(at(
+                text,
+                format!("With this `workload` and `protocol`, [client] has no request `{kind}`."),
+            ));
+        };
+        check_template(client, protocol, (kind, text), needed, optional)?;
+        requests.insert(kind, text.get_ref().clone());
+    }
+    let has_cas = client
+        .cas
+        .as_ref()
+        .and_then(|it| it.get_ref().as_bool())
+        .unwrap_or(protocol == Protocol::Etcd);
+    for (kind, ..) in types {
+        let is_optional =
+            matches!(*kind, "cas" | "join") || (*kind == "read" && requests.contains_key("join"));
+        let default = match (protocol, workload, *kind) {
+            (Protocol::Redis, WorkloadKind::Registers, "read") => "GET {key}",
+            (Protocol::Redis, WorkloadKind::Registers, "write") => "SET {key} {value}",
+            _ if !has_templates && (!is_optional || (*kind == "cas" && has_cas)) => "",
+            _ if is_optional || requests.contains_key(kind) => continue,
+            _ => return Err(at(table, format!("[client] lacks the request `{kind}`."))),
+        };
+        requests.entry(*kind).or_insert_with(|| default.to_owned());
+    }
+    Ok(requests)
+}
+
+fn check_template(
+    client: &Client,
+    protocol: Protocol,
+    (kind, text): (&str, &Text),
+    needed: &[&str],
+    optional: &[&str],
+) -> Checked<()> {
+    let mut words = text.get_ref().split_whitespace();
+    let is_http =
+        words.next().is_some_and(|method| method.chars().all(|it| it.is_ascii_uppercase()))
+            && words.next().is_some_and(|path| path.starts_with('/'));
+    if protocol == Protocol::Http && !is_http {
+        return Err(at(
+            text,
+            "Write a method and a path, and perhaps a body, as in \"PUT /kv/{key} {value}\".",
+        ));
+    }
+    if protocol == Protocol::Redis
+        && template::split_words(text.get_ref()).is_none_or(|it| it.is_empty())
+    {
+        return Err(at(
+            text,
+            "Write a command whose quotes are closed, as in \"SET {key} {value}\".",
+        ));
+    }
+    // `complete` may name any field of the response to `take`.
+    if kind != "complete" {
+        check_request_placeholders(client, text, &[needed, optional].concat())?;
+    }
+    let texts = || client.headers.values().chain([text]);
+    let is_used = |name: &&&str| {
+        texts().any(|it| template::placeholders(it.get_ref()).any(|used| used == **name))
+    };
+    match needed.iter().find(|name| !is_used(name)) {
+        Some(name) => Err(at(text, format!("The request `{kind}` needs {{{name}}}."))),
+        None => Ok(()),
+    }
+}
+
+/// After a `setup`, a placeholder may also name a field of its response. A header is sent with the requests that have
+/// its placeholders.
+fn check_request_placeholders(client: &Client, text: &Text, own: &[&str]) -> Checked<()> {
+    if client.setup.is_some() || client.headers.values().any(|header| header.span() == text.span())
+    {
+        return Ok(());
+    }
+    check_placeholders(text.get_ref(), text.span(), &[own, OF_REQUEST].concat())
+}
+
+fn read_meanings(client: &Client, protocol: Protocol) -> Checked<Vec<(Pattern, Meaning)>> {
+    let status = |status| Pattern { status: Some(status), text: String::new() };
+    let text = |text: &str| Pattern { status: None, text: text.to_owned() };
+    let refused =
+        if protocol == Protocol::Redis { REFUSED_BY_REDIS.map(text).to_vec() } else { Vec::new() };
+    let mut meanings = Vec::new();
+    for (meaning, written, default) in [
+        (Meaning::NotDone, &client.not_done, refused),
+        (Meaning::Unknown, &client.unknown, Vec::new()),
+        (Meaning::Missing, &client.missing, vec![status(404)]),
+        (Meaning::Mismatch, &client.mismatch, vec![status(409), status(412)]),
+        (Meaning::Declined, &client.declined, vec![status(402)]),
+    ] {
+        let patterns = written.as_ref().map_or(Ok(default), patterns)?;
+        meanings.extend(patterns.into_iter().map(|pattern| (pattern, meaning)));
+    }
+    Ok(meanings)
+}
+
+/// One pattern, or a list of them.
+fn patterns(written: &Any) -> Checked<Vec<Pattern>> {
+    let status = |text: &str| text.parse().ok().filter(|status| (100..600).contains(status));
+    let read = |item: &Value| match item {
+        Value::Integer(number) => {
+            Some(Pattern { status: Some(status(&number.to_string())?), text: String::new() })
+        }
+        Value::String(text) if !text.trim().is_empty() => {
+            let (first, rest) = text.split_once(' ').unwrap_or((text, ""));
+            let text = if status(first).is_some() { rest } else { text };
+            Some(Pattern { status: status(first), text: text.to_owned() })
+        }
+        _ => None,
+    };
+    let items = written
+        .get_ref()
+        .as_array()
+        .map_or_else(|| vec![written.get_ref()], |it| it.iter().collect());
+    items.into_iter().map(read).collect::<Option<_>>().ok_or_else(|| {
+        let advice = "Each item is a status, a text, or both, as in [503, \"no leader\", \"500 not the leader\"].";
+        Mistake(written.span(), advice.to_owned())
+    })
+}

@@ -1,0 +1,88 @@
+//! `archipel chaos`: starts the nodes of any server, sends requests, injects faults, and judges the responses.
+//!
+//! ```text
+//!   config ─▶ scenarios ─▶ Trial ─┬─▶ Cluster ─▶ processes, with proxies between them
+//!                                 ├─▶ Workload ─▶ requests ─▶ Recorder ─▶ Client ─▶ a node's port
+//!                                 └─▶ Workload ─▶ checker ─▶ ScenarioReport
+//! ```
+//! Each scenario is a [`trial`] on a new cluster. One thread decides and records everything, so the order of its
+//! records is safe to judge: a request is recorded before it is sent, and its end after the response has arrived.
+//!
+//! A violation never follows from a timeout alone. Where it takes waiting to tell, as for a task that never comes, the
+//! cluster must have kept responding meanwhile. Otherwise the verdict is undecided.
+
+mod clients;
+mod cluster;
+mod config;
+mod recorder;
+mod report;
+mod scenarios;
+mod template;
+mod trial;
+mod workloads;
+
+use std::{
+    path::Path,
+    time::{Duration, Instant},
+};
+
+pub use cluster::log_excerpt;
+pub use config::{Config, ConfigError, EXAMPLE};
+pub use recorder::{Operation, Outcome};
+pub use report::{Fault, FaultKind, ScenarioReport, StoryLine, Verdict, Violation};
+pub use scenarios::Scenario;
+pub use workloads::CHECKER_LIMITS;
+
+use kernel::Rng;
+use trial::Trial;
+
+/// What a user chooses for one run.
+#[derive(Clone, Copy, Debug)]
+pub struct Options<'a> {
+    /// The scenarios, in their order.
+    pub scenarios: &'a [Scenario],
+    /// Decides the requests and the faults, but not how the nodes' threads interleave.
+    pub seed: u64,
+    /// The most time that all scenarios together take, unless the configuration allows a slow recovery.
+    pub time: Duration,
+    /// Gets a folder with the nodes' logs for each scenario.
+    pub folder: &'a Path,
+}
+
+/// What the caller hears during a run.
+pub trait Observer {
+    /// A scenario is at this step.
+    fn on_step(&mut self, scenario: Scenario, step: &str);
+    /// A scenario has ended, and so have its processes.
+    fn on_report(&mut self, report: ScenarioReport);
+}
+
+/// Runs the scenarios. The random faults are left out once another scenario has not passed.
+///
+/// # Errors
+/// What is wrong with the configuration, with the output of a node that does not start.
+pub fn run(
+    config: &Config,
+    options: Options<'_>,
+    observer: &mut dyn Observer,
+) -> Result<(), String> {
+    let (deadline, mut rng) = (Instant::now() + options.time, Rng::new(options.seed));
+    let mut have_all_passed = true;
+    for &scenario in options.scenarios {
+        if scenario == Scenario::Random && !have_all_passed {
+            continue;
+        }
+        let folder = options.folder.join(scenario.name());
+        let mut on_step = |step: &str| observer.on_step(scenario, step);
+        let report = Trial::run(config, scenario, (rng.fork(), deadline), &folder, &mut on_step)?;
+        let is_undecided = matches!(report.verdict, Verdict::Undecided(_));
+        have_all_passed &= matches!(report.verdict, Verdict::Passed | Verdict::Skipped(_));
+        observer.on_report(report);
+        let is_time_up = Instant::now() + trial::FINAL_RESERVE >= deadline + config.extra_time();
+        // What does not work without faults will not work with them, and time that is up stays so.
+        if is_undecided && (scenario == Scenario::NoFault || is_time_up) {
+            break;
+        }
+    }
+    Ok(())
+}

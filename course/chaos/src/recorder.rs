@@ -1,0 +1,204 @@
+//! [`Recorder`]: sends requests without waiting for their responses, and keeps them in order as [`Operation`]s.
+
+use std::{
+    sync::{Arc, mpsc},
+    thread,
+    time::{Duration, Instant},
+};
+
+use serde_json::Value;
+
+use crate::clients::{Call, Client, Response};
+
+/// How much of a response is kept for people to read.
+const TEXT_CHARACTERS_MAX: usize = 300;
+
+/// How a request has ended.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Outcome {
+    /// It was done, with this result. That has `refused` if a comparison found another value, or a payment was declined.
+    Done(Value),
+    /// It has had no effect, and never will.
+    NotDone,
+    /// It may take effect at any later time, or never.
+    Unknown,
+}
+
+/// A request, and how it has ended.
+#[derive(Clone, Debug)]
+pub struct Operation {
+    /// The client, which has one request at a time and stays with its node.
+    pub client: u64,
+    /// The index of the node that has responded, or else of the one that was asked.
+    pub node: usize,
+    /// The request, as the body of a lab's message.
+    pub request: Value,
+    /// It is unknown until the request ends.
+    pub outcome: Outcome,
+    /// The beginning of what the server has sent, or why it has not. It is not escaped.
+    pub response: String,
+    /// When it began, from the start of the scenario.
+    pub began: Duration,
+    /// When it ended.
+    pub ended: Option<Duration>,
+    /// The positions of its beginning and its end among those of all operations.
+    pub(crate) positions: (usize, Option<usize>),
+}
+
+impl Operation {
+    /// The type of the request.
+    #[must_use]
+    pub fn kind(&self) -> &str {
+        self.text("type")
+    }
+
+    pub(crate) fn text(&self, field: &str) -> &str {
+        self.request[field].as_str().unwrap_or_default()
+    }
+
+    pub(crate) const fn result(&self) -> Option<&Value> {
+        if let Outcome::Done(result) = &self.outcome { Some(result) } else { None }
+    }
+
+    /// True if the server has confirmed that it has stored something new.
+    pub(crate) fn is_acknowledged_write(&self) -> bool {
+        matches!(self.kind(), "write" | "cas" | "put" | "post" | "pay")
+            && self.result().is_some_and(|result| result["refused"] != true)
+    }
+
+    /// True if it had ended before the other one began.
+    pub(crate) fn precedes(&self, other: &Self) -> bool {
+        self.positions.1.is_some_and(|end| end < other.positions.0)
+    }
+}
+
+/// The beginnings and ends of these operations in their order: an index, and true for an end.
+pub(crate) fn events(
+    operations: &[Operation],
+    indexes: impl IntoIterator<Item = usize>,
+) -> Vec<(usize, bool)> {
+    let mut events = Vec::new();
+    for index in indexes {
+        let (beginning, end) = operations[index].positions;
+        events.push((beginning, index, false));
+        events.extend(end.map(|end| (end, index, true)));
+    }
+    events.sort_unstable();
+    events.into_iter().map(|(_, index, is_end)| (index, is_end)).collect()
+}
+
+/// A response, with the index of its operation and the time of its arrival.
+type Arrival = (usize, Response, Instant);
+
+/// The requests of a scenario. Each one that is open has a thread.
+pub(crate) struct Recorder {
+    pub(crate) operations: Vec<Operation>,
+    pub(crate) client: Arc<dyn Client>,
+    began: Instant,
+    timeout: Duration,
+    /// The index of each open operation, and the node that it was sent to.
+    pub(crate) open: Vec<(usize, usize)>,
+    /// The clients without a request, with their nodes.
+    idle: Vec<(usize, u64)>,
+    /// The clients that have a request, and that continue after it.
+    busy: Vec<(usize, u64)>,
+    /// Each kill of a node, with the number of operations before it.
+    killed: Vec<(usize, usize)>,
+    event_count: usize,
+    arrivals: (mpsc::Sender<Arrival>, mpsc::Receiver<Arrival>),
+    client_count: u64,
+}
+
+impl Recorder {
+    pub(crate) fn new(client: Arc<dyn Client>, began: Instant, timeout: Duration) -> Self {
+        let (operations, arrivals) = (Vec::new(), mpsc::channel());
+        let (open, idle, busy, killed) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        Self {
+            operations,
+            client,
+            began,
+            timeout,
+            open,
+            idle,
+            busy,
+            killed,
+            event_count: 0,
+            arrivals,
+            client_count: 0,
+        }
+    }
+
+    /// Sends a request. If its response `is_lost`, the client does not look at it.
+    pub(crate) fn send(&mut self, node: usize, request: Value, is_lost: bool) {
+        let known =
+            self.idle.iter().rposition(|(own, _)| *own == node).map(|at| self.idle.remove(at).1);
+        self.client_count += u64::from(known.is_none());
+        let (client, number) = (known.unwrap_or(self.client_count), self.operations.len());
+        let call = Call {
+            node,
+            number,
+            request: request.clone(),
+            deadline: Instant::now() + self.timeout,
+        };
+        self.operations.push(Operation {
+            client,
+            node,
+            request,
+            outcome: Outcome::Unknown,
+            response: "no response yet".to_owned(),
+            began: self.began.elapsed(),
+            ended: None,
+            positions: (self.event_count, None),
+        });
+        self.event_count += 1;
+        self.open.push((number, node));
+        self.busy.push((node, client));
+        let (client, arrivals) = (Arc::clone(&self.client), self.arrivals.0.clone());
+        let spawned = thread::Builder::new().spawn(move || {
+            let mut response = client.call(&call);
+            drop(client);
+            if is_lost && matches!(response.outcome, Outcome::Done(_)) {
+                (response.outcome, response.text) =
+                    (Outcome::Unknown, "the response was lost on purpose".to_owned());
+            }
+            let _ = arrivals.send((number, response, Instant::now()));
+        });
+        if let Err(error) = spawned {
+            let response =
+                Response { node, outcome: Outcome::NotDone, text: format!("not sent: {error}") };
+            let _ = self.arrivals.0.send((number, response, Instant::now()));
+        }
+    }
+
+    /// Records the next response, and returns the index of its operation. `None` if none comes until then.
+    pub(crate) fn receive(&mut self, until: Instant) -> Option<usize> {
+        let (index, mut response, arrived) =
+            self.arrivals.1.recv_timeout(until.saturating_duration_since(Instant::now())).ok()?;
+        self.open.retain(|(open, _)| *open != index);
+        let operation = &mut self.operations[index];
+        let is_interrupted =
+            self.killed.iter().any(|(node, count)| *node == response.node && index < *count);
+        // A body that ends with its connection may have been cut short by the kill, or even its headers.
+        if is_interrupted && matches!(operation.kind(), "read" | "take") {
+            response.outcome = Outcome::Unknown;
+        }
+        let continues = self.busy.iter().position(|(_, client)| *client == operation.client);
+        let continues = continues.map(|at| self.busy.remove(at));
+        // After an unknown outcome, the next request of that client could overlap this one.
+        self.idle.extend(continues.filter(|_| response.outcome != Outcome::Unknown));
+        (operation.node, operation.outcome) = (response.node, response.outcome);
+        operation.response = response.text.chars().take(TEXT_CHARACTERS_MAX).collect();
+        operation.ended = Some(arrived.duration_since(self.began));
+        operation.positions.1 = Some(self.event_count);
+        self.event_count += 1;
+        Some(index)
+    }
+
+    /// Notes that these nodes were killed. The sessions of their clients end, since the weaker models promise nothing
+    /// across a restart. Their open reads get an unknown outcome.
+    pub(crate) fn interrupt(&mut self, nodes: &[usize]) {
+        self.idle.retain(|(own, _)| !nodes.contains(own));
+        self.busy.retain(|(own, _)| !nodes.contains(own));
+        self.killed.extend(nodes.iter().map(|node| (*node, self.operations.len())));
+    }
+}

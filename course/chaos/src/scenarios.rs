@@ -1,0 +1,209 @@
+//! [`Scenario`]: which faults come when. Most aim at the leader, because that is where a replicated system is fragile.
+
+use crate::{
+    FaultKind::{self, Delay, Kill, KillAll, LoseResponse, Partition, Pause},
+    trial::{Step, Trial},
+};
+
+/// A sequence of faults on a new cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Scenario {
+    /// Only requests.
+    NoFault,
+    /// The leader is killed, and started again.
+    Failover,
+    /// The leader is cut off from the other nodes, but not from its clients.
+    LeaderCutOff,
+    /// All nodes are killed at once, and started again.
+    RestartAll,
+    /// Combinations of all faults, in a random order, until the time is up.
+    Random,
+}
+
+/// Some faults in a row. Whatever it leaves broken is repaired after it.
+#[derive(Clone, Copy)]
+pub(crate) struct Episode {
+    /// The faults that it injects.
+    pub(crate) needs: &'static [FaultKind],
+    pub(crate) nodes_min: usize,
+    pub(crate) play: fn(&mut Trial<'_>) -> Step,
+}
+
+const fn episode(
+    needs: &'static [FaultKind],
+    nodes_min: usize,
+    play: fn(&mut Trial<'_>) -> Step,
+) -> Episode {
+    Episode { needs, nodes_min, play }
+}
+
+const RANDOM: &[Episode] = &[
+    episode(&[Pause], 2, pause_leader),
+    episode(&[Pause, Partition], 3, resume_leader_alone),
+    episode(&[Partition], 3, let_stale_follower_campaign),
+    episode(&[Partition], 3, let_old_leader_lead_again),
+    episode(&[Partition], 3, cut_off_leaders_in_turn),
+    episode(&[Partition], 3, cut_one_link),
+    episode(&[Partition, KillAll], 3, restart_without_leader),
+    episode(&[Partition, Delay], 2, lose_slow_leader),
+    episode(&[Delay], 2, slow_down_follower),
+    episode(&[LoseResponse], 1, lose_responses),
+    episode(&[Kill], 1, bounce_nodes),
+    episode(&[KillAll], 1, restart_all),
+];
+
+impl Scenario {
+    /// All of them, in the order of a run.
+    pub const ALL: [Self; 5] =
+        [Self::NoFault, Self::Failover, Self::LeaderCutOff, Self::RestartAll, Self::Random];
+
+    /// Its name on the command line.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::NoFault => "no-fault",
+            Self::Failover => "failover",
+            Self::LeaderCutOff => "leader-cut-off",
+            Self::RestartAll => "restart-all",
+            Self::Random => "random",
+        }
+    }
+
+    pub(crate) fn episodes(self) -> Vec<Episode> {
+        match self {
+            Self::NoFault => vec![episode(&[], 1, |trial| trial.wait(1200))],
+            Self::Failover => vec![episode(&[Kill], 1, fail_over)],
+            Self::LeaderCutOff => vec![episode(&[Partition], 2, cut_off_leader)],
+            Self::RestartAll => vec![episode(&[KillAll], 1, restart_all)],
+            Self::Random => RANDOM.to_vec(),
+        }
+    }
+}
+
+fn fail_over(trial: &mut Trial<'_>) -> Step {
+    let leader = trial.leader();
+    trial.kill(&[leader]);
+    trial.wait_for_takeover(leader)?;
+    trial.wait(400)
+}
+
+fn cut_off_leader(trial: &mut Trial<'_>) -> Step {
+    let leader = trial.leader();
+    trial.cut_off(&[leader]);
+    trial.wait_for_takeover(leader)?;
+    trial.wait(600)
+}
+
+fn restart_all(trial: &mut Trial<'_>) -> Step {
+    trial.wait_for_write()?;
+    trial.kill(&trial.all_but(&[]));
+    Ok(())
+}
+
+/// The leader continues with requests that have waited for it, and has not heard of its successor yet.
+fn pause_leader(trial: &mut Trial<'_>) -> Step {
+    let leader = trial.leader();
+    trial.pause(leader);
+    trial.wait_for_takeover(leader)?;
+    trial.wait(300)
+}
+
+/// The same, but nobody tells it.
+fn resume_leader_alone(trial: &mut Trial<'_>) -> Step {
+    let leader = trial.leader();
+    trial.cut_off(&[leader]);
+    trial.pause(leader);
+    trial.wait_for_takeover(leader)?;
+    trial.wait(300)?;
+    trial.resume();
+    trial.wait(400)
+}
+
+/// A follower that has missed writes must not win the next election.
+fn let_stale_follower_campaign(trial: &mut Trial<'_>) -> Step {
+    let leader = trial.leader();
+    let stale = trial.minority_without(&[leader]);
+    trial.cut_off(&stale);
+    trial.wait(900)?;
+    trial.cut_off(&[leader]);
+    trial.wait_for_takeover(leader)?;
+    trial.wait(400)
+}
+
+/// What a leader has stored alone must be gone when it leads the next time. It is the only one that can win here.
+fn let_old_leader_lead_again(trial: &mut Trial<'_>) -> Step {
+    let old = trial.leader();
+    cut_off_leader(trial)?;
+    trial.heal();
+    trial.wait(400)?;
+    let new = trial.leader();
+    trial.cut_off(&trial.all_but(&[old, new]));
+    trial.wait(250)?;
+    trial.cut_off(&[new]);
+    trial.wait_for_takeover(new)?;
+    trial.wait(400)
+}
+
+/// Each leader is cut off soon after its election, while its predecessor returns.
+fn cut_off_leaders_in_turn(trial: &mut Trial<'_>) -> Step {
+    for _ in 0..3 {
+        let leader = trial.leader();
+        trial.cut_off(&[leader]);
+        trial.wait_for_takeover(leader)?;
+        trial.wait_between(50, 250)?;
+    }
+    Ok(())
+}
+
+/// Two nodes may compete for the lead, through the others that both can reach.
+fn cut_one_link(trial: &mut Trial<'_>) -> Step {
+    let leader = trial.leader();
+    let follower = trial.minority_without(&[leader])[0];
+    trial.cut_link(leader, follower);
+    trial.wait_between(1200, 1800)
+}
+
+/// The followers alone must have every write that was acknowledged, also after their own restart.
+fn restart_without_leader(trial: &mut Trial<'_>) -> Step {
+    let leader = trial.leader();
+    let behind = trial.minority_without(&[leader]);
+    trial.cut_off(&behind);
+    trial.wait(400)?;
+    trial.kill(&trial.all_but(&behind));
+    trial.heal();
+    trial.restart(&trial.all_but(&[leader]))?;
+    trial.wait_for_takeover(leader)?;
+    trial.wait(400)
+}
+
+/// What the leader has acknowledged must not be merely on its way to the others.
+fn lose_slow_leader(trial: &mut Trial<'_>) -> Step {
+    let leader = trial.leader();
+    trial.slow_down(leader);
+    trial.wait(700)?;
+    cut_off_leader(trial)
+}
+
+fn slow_down_follower(trial: &mut Trial<'_>) -> Step {
+    let leader = trial.leader();
+    let follower = trial.minority_without(&[leader])[0];
+    trial.slow_down(follower);
+    trial.wait(1000)
+}
+
+fn lose_responses(trial: &mut Trial<'_>) -> Step {
+    trial.lose_responses();
+    trial.wait(1500)
+}
+
+/// Nodes restart at once, also in the middle of an election.
+fn bounce_nodes(trial: &mut Trial<'_>) -> Step {
+    let mut victim = trial.leader();
+    for _ in 0..3 {
+        trial.kill(&[victim]);
+        trial.restart(&[victim])?;
+        trial.wait_between(200, 700)?;
+        victim = trial.minority_without(&[victim]).first().copied().unwrap_or(victim);
+    }
+    Ok(())
+}

@@ -1,0 +1,72 @@
+//! Texts with placeholders such as `{port}`, and commands as a shell would divide them into words.
+
+/// The pieces of a template, each with true if it is the name of a placeholder. The braces of JSON and of a shell's
+/// `${NAME}` are plain text.
+fn pieces(template: &str) -> Vec<(&str, bool)> {
+    let (mut pieces, mut done) = (Vec::new(), 0);
+    for (open, _) in template.match_indices('{') {
+        let name = template[open + 1..].split_once('}').map_or("", |(name, _)| name);
+        let is_name = name.starts_with(|it: char| it.is_ascii_alphabetic())
+            && name.chars().all(|it| it.is_ascii_alphanumeric() || "_-.".contains(it));
+        if is_name && !template[..open].ends_with('$') {
+            pieces.extend([(&template[done..open], false), (name, true)]);
+            done = open + name.len() + 2;
+        }
+    }
+    pieces.push((&template[done..], false));
+    pieces
+}
+
+/// The names of the placeholders.
+pub(crate) fn placeholders(template: &str) -> impl Iterator<Item = &str> {
+    pieces(template).into_iter().filter_map(|(text, is_name)| is_name.then_some(text))
+}
+
+/// Replaces the placeholders. The error is the first one that has no value.
+pub(crate) fn fill(
+    template: &str,
+    value_of: impl Fn(&str) -> Option<String>,
+) -> Result<String, String> {
+    let text = |(text, is_name): (&str, bool)| {
+        if is_name { value_of(text).ok_or_else(|| text.to_owned()) } else { Ok(text.to_owned()) }
+    };
+    pieces(template).into_iter().map(text).collect()
+}
+
+/// Divides a command at spaces outside quotes. A backslash is an ordinary character, as in the paths of Windows.
+/// Returns `None` if a quote is not closed.
+pub(crate) fn split_words(command: &str) -> Option<Vec<String>> {
+    let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None);
+    for character in command.replace("\\\n", " ").chars() {
+        match (quote, character) {
+            (None, '"' | '\'') => (quote, _) = (Some(character), word.get_or_insert_default()),
+            (Some(open), _) if open == character => quote = None,
+            (None, _) if character.is_whitespace() => words.extend(word.take()),
+            _ => word.get_or_insert_default().push(character),
+        }
+    }
+    words.extend(word);
+    quote.is_none().then_some(words)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{fill, split_words};
+
+    #[test]
+    fn only_a_name_in_braces_is_a_placeholder() {
+        let value_of = |name: &str| (name == "key").then(|| "{k}".to_owned());
+        assert_eq!(
+            fill(r#"{"a":{"b":{key}}} ${key} {} {1}"#, value_of).unwrap(),
+            r#"{"a":{"b":{k}}} ${key} {} {1}"#
+        );
+        assert_eq!(fill("é{key}{kye}", value_of), Err("kye".to_owned()));
+    }
+
+    #[test]
+    fn quotes_join_words_and_backslashes_stay() {
+        let words = split_words("C:\\py.exe\u{a0}--a='b \"c' \\\n  \"\"").unwrap();
+        assert_eq!(words, ["C:\\py.exe", "--a=b \"c", ""]);
+        assert_eq!(split_words("it's"), None);
+    }
+}

@@ -1,0 +1,187 @@
+//! What an episode can do to the cluster of a trial. Each fault is recorded, and so is its repair.
+
+use std::time::{Duration, Instant};
+
+use super::{Step, Stop, Trial};
+use crate::{
+    Fault,
+    FaultKind::{self, Delay, Kill, KillAll, LoseResponse, Partition, Pause},
+    config::node_name,
+    report::list_nodes,
+};
+
+/// How long an episode waits for a node to take over. Not every system has failover, so it then goes on.
+const TAKEOVER_WAIT_MAX: Duration = Duration::from_secs(3);
+/// Of so many responses between nodes, one is lost.
+const LOSS_INTERVAL: u64 = 5;
+/// How many acknowledged writes show which nodes accept any.
+const RECENT_WRITES: usize = 4;
+
+impl Trial<'_> {
+    pub(crate) fn all_but(&self, excluded: &[usize]) -> Vec<usize> {
+        (0..self.config.nodes.len()).filter(|node| !excluded.contains(node)).collect()
+    }
+
+    /// As many random nodes as a majority can do without, but at least one if there is any.
+    pub(crate) fn minority_without(&mut self, excluded: &[usize]) -> Vec<usize> {
+        let mut nodes = self.all_but(excluded);
+        while nodes.len() > ((self.config.nodes.len() - 1) / 2).max(1) {
+            nodes.swap_remove(self.rng.below(nodes.len() as u64) as usize);
+        }
+        nodes
+    }
+
+    /// A guess: the node that has acknowledged the latest writes. If several have, they forward them, and the leader is
+    /// the one that exchanges the most bytes with the others.
+    pub(crate) fn leader(&self) -> usize {
+        let writes = self.recorder.operations.iter().rev().filter(|it| it.is_acknowledged_write());
+        let writers: Vec<usize> = writes.take(RECENT_WRITES).map(|it| it.node).collect();
+        let (oldest, network) = (self.load.traffic.front(), &self.cluster.network);
+        let traffic =
+            |node: usize| network.passed_bytes(node) - oldest.map_or(0, |bytes| bytes[node]);
+        let mut recent = self.recorder.operations.iter().rev().take(10 * RECENT_WRITES);
+        let is_refused_elsewhere = recent
+            .any(|it| it.ended.is_some() && it.result().is_none() && !writers.contains(&it.node));
+        let latest = writers.first().copied().unwrap_or_default();
+        if is_refused_elsewhere && writers.iter().all(|node| *node == latest) {
+            return latest;
+        }
+        self.all_but(&[])
+            .into_iter()
+            .max_by_key(|node| (traffic(*node), *node == latest))
+            .unwrap_or(latest)
+    }
+
+    /// Waits for a write that another node than these acknowledges. Returns false if none does soon.
+    fn wait_for_write_elsewhere(&mut self, nodes: &[usize]) -> Step<bool> {
+        let first = self.recorder.operations.len();
+        self.wait_until(Instant::now() + TAKEOVER_WAIT_MAX, |trial| {
+            trial.has_write_since(first, nodes)
+        })
+    }
+
+    /// Returns right after the next acknowledgement, which is the worst moment for a crash.
+    pub(crate) fn wait_for_write(&mut self) -> Step {
+        self.wait_for_write_elsewhere(&[]).map(drop)
+    }
+
+    /// Waits until the other nodes serve without this one.
+    pub(crate) fn wait_for_takeover(&mut self, leader: usize) -> Step {
+        if self.config.nodes.len() > 1
+            && !self.wait_for_write_elsewhere(&[leader])?
+            && self.faults.len() == 1
+        {
+            let seconds = TAKEOVER_WAIT_MAX.as_secs();
+            self.notes.insert(format!(
+                "Without the leader, no other node acknowledged a write within {seconds} s."
+            ));
+        }
+        Ok(())
+    }
+
+    fn record(&mut self, kind: FaultKind, nodes: &[usize], text: String) {
+        (self.on_step)(&text);
+        self.faults.push(Fault {
+            kind,
+            nodes: nodes.to_vec(),
+            text,
+            began: self.began.elapsed(),
+            ended: None,
+        });
+    }
+
+    /// Ends the open faults that are chosen, and returns their nodes.
+    fn end(&mut self, is_chosen: impl Fn(&Fault) -> bool) -> Vec<usize> {
+        let (now, mut nodes) = (self.began.elapsed(), Vec::new());
+        for fault in self.faults.iter_mut().filter(|it| it.ended.is_none() && is_chosen(it)) {
+            fault.ended = Some(now);
+            nodes.extend(&fault.nodes);
+        }
+        nodes
+    }
+
+    pub(crate) fn kill(&mut self, nodes: &[usize]) {
+        let (kind, verb) = if nodes.len() == 1 { (Kill, "is") } else { (KillAll, "are") };
+        self.record(kind, nodes, format!("{} {verb} killed", list_nodes(nodes)));
+        self.cluster.kill(nodes);
+        self.recorder.interrupt(nodes);
+    }
+
+    /// Starts those of the nodes that are down.
+    pub(crate) fn restart(&mut self, nodes: &[usize]) -> Step {
+        let is_started = |node: &usize| nodes.contains(node);
+        let is_kill = |fault: &Fault| matches!(fault.kind, Kill | KillAll) && fault.ended.is_none();
+        // The nodes of a kill that stay down get a record of their own.
+        if let Some(at) =
+            self.faults.iter().position(|it| is_kill(it) && !it.nodes.iter().all(is_started))
+        {
+            let (started, down): (Vec<usize>, Vec<usize>) =
+                self.faults[at].nodes.iter().partition(|it| is_started(it));
+            let fault = Fault { nodes: down, ..self.faults[at].clone() };
+            self.faults[at].nodes = started;
+            self.faults.insert(at + 1, fault);
+        }
+        self.end(|fault| is_kill(fault) && fault.nodes.iter().all(is_started));
+        for &node in nodes {
+            if !self.cluster.is_up(node) {
+                self.cluster.start(node).map_err(Stop::Misconfigured)?;
+            }
+        }
+        Ok(())
+    }
+
+    pub(crate) fn pause(&mut self, node: usize) {
+        self.record(Pause, &[node], format!("{} is paused", node_name(node)));
+        self.cluster.set_paused(node, true);
+    }
+
+    pub(crate) fn resume(&mut self) {
+        for node in self.end(|fault| fault.kind == Pause) {
+            self.cluster.set_paused(node, false);
+        }
+    }
+
+    /// Separates these nodes from the others, in place of any earlier partition.
+    pub(crate) fn cut_off(&mut self, nodes: &[usize]) {
+        let instead =
+            if self.end(|fault| fault.kind == Partition).is_empty() { "" } else { "instead, " };
+        let verb = if nodes.len() == 1 { "is" } else { "are" };
+        let text = format!(
+            "{instead}{} {verb} cut off from {}",
+            list_nodes(nodes),
+            list_nodes(&self.all_but(nodes))
+        );
+        self.record(Partition, nodes, text);
+        self.cluster.network.partition(nodes);
+    }
+
+    pub(crate) fn cut_link(&mut self, one: usize, other: usize) {
+        self.record(
+            Partition,
+            &[one, other],
+            format!("the link between {} is cut", list_nodes(&[one, other])),
+        );
+        self.cluster.network.cut(one, other);
+        self.cluster.network.cut(other, one);
+    }
+
+    pub(crate) fn slow_down(&mut self, node: usize) {
+        let ms = self.rng.between(40, 100);
+        self.record(
+            Delay,
+            &[node],
+            format!("the links of {} take {ms} ms each way", node_name(node)),
+        );
+        self.cluster.network.slow_down(node, Duration::from_millis(ms));
+    }
+
+    pub(crate) fn lose_responses(&mut self) {
+        self.record(LoseResponse, &self.all_but(&[]), "some responses are lost".to_owned());
+        self.cluster.network.lose_responses(LOSS_INTERVAL);
+    }
+
+    pub(crate) fn heal(&mut self) {
+        self.end(|fault| matches!(fault.kind, Partition | Delay | LoseResponse));
+        self.cluster.network.heal();
+    }
+}

@@ -1,0 +1,224 @@
+//! The requests of a trial. They are sent in an open loop: at their own pace, whether or not earlier ones have ended.
+//! So a node that lets requests hang still gets new ones.
+
+use std::{
+    collections::VecDeque,
+    time::{Duration, Instant},
+};
+
+use runner::describe_exit;
+use serde_json::Value;
+use tester::language::Language;
+
+use super::{Step, Stop, Trial};
+use crate::{FaultKind, Outcome, Violation, config::node_name, log_excerpt, workloads::FollowUp};
+
+/// The most open requests at one node.
+const OPEN_MAX: usize = 80;
+/// The same during a review. Some servers have room for only five connections that they have not accepted yet.
+const OPEN_IN_REVIEW_MAX: usize = 3;
+/// How often the processes are looked at, and the traffic between them is measured.
+const TICK: Duration = Duration::from_millis(50);
+/// How far back the signs of a leader count.
+pub(super) const RECENT_TICKS: usize = 6;
+/// If this thread wakes later than that, the machine is too busy for a verdict that rests on waiting.
+const LATENESS_MAX: Duration = Duration::from_millis(500);
+
+pub(super) struct Load {
+    pub(super) is_on: bool,
+    next_request: Instant,
+    next_tick: Instant,
+    /// What each node had sent and received at the latest ticks.
+    pub(super) traffic: VecDeque<Vec<u64>>,
+    /// When this thread last woke too late.
+    late_at: Option<Instant>,
+}
+
+impl Load {
+    pub(super) const fn new(now: Instant) -> Self {
+        Self {
+            is_on: false,
+            next_request: now,
+            next_tick: now,
+            traffic: VecDeque::new(),
+            late_at: None,
+        }
+    }
+}
+
+impl Trial<'_> {
+    pub(crate) fn wait(&mut self, ms: u64) -> Step {
+        self.wait_until(Instant::now() + Duration::from_millis(ms), |_| false).map(drop)
+    }
+
+    pub(crate) fn wait_between(&mut self, ms_min: u64, ms_max: u64) -> Step {
+        let ms = self.rng.between(ms_min, ms_max);
+        self.wait(ms)
+    }
+
+    /// Sends requests and records responses until a condition holds. Returns false if it does not by then.
+    pub(super) fn wait_until(
+        &mut self,
+        until: Instant,
+        holds: impl Fn(&Self) -> bool,
+    ) -> Step<bool> {
+        while !holds(self) {
+            let now = Instant::now();
+            if now >= self.deadline {
+                return Err(Stop::OutOfTime);
+            }
+            if now >= until {
+                return Ok(false);
+            }
+            if now >= self.load.next_tick {
+                self.tick(now)?;
+            }
+            let mut wake = until.min(self.load.next_tick);
+            if self.load.is_on {
+                self.send_due_requests(now);
+                wake = wake.min(self.load.next_request);
+            }
+            if let Some(index) = self.recorder.receive(wake) {
+                self.follow_up(index);
+            }
+            if wake.elapsed() > LATENESS_MAX {
+                self.load.late_at = Some(Instant::now());
+            }
+        }
+        Ok(true)
+    }
+
+    fn send_due_requests(&mut self, now: Instant) {
+        if now < self.load.next_request {
+            return;
+        }
+        let count = self.config.nodes.len() as u64;
+        // Nodes that are starting need the processors.
+        let rate = if self.is_warm { self.config.rate } else { self.config.rate.div_ceil(4) };
+        let gap_us = 1_000_000 / (u64::from(rate) * count);
+        self.load.next_request = now + Duration::from_micros(self.rng.below(2 * gap_us));
+        let node = self.rng.below(count) as usize;
+        if self.can_send(node, OPEN_MAX) {
+            for request in self.workload.requests(node, &mut self.rng) {
+                self.send(node, request);
+            }
+        }
+    }
+
+    /// The port of a node that is down may be anybody's.
+    fn can_send(&self, node: usize, open_max: usize) -> bool {
+        self.cluster.is_up(node)
+            && self.recorder.open.iter().filter(|(_, at)| *at == node).count() < open_max
+    }
+
+    fn send(&mut self, node: usize, request: Value) {
+        let loses = self
+            .faults
+            .last()
+            .is_some_and(|it| it.kind == FaultKind::LoseResponse && it.ended.is_none());
+        let is_lost = loses && self.workload.may_lose(&request) && self.rng.ratio(1, 4);
+        self.recorder.send(node, request, is_lost);
+    }
+
+    fn follow_up(&mut self, index: usize) {
+        let operation = &self.recorder.operations[index];
+        let Some(FollowUp { request, is_elsewhere }) =
+            self.workload.observe(index, operation, &mut self.rng)
+        else {
+            return;
+        };
+        let (own, others) = (operation.node, self.all_but(&[operation.node]));
+        let node = self.rng.pick(&others).copied().filter(|_| is_elsewhere).unwrap_or(own);
+        if self.can_send(node, OPEN_MAX) {
+            self.send(node, request);
+        }
+    }
+
+    /// Sends these requests, a few at a time, and waits for their ends and those of what follows from them.
+    pub(super) fn send_all(&mut self, requests: Vec<(usize, Value)>) -> Step {
+        let first = self.recorder.operations.len();
+        let open_at = |trial: &Self, node: Option<usize>| {
+            let own = trial.recorder.open.iter().filter(|(index, _)| *index >= first);
+            own.filter(|(_, at)| node.is_none_or(|node| node == *at)).count()
+        };
+        for (node, request) in requests {
+            // A node that lets one of them hang would otherwise hold up all the rest.
+            let has_hung = |trial: &Self| {
+                let mut own =
+                    trial.recorder.operations[first..].iter().filter(|it| it.node == node);
+                own.any(|it| it.ended.is_some_and(|end| end - it.began >= trial.config.timeout))
+            };
+            self.wait_until(self.deadline, |trial| {
+                open_at(trial, Some(node)) < OPEN_IN_REVIEW_MAX
+            })?;
+            if !has_hung(self) {
+                self.send(node, request);
+            }
+        }
+        self.wait_until(self.deadline, |trial| open_at(trial, None) == 0).map(drop)
+    }
+
+    /// True if another node than these has acknowledged a write, from the operation `first` on.
+    pub(super) fn has_write_since(&self, first: usize, others_than: &[usize]) -> bool {
+        let mut operations = self.recorder.operations[first..].iter();
+        operations.any(|it| it.is_acknowledged_write() && !others_than.contains(&it.node))
+    }
+
+    /// True if requests have succeeded since then, none had an unknown outcome, and this thread was never late.
+    pub(super) fn was_responsive_since(&self, since: Instant) -> bool {
+        let recent = || self.recorder.operations.iter().filter(|it| self.began + it.began >= since);
+        recent().filter(|it| it.result().is_some()).count() >= 10
+            && recent().all(|it| it.outcome != Outcome::Unknown)
+            && self.load.late_at.is_none_or(|late_at| late_at < since)
+    }
+
+    fn tick(&mut self, now: Instant) -> Step {
+        self.load.next_tick = now + TICK;
+        let traffic =
+            (0..self.config.nodes.len()).map(|node| self.cluster.network.passed_bytes(node));
+        self.load.traffic.push_back(traffic.collect());
+        if self.load.traffic.len() > RECENT_TICKS {
+            self.load.traffic.pop_front();
+        }
+        if let Some(problem) = self.recorder.client.problem() {
+            return Err(Stop::Misconfigured(problem));
+        }
+        let Some((node, status)) = self.cluster.find_ended() else { return Ok(()) };
+        let (name, ended) = (node_name(node), describe_exit(status, Language::English));
+        let lines = log_excerpt(self.folder, &name, Duration::MAX, 25);
+        let is_in_use =
+            lines.iter().any(|line| line.to_lowercase().contains("address already in use"));
+        let advice = match status.success() {
+            true => " A node must stay in the foreground.",
+            false if is_in_use => {
+                " To listen on its port again right after a restart, a node must set SO_REUSEADDR."
+            }
+            false => "",
+        };
+        if !self.is_warm {
+            let lines = lines.join("\n");
+            return Err(Stop::Misconfigured(format!(
+                "{name} has not started: it {ended}{advice} Its log:\n{lines}"
+            )));
+        }
+        // The system kills a process when memory runs out, and so may a person.
+        if is_killed(status) {
+            return Err(Stop::Undecided(format!(
+                "Something else has killed {name}, perhaps for lack of memory."
+            )));
+        }
+        let (summary, crash) =
+            (format!("{name} {ended}{advice}"), Some((node, self.began.elapsed())));
+        Err(Stop::Violated(Violation { rule: "crash", summary, evidence: Vec::new(), crash }))
+    }
+}
+
+#[cfg(unix)]
+fn is_killed(status: std::process::ExitStatus) -> bool {
+    std::os::unix::process::ExitStatusExt::signal(&status) == Some(9)
+}
+
+#[cfg(not(unix))]
+const fn is_killed(_: std::process::ExitStatus) -> bool {
+    false
+}

@@ -1,0 +1,185 @@
+//! Payments: clients pay from one account, and repeat a payment until they know its result. Each must count once.
+
+use checker::accounting::{
+    AccountRecords, Card, Order, OrderStatus, Payment as Charge, check_accounts,
+};
+use kernel::Rng;
+use serde_json::{Value, json};
+
+use super::{Circumstances, FollowUp, Workload, violation};
+use crate::{Operation, Outcome, trial::Step};
+
+/// The amounts are 1 to this number in turn, so that a wrong balance points to few payments.
+const AMOUNT_MAX: u64 = 97;
+/// The checker's balances cannot be negative, so it is given the difference from this one.
+const START: u64 = 1 << 60;
+
+#[derive(Default)]
+struct Payment {
+    /// The indexes of its requests that have ended.
+    attempts: Vec<usize>,
+    /// True if it was paid, and false if it was declined, by its first response.
+    is_paid: Option<bool>,
+    /// True if a request for it may have arrived.
+    may_be_paid: bool,
+}
+
+pub(super) struct Payments {
+    node_count: usize,
+    payments: Vec<Payment>,
+    /// The first and the final balance, each with the index of its read.
+    first: Option<(usize, i64)>,
+    last: Option<(usize, i64)>,
+    is_in_last_review: bool,
+}
+
+const fn amount(number: usize) -> u64 {
+    number as u64 % AMOUNT_MAX + 1
+}
+
+fn pay(number: usize) -> Value {
+    json!({ "type": "pay", "payment": format!("p{number}"), "amount": amount(number) })
+}
+
+impl Payments {
+    pub(super) const fn new(node_count: usize) -> Self {
+        Self { node_count, payments: Vec::new(), first: None, last: None, is_in_last_review: false }
+    }
+
+    fn unresolved(&self) -> impl Iterator<Item = usize> {
+        let numbered = self.payments.iter().enumerate();
+        numbered.filter(|(_, it)| it.may_be_paid && it.is_paid.is_none()).map(|(number, _)| number)
+    }
+
+    /// By how much the balance has changed, in either direction, and the sum of all that was paid.
+    fn totals(&self) -> Option<(u64, u64)> {
+        let paid = self.payments.iter().enumerate().filter(|(_, it)| it.is_paid == Some(true));
+        Some((self.first?.1.abs_diff(self.last?.1), paid.map(|(number, _)| amount(number)).sum()))
+    }
+
+    fn records(&self, change: u64) -> AccountRecords {
+        let mut records = AccountRecords::default();
+        records.cards.push(Card { id: 0, initial_balance: START, balance: START - change });
+        for (number, payment) in self.payments.iter().enumerate() {
+            let (amount, number, is_paid) =
+                (amount(number), number as u64, payment.is_paid == Some(true));
+            let status = if is_paid { OrderStatus::Paid } else { OrderStatus::Unpaid };
+            records.payments.push(Charge { order: number, card: 0, amount, is_paid });
+            records.orders.push(Order { number, animals: Vec::new(), amount, status });
+        }
+        records
+    }
+}
+
+impl Workload for Payments {
+    fn first_request(&self) -> Option<Value> {
+        Some(json!({ "type": "read" }))
+    }
+
+    fn requests(&mut self, _: usize, rng: &mut Rng) -> Vec<Value> {
+        if let Some(number) = self.unresolved().next().filter(|_| rng.ratio(1, 2)) {
+            return vec![pay(number)];
+        }
+        if rng.ratio(1, 2) {
+            return Vec::new();
+        }
+        self.payments.push(Payment::default());
+        // A customer who clicks twice.
+        vec![pay(self.payments.len() - 1); if rng.ratio(1, 10) { 2 } else { 1 }]
+    }
+
+    fn may_lose(&self, _: &Value) -> bool {
+        true
+    }
+
+    fn observe(&mut self, index: usize, operation: &Operation, rng: &mut Rng) -> Option<FollowUp> {
+        if let Some(balance) = operation.result().and_then(|result| result["balance"].as_i64()) {
+            *if self.first.is_none() { &mut self.first } else { &mut self.last } =
+                Some((index, balance));
+        }
+        let number: usize = operation.text("payment").strip_prefix('p')?.parse().ok()?;
+        let payment = &mut self.payments[number];
+        payment.attempts.push(index);
+        payment.may_be_paid |= operation.outcome != Outcome::NotDone;
+        payment.is_paid = payment
+            .is_paid
+            .or_else(|| operation.result().map(|_| operation.is_acknowledged_write()));
+        let repeats = payment.attempts.len() == 1
+            && (operation.outcome == Outcome::Unknown || rng.ratio(1, 10));
+        repeats.then(|| FollowUp { request: pay(number), is_elsewhere: rng.ratio(1, 2) })
+    }
+
+    fn begin_review(&mut self, _: usize, is_last: bool) {
+        self.is_in_last_review = is_last;
+    }
+
+    fn review(&mut self) -> Vec<(usize, Value)> {
+        let mut requests: Vec<Value> = self.unresolved().map(pay).collect();
+        // A balance may lag behind the payments, but is never ahead of them.
+        if requests.is_empty() && self.totals().is_none_or(|(change, paid)| change < paid) {
+            requests.push(json!({ "type": "read" }));
+        }
+        let to_all = requests
+            .into_iter()
+            .flat_map(|it| (0..self.node_count).map(move |node| (node, it.clone())));
+        to_all.filter(|_| self.is_in_last_review).collect()
+    }
+
+    fn check(
+        &self,
+        operations: &[Operation],
+        Circumstances { is_overdue, .. }: Circumstances,
+    ) -> Step {
+        for Payment { attempts, is_paid, .. } in &self.payments {
+            let answered =
+                || attempts.iter().copied().filter(|it| operations[*it].result().is_some());
+            if let Some(other) =
+                answered().find(|it| Some(operations[*it].is_acknowledged_write()) != *is_paid)
+            {
+                let evidence = answered().take(1).chain([other]).collect();
+                return violation(
+                    "changed-result",
+                    "One payment was both paid and declined.",
+                    evidence,
+                );
+            }
+        }
+        let Some((change, paid)) =
+            self.totals().filter(|(change, paid)| change > paid || is_overdue)
+        else {
+            return Ok(());
+        };
+        if check_accounts(&self.records(change), &[], true).is_none() {
+            return Ok(());
+        }
+        let balances = self.first.iter().chain(&self.last).map(|(index, _)| *index);
+        let totals = format!(
+            "the balance has changed by {change}, but the acknowledged payments add up to {paid}"
+        );
+        if change < paid {
+            return violation(
+                "lost-payment",
+                format!("Payments are lost: {totals}."),
+                balances.collect(),
+            );
+        }
+        let arrived = |payment: &Payment| -> Vec<usize> {
+            payment
+                .attempts
+                .iter()
+                .copied()
+                .filter(|it| operations[*it].outcome != Outcome::NotDone)
+                .collect()
+        };
+        let repeated =
+            self.payments.iter().enumerate().filter(|(_, payment)| arrived(payment).len() > 1);
+        let summary = format!(
+            "Too much was charged: {totals}. {} payments were sent more than once, each with its first id; the one \
+             below is an example.",
+            repeated.clone().count()
+        );
+        let example = repeated.min_by_key(|(number, _)| amount(*number) != change - paid);
+        let attempts = example.map(|(_, payment)| arrived(payment)).unwrap_or_default();
+        violation("charged-twice", summary, balances.chain(attempts.into_iter().take(3)).collect())
+    }
+}

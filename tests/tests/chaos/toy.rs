@@ -1,0 +1,117 @@
+//! Verdicts, stories and errors, with a server that has one node and no disk.
+
+use std::{fs, io::ErrorKind, net::TcpListener};
+
+use harness::{CommandResult, Process, Signal, archipel, is_running, wait_for, wait_until};
+
+use super::{PATIENT, Setup, findings};
+
+const TOY: &str = "command = 'python3 toy_server.py {port} {folder}'
+nodes = 1
+[client]
+write = 'PUT /{key} {value}'
+read = 'GET /{key}'
+";
+
+fn toy(old: &str, new: &str) -> Setup {
+    Setup::new(&format!("{PATIENT}{}", TOY.replace(old, new)))
+}
+
+#[track_caller]
+fn assert_says(result: &CommandResult, code: i32, text: &str) {
+    let says = result.stdout.contains(text) || result.stderr.contains(text);
+    assert!(result.code == Some(code) && says, "{result:?}");
+}
+
+#[test]
+fn a_lost_write_is_told_with_its_requests_its_fault_and_the_log() {
+    let setup = toy("PUT /", "PUT /moved/");
+    let result = setup.run(&["--scenario", "no-fault,leader-cut-off,restart-all"]);
+    assert_eq!(result.code, Some(1), "{result:?}");
+    let mut rest = result.stdout.as_str();
+    for text in [
+        "✓ no-fault",
+        "skipped, it needs more nodes",
+        "✗ restart-all",
+        ": acknowledged  [200 stored",
+        "n1 is killed",
+        "n1 is started again",
+        ": got nothing  [404 <b>no such key",
+        "the process is",
+        "--scenario restart-all",
+    ] {
+        rest = rest.split_once(text).unwrap_or_else(|| panic!("{text}: {}", result.stdout)).1;
+    }
+    assert!(!result.stdout.contains('\x1b'));
+    let saved = setup.0.join("cluster-results/restart-all");
+    let page = fs::read_to_string(saved.join("timeline.html")).unwrap();
+    assert!(
+        page.contains("&lt;b&gt;no such key")
+            && !page.contains("<b>no")
+            && saved.join("history.html").exists()
+    );
+    let checked = harness::run(archipel().arg("check").arg(saved.join("history.jsonl")));
+    assert_says(&checked, 1, "is not linearizable");
+}
+
+#[test]
+fn a_payment_that_counts_twice_is_found() {
+    let setup = Setup::new(&format!(
+        "{PATIENT}command = 'python3 toy_server.py {{port}} {{folder}}'\nnodes = 1\nworkload = 'payments'\n\
+         faults = ['lose-response']\nrate = 200\n[client]\npay = 'PUT /{{payment}} {{amount}}'\nread = 'GET /balance'"
+    ));
+    assert_eq!(
+        findings(&setup.run(&["--scenario", "random", "--time", "20s", "--json"])),
+        ["charged-twice"]
+    );
+}
+
+#[test]
+fn a_node_that_does_not_start_or_restart_shows_its_own_error() {
+    assert_says(&toy("{port} {folder}", "{port}").run(&[]), 2, "IndexError");
+    assert_says(&toy("python3", "pyton3").run(&[]), 2, "There is no program pyton3");
+    let result = toy("[client]", "env.CRASHES = 1\n[client]").run(&["--scenario", "failover"]);
+    assert_says(&result, 1, "ValueError: the log is damaged");
+}
+
+#[test]
+fn a_wrong_file_is_no_violation() {
+    assert_says(
+        &toy("{value}", "{valeu}").run(&[]),
+        2,
+        "cluster.toml, line 6: There is no placeholder {valeu}",
+    );
+    assert_says(
+        &toy("GET /", "GET /other/").run(&[]),
+        4,
+        "No `read` has returned anything that was written",
+    );
+    let setup = Setup::new("");
+    assert_says(&setup.run(&["--init"]), 2, "cluster.toml was not written");
+    setup.run(&["--init", "new.toml"]).success();
+    assert_says(&setup.run(&["new.toml"]), 2, "server.py");
+}
+
+#[test]
+fn a_cluster_that_serves_nothing_does_not_pass_and_no_redirect_leads_out_of_it() {
+    let outside = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = format!("env.ELSEWHERE = 'http://{}/'\n", outside.local_addr().unwrap());
+    let result = Setup::new(&(address + &TOY.replace("PUT /", "PUT /elsewhere/")))
+        .run(&["--time", "5s", "--json"]);
+    assert_eq!((findings(&result), result.code), (vec!["undecided".to_owned()], Some(4)));
+    outside.set_nonblocking(true).unwrap();
+    assert_eq!(outside.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
+}
+
+#[test]
+fn ctrl_c_leaves_no_process() {
+    let setup = toy("nodes = 1", "nodes = 1\nfaults = ['lose-response']");
+    let mut chaos = Process::watch(&mut setup.command(&["--scenario", "random", "--time", "1h"]));
+    let node: u32 = wait_for("the node", || {
+        let log = fs::read_to_string(setup.0.join("cluster-results/random/n1.log")).ok()?;
+        log.split_once("the process is ")?.1.lines().next()?.parse().ok()
+    });
+    chaos.signal(Signal::INT);
+    chaos.wait();
+    wait_until("the end of the node", || !is_running(node));
+}

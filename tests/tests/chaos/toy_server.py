@@ -1,0 +1,42 @@
+"""One node with everything in memory: registers, and payments that count each time they are sent."""
+
+import os
+import sys
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+pairs, balance = {}, 0
+
+
+class Handler(BaseHTTPRequestHandler):
+    def do_GET(self):
+        if self.path == "/balance":
+            self.respond(200, str(balance))
+        else:
+            self.respond(200 if self.path in pairs else 404, pairs.get(self.path, "<b>no such key\x1b[2J"))
+
+    def do_PUT(self):
+        global balance
+        body = self.rfile.read(int(self.headers["Content-Length"])).decode()
+        if self.path.startswith("/elsewhere/"):
+            self.respond(307, "", Location=os.environ["ELSEWHERE"])
+        elif self.path.startswith("/moved/"):
+            self.respond(307, "", Location=f"http://localhost:{sys.argv[1]}{self.path.removeprefix('/moved')}")
+        else:
+            balance -= int(body)
+            pairs[self.path] = body
+            self.respond(200, "stored")
+
+    def respond(self, status, body, **headers):
+        self.send_response_only(status)
+        for name, value in {**headers, "Content-Length": len(body)}.items():
+            self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(body.encode())
+
+
+started = os.path.join(sys.argv[2], "started")
+if "CRASHES" in os.environ and os.path.exists(started):
+    raise ValueError("the log is damaged")
+open(started, "w").close()
+print("the process is", os.getpid())
+ThreadingHTTPServer(("127.0.0.1", int(sys.argv[1])), Handler).serve_forever()
