@@ -15,7 +15,8 @@ use crate::play::{
 };
 
 fn wait_for_status(browser: &mut Browser, text: &str) {
-    browser.wait_for(&format!("document.querySelector('.lab .place').textContent.includes({text:?})"));
+    browser
+        .wait_for(&format!("document.querySelector('.lab .place').textContent.includes({text:?})"));
 }
 
 fn wait_for_text(browser: &mut Browser, text: &str) {

@@ -97,12 +97,12 @@ impl Run {
             Ok((latency_ns, _)) if is_link && self.scheduler.is_in_charge() => {
                 self.schedule((from, to), message, cause, latency_ns);
             }
-            Ok((latency_ns, None)) => self.plan_arrival((from, to), message, cause, latency_ns),
-            Ok((latency_ns, Some(copy_ns))) => {
+            Ok((latency_ns, Some(copy_ns))) if self.workload.may_copy(&message) => {
                 self.plan_arrival((from, to), message.clone(), cause, latency_ns);
                 self.plan_arrival((from, to), message, cause, copy_ns);
                 self.trace.messages.last_mut().expect("it was just added").is_copy = true;
             }
+            Ok((latency_ns, _)) => self.plan_arrival((from, to), message, cause, latency_ns),
             Err(fate) => {
                 let (number, _) = self.trace.add_message((from, to), &message, self.now_ns, cause);
                 self.trace.messages[number].fate = fate;

@@ -259,7 +259,8 @@ impl Run {
         if is_of_mover && message.in_reply_to().is_none() {
             self.count_kind(message.kind());
         }
-        let may_copy = self.options.nemeses.contains(&Nemesis::Duplicate);
+        let may_copy =
+            self.options.nemeses.contains(&Nemesis::Duplicate) && self.workload.may_copy(&message);
         let rng = &mut self.scheduler.race().rng;
         let copy = (may_copy && rng.ratio(1, 10)).then(|| (message.clone(), rng.ratio(1, 2)));
         let in_flight = self.launch(link, message, cause);

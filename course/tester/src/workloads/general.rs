@@ -43,6 +43,10 @@ impl Workload for WithGeneralRules {
         self.workload.follow_up(operation)
     }
 
+    fn may_copy(&self, message: &Message) -> bool {
+        self.workload.may_copy(message)
+    }
+
     fn observe(&mut self, node: usize, now_ns: u64, message: &Message) {
         self.workload.observe(node, now_ns, message);
     }

@@ -139,6 +139,11 @@ pub trait Workload {
     /// Notes a message at the moment when the node with this index sends it, to anybody. It may get lost afterwards.
     fn observe(&mut self, _node: usize, _now_ns: u64, _message: &Message) {}
 
+    /// False if the network never duplicates this message between nodes, whatever the faults are.
+    fn may_copy(&self, _message: &Message) -> bool {
+        true
+    }
+
     /// True if the faults end after the time limit, the nodes may converge, and the clients send final requests.
     fn has_final_phase(&self) -> bool {
         false

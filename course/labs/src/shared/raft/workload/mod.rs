@@ -156,6 +156,12 @@ impl Workload for Raft {
         }
     }
 
+    /// A client's request arrives at most once, also if a follower passes it on as it is. Copies of a request come with
+    /// `forward`, in the lab that teaches how to drop them.
+    fn may_copy(&self, message: &Message) -> bool {
+        !matches!(message.kind(), "read" | "write" | "cas")
+    }
+
     fn has_final_phase(&self) -> bool {
         true
     }
