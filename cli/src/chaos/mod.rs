@@ -29,8 +29,8 @@ const FILE_BYTES_MAX: u64 = 64 << 10;
 /// Test any server under crashes and partitions.
 ///
 /// Starts the nodes that a short file describes, sends them requests over real sockets, and kills, pauses and cuts off
-/// nodes meanwhile. Then it checks whether the responses can all be true, and shows those that cannot. The server may be
-/// written in any language. `archipel docs chaos` explains the file.
+/// nodes meanwhile. Then it checks whether the responses can all be true, and shows those that cannot. The server may
+/// be written in any language. `archipel docs chaos` explains the file.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -60,7 +60,12 @@ pub(crate) struct ChaosOptions {
     )]
     scenario: Vec<String>,
     /// The most time for all scenarios together. The random faults take what the others leave.
-    #[arg(long, value_name = "DURATION", default_value = "1m", value_parser = duration::parser(SECOND, 5 * SECOND..=HOUR))]
+    #[arg(
+        long,
+        value_name = "DURATION",
+        default_value = "1m",
+        value_parser = duration::parser(SECOND, 5 * SECOND..=HOUR)
+    )]
     time: Duration,
     /// Chooses the requests and the faults. A run with the same seed is similar, but not the same.
     #[arg(long, value_name = "NUMBER")]

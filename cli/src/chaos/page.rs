@@ -81,8 +81,8 @@ fn story_table(report: &ScenarioReport, violation: &Violation) -> String {
         );
     }
     format!(
-        "<div class=\"wide\"><table>\n<thead><tr><th>Time</th><th></th><th>Node</th><th>Event</th><th>Response</th></tr>\
-         </thead>\n<tbody>\n{rows}</tbody>\n</table></div>\n"
+        "<div class=\"wide\"><table>\n<thead><tr><th>Time</th><th></th><th>Node</th><th>Event</th>\
+         <th>Response</th></tr></thead>\n<tbody>\n{rows}</tbody>\n</table></div>\n"
     )
 }
 
@@ -128,7 +128,8 @@ impl<'a> Timeline<'a> {
                 let _ = writeln!(
                     svg,
                     "<g><title>{title}</title><rect class=\"fault\" x=\"{x:.1}\" y=\"{y}\" width=\"{width:.1}\" \
-                     height=\"{}\"/><text class=\"fault-name\" x=\"{x:.1}\" y=\"{y}\" dx=\"4\" dy=\"13\">{name}</text></g>",
+                     height=\"{}\"/>\
+                     <text class=\"fault-name\" x=\"{x:.1}\" y=\"{y}\" dx=\"4\" dy=\"13\">{name}</text></g>",
                     LANE_PX - 4
                 );
             }
@@ -137,7 +138,8 @@ impl<'a> Timeline<'a> {
             let x = self.x(Duration::from_secs(second));
             let _ = writeln!(
                 svg,
-                "<line x1=\"{x:.1}\" x2=\"{x:.1}\" y2=\"{height}\"/><text x=\"{x:.1}\" dx=\"4\" y=\"14\">{second} s</text>"
+                "<line x1=\"{x:.1}\" x2=\"{x:.1}\" y2=\"{height}\"/>\
+                 <text x=\"{x:.1}\" dx=\"4\" y=\"14\">{second} s</text>"
             );
         }
         for (node, name) in self.report.nodes.iter().enumerate() {

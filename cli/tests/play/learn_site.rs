@@ -350,7 +350,8 @@ const WITH_MODULES: [(CodeLanguage, [(&str, &str); 3]); 2] = [
             (
                 "parts/store.ts",
                 "import { starts } from '../count.ts';\nif (starts.push(1) > 1) throw new Error();\n\
-                 const echo = (node) => node.on('echo', (it) => node.reply(it, { type: 'echo_ok', echo: it.body.echo }));\n\
+                 const echo = (node) =>\n\
+                 node.on('echo', (it) => node.reply(it, { type: 'echo_ok', echo: it.body.echo }));\n\
                  export { echo as serve };",
             ),
             ("count.ts", "export const starts: number[] = [];"),

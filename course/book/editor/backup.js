@@ -17,7 +17,8 @@ const PROGRESS_FILE = "progress.json";
 const listPrograms = async () => JSON.parse(await loadText("programs.json"));
 
 /** The labs, questions and pages that have a tick. `page/book.js` stores them. @returns {string[]} */
-export const listSolved = () => [...new Set([...parse(durable.read("archipel-solved")) ?? [], ...machine?.solved ?? []])];
+export const listSolved = () =>
+  [...new Set([...parse(durable.read("archipel-solved")) ?? [], ...machine?.solved ?? []])];
 
 /**
  * The latest text of a program, also if it could not be saved.

@@ -29,7 +29,10 @@ export async function packFolder(folder, { lab, language, isShort }, { text, mod
   return Object.entries(files).map(([name, content]) => [`${folder}/${name}`, `${content}`]);
 }
 
-/** Leaves out a changed copy of the library. @type {(modules: Content["modules"], language: string) => typeof modules} */
+/**
+ * Leaves out a changed copy of the library.
+ * @type {(modules: Content["modules"], language: string) => Content["modules"]}
+ */
 export const withoutLibrary = (modules, language) =>
   Object.fromEntries(Object.entries(modules).filter(([name]) => !FILES[language].includes(name)));
 

@@ -16,7 +16,7 @@ const TEXT_CHARACTERS_MAX: usize = 300;
 /// How a request has ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// It was done, with this result. That has `refused` if a comparison found another value, or a payment was declined.
+    /// It was done, with this result. That has `refused` after a mismatch or a declined payment.
     Done(Value),
     /// It has had no effect, and never will.
     NotDone,

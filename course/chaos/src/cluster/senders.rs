@@ -42,7 +42,7 @@ impl Senders {
 }
 
 /// Asks for the socket at the other end, as sock_diag(7) describes. `/proc/net/tcp` has it too, but takes tens of
-/// milliseconds to read after some thousand connections.
+/// milliseconds to read after some thousand connections. All systems that archipel is built for are little-endian.
 #[cfg(target_os = "linux")]
 fn inode_of_sender(accepted: &TcpStream) -> Option<u32> {
     use std::net::SocketAddr::V4;
@@ -63,9 +63,9 @@ fn inode_of_sender(accepted: &TcpStream) -> Option<u32> {
         return None;
     };
     let header = [
-        &REQUEST_BYTES.to_ne_bytes()[..],
-        &SOCK_DIAG_BY_FAMILY.to_ne_bytes(),
-        &NLM_F_REQUEST.to_ne_bytes(),
+        &REQUEST_BYTES.to_le_bytes()[..],
+        &SOCK_DIAG_BY_FAMILY.to_le_bytes(),
+        &NLM_F_REQUEST.to_le_bytes(),
     ];
     let ports = [from.port().to_be_bytes(), to.port().to_be_bytes()];
     let addresses = [&from.ip().octets()[..], &[0; 12], &to.ip().octets(), &[0; 12]];
@@ -84,8 +84,8 @@ fn inode_of_sender(accepted: &TcpStream) -> Option<u32> {
     write(&socket, &request.concat()).ok()?;
     let mut reply = [0; 512];
     read(&socket, &mut reply).ok()?;
-    let inode = u32::from_ne_bytes(*reply[INODE_OFFSET..].first_chunk()?);
-    (reply[4..6] == SOCK_DIAG_BY_FAMILY.to_ne_bytes() && inode != 0).then_some(inode)
+    let inode = u32::from_le_bytes(*reply[INODE_OFFSET..].first_chunk()?);
+    (reply[4..6] == SOCK_DIAG_BY_FAMILY.to_le_bytes() && inode != 0).then_some(inode)
 }
 
 #[cfg(not(target_os = "linux"))]
