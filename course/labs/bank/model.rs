@@ -74,6 +74,10 @@ struct Order {
 }
 
 impl Order {
+    fn last_payment(&self) -> Option<usize> {
+        self.payments.last().copied()
+    }
+
     fn events(&self) -> impl Iterator<Item = usize> {
         self.payments.first().copied().into_iter().chain(self.reported.map(|(_, event)| event))
     }
@@ -130,12 +134,27 @@ impl Bank {
         let is_reason =
             |balance: &i64| status == if order.amount <= *balance { "paid" } else { "declined" };
         let Some(balance) = self.balance(&order.card).filter(is_reason) else {
-            let violation = violation!(
+            let mut violation = violation!(
                 at,
                 if request.kind() == "pay" { COVERED } else { DECISION_STANDS },
                 "By the first request for this order, its status is \"{status}\".",
                 "D'après la première requête de cette commande, son statut est \"{status}\"."
             );
+            let is_open = |it: &&Order| it.card == order.card && it.reported.is_none();
+            let open =
+                Vec::from_iter(self.orders.values().filter(is_open).flat_map(Order::last_payment));
+            let seems_covered =
+                self.balance(&order.card).is_some_and(|it| (1..=it).contains(&order.amount));
+            if seems_covered
+                && possible.contains(&"declined")
+                && open.iter().any(|event| *event < request.id)
+            {
+                violation.sentence += at.language.choose([
+                    " An earlier payment with this card was not answered yet, but its debit already counted.",
+                    " Un paiement antérieur avec cette carte attendait sa réponse, mais son débit comptait déjà.",
+                ]);
+                violation = violation.citing(open);
+            }
             return violation.citing(order.events());
         };
         let mut violation = violation!(

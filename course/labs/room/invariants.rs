@@ -71,6 +71,12 @@ impl Room {
         self.readers.values().find(|it| it.node == node && it.is_staying && it.next <= last)
     }
 
+    /// The event in which the text of this message has last arrived in a `post`.
+    fn last_post_of(&self, number: u64) -> Option<usize> {
+        let text = self.messages.get(&number)?.text.to_string();
+        self.texts.get(&text)?.arrivals.last().copied()
+    }
+
     /// A node tells somebody that a number stands for a text.
     fn announce(&mut self, at: &Moment, number: &Value, text: &Value) -> Result<(), RuleViolation> {
         let Some(number) = number.as_u64() else { return Ok(()) };
@@ -157,6 +163,7 @@ impl Room {
 
     fn judge_push(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         let (client, body, number) = (&message.dest, &message.body, show(&message.body["number"]));
+        let post = body["number"].as_u64().and_then(|number| self.last_post_of(number));
         let Some(reader) = self.readers.get_mut(client) else {
             // The client of a run may have given up its request, so nothing says in which order they were handled.
             if !at.is_scene() {
@@ -179,7 +186,8 @@ impl Room {
                 IN_ORDER,
                 "You sent {user} message {number}, which {user} already had.",
                 "Vous avez envoyé à {user} le message {number}, déjà en sa possession."
-            ),
+            )
+            .citing(post),
             Some(found) if found > next => violation!(
                 at,
                 IN_ORDER,

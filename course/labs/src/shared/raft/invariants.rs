@@ -61,6 +61,8 @@ pub(super) struct Invariants {
     /// For each campaign, the peers whose votes have arrived, each with the event.
     voters: BTreeMap<NodeInTerm, BTreeMap<String, usize>>,
     leaders: Facts<u64, String>,
+    /// The event in which the first `append` of a term has reached a node.
+    first_appends: BTreeMap<NodeInTerm, usize>,
     /// The highest index that an `append` of the term has brought to a follower.
     offered: Facts<NodeInTerm, usize>,
     entries: Facts<LogEnd, SentEntry>,
@@ -105,6 +107,8 @@ impl Invariants {
             )
         };
         let violation = violation.citing(campaign.map(|(_, event)| *event));
+        // A node that becomes a follower often forgets its vote on that occasion.
+        let violation = violation.citing(self.first_appends.get(&key).copied());
         Err(match (earlier, self.power_cuts.get(&at.name)) {
             (Some(vote), Some(cuts)) => {
                 cuts.explain((vote.promise, rules::DURABLE_VOTE), violation, at.language)
@@ -261,6 +265,9 @@ impl Model for Invariants {
             && let Some(voters) = self.voters.get_mut(&(term, at.name.clone()))
         {
             voters.entry(peer.clone()).or_insert(at.event);
+        }
+        if let Some(term) = message.body["term"].as_u64().filter(|_| message.kind() == "append") {
+            self.first_appends.entry((term, at.name.clone())).or_insert(at.event);
         }
         // The peers of a scene have no turns. What they send is noted here, and the node is not blamed for it.
         if at.is_scene()

@@ -6,6 +6,8 @@ use tester::{
     translate,
 };
 
+use super::rules::DURABLE_VOTE;
+
 /// A message by which a node has vouched for its term, its vote or its log.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Promise {
@@ -48,15 +50,25 @@ impl PowerCuts {
         let violation = violation.citing([promise.event]);
         let Some(records) = self.records_after(promise) else { return violation };
         let kind = promise.kind;
-        let cause = if records < promise.records {
+        let cause = if records < promise.records && kind == "append" && durable == DURABLE_VOTE {
+            translate!(
+                language,
+                "You had begun to lead while some of your records were not flushed, and a power cut erased them. Your \
+                 own vote counts only once it is on the disk. Does `request_vote` wait for the flush, does the record \
+                 hold the vote, and do you load it?",
+                "Vous étiez devenu leader alors que certains de vos enregistrements attendaient un `flush`, et une \
+                 coupure les a effacés. Votre propre voix ne compte qu'une fois sur le disque. `request_vote` \
+                 attend-il le `flush`, l'enregistrement contient-il le vote, et le rechargez-vous ?"
+            )
+        } else if records < promise.records {
             translate!(
                 language,
                 "When your `{kind}` promised that, some of your records were not flushed, and a power cut erased them. \
-                 If this was among them, that message had left too early. Otherwise check how you write and \
-                 load it.",
+                 There are three possible causes: the message did not wait for the flush of its record, the record \
+                 lacks a part of what was promised, or you load it wrongly.",
                 "Quand votre `{kind}` l'a promis, certains de vos enregistrements attendaient un `flush`, et une \
-                 coupure les a effacés. Si cela en faisait partie, ce message était parti trop tôt. Sinon, vérifiez \
-                 comment vous l'écrivez et le rechargez."
+                 coupure les a effacés. Trois causes sont possibles : le message n'a pas attendu le `flush` de son \
+                 enregistrement, celui-ci ne contient pas tout ce qui était promis, ou vous le rechargez mal."
             )
         } else {
             translate!(
