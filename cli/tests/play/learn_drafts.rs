@@ -158,3 +158,33 @@ fn the_changed_program_of_a_lesson_is_there_after_a_reload() {
     click(&mut browser, ".program [data-language=Python] .edit");
     browser.wait_for("learner.versions('.reset')[0] === \"print('mine')\"");
 }
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn a_deletion_and_an_overwrite_can_be_undone_and_download_needs_no_server() {
+    let (mut learn, mut browser) = (Learn::start(|_| {}), Browser::start());
+    let page = address(&learn, "queue-labs/echo");
+    let lines = |name: &str| {
+        (0..40).map(|number| format!("{name}_{number} = 0\n")).collect::<Vec<_>>().concat()
+    };
+    let (first, rest) = (lines("first"), lines("rest"));
+    open_lab(&mut browser, &page, Python);
+    type_program(&mut browser, &format!("{first}{rest}"));
+    // Comments and indentation are no deletions, which would displace the real one.
+    for prefix in ["", "# ", "", "  ", "    ", "  # ", ""] {
+        type_program(&mut browser, &rest.replace("rest", &format!("{prefix}rest")));
+    }
+    assert_eq!(browser.evaluate("learner.versions('.deleted')"), json!([format!("{first}{rest}")]));
+    wait_for_file(&learn, "echo/main.py", &rest);
+    browser.wait_for("!Object.keys(localStorage).some((key) => key.includes(' unsaved '))");
+    browser.open("about:blank");
+    fs::write(learn.path("echo/main.py"), "# stale").unwrap();
+    open_lab(&mut browser, &page, Python);
+    assert_eq!(browser.evaluate("learner.versions('.outside')"), json!([rest]));
+
+    learn.process.kill();
+    type_program(&mut browser, "# without a server");
+    let downloads = Folder::new("downloads");
+    let zip = fs::read(download(&mut browser, ".lab .download", &downloads)).unwrap();
+    assert!(String::from_utf8_lossy(&zip).contains("# without a server"));
+}

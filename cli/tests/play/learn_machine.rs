@@ -349,7 +349,7 @@ fn the_short_and_the_full_starter_have_a_folder_each_whatever_their_texts_are() 
 fn modules_are_read_and_written_only_inside_the_folder_of_their_lab() {
     let (learn, none) = (Learn::start(|_| {}), Value::Null);
     let mut fields = program("echo", "import store", &none);
-    let modules = json!({ "parts/log.py": "é", "store.py": "" });
+    let modules = json!({ "l'horloge.py": "", "parts/log.py": "é", "data.json": "1" });
     fields["modules"] = modules.clone();
     learn.ask("write", &fields);
     fs::write(learn.folder.join("private.py"), "private").unwrap();

@@ -5,7 +5,7 @@ import { create, texts } from "./texts.js";
 
 const [FILE_HEADER, DIRECTORY_ENTRY, DIRECTORY_END] = [0x04034b50, 0x02014b50, 0x06054b50];
 const [STORED, VERSION, NAMES_IN_UTF8, FIRST_OF_JANUARY_1980] = [0, 20, 1 << 11, 0x21];
-const TEXT_BYTES_MAX = 256 << 10;
+const [PROGRAM_BYTES_MAX, ENTRY_BYTES_MAX] = [256 << 10, 512 << 10];
 
 /** @typedef {Map<string, () => Promise<string>>} Files Reads each file of an archive, by its path. */
 
@@ -48,8 +48,8 @@ export function downloadZip(zipName, files) {
 }
 
 /** A text as the editor has it. @param {ArrayBuffer} bytes */
-export function decodeText(bytes) {
-  if (bytes.byteLength > TEXT_BYTES_MAX) throw new Error(texts.tooLarge);
+export function decodeText(bytes, bytesMax = PROGRAM_BYTES_MAX) {
+  if (bytes.byteLength > bytesMax) throw new Error(texts.tooLarge);
   const text = new TextDecoder().decode(bytes).replace(/\r\n?/g, "\n");
   if (text.includes("\0") || text.includes("\ufffd")) throw new Error(texts.notUtf8);
   return text;
@@ -65,11 +65,12 @@ export function openZip(zip) {
   const short = (/** @type {number} */ offset) => view.getUint16(offset, true);
   const long = (/** @type {number} */ offset) => view.getUint32(offset, true);
   const read = async (/** @type {number} */ entry) => {
-    if (long(entry + 24) > TEXT_BYTES_MAX) throw new Error(texts.tooLarge);
+    if (long(entry + 24) > ENTRY_BYTES_MAX) throw new Error(texts.tooLarge);
     const header = long(entry + 42);
     const start = header + 30 + short(header + 26) + short(header + 28);
     const content = zip.slice(start, start + long(entry + 20));
-    return decodeText(short(entry + 10) === STORED ? content : await decompress(content, "deflate-raw"));
+    const bytes = short(entry + 10) === STORED ? content : await decompress(content, "deflate-raw");
+    return decodeText(bytes, ENTRY_BYTES_MAX);
   };
   let end = zip.byteLength - 22;
   while (long(end) !== DIRECTORY_END) end -= 1;
@@ -78,7 +79,7 @@ export function openZip(zip) {
   for (let next = long(end + 16); long(next) === DIRECTORY_ENTRY;) {
     const entry = next;
     const name = new TextDecoder().decode(zip.slice(entry + 46, entry + 46 + short(entry + 28)));
-    files.set(name.replaceAll("\\", "/"), () => read(entry));
+    files.set(name.normalize().replaceAll("\\", "/").replace(/^\.\//, ""), () => read(entry));
     next += 46 + short(entry + 28) + short(entry + 30) + short(entry + 32);
   }
   return files;

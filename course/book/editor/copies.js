@@ -10,7 +10,8 @@ import { SITE, durable, keysInTab, keysWith, parse, readStored, remove, store, s
  * @typedef {keyof typeof import("./texts.js").texts.reasons} Reason
  * @typedef {{ text: string, modules: Modules, base?: string | null }} Content
  * `base` is the version of the saved program from which an unsaved text was made.
- * @typedef {Content & { key: string, reason: Reason, time: number }} Copy
+ * @typedef {Content & { key: string, reason: Reason, time: number, continues: Mark[] }} Copy
+ * @typedef {{ key: string, time: number }} Mark An unsaved copy as it was when another one was made from it.
  */
 
 /** Each reason has its own limit, so that routine versions never displace a text that the learner has discarded. */
@@ -29,13 +30,13 @@ export const isSame = (one, other) =>
   one.text === other.text && JSON.stringify(one.modules) === JSON.stringify(other.modules);
 
 addEventListener("beforeunload", (event) => {
-  if (keysInTab().some((key) => key.startsWith(SITE) && key.includes(" copy unsaved "))) event.preventDefault();
+  if (keysInTab().some((key) => key.startsWith(SITE) && / copy (?!earlier routine)/.test(key))) event.preventDefault();
 });
 
 /** The copies of one program. */
 export class Copies {
-  /** @type {Copy | undefined} The unsaved text of an earlier page, with which this one has begun. */
-  #adopted;
+  /** @type {Mark[]} The unsaved copies of earlier pages that this one continues. */
+  #adopted = [];
 
   /** @param {import("./places.js").Place} place */
   constructor({ key, oldKeys: [oldKey] }) {
@@ -51,7 +52,8 @@ export class Copies {
 
   /** @type {(key: string, reason: Reason, content: Content) => boolean} */
   #add(key, reason, { text, modules, base }) {
-    return store(key, JSON.stringify({ text, modules, base, reason, time: Date.now() }));
+    const continues = key === this.ownKey ? this.#adopted : [];
+    return store(key, JSON.stringify({ text, modules, base, reason, time: Date.now(), continues }));
   }
 
   /** All of them, the newest first. */
@@ -67,8 +69,9 @@ export class Copies {
 
   /** Continues that text. It stays where it is until this page has stored it durably. */
   adoptUnsaved() {
-    this.#adopted = this.findUnsaved();
-    return this.#adopted;
+    const copy = this.findUnsaved();
+    if (copy) this.#adopted = [...copy.continues, { key: copy.key, time: copy.time }];
+    return copy;
   }
 
   /** Returns false if only this tab has it. @param {Content} content */
@@ -85,16 +88,18 @@ export class Copies {
   }
 
   #removeAdopted() {
-    const adopted = this.#adopted;
-    // Its tab may still be open, and the learner may have typed on there.
-    if (adopted && readCopies([adopted.key]).some((now) => isSame(now, adopted))) remove(adopted.key);
-    this.#adopted = undefined;
+    for (const { key, time } of this.#adopted.splice(0)) {
+      // Its tab may still be open, and the learner may have typed on there.
+      if (readCopies([key]).some((now) => now.time <= time)) remove(key);
+    }
   }
 
   /** Keeps an earlier version. Returns false if only this tab has it. @type {(why: Reason, it: Content) => boolean} */
   keep(reason, content) {
     const older = this.list().filter((copy) => copy.reason === reason);
-    if (!this.#add(`${this.prefix}earlier ${newId()}`, reason, content)) return false;
+    // With a full storage, the same text would otherwise pile up in the tab.
+    for (const copy of older) if (isSame(copy, content) && durable.read(copy.key) === null) remove(copy.key);
+    if (!this.#add(`${this.prefix}earlier ${reason} ${newId()}`, reason, content)) return false;
     const others = older.filter((copy) => !isSame(copy, content)).slice(0, VERSIONS_PER_REASON - 1);
     for (const copy of older) if (!others.includes(copy)) remove(copy.key);
     let characters = 0;

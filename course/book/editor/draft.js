@@ -34,8 +34,15 @@ function deletesMuch(before, after) {
   const shared = Math.min(before.length, after.length);
   while (start < shared && before[start] === after[start]) start += 1;
   while (start + end < shared && before.at(-1 - end) === after.at(-1 - end)) end += 1;
-  return before.length - start - end >= Math.min(200, Math.max(5, before.length / 2));
+  const limit = Math.min(200, Math.max(5, before.length / 2));
+  if (before.length - start - end < limit) return false;
+  // A line that is moved, indented or turned into a comment is still there.
+  const linesOf = (/** @type {string} */ text) => text.split("\n").map((line) => line.replace(/^(\s|#|\/\/)*/, ""));
+  const kept = new Set(linesOf(after));
+  return linesOf(before).filter((line) => !kept.has(line)).join("").length >= limit;
 }
+
+const hasAny = (/** @type {Modules} */ modules) => Object.keys(modules).length > 0;
 
 export class Draft {
   /** The text when it was last the same as the saved one, or the starter. */
@@ -46,7 +53,8 @@ export class Draft {
   #newModules = {};
   /** The text before the latest change. */
   #previous = "";
-  #isTyped = false;
+  /** False if the text is known to have come from outside this page. */
+  #isTyped = true;
   #routineAt = 0;
   #isClosed = false;
   #queue = Promise.resolve();
@@ -56,11 +64,13 @@ export class Draft {
   /** @param {DraftOptions} options */
   static async open(options) {
     const { place, language, starter, view, onRun } = options;
+    const known = place.lastKnown();
     const saved = await place.read().catch((error) => {
-      if (error instanceof UnreachableError) return place.lastKnown();
+      if (error instanceof UnreachableError) return known;
       throw error;
     });
     const copies = new Copies(place);
+    if (known.text !== null && known.text !== saved.text) copies.keep("outside", { text: known.text, modules: {} });
     const isKept = place instanceof FolderPlace && (await leaveBrowser(place, saved, copies));
     const unsaved = copies.adoptUnsaved();
     const begun = saved.text === null && !unsaved ? await options.begin?.() : undefined;
@@ -92,14 +102,12 @@ export class Draft {
 
   /** Modules that come with a starter are saved at its first change. */
   get isChanged() {
-    const hasNewModules = Object.keys(this.#newModules).length > 0;
-    return this.editor.read() !== this.#savedText || (hasNewModules && this.#version !== null);
+    return this.editor.read() !== this.#savedText || (hasAny(this.#newModules) && this.#version !== null);
   }
 
-  /** The text in the editor, and all its modules. @returns {Promise<Content>} */
-  async content() {
-    const modules = { ...(await this.place.readModules()), ...this.#newModules };
-    return { text: this.editor.read(), modules };
+  /** The text in the editor, with these saved modules and those that are not saved yet. @param {Modules} saved */
+  content(saved) {
+    return { text: this.editor.read(), modules: { ...saved, ...this.#newModules } };
   }
 
   /** Waits for the last write, and leaves the editor's place to another draft. */
@@ -143,8 +151,7 @@ export class Draft {
 
   /** Returns false if only this tab has the version. @type {import("./copies.js").Copies["keep"]} */
   keep(reason, content) {
-    const isOurs = content.text === this.starter && Object.keys(content.modules).length === 0;
-    return isOurs || this.copies.keep(reason, content);
+    return (content.text === this.starter && !hasAny(content.modules)) || this.copies.keep(reason, content);
   }
 
   #noteChange() {
@@ -181,7 +188,7 @@ export class Draft {
     if (this.hasConflict) return;
     const text = this.editor.read();
     const writes = this.isChanged || (mustExist && this.#version === null);
-    const saved = await (writes ? this.place.write(text, this.#newModules, this.#version) : this.place.read());
+    const saved = await (writes ? this.#write(text) : this.place.read());
     if (saved.text !== null && saved.text !== text && this.isChanged) {
       if (saved.version !== this.#version) this.#askWhichToKeep(saved.text);
       return;
@@ -197,22 +204,34 @@ export class Draft {
     this.view.status.textContent = `${saved.text === null ? texts.willBeSaved : texts.saved} ${saved.place}`;
   }
 
-  /** The saved modules that these would overwrite. @param {Modules} modules */
-  async #overwrittenBy(modules) {
-    const saved = Object.keys(modules).length > 0 ? await this.place.readModules() : {};
-    const isOverwritten = (/** @type {string[]} */ [name, text]) => name in modules && modules[name] !== text;
-    return Object.fromEntries(Object.entries(saved).filter(isOverwritten));
+  /** Modules that cannot be saved become a version, so that they do not hold up the text. @param {string} text */
+  async #write(text) {
+    const modules = this.#newModules;
+    if (!hasAny(modules)) return this.place.write(text, {}, this.#version);
+    try {
+      const saved = Object.entries(await this.place.readModules());
+      const overwritten = Object.fromEntries(saved.filter(([name, old]) => name in modules && modules[name] !== old));
+      if (hasAny(overwritten) && !this.keep("load", { text: this.#savedText, modules: overwritten })) {
+        throw new Error(texts.noStorage);
+      }
+      return await this.place.write(text, modules, this.#version);
+    } catch (error) {
+      if (error instanceof UnreachableError) throw error;
+      const saved = await this.place.write(text, {}, this.#version);
+      this.keep("modules", { text, modules });
+      this.#newModules = {};
+      this.tell(`${texts.modulesNotSaved} ${messageOf(error)}`);
+      return saved;
+    }
   }
 
   /** @param {string} otherText */
   #askWhichToKeep(otherText) {
     const choose = (/** @type {boolean} */ keepsMine) => () => this.#perform(async () => {
-      const [modules, { text, version }] = [await this.#overwrittenBy(this.#newModules), await this.place.read()];
+      const { text, version } = await this.place.read();
       if (!this.hasConflict) return;
-      const mine = { text: this.editor.read(), modules: this.#newModules };
-      if (text !== null && !this.keep("conflict", keepsMine ? { text, modules } : mine) && !confirm(texts.discard)) {
-        return;
-      }
+      const isKept = text === null || this.keep("conflict", keepsMine ? { text, modules: {} } : this.content({}));
+      if (!isKept && !confirm(texts.discard)) return;
       [this.#savedText, this.#version, this.hasConflict] = [text ?? this.starter, version, false];
       if (text !== null && !keepsMine) {
         this.#newModules = {};
@@ -235,13 +254,13 @@ export class Draft {
    */
   replace(reason, { text, modules }) {
     return this.#perform(async () => {
-      const old = { modules: await this.#overwrittenBy(modules), text: this.editor.read() };
-      const losesSomething = ![text, this.starter].includes(old.text) || Object.keys(old.modules).length > 0;
+      const old = this.content({});
+      const losesSomething = ![text, this.starter].includes(old.text);
       if (losesSomething && !this.keep(reason, old) && !confirm(texts.discard)) return;
       this.#newModules = { ...this.#newModules, ...modules };
       this.#show(text);
       this.tell(losesSomething ? texts.keptAsVersion : "");
-      await this.#exchange(Object.keys(modules).length > 0);
+      await this.#exchange(hasAny(modules));
     });
   }
 }

@@ -3,7 +3,7 @@
 import { decodeText, downloadZip, openZip } from "./archive.js";
 import { downloadAll, findBackup, listSolved, loadAll } from "./backup.js";
 import { Draft } from "./draft.js";
-import { languageOf, packFolder, unpackFolder, withoutLibrary } from "./folder.js";
+import { languageOf, loadLibrary, packFolder, unpackFolder, withoutLibrary } from "./folder.js";
 import { UnreachableError, askMachine, machine, openMachine } from "./machine.js";
 import { placeOfLab } from "./places.js";
 import { drawProgress, drawResult } from "./result.js";
@@ -101,6 +101,7 @@ class Lab {
     await this.draft?.close();
     [this.language, this.draft] = [language, null];
     this.tell("");
+    loadLibrary(language);
     const view = { host: this.host, notice: this.notice, status: this.place };
     const [onRun, begin] = [() => this.check(), () => this.carryOver()];
     this.draft = await Draft.open({ place: placeOfLab(this.program), language, starter, view, onRun, begin });
@@ -116,18 +117,25 @@ class Lab {
       const place = placeOfLab({ lab: earlier, language, isShort: false });
       const { text: program } = await place.read().catch(() => ({ text: null }));
       if (program === null) continue;
-      const modules = withoutLibrary(await place.readModules(), language);
+      let problem = "";
+      const modules = await place.readModules().then((all) => withoutLibrary(all, language), (error) => {
+        problem = ` ${texts.modulesNotCarried} ${messageOf(error)}`;
+        return {};
+      });
       const request = { ask: "carry-over", lab, earlier, program, language, lang: texts.lang };
       const session = machine ? openMachine() : openSandbox();
       const { text } = await session.ask(request).catch(() => ({})).finally(() => session.stop());
-      if (text) this.tell(texts.carriedOver);
+      if (text) this.tell(texts.carriedOver + problem);
       return text ? { text, modules } : undefined;
     }
   }
 
   showVersions() {
-    const download = button(texts.downloadAll, "download-all", () =>
-      downloadAll().catch((error) => advice.replaceChildren(...withCode(messageOf(error)))));
+    const warn = (/** @type {string} */ text) => advice.append(create("p", { className: "bad" }, ...withCode(text)));
+    const download = button(texts.downloadAll, "download-all", () => downloadAll().then(
+      (problems) => problems.length > 0 && warn(`${texts.leftOut} ${problems.join(" ")}`),
+      (error) => warn(messageOf(error)),
+    ));
     const advice = create("p", {}, `${machine ? "" : texts.browserMayDelete} ${texts.backup}`);
     if (this.draft) showVersions(this.draft, create("h2", {}, texts.allWork), advice, download);
   }
@@ -156,7 +164,8 @@ class Lab {
     const request = { ask: "check", lab, language, short: isShort, lang: texts.lang, program: editor.read() };
     const checkIn = async (/** @type {typeof openSandbox} */ open) => {
       // The machine reads the modules itself.
-      const modules = open === openSandbox ? withoutLibrary((await draft.content()).modules, language) : {};
+      const saved = open === openSandbox ? await draft.place.readModules() : {};
+      const modules = withoutLibrary(draft.content(saved).modules, language);
       const session = open();
       this.session?.stop();
       [this.session, this.stopButton.disabled] = [session, false];
@@ -184,12 +193,12 @@ class Lab {
   async download() {
     const { draft, program } = this;
     if (!draft) return;
-    const content = await draft.content().catch((error) => {
+    const saved = await draft.place.readModules().catch((error) => {
       if (!(error instanceof UnreachableError)) throw error;
       this.report(Promise.reject(new Error(`${texts.withoutModules} ${error.message}`)));
-      return { text: draft.editor.read(), modules: {} };
+      return {};
     });
-    downloadZip(`${this.name}.zip`, await packFolder(this.name, program, content));
+    downloadZip(`${this.name}.zip`, await packFolder(this.name, program, draft.content(saved)));
   }
 
   /** Loads a program, a lab's folder or a backup. @param {HTMLInputElement} chooser */
@@ -204,9 +213,10 @@ class Lab {
       const files = openZip(bytes);
       const backup = findBackup(files);
       if (backup === undefined) return await unpackFolder(files).then((found) => this.show(found.language, found));
-      const { loaded, differing } = await loadAll(files, backup);
+      const { count, differing, problems } = await loadAll(files, backup);
       const question = differing.length > 0 ? `\n\n${texts.backupDiffers} ${differing.join(", ")}` : "";
-      alert(`${texts.backupLoaded} ${loaded.length}${question}`);
+      const leftOut = problems.length > 0 ? `\n\n${texts.leftOut}\n${problems.join("\n")}` : "";
+      alert(`${texts.backupLoaded} ${count}${question}${leftOut}`);
       location.reload();
     } catch (error) {
       const isDamaged = [RangeError, SyntaxError, TypeError].some((kind) => error instanceof kind);

@@ -7,14 +7,15 @@ import { texts } from "./texts.js";
 /** `archipel learn` has ended, or was started again and has another secret. */
 export class UnreachableError extends Error {}
 
-/**
- * They are read for each request, because another tab may have been opened with a newer one. `page/lab.js` leaves the
- * secret in the address only if it cannot store it.
- */
+/** How long the server may take for what runs no program. A write that arrives later is still safe. */
+const TIMEOUT_MS = 15_000;
+/** `page/lab.js` leaves the secret in the address only if it cannot store it. */
+const inAddress = /^#token=(\w+)$/.exec(location.hash)?.[1];
+
+/** They are read for each request, because another tab may have been opened with a newer one. */
 function listSecrets() {
   // Another site could put this page in a frame, and have the reader click on it.
   if (window !== window.top) return [];
-  const inAddress = /^#token=(\w+)$/.exec(location.hash)?.[1];
   return [...new Set([inAddress, durable.read("archipel-secret"), readStored("archipel-secret")])].filter(Boolean);
 }
 
@@ -30,7 +31,8 @@ export async function askMachine(action, fields = {}) {
   };
   for (const secret of listSecrets()) {
     const headers = { Authorization: `Bearer ${secret}`, "Content-Type": "application/json" };
-    const request = { method: "POST", headers, body: JSON.stringify(fields), keepalive: action === "stop" };
+    const signal = ["start", "continue"].includes(action) ? null : AbortSignal.timeout(TIMEOUT_MS);
+    const request = { method: "POST", headers, body: JSON.stringify(fields), keepalive: action === "stop", signal };
     const response = await fetch(new URL(`../../learn/${action}`, import.meta.url), request).catch(fail);
     if (response.status === 401) continue;
     const body = await response.text().catch(fail);

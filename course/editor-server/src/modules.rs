@@ -1,9 +1,9 @@
 //! The learner's other files, on their way to the page and back: a JSON object with a text for each path.
 
-use std::path::Path;
+use std::{fs, path::Path};
 
 use folder::{LearnerFolder, NamedFile, text::decode};
-use labs::PageLab;
+use labs::{CodeLanguage, PageLab};
 use runner::Toolchain;
 use serde_json::{Map, Value};
 use tester::{language::Language, translate};
@@ -11,15 +11,33 @@ use tester::{language::Language, translate};
 /// The paths and texts of a program's modules together. `course/book/editor/folder.js` has the same limit.
 const BYTES_MAX: usize = 512 << 10;
 
-/// The modules in a folder. The library is among them only if it differs from ours.
+/// The modules and the JSON files in a folder. The library is among them only if it differs from ours.
 pub(crate) fn read(folder: &LearnerFolder, named: PageLab) -> Result<Value, String> {
-    let mut files = if folder.is_unused() { Vec::new() } else { folder.modules(named.language)? };
+    let PageLab { code_language, language, .. } = named;
+    let mut files = Vec::new();
+    if !folder.is_unused() {
+        files.extend(folder.modules(language)?);
+        let settings = Toolchain::of(code_language).editor_settings;
+        let is_data = |name: &String| {
+            name != "package-lock.json"
+                && settings.iter().all(|(setting, _)| setting != name)
+                && files.iter().all(|(module, _)| module != name)
+        };
+        let data: Vec<String> = folder.file_names(&is_json).into_iter().filter(is_data).collect();
+        for name in data {
+            let content =
+                fs::read(folder.file(&name)).map_err(|error| format!("{name}: {error}."))?;
+            files.push((name, content));
+        }
+    }
     let is_ours = |(name, content): &NamedFile| {
-        let mut library = named.code_language.companions().iter();
-        library.any(|(known, ours)| known == name && decode(content) == *ours)
+        code_language
+            .companions()
+            .iter()
+            .any(|(known, ours)| known == name && decode(content) == *ours)
     };
-    files.retain(|file| !is_ours(file) && !passes_a_link(folder, &file.0));
-    check_size(&files, folder, named.language)?;
+    files.retain(|file| !is_ours(file) && is_module(folder, code_language, &file.0));
+    check_size(&files, folder, language)?;
     Ok(files
         .into_iter()
         .map(|(name, content)| (name, decode(&content).into()))
@@ -33,19 +51,9 @@ pub(crate) fn of_request(
     folder: &LearnerFolder,
     PageLab { code_language, language, .. }: PageLab,
 ) -> Result<Vec<NamedFile>, String> {
-    let is_plain = |part: &str| {
-        let is_allowed = |it: char| it.is_alphanumeric() || "_-. ()".contains(it);
-        !part.is_empty() && !part.starts_with('.') && part.chars().all(is_allowed)
-    };
-    let is_module = |name: &str| {
-        let is_code =
-            Toolchain::of_file(Path::new(name)).is_some_and(|it| it.language == code_language);
-        let is_main = name.to_lowercase().rsplit_once('.').is_some_and(|(stem, _)| stem == "main");
-        (is_code && !is_main) || Path::new(name).extension() == Some("json".as_ref())
-    };
     let mut files = Vec::new();
     for (name, text) in modules.as_object().into_iter().flatten() {
-        if !name.split('/').all(is_plain) || !is_module(name) || passes_a_link(folder, name) {
+        if !is_module(folder, code_language, name) {
             return Err(translate!(
                 language,
                 "{name:?} cannot be a module in this lab's folder.",
@@ -56,6 +64,25 @@ pub(crate) fn of_request(
     }
     check_size(&files, folder, language)?;
     Ok(files)
+}
+
+fn is_json(path: &Path) -> bool {
+    path.extension() == Some("json".as_ref())
+}
+
+/// True for a path that stays inside the folder on every system, and names neither a hidden file nor a `main`.
+fn is_module(folder: &LearnerFolder, code_language: CodeLanguage, name: &str) -> bool {
+    let is_plain = |part: &str| {
+        !part.is_empty()
+            && !part.starts_with('.')
+            && !part.contains(|it: char| it.is_control() || "\\:".contains(it))
+    };
+    let is_code =
+        Toolchain::of_file(Path::new(name)).is_some_and(|it| it.language == code_language);
+    let is_main = name.to_lowercase().rsplit_once('.').is_some_and(|(stem, _)| stem == "main");
+    name.split('/').all(is_plain)
+        && ((is_code && !is_main) || is_json(Path::new(name)))
+        && !passes_a_link(folder, name)
 }
 
 fn passes_a_link(folder: &LearnerFolder, name: &str) -> bool {

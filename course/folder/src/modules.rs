@@ -47,7 +47,7 @@ impl LearnerFolder {
     }
 
     /// The names of these files, with slashes. Only a lab's own folder is searched below its top.
-    pub(crate) fn file_names(&self, is_wanted: &dyn Fn(&Path) -> bool) -> BTreeSet<String> {
+    pub fn file_names(&self, is_wanted: &dyn Fn(&Path) -> bool) -> BTreeSet<String> {
         names_below(self.path(), if self.has_lab_file() { DEPTH_MAX } else { 1 }, is_wanted)
     }
 }
