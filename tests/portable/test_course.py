@@ -301,7 +301,7 @@ class OtherCommands(Learner):
 
     def test_chaos_kills_nodes_and_cuts_them_off(self) -> None:
         store = Path(__file__).resolve().parents[1] / "tests/chaos/planted_store.py"
-        options = "--name {name} --port {port} --peers {peers} --data {folder}".split()
+        options = ["--name", "{name}", "--port", "{port}", "--peers", "{peers}", "--data", "{folder}"]
         lines = [
             f"command = {json.dumps([sys.executable, str(store), *options])}",
             "peer = '{name}={address}'\nrecovery = '2m'\ntimeout = '5s'\nrate = 10",

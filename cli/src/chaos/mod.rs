@@ -148,8 +148,12 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
         &mut printer,
     );
     printer.progress.clear();
-    ran.map_err(CommandError::usage)?;
     let (verdict, exit, sentence) = conclude(&printer.verdicts, &options.file);
+    match ran {
+        // A server that has failed in one scenario may not even start in the next.
+        Err(error) if exit == Exit::CHECK_FAILED => printer.details.push(error),
+        ran => ran.map_err(CommandError::usage)?,
+    }
     if options.json {
         print_json(
             &json!({ "verdict": verdict, "seed": seed, "folder": folder, "scenarios": printer.json }),

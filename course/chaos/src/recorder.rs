@@ -8,7 +8,11 @@ use std::{
 
 use serde_json::Value;
 
-use crate::clients::{Call, Client, Response};
+use crate::{
+    Config,
+    clients::{Call, Client, Response},
+    config::Protocol,
+};
 
 /// How much of a response is kept for people to read.
 const TEXT_CHARACTERS_MAX: usize = 300;
@@ -41,6 +45,9 @@ pub struct Operation {
     pub began: Duration,
     /// When it ended.
     pub ended: Option<Duration>,
+    /// The node that was asked first, and whether a node has reacted.
+    pub(crate) asked: usize,
+    pub(crate) is_answered: bool,
     /// The positions of its beginning and its end among those of all operations.
     pub(crate) positions: (usize, Option<usize>),
 }
@@ -96,6 +103,7 @@ pub(crate) struct Recorder {
     pub(crate) client: Arc<dyn Client>,
     began: Instant,
     timeout: Duration,
+    is_http: bool,
     /// The index of each open operation, and the node that it was sent to.
     pub(crate) open: Vec<(usize, usize)>,
     /// The clients without a request, with their nodes.
@@ -110,7 +118,8 @@ pub(crate) struct Recorder {
 }
 
 impl Recorder {
-    pub(crate) fn new(client: Arc<dyn Client>, began: Instant, timeout: Duration) -> Self {
+    pub(crate) fn new(client: Arc<dyn Client>, began: Instant, config: &Config) -> Self {
+        let (timeout, is_http) = (config.timeout, config.client.protocol == Protocol::Http);
         let (operations, arrivals) = (Vec::new(), mpsc::channel());
         let (open, idle, busy, killed) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
         Self {
@@ -118,6 +127,7 @@ impl Recorder {
             client,
             began,
             timeout,
+            is_http,
             open,
             idle,
             busy,
@@ -148,6 +158,8 @@ impl Recorder {
             response: "no response yet".to_owned(),
             began: self.began.elapsed(),
             ended: None,
+            asked: node,
+            is_answered: false,
             positions: (self.event_count, None),
         });
         self.event_count += 1;
@@ -164,8 +176,12 @@ impl Recorder {
             let _ = arrivals.send((number, response, Instant::now()));
         });
         if let Err(error) = spawned {
-            let response =
-                Response { node, outcome: Outcome::NotDone, text: format!("not sent: {error}") };
+            let response = Response {
+                node,
+                outcome: Outcome::NotDone,
+                text: format!("not sent: {error}"),
+                is_answered: false,
+            };
             let _ = self.arrivals.0.send((number, response, Instant::now()));
         }
     }
@@ -179,7 +195,7 @@ impl Recorder {
         let is_interrupted =
             self.killed.iter().any(|(node, count)| *node == response.node && index < *count);
         // A body that ends with its connection may have been cut short by the kill, or even its headers.
-        if is_interrupted && matches!(operation.kind(), "read" | "take") {
+        if self.is_http && is_interrupted && matches!(operation.kind(), "read" | "take") {
             response.outcome = Outcome::Unknown;
         }
         let continues = self.busy.iter().position(|(_, client)| *client == operation.client);
@@ -187,6 +203,7 @@ impl Recorder {
         // After an unknown outcome, the next request of that client could overlap this one.
         self.idle.extend(continues.filter(|_| response.outcome != Outcome::Unknown));
         (operation.node, operation.outcome) = (response.node, response.outcome);
+        operation.is_answered = response.is_answered;
         operation.response = response.text.chars().take(TEXT_CHARACTERS_MAX).collect();
         operation.ended = Some(arrived.duration_since(self.began));
         operation.positions.1 = Some(self.event_count);

@@ -1,5 +1,7 @@
 //! [`Scenario`]: which faults come when. Most aim at the leader, because that is where a replicated system is fragile.
 
+use kernel::Rng;
+
 use crate::{
     FaultKind::{self, Delay, Kill, KillAll, LoseResponse, Partition, Pause},
     trial::{Step, Trial},
@@ -37,19 +39,26 @@ const fn episode(
     Episode { needs, nodes_min, play }
 }
 
-const RANDOM: &[Episode] = &[
-    episode(&[Pause], 2, pause_leader),
-    episode(&[Pause, Partition], 3, resume_leader_alone),
-    episode(&[Partition], 3, let_stale_follower_campaign),
-    episode(&[Partition], 3, let_old_leader_lead_again),
-    episode(&[Partition], 3, cut_off_leaders_in_turn),
-    episode(&[Partition], 3, cut_one_link),
-    episode(&[Partition, KillAll], 3, restart_without_leader),
-    episode(&[Partition, Delay], 2, lose_slow_leader),
-    episode(&[Delay], 2, slow_down_follower),
-    episode(&[LoseResponse], 1, lose_responses),
-    episode(&[Kill], 1, bounce_nodes),
-    episode(&[KillAll], 1, restart_all),
+/// The random episodes. The first group has those that differ most from the named scenarios and from each other, so
+/// that even a short run plays them.
+const RANDOM: [&[Episode]; 2] = [
+    &[
+        episode(&[Pause], 2, pause_leader),
+        episode(&[Partition], 3, let_stale_follower_campaign),
+        episode(&[KillAll], 3, lose_majority),
+        episode(&[Partition, KillAll], 3, restart_without_leader),
+        episode(&[Partition, Delay], 2, lose_slow_leader),
+        episode(&[LoseResponse], 1, lose_responses),
+    ],
+    &[
+        episode(&[Pause, Partition], 3, resume_leader_alone),
+        episode(&[Partition], 3, let_old_leader_lead_again),
+        episode(&[Partition], 3, cut_off_leaders_in_turn),
+        episode(&[Partition], 3, cut_one_link),
+        episode(&[Delay], 2, slow_down_follower),
+        episode(&[Kill], 1, bounce_nodes),
+        episode(&[KillAll], 1, restart_all),
+    ],
 ];
 
 impl Scenario {
@@ -69,13 +78,19 @@ impl Scenario {
         }
     }
 
-    pub(crate) fn episodes(self) -> Vec<Episode> {
+    /// Its episodes, with each group in a random order.
+    pub(crate) fn episodes(self, rng: &mut Rng) -> Vec<Episode> {
+        let shuffle = |group: &[Episode]| {
+            let mut group = group.to_vec();
+            group.sort_by_cached_key(|_| rng.next());
+            group
+        };
         match self {
             Self::NoFault => vec![episode(&[], 1, |trial| trial.wait(1200))],
             Self::Failover => vec![episode(&[Kill], 1, fail_over)],
             Self::LeaderCutOff => vec![episode(&[Partition], 2, cut_off_leader)],
             Self::RestartAll => vec![episode(&[KillAll], 1, restart_all)],
-            Self::Random => RANDOM.to_vec(),
+            Self::Random => RANDOM.map(shuffle).concat(),
         }
     }
 }
@@ -97,7 +112,19 @@ fn cut_off_leader(trial: &mut Trial<'_>) -> Step {
 fn restart_all(trial: &mut Trial<'_>) -> Step {
     trial.wait_for_write()?;
     trial.kill(&trial.all_but(&[]));
-    Ok(())
+    trial.restart(&trial.all_but(&[]))?;
+    trial.read_without_writing()
+}
+
+/// The leader stays, but can commit nothing. What it has accepted meanwhile takes effect when just enough nodes return.
+fn lose_majority(trial: &mut Trial<'_>) -> Step {
+    let leader = trial.leader();
+    trial.kill(&trial.all_but(&[leader]));
+    trial.wait(2000)?;
+    let absent = trial.minority_without(&[leader]);
+    trial.restart(&trial.all_but(&absent))?;
+    trial.wait_for_write()?;
+    trial.wait(200)
 }
 
 /// The leader continues with requests that have waited for it, and has not heard of its successor yet.
@@ -172,6 +199,7 @@ fn restart_without_leader(trial: &mut Trial<'_>) -> Step {
     trial.kill(&trial.all_but(&behind));
     trial.heal();
     trial.restart(&trial.all_but(&[leader]))?;
+    trial.read_without_writing()?;
     trial.wait_for_takeover(leader)?;
     trial.wait(400)
 }

@@ -28,6 +28,14 @@ struct Connection {
     receiver: TcpStream,
 }
 
+/// One way of a connection.
+#[derive(Clone, Copy, Debug)]
+struct Way<'a> {
+    is_response: bool,
+    /// True if the last piece of the connection went to the receiver.
+    is_asked: &'a AtomicBool,
+}
+
 /// Why nothing more is copied one way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum End {
@@ -137,8 +145,11 @@ impl Direction {
         connections.push(Arc::downgrade(&connection));
         drop(connections);
         let Connection { sender, receiver } = &*connection;
+        let is_asked = AtomicBool::new(false);
         let carry_one_way = |from, to: &TcpStream, is_response| {
-            let end = self.copy(from, to, is_response).unwrap_or(End::Broken);
+            let end = self
+                .copy(from, to, Way { is_response, is_asked: &is_asked })
+                .unwrap_or(End::Broken);
             if end == End::Broken
                 || self.silence_max.is_some()
                 || to.shutdown(Shutdown::Write).is_err()
@@ -153,15 +164,15 @@ impl Direction {
     }
 
     /// Copies everything until the end, or until a fault ends the connection.
-    fn copy(&self, mut from: &TcpStream, to: &TcpStream, is_response: bool) -> io::Result<End> {
+    fn copy(&self, mut from: &TcpStream, to: &TcpStream, way: Way<'_>) -> io::Result<End> {
         // On the heap, each thread would get a far larger block of the allocator.
         let mut buffer = [0; BUFFER_BYTES];
         loop {
             let count = from.read(&mut buffer)?;
             if !self.delay().is_zero() {
-                return Ok(self.copy_with_delay(&mut buffer, count, from, to, is_response));
+                return Ok(self.copy_with_delay(&mut buffer, count, from, to, way));
             }
-            if let Some(end) = self.pass(&buffer[..count], to, is_response) {
+            if let Some(end) = self.pass(&buffer[..count], to, way) {
                 return Ok(end);
             }
         }
@@ -175,7 +186,7 @@ impl Direction {
         mut count: usize,
         mut from: &TcpStream,
         to: &TcpStream,
-        is_response: bool,
+        way: Way<'_>,
     ) -> End {
         let (pieces, on_the_way) = mpsc::sync_channel(PIECES_MAX);
         thread::scope(|scope| {
@@ -186,7 +197,7 @@ impl Direction {
             });
             let end = on_the_way.into_iter().find_map(|(sent, piece): (Instant, Vec<u8>)| {
                 thread::sleep(self.delay().saturating_sub(sent.elapsed()));
-                self.pass(&piece, to, is_response)
+                self.pass(&piece, to, way)
             });
             // The reader may still be waiting.
             let _ = from.shutdown(Shutdown::Read);
@@ -195,7 +206,7 @@ impl Direction {
     }
 
     /// Forwards a piece as soon as the direction is not cut. An empty one is the end, which does not pass a cut either.
-    fn pass(&self, piece: &[u8], mut to: &TcpStream, is_response: bool) -> Option<End> {
+    fn pass(&self, piece: &[u8], mut to: &TcpStream, way: Way<'_>) -> Option<End> {
         if self.is_cut() && !self.outlasts_cut() {
             return Some(End::Broken);
         }
@@ -203,7 +214,10 @@ impl Direction {
             return Some(End::Finished);
         }
         let interval = self.loss_interval.load(Ordering::Relaxed);
-        let is_lost = is_response
+        // Only the beginning of a response is lost. A part of one could pass for all of it.
+        let was_asked = way.is_asked.swap(!way.is_response, Ordering::Relaxed);
+        let is_lost = way.is_response
+            && was_asked
             && interval > 0
             && self.response_count.fetch_add(1, Ordering::Relaxed).is_multiple_of(interval);
         self.passed_bytes.fetch_add(piece.len() as u64, Ordering::Relaxed);
@@ -325,6 +339,7 @@ mod tests {
             }
             direction.set_cut(false);
             listener.accept().unwrap().0.read_exact(&mut received).unwrap();
+            drop(node1);
         });
         assert_eq!(&received, b"hello");
     }

@@ -92,7 +92,7 @@ impl Network {
 
     /// Cuts the connections that one node opens to another.
     pub fn cut(&self, from: usize, to: usize) {
-        self.directions[from][to].set_cut(true);
+        [from, to].into_iter().for_each(|sender| self.directions[sender][to].set_cut(true));
     }
 
     /// Delays everything to and from a node.

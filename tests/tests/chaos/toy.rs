@@ -17,6 +17,13 @@ fn toy(old: &str, new: &str) -> Setup {
     Setup::new(&format!("{PATIENT}{}", TOY.replace(old, new)))
 }
 
+fn payments() -> Setup {
+    Setup::new(&format!(
+        "{PATIENT}command = 'python3 toy_server.py {{port}} {{folder}}'\nnodes = 1\nworkload = 'payments'\n\
+         faults = ['lose-response']\nrate = 200\n[client]\npay = 'PUT /{{payment}} {{amount}}'\nread = 'GET /balance'"
+    ))
+}
+
 #[track_caller]
 fn assert_says(result: &CommandResult, code: i32, text: &str) {
     let says = result.stdout.contains(text) || result.stderr.contains(text);
@@ -56,10 +63,7 @@ fn a_lost_write_is_told_with_its_requests_its_fault_and_the_log() {
 
 #[test]
 fn a_payment_that_counts_twice_is_found() {
-    let setup = Setup::new(&format!(
-        "{PATIENT}command = 'python3 toy_server.py {{port}} {{folder}}'\nnodes = 1\nworkload = 'payments'\n\
-         faults = ['lose-response']\nrate = 200\n[client]\npay = 'PUT /{{payment}} {{amount}}'\nread = 'GET /balance'"
-    ));
+    let setup = payments();
     assert_eq!(
         findings(&setup.run(&["--scenario", "random", "--time", "20s", "--json"])),
         ["charged-twice"]
@@ -105,7 +109,7 @@ fn a_cluster_that_serves_nothing_does_not_pass_and_no_redirect_leads_out_of_it()
 
 #[test]
 fn ctrl_c_leaves_no_process() {
-    let setup = toy("nodes = 1", "nodes = 1\nfaults = ['lose-response']");
+    let setup = payments();
     let mut chaos = Process::watch(&mut setup.command(&["--scenario", "random", "--time", "1h"]));
     let node: u32 = wait_for("the node", || {
         let log = fs::read_to_string(setup.0.join("cluster-results/random/n1.log")).ok()?;

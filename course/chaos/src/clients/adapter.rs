@@ -11,9 +11,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use runner::{Process, describe_exit};
+use runner::Process;
 use serde_json::{Value, json};
-use tester::{language::Language, message::code};
+use tester::message::code;
 
 use super::{Call, Client, Context, RESPONSE_BYTES_MAX, Response, responses};
 use crate::{
@@ -146,7 +146,7 @@ impl Client for Adapters {
     fn problem(&self) -> Option<String> {
         self.adapters.iter().find_map(|Adapter { name, process, .. }| {
             let (process, log) = &mut *lock(process);
-            let ended = describe_exit(process.exit_status()?, Language::English);
+            let ended = cluster::describe_exit(process.exit_status()?);
             log.wait_for_end();
             let lines = log_excerpt(&self.logs, name, Duration::MAX, 15).join("\n");
             Some(format!("{name} {ended} It must keep running when its node fails.\n{lines}"))

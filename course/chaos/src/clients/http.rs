@@ -11,6 +11,8 @@ use super::{
 use crate::Outcome;
 
 const REDIRECTS_MAX: usize = 3;
+/// The most responses with a status below 200 before the final one.
+const INTERIM_RESPONSES_MAX: usize = 8;
 
 pub(super) struct Http(pub(super) Context);
 
@@ -127,7 +129,7 @@ fn receive(mut stream: &TcpStream, call: &Call) -> io::Result<Parsed> {
         stream.set_read_timeout(Some(call.remaining()?))?;
         let count = stream.read(&mut buffer)?;
         bytes.extend(&buffer[..count]);
-        if let Some(parsed) = parse(&bytes, count == 0)? {
+        if let Some(parsed) = parse(&bytes, count == 0, INTERIM_RESPONSES_MAX)? {
             return Ok(parsed);
         }
         if count == 0 {
@@ -138,7 +140,7 @@ fn receive(mut stream: &TcpStream, call: &Call) -> io::Result<Parsed> {
 }
 
 /// `None` if more must follow.
-fn parse(bytes: &[u8], is_closed: bool) -> io::Result<Option<Parsed>> {
+fn parse(bytes: &[u8], is_closed: bool, interim_max: usize) -> io::Result<Option<Parsed>> {
     let invalid = || {
         let start = String::from_utf8_lossy(&bytes[..bytes.len().min(60)]);
         io::Error::other(format!("the response is not HTTP: {start}"))
@@ -154,7 +156,8 @@ fn parse(bytes: &[u8], is_closed: bool) -> io::Result<Option<Parsed>> {
     };
     let (status, rest) = (response.code.unwrap_or_default(), &bytes[length..]);
     let body = match (status, header("content-length")) {
-        (100..200, _) => return parse(rest, is_closed),
+        (100..200, _) if interim_max > 0 => return parse(rest, is_closed, interim_max - 1),
+        (100..200, _) => return Err(invalid()),
         (204 | 304, _) => Some(Vec::new()),
         _ if header("transfer-encoding").is_some() => join_chunks(rest).map_err(|_| invalid())?,
         (_, Some(length)) => rest.get(..length.parse().map_err(|_| invalid())?).map(<[u8]>::to_vec),
@@ -199,13 +202,13 @@ mod tests {
         ] {
             let bytes = text.as_bytes();
             assert!(
-                (0..bytes.len()).all(|end| parse(&bytes[..end], !is_closed).unwrap().is_none()),
+                (0..bytes.len()).all(|end| parse(&bytes[..end], !is_closed, 1).unwrap().is_none()),
                 "{text}"
             );
-            assert_eq!(parse(bytes, is_closed).unwrap().unwrap().0.body, "700");
+            assert_eq!(parse(bytes, is_closed, 1).unwrap().unwrap().0.body, "700");
         }
         assert!(
-            parse(b"-ERR unknown command\r\n", true)
+            parse(b"-ERR unknown command\r\n", true, 1)
                 .unwrap_err()
                 .to_string()
                 .contains("not HTTP: -ERR")

@@ -27,8 +27,6 @@ use crate::{
     template,
 };
 
-/// The text of a response if the node has refused the connection.
-pub(crate) const NOT_LISTENING: &str = "nothing listens on its port";
 /// The most bytes of a response.
 const RESPONSE_BYTES_MAX: usize = 4 << 20;
 
@@ -50,6 +48,8 @@ pub(crate) struct Response {
     pub(crate) outcome: Outcome,
     /// What the server has sent, or why it has not.
     pub(crate) text: String,
+    /// False if the node has accepted no connection, or has not reacted in time.
+    pub(crate) is_answered: bool,
 }
 
 pub(crate) trait Client: Send + Sync {
@@ -104,23 +104,23 @@ impl Call {
     }
 
     fn end(&self, outcome: Outcome, text: impl Into<String>) -> Response {
-        Response { node: self.node, outcome, text: text.into() }
+        Response { node: self.node, outcome, text: text.into(), is_answered: true }
     }
 
     /// The request may have reached the node.
     fn fail(&self, error: &io::Error) -> Response {
-        self.end(Outcome::Unknown, describe(error))
+        let is_answered =
+            !matches!(error.kind(), io::ErrorKind::TimedOut | io::ErrorKind::WouldBlock);
+        Response { is_answered, ..self.end(Outcome::Unknown, describe(error)) }
     }
 }
 
 fn describe(error: &io::Error) -> String {
     use io::ErrorKind::{
-        BrokenPipe, ConnectionAborted, ConnectionRefused, ConnectionReset, TimedOut, UnexpectedEof,
-        WouldBlock,
+        BrokenPipe, ConnectionAborted, ConnectionReset, TimedOut, UnexpectedEof, WouldBlock,
     };
     match error.kind() {
         TimedOut | WouldBlock => "no response in time".to_owned(),
-        ConnectionRefused => NOT_LISTENING.to_owned(),
         UnexpectedEof | ConnectionReset | ConnectionAborted | BrokenPipe => {
             "the connection was closed".to_owned()
         }
@@ -143,7 +143,13 @@ impl Context {
             stream.set_read_timeout(Some(call.remaining()?))?;
             Ok(stream)
         };
-        connect().map_err(|error| call.end(Outcome::NotDone, describe(&error)))
+        connect().map_err(|error: io::Error| {
+            let text = match error.kind() {
+                io::ErrorKind::ConnectionRefused => format!("nothing listens on {address}"),
+                _ => format!("no connection to {address}: {}", describe(&error)),
+            };
+            Response { is_answered: false, ..call.end(Outcome::NotDone, text) }
+        })
     }
 
     /// Fills a template. `escape` is for the values, some of which the server has chosen.

@@ -6,6 +6,7 @@ use super::{Call, Context, Response};
 use crate::{
     Outcome,
     config::{ClientConfig, Meaning, Pattern},
+    workloads::TASK_PREFIX,
 };
 
 /// A response in any protocol.
@@ -23,7 +24,7 @@ impl Received {
             && self.body.contains(&pattern.text)
     }
 
-    /// What the most specific pattern says about it. Of two that are alike, the later meaning counts.
+    /// What the most specific pattern says about it. Of two that are alike, the later one counts.
     pub(super) fn meaning(&self, config: &ClientConfig, kind: &str) -> Option<Meaning> {
         let applies = |meaning| match meaning {
             Meaning::NotDone | Meaning::Unknown => true,
@@ -34,7 +35,7 @@ impl Received {
         let found =
             config.meanings.iter().filter(|(pattern, it)| applies(*it) && self.matches(pattern));
         found
-            .max_by_key(|(pattern, _)| (!pattern.text.is_empty(), pattern.status.is_some()))
+            .max_by_key(|(pattern, _)| (pattern.text.len(), pattern.status.is_some()))
             .map(|(_, it)| *it)
     }
 
@@ -81,10 +82,12 @@ pub(super) fn extract<'a>(
 ) -> Result<Value, &'a str> {
     // A response that is no object or list is the value itself.
     let field = |name| match body {
-        Value::Object(_) | Value::Array(_) => find(body, config.field(name)),
+        Value::Object(_) | Value::Array(_) => {
+            find(body, &config.field(name).replace("{key}", call.text("key")))
+        }
         _ => Some(body),
     };
-    let text = |name| field(name).and_then(text_of).filter(|text| !text.is_empty());
+    let text = |name| field(name).and_then(text_of).filter(|text| !text.is_empty()).map(shorten);
     let integer = |name| field(name).and_then(integer_of).ok_or_else(|| config.field(name));
     Ok(match call.kind() {
         "read" if call.request["key"].is_string() => json!({ "value": text("value") }),
@@ -99,17 +102,28 @@ pub(super) fn extract<'a>(
             json!({ "messages": messages })
         }
         "read" => json!({ "balance": integer("balance")? }),
-        "take" => json!({ "task": text("task"), "taken": body }),
+        "take" => {
+            let task = text("task");
+            let is_ours = task.as_ref().is_some_and(|task| task.starts_with(TASK_PREFIX));
+            json!({ "task": task, "taken": is_ours.then_some(body) })
+        }
         "post" => json!({ "number": integer("number")? }),
         _ => json!({}),
     })
+}
+
+/// All that clients write is far shorter, so this changes no verdict.
+fn shorten(text: String) -> String {
+    text.chars().take(100).collect()
 }
 
 /// All objects that have both a number and a text.
 fn collect_messages(config: &ClientConfig, value: &Value, messages: &mut Vec<Value>) {
     let field = |name| value.get(config.field(name));
     match (field("number").and_then(integer_of), field("text").and_then(text_of)) {
-        (Some(number), Some(text)) => messages.push(json!({ "number": number, "text": text })),
+        (Some(number), Some(text)) => {
+            messages.push(json!({ "number": number, "text": shorten(text) }))
+        }
         _ => children(value).for_each(|child| collect_messages(config, child, messages)),
     }
 }
@@ -129,7 +143,8 @@ pub(super) fn text_of(value: &Value) -> Option<String> {
     match value {
         Value::Null => None,
         Value::String(text) => Some(text.clone()),
-        _ => Some(value.to_string()),
+        // Some languages write every number as a float.
+        _ => Some(value.to_string().trim_end_matches(".0").to_owned()),
     }
 }
 

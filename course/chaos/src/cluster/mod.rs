@@ -88,6 +88,7 @@ impl<'a> Cluster<'a> {
 
     /// Starts a node that is down. The error says why its command cannot be executed.
     pub(crate) fn start(&mut self, node: usize) -> Result<(), String> {
+        self.ports.wait_until_free(node);
         let own = &self.config.nodes[node];
         let fill = |text: &String| {
             template::fill(text, |name| self.value_of(node, name))
@@ -176,6 +177,14 @@ impl Drop for Cluster<'_> {
         self.kill(&(0..self.nodes.len()).collect::<Vec<_>>());
         self.nodes.iter_mut().for_each(|node| node.log.wait_for_end());
     }
+}
+
+/// Says how a process has ended, in a sentence without its subject.
+pub(crate) fn describe_exit(status: ExitStatus) -> String {
+    status.code().map_or_else(
+        || format!("has ended by {status}."),
+        |code| format!("has exited with the code {code}."),
+    )
 }
 
 /// A node that is not told a second port has one for both clients and peers.

@@ -7,6 +7,8 @@ use std::{
     hash::{BuildHasher, RandomState},
     io,
     net::{Ipv4Addr, TcpListener},
+    thread,
+    time::{Duration, Instant},
 };
 
 use crate::config::NODES_MAX;
@@ -35,6 +37,17 @@ impl Ports {
             let last = FIRST + BLOCK_COUNT * BLOCK_SIZE - 1;
             io::Error::other(format!("too many ports from {FIRST} to {last} are in use"))
         })
+    }
+
+    /// A node that a script has started may outlive that script for a moment, although both were killed.
+    pub(super) fn wait_until_free(&self, node: usize) {
+        let until = Instant::now() + Duration::from_secs(2);
+        for port in [self.for_clients(node), self.for_peers(node)] {
+            while TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_err() && Instant::now() < until
+            {
+                thread::sleep(Duration::from_millis(5));
+            }
+        }
     }
 
     /// Its last digit is the node's number.

@@ -93,6 +93,12 @@ impl ClientConfig {
         for text in client.hello.iter().chain(&client.path).chain(client.headers.values()) {
             check_request_placeholders(client, text, &[])?;
         }
+        if let Some(hello) = client.hello.first().filter(|_| client.reply.is_none()) {
+            return Err(at(
+                hello,
+                "With `hello`, add a pattern `reply` that tells a response from other messages.",
+            ));
+        }
         let plain = |text: &Text| text.get_ref().clone();
         Ok(Self {
             protocol,
@@ -211,7 +217,7 @@ fn check_template(
     if protocol == Protocol::Http && !is_http {
         return Err(at(
             text,
-            "Write a method and a path, and perhaps a body, as in \"PUT /kv/{key} {value}\".",
+            "Write a method and a path without a host, as in \"PUT /kv/{key} {value}\".",
         ));
     }
     if protocol == Protocol::Redis
@@ -260,7 +266,9 @@ fn read_meanings(client: &Client, protocol: Protocol) -> Checked<Vec<(Pattern, M
         (Meaning::Declined, &client.declined, vec![status(402)]),
     ] {
         let patterns = written.as_ref().map_or(Ok(default), patterns)?;
-        meanings.extend(patterns.into_iter().map(|pattern| (pattern, meaning)));
+        // The defaults come first, so that a written pattern overrides one that is alike.
+        let at = if written.is_some() { meanings.len() } else { 0 };
+        meanings.splice(at..at, patterns.into_iter().map(|pattern| (pattern, meaning)));
     }
     Ok(meanings)
 }

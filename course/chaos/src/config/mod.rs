@@ -183,7 +183,7 @@ fn read_nodes(file: &File) -> Checked<Vec<NodeConfig>> {
             env.insert(key.clone(), text);
         }
         let node = NodeConfig { command: words(command, &allowed)?, env };
-        if !node.uses("port") && !node.uses("address") {
+        if !["port", "address", "cluster"].into_iter().any(|name| node.uses(name)) {
             return Err(at(command, "The command or its `env` must tell the node its {port}."));
         }
         Ok(node)
@@ -203,9 +203,9 @@ fn explain(error: &toml::de::Error, text: &str) -> Mistake {
     let span = error.span().unwrap_or_default();
     let start = text[..span.start].rfind('\n').map_or(0, |end| end + 1);
     let line = text[start..].lines().next().unwrap_or_default();
-    let message = error.message().trim_end_matches('.').replace("field", "key");
+    let message = error.message().trim_end_matches('.').replace("unknown field", "unknown key");
     let advice = if message.starts_with("unknown key") {
-        " A key belongs to the last [table] above it."
+        " Words are joined by hyphens, and a key belongs to the last [table] above it."
     } else if line.contains(['“', '”', '‘', '’', '«', '\u{a0}']) {
         " This line has typographic quotes or a no-break space."
     } else if line.contains('\\') || line.contains("{\"") {

@@ -52,12 +52,17 @@ impl Trial<'_> {
             .unwrap_or(latest)
     }
 
+    /// When an episode stops waiting for the nodes. It leaves time for the repair and the review.
+    pub(super) fn takeover_deadline(&self) -> Instant {
+        let now = Instant::now();
+        now + TAKEOVER_WAIT_MAX
+            .min(self.deadline.saturating_duration_since(now + 2 * TAKEOVER_WAIT_MAX))
+    }
+
     /// Waits for a write that another node than these acknowledges. Returns false if none does soon.
     fn wait_for_write_elsewhere(&mut self, nodes: &[usize]) -> Step<bool> {
         let first = self.recorder.operations.len();
-        self.wait_until(Instant::now() + TAKEOVER_WAIT_MAX, |trial| {
-            trial.has_write_since(first, nodes)
-        })
+        self.wait_until(self.takeover_deadline(), |trial| trial.has_write_since(first, nodes))
     }
 
     /// Returns right after the next acknowledgement, which is the worst moment for a crash.

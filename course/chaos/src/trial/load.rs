@@ -6,12 +6,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-use runner::describe_exit;
 use serde_json::Value;
-use tester::language::Language;
 
 use super::{Step, Stop, Trial};
-use crate::{FaultKind, Outcome, Violation, config::node_name, log_excerpt, workloads::FollowUp};
+use crate::{
+    FaultKind, Outcome, Violation, cluster::describe_exit, config::node_name, log_excerpt,
+    workloads::FollowUp,
+};
 
 /// The most open requests at one node.
 const OPEN_MAX: usize = 80;
@@ -26,6 +27,7 @@ const LATENESS_MAX: Duration = Duration::from_millis(500);
 
 pub(super) struct Load {
     pub(super) is_on: bool,
+    is_read_only: bool,
     next_request: Instant,
     next_tick: Instant,
     /// What each node had sent and received at the latest ticks.
@@ -38,6 +40,7 @@ impl Load {
     pub(super) const fn new(now: Instant) -> Self {
         Self {
             is_on: false,
+            is_read_only: false,
             next_request: now,
             next_tick: now,
             traffic: VecDeque::new(),
@@ -54,6 +57,23 @@ impl Trial<'_> {
     pub(crate) fn wait_between(&mut self, ms_min: u64, ms_max: u64) -> Step {
         let ms = self.rng.between(ms_min, ms_max);
         self.wait(ms)
+    }
+
+    /// Sends only reads, until some have succeeded. A write would bring a new leader up to date, and so hide that it
+    /// serves reads too early.
+    pub(crate) fn read_without_writing(&mut self) -> Step {
+        if self.workload.recent_read(&mut self.rng).is_none() {
+            return Ok(());
+        }
+        let first = self.recorder.operations.len();
+        let has_read = |trial: &Self| {
+            trial.recorder.operations[first..].iter().filter(|it| it.result().is_some()).count()
+                >= 8
+        };
+        self.load.is_read_only = true;
+        self.wait_until(self.takeover_deadline(), has_read)?;
+        self.load.is_read_only = false;
+        Ok(())
     }
 
     /// Sends requests and records responses until a condition holds. Returns false if it does not by then.
@@ -99,7 +119,11 @@ impl Trial<'_> {
         self.load.next_request = now + Duration::from_micros(self.rng.below(2 * gap_us));
         let node = self.rng.below(count) as usize;
         if self.can_send(node, OPEN_MAX) {
-            for request in self.workload.requests(node, &mut self.rng) {
+            let requests = match self.load.is_read_only {
+                true => self.workload.recent_read(&mut self.rng).into_iter().collect(),
+                false => self.workload.requests(node, &mut self.rng),
+            };
+            for request in requests {
                 self.send(node, request);
             }
         }
@@ -184,7 +208,7 @@ impl Trial<'_> {
             return Err(Stop::Misconfigured(problem));
         }
         let Some((node, status)) = self.cluster.find_ended() else { return Ok(()) };
-        let (name, ended) = (node_name(node), describe_exit(status, Language::English));
+        let (name, ended) = (node_name(node), describe_exit(status));
         let lines = log_excerpt(self.folder, &name, Duration::MAX, 25);
         let is_in_use =
             lines.iter().any(|line| line.to_lowercase().contains("address already in use"));

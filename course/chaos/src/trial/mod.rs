@@ -9,30 +9,37 @@ mod faults;
 mod load;
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeSet, VecDeque},
     path::Path,
     time::{Duration, Instant},
 };
 
+use checker::{Consistency, SEQUENTIAL_OPERATIONS_MAX};
 use kernel::Rng;
 use runner::Process;
 use serde_json::json;
 
 use crate::{
-    Config, Fault, FaultKind, Outcome, Scenario, ScenarioReport, Verdict, Violation, clients,
+    Config, Fault, FaultKind, Operation, Outcome, Scenario, ScenarioReport, Verdict, Violation,
+    clients,
     cluster::{Cluster, can_find_senders},
     config::{Proxy, node_name},
     recorder::Recorder,
+    report::list_nodes,
     scenarios::Episode,
-    workloads::{self, Workload},
+    workloads::{self, Workload, WorkloadKind},
 };
 
 /// The time before the planned end at which no episode begins any more: for one episode, its repair and its review.
 const RESERVE: Duration = Duration::from_secs(12);
 /// The same for waiting at all.
 pub(crate) const FINAL_RESERVE: Duration = Duration::from_secs(2);
+/// How often a review must have asked in vain, before what it misses counts as lost.
+const IDLE_ROUNDS_MIN: usize = 20;
 /// How long the nodes may take to start, besides the time to recover.
 const START_TIME: Duration = Duration::from_secs(10);
+
+const NO_TRAFFIC: &str = "the nodes have sent nothing over TCP to the {address} of a peer";
 
 /// Why a trial does not go on.
 #[derive(Debug)]
@@ -84,7 +91,7 @@ impl<'a> Trial<'a> {
         let mut trial = Self {
             config,
             cluster,
-            recorder: Recorder::new(client, began, config.timeout),
+            recorder: Recorder::new(client, began, config),
             workload: workloads::create(config, &mut rng),
             rng,
             began,
@@ -130,7 +137,7 @@ impl<'a> Trial<'a> {
         };
         Ok(match checked {
             Ok(()) => Verdict::Passed,
-            Err(Stop::Violated(violation)) => Verdict::Violated(violation),
+            Err(Stop::Violated(violation)) => Verdict::Violated(self.with_doubt(violation)),
             Err(Stop::Undecided(reason)) => Verdict::Undecided(reason),
             Err(Stop::Skipped(reason)) => Verdict::Skipped(reason),
             Err(Stop::OutOfTime) => {
@@ -140,21 +147,37 @@ impl<'a> Trial<'a> {
         })
     }
 
+    /// Adds advice if a write that counts as acknowledged looks like a refusal.
+    fn with_doubt(&self, mut violation: Violation) -> Violation {
+        let is_doubtful = |operation: &Operation| {
+            let response = operation.response.to_lowercase();
+            operation.is_acknowledged_write()
+                && ["error", "false", "fail", "not "].iter().any(|it| response.contains(it))
+        };
+        if violation.evidence.iter().any(|index| is_doubtful(&self.recorder.operations[*index])) {
+            violation.summary +=
+                " If an acknowledgement below is really a refusal, add its text to `not-done`.";
+        }
+        violation
+    }
+
     fn play(&mut self, scenario: Scenario) -> Step {
         self.possible_episodes(scenario)?;
         self.warm_up()?;
-        let episodes = self.possible_episodes(scenario)?;
-        let mut deck = Vec::new();
+        let mut episodes = VecDeque::new();
         loop {
-            if deck.is_empty() {
-                deck.clone_from(&episodes);
-            }
-            let episode = deck.swap_remove(self.rng.below(deck.len() as u64) as usize);
+            let Some(episode) = episodes.pop_front() else {
+                episodes = self.possible_episodes(scenario)?.into();
+                continue;
+            };
             (episode.play)(self)?;
             self.recover()?;
             let reserve = RESERVE + self.config.lease;
-            let is_last =
-                scenario != Scenario::Random || Instant::now() + reserve >= self.planned_end;
+            let is_full = self.config.model == Consistency::Sequential
+                && self.recorder.operations.len() > SEQUENTIAL_OPERATIONS_MAX / 2;
+            let is_last = scenario != Scenario::Random
+                || is_full
+                || Instant::now() + reserve >= self.planned_end;
             self.review(is_last)?;
             if is_last {
                 return Ok(());
@@ -165,11 +188,20 @@ impl<'a> Trial<'a> {
     /// The episodes whose faults can be injected. The others leave a note.
     fn possible_episodes(&mut self, scenario: Scenario) -> Step<Vec<Episode>> {
         let (mut possible, mut reason) = (Vec::new(), "it needs more nodes".to_owned());
-        for episode in
-            scenario.episodes().into_iter().filter(|it| it.nodes_min <= self.config.nodes.len())
+        for episode in scenario
+            .episodes(&mut self.rng)
+            .into_iter()
+            .filter(|it| it.nodes_min <= self.config.nodes.len())
         {
             match episode.needs.iter().find_map(|kind| Some((kind, self.obstacle(*kind)?))) {
                 None => possible.push(episode),
+                // Most likely the nodes have found each other without the proxies.
+                Some((_, NO_TRAFFIC)) if scenario != Scenario::Random => {
+                    return Err(Stop::Undecided(format!(
+                        "No link can be cut, because {NO_TRAFFIC}. Let them use these, or leave \"partition\" out of \
+                         `faults`."
+                    )));
+                }
                 Some((kind, obstacle)) => {
                     reason = format!("no {}: {obstacle}", kind.name());
                     if scenario == Scenario::Random && self.config.faults.contains(kind) {
@@ -186,7 +218,11 @@ impl<'a> Trial<'a> {
 
     /// Why a fault cannot be injected.
     fn obstacle(&self, kind: FaultKind) -> Option<&'static str> {
-        let needs_proxy = matches!(kind, FaultKind::Partition | FaultKind::Delay);
+        // Only the clients of these workloads gain anything from a lost response of their own.
+        let loses_own =
+            matches!(self.config.workload, WorkloadKind::Queue | WorkloadKind::Payments);
+        let needs_proxy = matches!(kind, FaultKind::Partition | FaultKind::Delay)
+            || (kind == FaultKind::LoseResponse && !loses_own);
         let has_traffic =
             || (0..self.config.nodes.len()).any(|node| self.cluster.network.passed_bytes(node) > 0);
         if !self.config.faults.contains(&kind) {
@@ -198,7 +234,7 @@ impl<'a> Trial<'a> {
                 "with proxy = \"node\", this system does not tell which node has opened a connection",
             )
         } else if needs_proxy && self.is_warm && !has_traffic() {
-            Some("the nodes have sent nothing over TCP to the addresses in {peers} or {cluster}")
+            Some(NO_TRAFFIC)
         } else {
             None
         }
@@ -227,19 +263,7 @@ impl<'a> Trial<'a> {
             }
         }
         self.load.is_on = true;
-        let has_started = |trial: &Self| {
-            let has_listened = |node: &usize| {
-                let mut ended = trial.recorder.operations.iter().filter(|it| it.ended.is_some());
-                ended.any(|it| it.node == *node && !it.response.contains(clients::NOT_LISTENING))
-            };
-            trial.has_write_since(0, &[]) && nodes.iter().all(has_listened)
-        };
-        if !self.wait_until(until, has_started)? {
-            let has_write = self.has_write_since(0, &[]);
-            let what =
-                if has_write { "Not all nodes have started" } else { "No write was acknowledged" };
-            return Err(self.undecided(what, limit, 0));
-        }
+        self.wait_for_service("Since the start", 0, limit)?;
         self.is_warm = true;
         self.wait(500)
     }
@@ -249,15 +273,30 @@ impl<'a> Trial<'a> {
         self.heal();
         self.resume();
         self.restart(&self.all_but(&[]))?;
-        let (first, limit) = (self.recorder.operations.len(), self.config.recovery);
-        if !self.wait_until(Instant::now() + limit, |trial| trial.has_write_since(first, &[]))? {
-            return Err(self.undecided(
-                "After the repair, no write was acknowledged",
-                limit,
-                first,
-            ));
-        }
+        self.wait_for_service(
+            "After the repair",
+            self.recorder.operations.len(),
+            self.config.recovery,
+        )?;
         self.wait(300)
+    }
+
+    /// Waits until a write is acknowledged and every node has responded somehow, from the operation `first` on.
+    fn wait_for_service(&mut self, since: &str, first: usize, limit: Duration) -> Step {
+        let silent_nodes = |trial: &Self| {
+            let responses = trial.recorder.operations[first..].iter().filter(|it| it.is_answered);
+            trial.all_but(&responses.map(|it| it.asked).collect::<Vec<_>>())
+        };
+        let serves =
+            |trial: &Self| trial.has_write_since(first, &[]) && silent_nodes(trial).is_empty();
+        if self.wait_until(Instant::now() + limit, serves)? {
+            return Ok(());
+        }
+        let what = match silent_nodes(self) {
+            silent if silent.is_empty() => "no write was acknowledged".to_owned(),
+            silent => format!("no response has come from {}", list_nodes(&silent)),
+        };
+        Err(self.undecided(&format!("{since}, {what}"), limit, first))
     }
 
     /// Reads back what was written, and checks the history.
@@ -270,14 +309,22 @@ impl<'a> Trial<'a> {
         self.workload.begin_review(self.recorder.operations.len(), is_last);
         let (first, limit) =
             (self.recorder.operations.len(), self.config.recovery + self.config.lease);
-        let began = Instant::now();
-        let mut requests = self.workload.review();
-        while !requests.is_empty() && began.elapsed() < limit {
+        let (began, mut requests) = (Instant::now(), self.workload.review());
+        // The time counts from the last progress, so a review that is merely slow misses nothing.
+        let (mut progress, mut progress_at, mut idle_rounds) = (self.workload.progress(), began, 0);
+        while !requests.is_empty() && progress_at.elapsed() < limit && began.elapsed() < 3 * limit {
             self.send_all(requests)?;
-            requests = self.workload.review();
+            (requests, idle_rounds) = (self.workload.review(), idle_rounds + 1);
+            if self.workload.progress() != progress {
+                (progress, progress_at, idle_rounds) =
+                    (self.workload.progress(), Instant::now(), 0);
+            }
             self.wait(if requests.is_empty() { 0 } else { 40 })?;
         }
-        let is_overdue = !requests.is_empty() && self.was_responsive_since(began + limit / 2);
+        let is_overdue = !requests.is_empty()
+            && progress_at.elapsed() >= limit
+            && idle_rounds >= IDLE_ROUNDS_MIN
+            && self.was_responsive_since(progress_at + limit / 2);
         self.check(is_overdue)?;
         if !requests.is_empty() {
             return Err(self.undecided(
@@ -301,8 +348,10 @@ impl<'a> Trial<'a> {
         let ended =
             || self.recorder.operations[first..].iter().rev().filter(|it| it.ended.is_some());
         let latest = |node: usize| {
-            let failed =
-                ended().find(|it| it.node == node && !matches!(it.outcome, Outcome::Done(_)));
+            let failed = ended()
+                .filter(|it| it.node == node)
+                .take(10)
+                .find(|it| !matches!(it.outcome, Outcome::Done(_)));
             let operation = failed.or_else(|| ended().find(|it| it.node == node))?;
             Some(format!(
                 "\n  {}: {} ({})",

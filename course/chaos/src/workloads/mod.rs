@@ -17,6 +17,8 @@ use crate::{
     trial::{Step, Stop},
 };
 
+/// How the name of each task begins.
+pub(crate) const TASK_PREFIX: &str = "task-";
 /// What a search for an order of the operations may take.
 pub const CHECKER_LIMITS: Limits = Limits { steps_max: 2_000_000, memory_bytes_max: 32 << 20 };
 
@@ -61,6 +63,11 @@ pub(crate) trait Workload {
     /// The next requests for a node, which are sent at the same moment.
     fn requests(&mut self, node: usize, rng: &mut Rng) -> Vec<Value>;
 
+    /// A read of something that was written lately, if reads must be up to date.
+    fn recent_read(&self, _rng: &mut Rng) -> Option<Value> {
+        None
+    }
+
     /// True if losing the response to this request tests something.
     fn may_lose(&self, _request: &Value) -> bool {
         false
@@ -74,6 +81,9 @@ pub(crate) trait Workload {
 
     /// The next requests of the review, with their nodes. There are none when it is complete.
     fn review(&mut self) -> Vec<(usize, Value)>;
+
+    /// A number that changes for as long as the review gets anywhere.
+    fn progress(&self) -> u64;
 
     fn check(&self, operations: &[Operation], circumstances: Circumstances) -> Step;
 
@@ -170,7 +180,6 @@ mod tests {
         let mut rng = Rng::new(1);
         let mut workload = create(&Config::parse(&text, Path::new(".")).unwrap(), &mut rng);
         (0..20).for_each(|_| drop(workload.requests(0, &mut rng)));
-        workload.begin_review(0, true);
         let mut operations = Vec::new();
         for (index, (request, result)) in steps.iter().cloned().enumerate() {
             let (began, positions) =
@@ -179,6 +188,8 @@ mod tests {
             operations.push(Operation {
                 client: 1,
                 node: 0,
+                asked: 0,
+                is_answered: true,
                 request,
                 outcome,
                 response,
@@ -186,6 +197,9 @@ mod tests {
                 ended,
                 positions,
             });
+            if index == 2 {
+                workload.begin_review(index, true);
+            }
             workload.observe(index, &operations[index], &mut rng);
         }
         [false, true].map(|is_overdue| {
@@ -202,16 +216,16 @@ mod tests {
     #[test]
     fn a_task_is_lost_only_when_it_is_overdue_and_must_not_come_twice() {
         let put = |task| (json!({ "type": "put", "task": task }), json!({}));
-        let take = (json!({ "type": "take" }), json!({ "task": "a" }));
-        let complete = (json!({ "type": "complete", "task": "a" }), json!({}));
+        let take = (json!({ "type": "take" }), json!({ "task": "task-a" }));
+        let complete = (json!({ "type": "complete", "task": "task-a" }), json!({}));
         let rules = |lease, steps: &[_]| {
             broken_rules(&format!("workload = 'queue'\nlease = '{lease}'"), steps)
         };
-        let done = [put("a"), take.clone(), take.clone(), complete];
+        let done = [put("task-a"), take.clone(), take.clone(), complete];
         assert_eq!(rules("1s", &done), [None; 2]);
         assert_eq!(rules("5s", &done), [Some("two-holders"); 2]);
         assert_eq!(rules("1s", &done[..2]), [None, Some("lost-task")]);
-        assert_eq!(rules("1s", &[&done[..], &[put("b")]].concat()), [None, Some("lost-task")]);
+        assert_eq!(rules("1s", &[&done[..], &[put("task-b")]].concat()), [None, Some("lost-task")]);
         assert_eq!(rules("1s", &[&done[..], &[take]].concat()), [Some("delivered-after-end"); 2]);
     }
 

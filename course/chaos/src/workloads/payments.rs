@@ -1,5 +1,7 @@
 //! Payments: clients pay from one account, and repeat a payment until they know its result. Each must count once.
 
+use std::collections::BTreeMap;
+
 use checker::accounting::{
     AccountRecords, Card, Order, OrderStatus, Payment as Charge, check_accounts,
 };
@@ -27,9 +29,9 @@ struct Payment {
 pub(super) struct Payments {
     node_count: usize,
     payments: Vec<Payment>,
-    /// The first and the final balance, each with the index of its read.
+    /// The first balance, and the final one at each node, with the indexes of their reads.
     first: Option<(usize, i64)>,
-    last: Option<(usize, i64)>,
+    last: BTreeMap<usize, (usize, i64)>,
     is_in_last_review: bool,
 }
 
@@ -43,7 +45,13 @@ fn pay(number: usize) -> Value {
 
 impl Payments {
     pub(super) const fn new(node_count: usize) -> Self {
-        Self { node_count, payments: Vec::new(), first: None, last: None, is_in_last_review: false }
+        Self {
+            node_count,
+            payments: Vec::new(),
+            first: None,
+            last: BTreeMap::new(),
+            is_in_last_review: false,
+        }
     }
 
     fn unresolved(&self) -> impl Iterator<Item = usize> {
@@ -51,10 +59,16 @@ impl Payments {
         numbered.filter(|(_, it)| it.may_be_paid && it.is_paid.is_none()).map(|(number, _)| number)
     }
 
-    /// By how much the balance has changed, in either direction, and the sum of all that was paid.
-    fn totals(&self) -> Option<(u64, u64)> {
+    fn paid(&self) -> u64 {
         let paid = self.payments.iter().enumerate().filter(|(_, it)| it.is_paid == Some(true));
-        Some((self.first?.1.abs_diff(self.last?.1), paid.map(|(number, _)| amount(number)).sum()))
+        paid.map(|(number, _)| amount(number)).sum()
+    }
+
+    /// By how much the balance has changed at each node, in either direction, with the indexes of the two reads.
+    fn changes(&self) -> impl Iterator<Item = (u64, [usize; 2])> {
+        self.last.values().filter_map(|(read, last)| {
+            self.first.map(|(first_read, first)| (first.abs_diff(*last), [first_read, *read]))
+        })
     }
 
     fn records(&self, change: u64) -> AccountRecords {
@@ -94,8 +108,10 @@ impl Workload for Payments {
 
     fn observe(&mut self, index: usize, operation: &Operation, rng: &mut Rng) -> Option<FollowUp> {
         if let Some(balance) = operation.result().and_then(|result| result["balance"].as_i64()) {
-            *if self.first.is_none() { &mut self.first } else { &mut self.last } =
-                Some((index, balance));
+            match self.first {
+                None => self.first = Some((index, balance)),
+                Some(_) => drop(self.last.insert(operation.node, (index, balance))),
+            }
         }
         let number: usize = operation.text("payment").strip_prefix('p')?.parse().ok()?;
         let payment = &mut self.payments[number];
@@ -116,13 +132,20 @@ impl Workload for Payments {
     fn review(&mut self) -> Vec<(usize, Value)> {
         let mut requests: Vec<Value> = self.unresolved().map(pay).collect();
         // A balance may lag behind the payments, but is never ahead of them.
-        if requests.is_empty() && self.totals().is_none_or(|(change, paid)| change < paid) {
+        if requests.is_empty()
+            && self.changes().min().is_none_or(|(change, _)| change < self.paid())
+        {
             requests.push(json!({ "type": "read" }));
         }
         let to_all = requests
             .into_iter()
             .flat_map(|it| (0..self.node_count).map(move |node| (node, it.clone())));
         to_all.filter(|_| self.is_in_last_review).collect()
+    }
+
+    fn progress(&self) -> u64 {
+        self.changes()
+            .fold(self.unresolved().count() as u64, |sum, (change, _)| sum.wrapping_add(change))
     }
 
     fn check(
@@ -144,15 +167,17 @@ impl Workload for Payments {
                 );
             }
         }
-        let Some((change, paid)) =
-            self.totals().filter(|(change, paid)| change > paid || is_overdue)
+        let paid = self.paid();
+        let too_large = self.changes().max().filter(|(change, _)| *change > paid);
+        let Some((change, balances)) =
+            too_large.or_else(|| self.changes().min().filter(|_| is_overdue))
         else {
             return Ok(());
         };
         if check_accounts(&self.records(change), &[], true).is_none() {
             return Ok(());
         }
-        let balances = self.first.iter().chain(&self.last).map(|(index, _)| *index);
+        let balances = balances.into_iter();
         let totals = format!(
             "the balance has changed by {change}, but the acknowledged payments add up to {paid}"
         );

@@ -9,13 +9,19 @@ use checker::queue::{Delivery, QueueInput, QueueOutput, Rule, TakenTask, Task, c
 use kernel::Rng;
 use serde_json::{Value, json};
 
-use super::{Circumstances, FollowUp, Workload, convert_history, require_read_back, violation};
-use crate::{Operation, Outcome, trial::Step};
+use super::{
+    Circumstances, FollowUp, TASK_PREFIX, Workload, convert_history, require_read_back, violation,
+};
+use crate::{
+    Operation, Outcome,
+    trial::{Step, Stop},
+};
 
 pub(super) struct Queue {
     node_count: usize,
     lease: Duration,
     task_count: u64,
+    delivery_count: u64,
     accepted: BTreeSet<String>,
     /// The tasks that were completed, or may have been.
     completed: BTreeSet<String>,
@@ -25,7 +31,15 @@ pub(super) struct Queue {
 impl Queue {
     pub(super) fn new(node_count: usize, lease: Duration) -> Self {
         let (accepted, completed) = (BTreeSet::new(), BTreeSet::new());
-        Self { node_count, lease, task_count: 0, accepted, completed, is_draining: false }
+        Self {
+            node_count,
+            lease,
+            task_count: 0,
+            delivery_count: 0,
+            accepted,
+            completed,
+            is_draining: false,
+        }
     }
 
     /// Two deliveries of a task within one lease. After a fault that is allowed, since leases need not be durable.
@@ -45,11 +59,35 @@ fn taken(operation: &Operation) -> Option<&str> {
     operation.result()?["task"].as_str()
 }
 
+/// Stops if an empty queue is taken for a task, or if no task can be completed.
+fn check_configuration(operations: &[Operation]) -> Step {
+    if let Some(take) =
+        operations.iter().find(|it| taken(it).is_some_and(|task| !task.starts_with(TASK_PREFIX)))
+    {
+        return Err(Stop::Misconfigured(format!(
+            "A `take` got this response:\n  {}\nIf it means that there is no task, add its status or a part of its \
+             text to `missing` in [client].",
+            take.response
+        )));
+    }
+    let completions = || operations.iter().filter(|it| it.kind() == "complete" && it.is_answered);
+    let Some(last) = completions().nth(9).filter(|_| completions().all(|it| it.result().is_none()))
+    else {
+        return Ok(());
+    };
+    Err(Stop::Undecided(format!(
+        "No `complete` has succeeded. Check that request. One response:\n  {}",
+        last.response
+    )))
+}
+
 impl Workload for Queue {
     fn requests(&mut self, _: usize, rng: &mut Rng) -> Vec<Value> {
         if rng.ratio(2, 5) {
             self.task_count += 1;
-            return vec![json!({ "type": "put", "task": format!("task-{}", self.task_count) })];
+            return vec![
+                json!({ "type": "put", "task": format!("{TASK_PREFIX}{}", self.task_count) }),
+            ];
         }
         vec![json!({ "type": "take" }); if rng.ratio(1, 8) { 2 } else { 1 }]
     }
@@ -65,6 +103,7 @@ impl Workload for Queue {
             ("complete", Outcome::Done(_) | Outcome::Unknown) => drop(self.completed.insert(task)),
             _ => {}
         }
+        self.delivery_count += u64::from(taken(operation).is_some());
         let task = taken(operation).filter(|_| self.is_draining || rng.ratio(9, 10))?;
         let request =
             json!({ "type": "complete", "task": task, "taken": operation.result()?["taken"] });
@@ -82,6 +121,10 @@ impl Workload for Queue {
         (0..self.node_count).flat_map(takes).collect()
     }
 
+    fn progress(&self) -> u64 {
+        self.delivery_count
+    }
+
     fn check(
         &self,
         operations: &[Operation],
@@ -90,6 +133,7 @@ impl Workload for Queue {
         let has_read_back =
             operations.iter().filter_map(taken).any(|task| self.accepted.contains(task));
         require_read_back(has_read_back, operations, ("take", "task"))?;
+        check_configuration(operations)?;
         if let Some(evidence) = self.find_two_holders(operations, first_fault) {
             return violation(
                 "two-holders",

@@ -43,6 +43,8 @@ pub(super) struct Registers {
     prefix: String,
     keys: Vec<Key>,
     hot: usize,
+    /// The nodes that have served a read.
+    readable: BTreeSet<usize>,
     last_value: u64,
     review_first: usize,
     review_rounds: usize,
@@ -59,6 +61,7 @@ impl Registers {
             prefix: (0..3).map(|_| char::from(b'a' + rng.below(26) as u8)).collect(),
             keys: vec![Key::default(), Key::default()],
             hot: 1,
+            readable: BTreeSet::new(),
             last_value: 1000,
             review_first: usize::MAX,
             review_rounds: 0,
@@ -90,7 +93,9 @@ impl Registers {
         let values: BTreeSet<_> = key.reviewed.values().map(|(_, value)| value).collect();
         match self.model {
             Consistency::Eventual => {
-                values.len() == 1 && !(key.is_acknowledged && values.contains(&None))
+                values.len() == 1
+                    && key.reviewed.len() == self.readable.len()
+                    && !(key.is_acknowledged && values.contains(&None))
             }
             _ => !values.is_empty(),
         }
@@ -171,11 +176,19 @@ impl Workload for Registers {
         }
     }
 
+    fn recent_read(&self, rng: &mut Rng) -> Option<Value> {
+        let written = self.keys.iter().enumerate().rev().filter(|(_, key)| key.is_acknowledged);
+        let latest: Vec<usize> =
+            written.map(|(number, _)| number).take(RECENT_KEYS as usize).collect();
+        Some(self.read(rng.pick(&latest).copied().unwrap_or(self.hot)))
+    }
+
     fn observe(&mut self, index: usize, operation: &Operation, rng: &mut Rng) -> Option<FollowUp> {
         let number: usize = operation.text("key").strip_prefix(&self.prefix)?.parse().ok()?;
         let key = &mut self.keys[number];
         operation.result()?;
         if operation.kind() == "read" {
+            self.readable.insert(operation.node);
             let value = found(operation).map(str::to_owned);
             if index >= self.review_first && self.unreviewed.contains(&number) {
                 key.reviewed.insert(operation.node, (index, value.clone()));
@@ -216,6 +229,10 @@ impl Workload for Registers {
             requests.extend(nodes.map(|node| (node, self.read(key))));
         }
         requests
+    }
+
+    fn progress(&self) -> u64 {
+        self.unreviewed.len() as u64
     }
 
     fn check(

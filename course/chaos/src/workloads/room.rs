@@ -26,11 +26,21 @@ pub(super) struct Room {
     post_count: u64,
     /// The highest number that a post has got, and the index of that operation.
     highest: (u64, usize),
+    /// The same when the last review began.
+    target: (u64, usize),
+    review_rounds: usize,
 }
 
 impl Room {
     pub(super) fn new(node_count: usize) -> Self {
-        let mut room = Self { node_count, readers: Vec::new(), post_count: 0, highest: (0, 0) };
+        let mut room = Self {
+            node_count,
+            readers: Vec::new(),
+            post_count: 0,
+            highest: (0, 0),
+            target: (0, 0),
+            review_rounds: 0,
+        };
         room.add_readers();
         room
     }
@@ -50,11 +60,16 @@ impl Room {
         json!({ "type": "read", "after": self.readers[reader].after, "reader": reader })
     }
 
+    fn post(&mut self) -> Value {
+        self.post_count += 1;
+        json!({ "type": "post", "id": self.post_count, "text": format!("message-{}", self.post_count) })
+    }
+
     /// The readers of the last review that do not have all messages yet.
     fn behind(&self) -> Vec<usize> {
         let late = self.node_count..self.readers.len();
         let is_any_served = late.clone().any(|it| self.readers[it].is_served);
-        let is_behind = |it: &Reader| it.after < self.highest.0 && (it.is_served || !is_any_served);
+        let is_behind = |it: &Reader| it.after < self.target.0 && (it.is_served || !is_any_served);
         late.filter(|reader| is_behind(&self.readers[*reader])).collect()
     }
 }
@@ -77,10 +92,7 @@ impl Workload for Room {
         if rng.ratio(3, 5) {
             return if self.readers[node].is_reading { Vec::new() } else { vec![self.read(node)] };
         }
-        self.post_count += 1;
-        vec![
-            json!({ "type": "post", "id": self.post_count, "text": format!("message-{}", self.post_count) }),
-        ]
+        vec![self.post()]
     }
 
     fn observe(&mut self, index: usize, operation: &Operation, _: &mut Rng) -> Option<FollowUp> {
@@ -94,15 +106,25 @@ impl Workload for Room {
 
     fn begin_review(&mut self, _: usize, is_last: bool) {
         if is_last {
+            self.target = self.highest;
             self.add_readers();
         }
     }
 
     fn review(&mut self) -> Vec<(usize, Value)> {
-        self.behind()
-            .into_iter()
-            .map(|reader| (self.readers[reader].node, self.read(reader)))
-            .collect()
+        let mut requests = Vec::new();
+        for reader in self.behind() {
+            let node = self.readers[reader].node;
+            requests.push((node, self.read(reader)));
+            // A connection on which nothing is pushed may belong to a node that hangs. A post shows whether it does.
+            requests.extend((self.review_rounds % 10 == 9).then(|| (node, self.post())));
+        }
+        self.review_rounds += usize::from(!requests.is_empty());
+        requests
+    }
+
+    fn progress(&self) -> u64 {
+        self.readers.iter().map(|reader| reader.after.min(self.target.0)).sum()
     }
 
     fn check(
@@ -148,7 +170,7 @@ impl Workload for Room {
         let post = operations
             .iter()
             .position(|it| posted_number(it) == Some(missed))
-            .unwrap_or(self.highest.1);
+            .unwrap_or(self.target.1);
         let evidence = last_read.into_iter().chain([post]).collect();
         violation("lost-message", "An acknowledged message has never reached a reader.", evidence)
     }
