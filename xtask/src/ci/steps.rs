@@ -156,11 +156,12 @@ pub(super) const STEPS: &[Step] = &[
     Step { name: "package", holds: "wheel, npm packages, archive, .deb and `cargo install` give a program that works",
         levels: FULL, lane: Clusters, after: &[TEST, TOOLS, "release"], needs: package::needs,
         work: Check(package::check) },
+    // At the lowest priority, its Python programs would wait for a processor beyond the harness's timeout.
+    Step { name: "lab-mutants", holds: "every fifth mutant of a lab's solution is rejected, or is listed as correct",
+        levels: FULL, lane: Clusters, after: &[TEST, TOOLS], needs: nextest::needs, work: Tests(long::lab_mutants) },
 
     Step { name: "models", holds: "long simulations and models find no bug, and every built-in mutant is caught",
         levels: FULL, lane: Idle, after: &[TEST, TOOLS], needs: long::needs_models, work: Tests(long::models) },
-    Step { name: "lab-mutants", holds: "every fifth mutant of a lab's solution is rejected, or is listed as correct",
-        levels: FULL, lane: Idle, after: &[TEST, TOOLS], needs: nextest::needs, work: Tests(long::lab_mutants) },
     Step { name: "seeds", holds: "fixed seeds find no bug, and give the same runs in two builds",
         levels: FULL, lane: Idle, after: &[TEST, TOOLS, "release"], needs: release::needs,
         work: Check(simulate::seeds) },
