@@ -91,7 +91,7 @@ impl Verification {
         self.programs.push((label, Sources::new(code_language, solution), Expected::Passes));
         if has_task {
             let label =
-                translate!(language, "the starter in {name}", "le programme de départ en {name}");
+                translate!(language, "the starter in {name}", "le code de départ en {name}");
             let expected = Expected::FailsAsStarter(lab.starter_failure.clone());
             self.programs.push((label, Sources::new(code_language, starter), expected));
         }
@@ -167,7 +167,7 @@ impl Expected {
                     language,
                     "A starter must fail. Put the code that learners write between the marks <{name}> and </{name}>, \
                      or add scenes or runs that need it.",
-                    "Un programme de départ doit échouer. Placez le code à écrire entre les marques <{name}> et \
+                    "Un code de départ doit échouer. Placez le code à écrire entre les marques <{name}> et \
                      </{name}>, ou ajoutez des scènes ou des exécutions qui en ont besoin."
                 )
             }),

@@ -53,7 +53,7 @@ impl Reason {
     const fn text(self) -> [&'static str; 2] {
         match self {
             Self::Solution => ["our solution", "notre solution"],
-            Self::Starter => ["the unchanged starter", "le programme de départ inchangé"],
+            Self::Starter => ["the unchanged starter", "le code de départ inchangé"],
             Self::OtherLab => ["for another lab", "pour un autre TP"],
             Self::Copy => ["a copy", "une copie"],
             Self::BesideMain => ["`main` comes first", "`main` passe avant"],

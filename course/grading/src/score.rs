@@ -49,7 +49,7 @@ impl Scorer {
         let (score, note) = if origin.is_unchanged {
             (
                 Some(0),
-                note(["It is the unchanged starter.", "C'est le programme de départ, inchangé."]),
+                note(["It is the unchanged starter.", "C'est le code de départ, inchangé."]),
             )
         } else if result.passed {
             (Some(100), None)
@@ -60,7 +60,7 @@ impl Scorer {
         } else {
             let only_whole = [
                 "The starter fails no scene, so only the whole check gives points.",
-                "Le programme de départ réussit chaque scène : seule toute la vérification rapporte des points.",
+                "Le code de départ réussit chaque scène : seule toute la vérification rapporte des points.",
             ];
             (Some(0), note(only_whole))
         };
@@ -68,7 +68,7 @@ impl Scorer {
         if origin.version == Version::ShortStarter {
             row.add_note(language.choose([
                 "It has begun with the short starter, in which most code is ready-made.",
-                "Il part du programme de départ court, dont presque tout le code est fourni.",
+                "Il part du code de départ court, dont presque tout le code est fourni.",
             ]));
         }
         Ok(row)
@@ -84,7 +84,7 @@ impl Scorer {
             translate!(
                 language,
                 "A score needs the result of the starter, which cannot be checked. {reason}",
-                "Une note exige le résultat du programme de départ, qui ne peut pas être vérifié. {reason}"
+                "Une note exige le résultat du code de départ, qui ne peut pas être vérifié. {reason}"
             )
         })?;
         starters.push((origin, passed.clone()));

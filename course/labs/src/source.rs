@@ -31,7 +31,7 @@ pub enum Version {
 /// The last line of a short starter's header, in English and in French.
 const SHORT_NOTE: [&str; 2] = [
     "This is the short starter: all other code is ready-made.",
-    "Ceci est le programme de départ court : tout le reste du code est fourni.",
+    "Ceci est le code de départ court : tout le reste du code est fourni.",
 ];
 
 /// The solutions of a lab with their marks. It has at least one.

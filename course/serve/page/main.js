@@ -14,7 +14,7 @@ const REFRESH_MS = 1000;
 /** The clients, each with the labs for which the page opens with it. The last one is for all other programs. */
 const CLIENTS = [
   { name: "queue", title: say("Queue", "File"), labs: /queue$/, make: queue },
-  { name: "store", title: say("Store", "Stockage"), labs: /^(one-node|shards|primary-|quorums|raft-)/, make: store },
+  { name: "store", title: say("Store", "Base"), labs: /^(one-node|shards|primary-|quorums|raft-)/, make: store },
   { name: "chat", title: "Chat", labs: /^room$/, make: chat },
   { name: "shop", title: say("Shop and bank", "Boutique et banque"), labs: /^(shop|bank)$/, make: shop },
   { name: "requests", title: say("Any request", "Requête libre"), labs: /^/, make: requests },

@@ -9,7 +9,7 @@ export function store() {
   const value = ["value", say("Value", "Valeur"), say("blue", "bleu")];
   const change = [["from", say("Expected", "Attendue")], ["to", say("New value", "Nouvelle valeur")]];
   const content = [
-    element("h2", {}, say("Key/value store", "Stockage clé-valeur")),
+    element("h2", {}, say("Key/value store", "Base clé-valeur")),
     form("write", [key, value], say("Write", "Écrire"), ([key, value]) => ask("write", { key, value })),
     form("read", [key], say("Read", "Lire"), ([key]) => ask("read", { key })),
     form("cas", [key, ...change], "Compare-and-set", ([key, from, to]) => ask("cas", { key, from, to })),

@@ -202,7 +202,7 @@ const FRENCH = {
   key: { dot: "message en route, envoyé par le nœud n",
     follower: "suiveur", leader: "leader", "timed-out": "va lancer une élection",
     "pre-candidate": "pré-candidat : demande s'il gagnerait", candidate: "candidat", paused: "suspendu",
-    "log-damaged": "journal endommagé", down: "en panne", stale: "copie périmée : il existe plus récent",
+    "log-damaged": "journal endommagé", down: "en panne", stale: "copie périmée : une autre est plus récente",
     timer: "ce qui reste de son délai d'élection", replica: "réplica : stocke la clé", siblings: "a deux valeurs",
     hint: "garde la valeur pour un autre nœud", placement: "mène à un réplica", "runs-lookup": "cherche la clé",
     asked: "interrogé", answered: "a répondu", silent: "ne répond pas", "has-values": "stocke la valeur",

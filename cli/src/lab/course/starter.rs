@@ -119,7 +119,7 @@ impl NewOptions {
         if self.short && !lab.has_short_starter() {
             let text = [
                 "This lab has no short starter. Leave out --short.",
-                "Ce TP n'a pas de programme de départ court. Retirez --short.",
+                "Ce TP n'a pas de code de départ court. Retirez --short.",
             ];
             return Err(language.choose(text).to_owned().into());
         }
@@ -152,7 +152,7 @@ impl NewOptions {
                 language,
                 "\nThe starter has our solution of the lab before. To continue from yours instead:\n  \
                  archipel lab new {name} --from {main} --dir {path}",
-                "\nLe programme de départ contient notre solution du TP précédent. Pour partir plutôt de la \
+                "\nLe code de départ contient notre solution du TP précédent. Pour partir plutôt de la \
                  vôtre :\n  archipel lab new {name} --from {main} --dir {path}"
             ));
         }
@@ -213,7 +213,7 @@ pub(super) fn begin(
         translate!(
             language,
             "{heading}\nThe starter is {main}.",
-            "{heading}\nLe programme de départ est {main}."
+            "{heading}\nLe code de départ est {main}."
         )
     };
     let Some(earlier) = earlier else {

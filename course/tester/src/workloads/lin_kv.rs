@@ -361,7 +361,7 @@ fn explain(
             language,
             "The store must behave like a single copy: each request takes effect at one moment between its start \
              and its reply (linearizability).",
-            "Le stockage doit se comporter comme une copie unique : chaque requête prend effet à un instant situé \
+            "La base doit se comporter comme une copie unique : chaque requête prend effet à un instant situé \
              entre son début et sa réponse (linéarisabilité)."
         ),
         summary,
