@@ -47,10 +47,7 @@ impl Scorer {
         let language = self.plan.language;
         let note = |texts| Some(language.choose(texts).to_owned());
         let (score, note) = if origin.is_unchanged {
-            (
-                Some(0),
-                note(["It is the unchanged starter.", "C'est le code de départ, inchangé."]),
-            )
+            (Some(0), note(["It is the unchanged starter.", "C'est le code de départ, inchangé."]))
         } else if result.passed {
             (Some(100), None)
         } else if result.failure.is_none() || result.environment_error.is_some() {

@@ -122,7 +122,7 @@ fn collect_messages(config: &ClientConfig, value: &Value, messages: &mut Vec<Val
     let field = |name| value.get(config.field(name));
     match (field("number").and_then(integer_of), field("text").and_then(text_of)) {
         (Some(number), Some(text)) => {
-            messages.push(json!({ "number": number, "text": shorten(text) }))
+            messages.push(json!({ "number": number, "text": shorten(text) }));
         }
         _ => children(value).for_each(|child| collect_messages(config, child, messages)),
     }
