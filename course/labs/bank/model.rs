@@ -74,10 +74,6 @@ struct Order {
 }
 
 impl Order {
-    fn last_payment(&self) -> Option<usize> {
-        self.payments.last().copied()
-    }
-
     fn events(&self) -> impl Iterator<Item = usize> {
         self.payments.first().copied().into_iter().chain(self.reported.map(|(_, event)| event))
     }
@@ -131,30 +127,18 @@ impl Bank {
     fn explain_decision(&self, at: &Moment, request: &Request, possible: &[&str]) -> RuleViolation {
         let order = &self.orders[order_of(&request.body)];
         let status = possible.join(at.language.choose(["\" or \"", "\" ou \""]));
-        let is_reason =
-            |balance: &i64| status == if order.amount <= *balance { "paid" } else { "declined" };
+        // A cancellation that a crash may have erased is possible too, but explains nothing.
+        let decisions = Vec::from_iter(possible.iter().copied().filter(|it| *it != "cancelled"));
+        let is_reason = |balance: &i64| {
+            decisions == [if order.amount <= *balance { "paid" } else { "declined" }]
+        };
         let Some(balance) = self.balance(&order.card).filter(is_reason) else {
-            let mut violation = violation!(
+            let violation = violation!(
                 at,
                 if request.kind() == "pay" { COVERED } else { DECISION_STANDS },
                 "By the first request for this order, its status is \"{status}\".",
                 "D'après la première requête de cette commande, son statut est \"{status}\"."
             );
-            let is_open = |it: &&Order| it.card == order.card && it.reported.is_none();
-            let open =
-                Vec::from_iter(self.orders.values().filter(is_open).flat_map(Order::last_payment));
-            let seems_covered =
-                self.balance(&order.card).is_some_and(|it| (1..=it).contains(&order.amount));
-            if seems_covered
-                && possible.contains(&"declined")
-                && open.iter().any(|event| *event < request.id)
-            {
-                violation.sentence += at.language.choose([
-                    " An earlier payment with this card was not answered yet, but its debit already counted.",
-                    " Un paiement antérieur avec cette carte attendait sa réponse, mais son débit comptait déjà.",
-                ]);
-                violation = violation.citing(open);
-            }
             return violation.citing(order.events());
         };
         let mut violation = violation!(
@@ -165,7 +149,7 @@ impl Bank {
         );
         let debits: Vec<usize> =
             self.reported_debits(&order.card).flat_map(Order::events).collect();
-        if status == "declined" && debits.iter().any(|event| *event > request.id) {
+        if decisions == ["declined"] && debits.iter().any(|event| *event > request.id) {
             violation.sentence += at.language.choose([
                 " Of two payments that overlap, the second must see the first debit, even before its flush has ended.",
                 " Si deux paiements se chevauchent, le second doit voir le premier débit, même avant la fin du flush.",
