@@ -63,6 +63,8 @@ pub(super) struct Invariants {
     leaders: Facts<u64, String>,
     /// The event in which the first `append` of a term has reached a node.
     first_appends: BTreeMap<NodeInTerm, usize>,
+    /// The records of a node when the first `request_vote` of a candidate in a term has reached it.
+    records_at_request: BTreeMap<(NodeInTerm, String), usize>,
     /// The highest index that an `append` of the term has brought to a follower.
     offered: Facts<NodeInTerm, usize>,
     entries: Facts<LogEnd, SentEntry>,
@@ -119,7 +121,9 @@ impl Invariants {
 
     fn add_vote(&mut self, at: &Moment, term: u64, candidate: &str) -> Judged {
         self.check_vote(at, term, candidate)?;
-        let promise = Promise::new(at, if candidate == at.name { "append" } else { "vote" });
+        let mut promise = Promise::new(at, if candidate == at.name { "append" } else { "vote" });
+        let before = self.records_at_request.get(&((term, at.name.clone()), candidate.to_owned()));
+        promise.has_waited = before.is_some_and(|records| at.durable > *records);
         let vote = Vote { candidate: candidate.to_owned(), promise };
         self.votes.first(at, (term, at.name.clone()), vote);
         Ok(())
@@ -266,8 +270,13 @@ impl Model for Invariants {
         {
             voters.entry(peer.clone()).or_insert(at.event);
         }
-        if let Some(term) = message.body["term"].as_u64().filter(|_| message.kind() == "append") {
-            self.first_appends.entry((term, at.name.clone())).or_insert(at.event);
+        let key = || (message.body["term"].as_u64().unwrap_or_default(), at.name.clone());
+        match message.kind() {
+            "append" => _ = self.first_appends.entry(key()).or_insert(at.event),
+            "request_vote" => {
+                self.records_at_request.entry((key(), peer.clone())).or_insert(at.appended);
+            }
+            _ => {}
         }
         // The peers of a scene have no turns. What they send is noted here, and the node is not blamed for it.
         if at.is_scene()

@@ -16,13 +16,15 @@ pub(super) struct Promise {
     kind: &'static str,
     /// The records that the node had written by then, flushed or not.
     records: usize,
+    /// True if a record that is newer than the request was flushed before this answer.
+    pub has_waited: bool,
 }
 
 impl Promise {
     pub(super) fn new(at: &Moment, kind: &str) -> Self {
         let kinds = ["vote", "append", "appended", "read_ok", "write_ok", "cas_ok"];
         let kind = kinds.into_iter().find(|known| *known == kind).unwrap_or("error");
-        Self { event: at.event, kind, records: at.appended }
+        Self { event: at.event, kind, records: at.appended, has_waited: false }
     }
 }
 
@@ -59,6 +61,14 @@ impl PowerCuts {
                 "Vous étiez devenu leader alors que certains de vos enregistrements attendaient un `flush`, et une \
                  coupure les a effacés. Votre propre voix ne compte qu'une fois sur le disque. `request_vote` \
                  attend-il le `flush`, l'enregistrement contient-il le vote, et le rechargez-vous ?"
+            )
+        } else if records < promise.records && promise.has_waited {
+            translate!(
+                language,
+                "Your `{kind}` promised that before a power cut, and had waited for a flush. Does the flushed record \
+                 hold all that was promised, and do you load it?",
+                "Votre `{kind}` l'avait promis avant une coupure, après avoir attendu un `flush`. L'enregistrement \
+                 contient-il tout ce qui était promis, et le rechargez-vous ?"
             )
         } else if records < promise.records {
             translate!(

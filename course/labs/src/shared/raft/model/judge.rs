@@ -335,10 +335,11 @@ impl State {
             facts,
             rules::ACKNOWLEDGE,
             "You rejected an `append` of {peer} that had your term and fitted your log, with `prev_index` {index} and \
-             `prev_term` {previous_term}. It and its entries had only the fields that the lab's page lists.",
+             `prev_term` {previous_term}. It and its entries had only the fields that the lab's page lists. If you \
+             no longer had that entry, look at what a late `append` makes you delete.",
             "Vous avez rejeté un `append` de {peer} qui portait votre mandat et se raccordait à votre journal, avec \
              `prev_index` {index} et `prev_term` {previous_term}. Lui et ses entrées n'avaient que les champs cités \
-             par la page du TP."
+             par la page du TP. Si vous n'aviez plus cette entrée, voyez ce qu'un `append` tardif vous fait effacer."
         );
         Err(Some(facts.with_entry(previous, violation.citing([event]))))
     }

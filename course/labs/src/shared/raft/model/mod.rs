@@ -177,7 +177,11 @@ impl Raft {
         match first.flatten() {
             Some(violation) if self.states.is_empty() => return Err(violation),
             Some(violation) if self.states.iter().all(|state| state.is_guess) => {
-                let violation = violation.citing([self.facts.event]);
+                let mut violation = violation.citing([self.facts.event]);
+                violation.sentence += self.facts.language.choose([
+                    " That was a little earlier: until now, an election timeout could have explained it.",
+                    " C'était un peu plus tôt : jusqu'ici, la fin d'un délai d'élection pouvait l'expliquer.",
+                ]);
                 for state in &mut self.states {
                     state.excused.get_or_insert_with(|| violation.clone());
                 }
