@@ -144,15 +144,19 @@ fn two_sites_have_their_own_drafts_and_one_file_takes_all_work_to_another_comput
 fn the_changed_program_of_a_lesson_is_there_after_a_reload() {
     let (learn, mut browser) = (Learn::start(|_| {}), Browser::start());
     let editor = "document.querySelector('.program .CodeMirror')?.CodeMirror";
+    // The programs of a page get their buttons in any order.
+    let all_started = "!document.querySelector('.program:not(.started)')";
     let helpers = format!(
         "{LEARNER}; learner.editor = () => {editor}; learner.area = () => document.querySelector('.plain textarea')"
     );
     browser.open(&address(&learn, "messages/replies"));
+    browser.wait_for(all_started);
     click(&mut browser, ".program [data-language=Python] .edit");
     browser.evaluate(&helpers);
     browser.wait_for("learner.read()?.length > 0");
     type_program(&mut browser, "print('mine')");
     browser.open(&address(&learn, "messages/replies"));
+    browser.wait_for(all_started);
     browser.evaluate(&helpers);
     wait_for_text(&mut browser, "print('mine')");
     click(&mut browser, ".program [data-language=Python] .edit");
