@@ -108,6 +108,12 @@ fn a_cluster_that_serves_nothing_does_not_pass_and_no_redirect_leads_out_of_it()
 }
 
 #[test]
+fn a_redirect_after_a_write_is_no_refusal() {
+    let result = toy("PUT /", "PUT /then-redirect/").run(&["--scenario", "no-fault", "--json"]);
+    assert_eq!(findings(&result), ["passed"], "{result:?}");
+}
+
+#[test]
 fn ctrl_c_leaves_no_process() {
     let setup = payments();
     let mut chaos = Process::watch(&mut setup.command(&["--scenario", "random", "--time", "1h"]));

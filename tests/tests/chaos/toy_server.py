@@ -21,6 +21,9 @@ class Handler(BaseHTTPRequestHandler):
             self.respond(307, "", Location=os.environ["ELSEWHERE"])
         elif self.path.startswith("/moved/"):
             self.respond(307, "", Location=f"http://localhost:{sys.argv[1]}{self.path.removeprefix('/moved')}")
+        elif self.path.startswith("/then-redirect/"):
+            pairs[self.path.removeprefix("/then-redirect")] = body
+            self.respond(302 if int(body) % 2 else 200, "", Location="http://localhost:0/")
         else:
             balance -= int(body)
             pairs[self.path] = body

@@ -62,7 +62,7 @@ pub(super) fn exchange(
     call: &Call,
     mut request: Request,
 ) -> Result<(Call, Received), Response> {
-    let mut call = call.clone();
+    let (mut call, mut outcome) = (call.clone(), Outcome::NotDone);
     for _ in 0..=REDIRECTS_MAX {
         let mut stream = context.connect(&call)?;
         let sent = stream.write_all(encode(context, &call, &request).as_bytes());
@@ -73,14 +73,18 @@ pub(super) fn exchange(
         else {
             return Ok((call, received));
         };
+        // Some servers send 301 or 302 after they have done the request. 307 and 308 ask for it to be repeated.
+        if matches!(received.status, Some(301 | 302)) {
+            outcome = Outcome::Unknown;
+        }
         (call.node, request.path) = find_node(context, call.node, &location).ok_or_else(|| {
             call.end(
-                Outcome::NotDone,
+                outcome.clone(),
                 format!("a redirect to {location}, which is no node of this cluster"),
             )
         })?;
     }
-    Err(call.end(Outcome::NotDone, "too many redirects"))
+    Err(call.end(outcome, "too many redirects"))
 }
 
 /// The node and the path that a redirect names.
