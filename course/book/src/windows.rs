@@ -150,6 +150,11 @@ fn with_open_ports(command: &str) -> String {
 /// In 5.1, `curl` is another program, `>` writes UTF-16, and double quotes inside an argument are lost. Escaping them
 /// would break 7, so JSON goes through a pipe.
 fn in_powershell(command: &str) -> Option<String> {
+    // Both shells replace "$(…)" by the output of the command in it.
+    if let Some((outer, inner)) = command.strip_suffix(")\"").and_then(|it| it.split_once(" \"$("))
+    {
+        return Some(format!("{} \"$({})\"", in_powershell(outer)?, in_powershell(inner)?));
+    }
     let words = words(command)?;
     let plain = |words: &[&str]| {
         let quote = |word: &&str| match word.chars().next()? {
@@ -215,6 +220,7 @@ mod tests {
             ("curl -X PUT a:1/b -d '\"c d\"'", "'\"c d\"' | curl.exe -X PUT a:1/b -d '@-'"),
             ("curl -H @seen 'a:1/b?c=d'", "curl.exe -H '@seen' 'a:1/b?c=d'"),
             ("archipel lab solution a > b.py", "cmd /c \"archipel lab solution a > b.py\""),
+            ("docker kill \"$(curl -s a:1)\"", "docker kill \"$(curl.exe -s a:1)\""),
             ("echo 'a: [b]' > c.yaml", "Set-Content c.yaml 'a: [b]'"),
             ("python3 -c \"print('a')\"  # b", "py -c \"print('a')\""),
             ("archipel lab serve --peers a,b", "archipel lab serve --peers 'a,b'"),
