@@ -20,6 +20,7 @@ const QUEUE_EXAMPLES: &str = "../../examples/queue";
 
 /// Each lab has its pages in a folder of its own here.
 const LABS: &str = "../labs";
+const LAB_FILES: [&str; 3] = ["en.md", "fr.md", "walkthrough.toml"];
 
 /// The most lines of code that a page shows at once.
 const LINES_MAX: usize = 25;
@@ -33,9 +34,8 @@ fn main() {
     println!("cargo::rerun-if-changed={LABS}");
     let mut of_labs = Vec::new();
     list(&root.join(LABS), &mut of_labs);
-    paths.extend(
-        of_labs.into_iter().filter(|path| path.ends_with("en.md") || path.ends_with("fr.md")),
-    );
+    of_labs.retain(|path| LAB_FILES.iter().any(|name| path.ends_with(name)));
+    paths.extend(of_labs);
     for folder in FOLDERS {
         println!("cargo::rerun-if-changed={folder}");
         list(&root.join(folder), &mut paths);

@@ -1,10 +1,12 @@
-// Code on a page: tabs that remember the reader's programming language, and buttons that copy.
+// Code on a page: tabs and text that follow the reader's programming language, and buttons that copy.
 
 (() => {
   const texts = document.documentElement.lang.startsWith("fr")
     ? { copy: "Copier", copied: "Copié", selected: "Sélectionné" }
     : { copy: "Copy", copied: "Copied", selected: "Selected" };
   const CHOICE = "archipel-code-language";
+  /** The languages for which a page can have a text of its own. */
+  const OF_TEXT = ["Python", "TypeScript"];
 
   /** The languages that the reader has chosen, the latest last: not all code has Rust. @returns {string[]} */
   function chosenLanguages() {
@@ -23,6 +25,12 @@
 
   /** Opens this language in all tabs that have it. The others stay as they are. @param {string} language */
   function showLanguage(language) {
+    if (OF_TEXT.includes(language)) {
+      document.documentElement.dataset.code = language;
+      for (const tab of document.querySelectorAll(".switch button")) {
+        tab.setAttribute("aria-pressed", String(tab.textContent === language));
+      }
+    }
     for (const tabs of document.querySelectorAll(".tabs")) {
       const panels = panelsOf(tabs);
       const shown = panels.find(({ dataset }) => dataset.language === language) ?? panels.find(({ hidden }) => !hidden);
@@ -47,6 +55,13 @@
       } catch { /* The browser stores nothing. */ }
     });
     return tab;
+  }
+
+  /** Lets the reader choose at the top of a page, since its text can differ long before its first tabs. */
+  function addSwitch() {
+    const bar = Object.assign(document.createElement("div"), { className: "languages switch" });
+    bar.append(...OF_TEXT.map(languageTab));
+    document.querySelector(".choice")?.closest("article, main")?.prepend(bar);
   }
 
   /** Of a terminal session, only the commands are copied. @param {Element} code @returns {string} */
@@ -79,6 +94,7 @@
       bar.append(...panelsOf(tabs).map(({ dataset }) => languageTab(dataset.language ?? "")));
       tabs.prepend(bar);
     }
+    addSwitch();
     ["Python", ...chosenLanguages()].forEach(showLanguage);
     for (const note of document.querySelectorAll("details.windows")) {
       note.toggleAttribute("open", navigator.userAgent.includes("Windows"));

@@ -10,7 +10,7 @@
   /** A slide has at most this many words, unless one paragraph or question has more. */
   const SLIDE_WORDS_MAX = 150;
   /** What fills a slide by itself. */
-  const LARGE = ".cluster, .diagram, figure, .widget, .exercise, .question, .program, .tabs, :has(> svg)";
+  const LARGE = ".cluster, .diagram, figure, .widget, .exercise, .question, .program, .tabs, .walk, :has(svg)";
 
   /** @typedef {{ step: HTMLElement, blocks: Element[] }} Slide */
 
@@ -81,7 +81,9 @@
     let words = Infinity;
     for (const block of step.querySelectorAll(":scope > :not(h2, .next)")) {
       const isLarge = block.matches(LARGE);
-      const own = isLarge ? SLIDE_WORDS_MAX * 0.6 : (block.textContent ?? "").split(/\s+/).length;
+      // Of a folded text only the title is shown, and of a text for each programming language only one.
+      const shown = block.querySelector(":scope.rules > summary, :scope > [data-only]") ?? block;
+      const own = isLarge ? SLIDE_WORDS_MAX * 0.6 : (shown.textContent ?? "").split(/\s+/).length;
       const followsHeading = slides.at(-1)?.blocks.at(-1)?.matches("h3, h4");
       if (!followsHeading && (block.matches("h3, h4") || words + own > SLIDE_WORDS_MAX)) {
         slides.push({ step, blocks: [] });

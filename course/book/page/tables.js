@@ -25,5 +25,7 @@
     addEventListener("resize", fitAll);
     // A folded table has no width yet.
     document.addEventListener("toggle", fitAll, true);
+    // Nor has that of the other programming language.
+    new MutationObserver(fitAll).observe(document.documentElement, { attributeFilter: ["data-code"] });
   });
 })();

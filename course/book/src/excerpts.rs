@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `{{#lesson queue/accepted opening the-three-roles}}` | these sections, by the ids of their English headings |
 //! | `{{#rules pay-once}}` | the sections of that lab's page between its opening and its task |
+//! | `{{#rules raft-vote grant 2}}` | these rules, by name or position, and then the rest of those sections, folded |
 
 use std::collections::BTreeMap;
 
@@ -16,6 +17,9 @@ use crate::{
 
 /// The name of the text between the title of a page and its first heading.
 const OPENING: &str = "opening";
+
+/// Begins what a session offers only for reference.
+pub(crate) const FOLDED_RULES: &str = "<details class=\"optional rules\">";
 
 /// Replaces these lines in `text`. `pages` has all pages by their names, such as `en/queue/accepted.md`.
 ///
@@ -32,7 +36,7 @@ pub(crate) fn fill(
             Some(("rules", name)) => rules(name, language, pages),
             _ => Some(format!("{line}\n")),
         };
-        filled.ok_or_else(|| format!("{line}: there is no such page or section"))
+        filled.ok_or_else(|| format!("{line}: there is no such page, section or rule"))
     };
     text.lines().map(fill_line).collect()
 }
@@ -52,13 +56,50 @@ fn lesson(names: &str, language: Language, pages: &BTreeMap<String, String>) -> 
     names.split(' ').map(excerpt).collect()
 }
 
-fn rules(name: &str, language: Language, pages: &BTreeMap<String, String>) -> Option<String> {
-    let address = Lab::named(name)?.page(language).location();
+fn rules(names: &str, language: Language, pages: &BTreeMap<String, String>) -> Option<String> {
+    let mut names = names.split(' ');
+    let address = Lab::named(names.next()?)?.page(language).location();
     let sections = sections(pages.get(&format!("{}/{address}.md", language.tag()))?);
     let rules = sections.iter().skip(1).take_while(|(_, text)| !text.contains("{{#lab "));
     let excerpt =
         |(heading, text): &(&str, String)| format!("#### {heading}\n{}", relink(text, address));
-    Some(rules.map(excerpt).collect::<Vec<_>>().concat())
+    let all = rules.map(excerpt).collect::<Vec<_>>().concat();
+    let items = list_items(&all);
+    let shown = names.map(|name| find_rule(&items, name)).collect::<Option<Vec<_>>>()?;
+    if shown.is_empty() {
+        return Some(all);
+    }
+    let others = shown.iter().fold(all, |text, rule| text.replacen(*rule, "", 1));
+    let [heading, summary] = [
+        ["The rules for your lines", "Les règles que vos lignes doivent respecter"],
+        [
+            "For reference: the messages and the other rules",
+            "Pour référence : les messages et les autres règles",
+        ],
+    ]
+    .map(|text| language.choose(text));
+    Some(format!(
+        "#### {heading}\n\n{}\n{FOLDED_RULES}<summary>{summary}</summary>\n\n{others}</details>\n",
+        shown.concat()
+    ))
+}
+
+/// The items of all lists with hyphens, each with all its lines.
+fn list_items(text: &str) -> Vec<String> {
+    let item = |rest: &str| format!("- {}\n", rest.split("\n\n").next().unwrap_or_default());
+    text.split("\n- ").skip(1).map(item).collect()
+}
+
+/// The item at this position, from 1, or the one that has this name before its colon.
+fn find_rule<'a>(items: &'a [String], name: &str) -> Option<&'a str> {
+    let is_named = |item: &&String| {
+        item.split_once(':').is_some_and(|(names, _)| names.contains(&format!("`{name}`")))
+    };
+    let item = match name.parse::<usize>() {
+        Ok(position) => items.get(position.checked_sub(1)?),
+        Err(_) => items.iter().find(is_named),
+    };
+    item.map(String::as_str)
 }
 
 /// The title and each heading of the second level, with the text below it.

@@ -5,10 +5,10 @@ use std::borrow::Cow;
 use player::address_hash;
 
 use crate::{
-    Answers, Choice, Exercise, Language, Question, Task, Translated, code, diagrams, exercises,
-    figures, file, glossary, lab_inserts, load,
+    Answers, Choice, Exercise, Language, Question, Task, Translated, choices, code, diagrams,
+    exercises, figures, file, glossary, lab_inserts, load,
     markdown::{escape, keep_punctuation, render_inline},
-    questions, sessions, windows,
+    questions, sessions, walkthroughs, windows,
 };
 
 /// The controls of a cluster in which the reader causes faults.
@@ -23,6 +23,7 @@ pub fn expand(page: &str, language: Language, up: &str) -> Result<String, String
     let mut is_code = false;
     // Links such as `play:#story=election` lead to a page of `archipel play`.
     let page = page.replace("](play:", &format!("]({up}play/index.html"));
+    let page = choices::for_all_readers(&page)?;
     for line in windows::with_notes(&page, language, up)?.lines() {
         match line.strip_prefix("{{#").and_then(|rest| rest.strip_suffix("}}")) {
             Some(insert) => {
@@ -68,6 +69,7 @@ fn expand_insert(insert: &str, language: Language, up: &str) -> Result<String, S
                 lab_inserts::solution(lab, language)
             })
         }
+        "walkthrough" => expand(&walkthroughs::markdown(name, language)?, language, up),
         "program" => code::program(name, language, up),
         "question" | "review" => {
             let question = questions().iter().find(|question| question.id == name);

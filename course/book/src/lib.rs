@@ -9,6 +9,7 @@
 //! ```
 //! `course/book/README.md` describes the files of the book.
 
+mod choices;
 mod code;
 mod contents;
 mod diagrams;
@@ -30,6 +31,8 @@ mod script_item;
 mod search;
 mod sessions;
 mod site;
+mod starter_lines;
+mod walkthroughs;
 mod windows;
 
 /// The files of the book and the code that it cites, by the build script.

@@ -2,14 +2,17 @@
 //!
 //! The rates are assumptions, not measurements. `{{#loads}}` prints them beside the result.
 
-use labs::{CodeLanguage, Lab, Version};
+use labs::{CodeLanguage, Lab, Version, choice::choose};
 use tester::translate;
 
 use crate::{
-    Answers, Language, Session, SessionPart, Task, Translated, code, exercises,
+    Answers, Language, Session, SessionPart, Task, Translated, code,
+    excerpts::FOLDED_RULES,
+    exercises,
     markdown::{insert_of, plain_text},
     questions,
     sessions::{lab_and_version, sessions},
+    walkthroughs,
 };
 
 /// Studying a text with new ideas is much slower than ordinary reading.
@@ -22,7 +25,7 @@ const WIDGET_S: usize = 180;
 const BREAK_S: usize = 300;
 /// Thinking about a question, beside reading it.
 const QUESTION_S: usize = 30;
-/// Understanding a line of an example.
+/// Understanding a line of an example or of a walkthrough.
 const LINE_READ_S: usize = 10;
 /// Running an example and changing it, beside reading it.
 const PROGRAM_S: usize = 120;
@@ -56,10 +59,21 @@ impl Load {
         self.words * 60 / WORDS_PER_MINUTE + self.other_s
     }
 
+    /// The reader needs only one programming language: the one that takes longer counts.
     fn of(markdown: &str, language: Language) -> Self {
+        let loads = CodeLanguage::ALL.map(|it| Self::of_chosen(&choose(markdown, it), language));
+        loads.into_iter().max_by_key(Self::seconds).unwrap_or_default()
+    }
+
+    fn of_chosen(markdown: &str, language: Language) -> Self {
         let (mut load, mut prose) = (Self::default(), String::new());
         let mut block: Option<&str> = None;
+        let mut is_folded = false;
         for line in markdown.lines() {
+            is_folded = line.starts_with(FOLDED_RULES) || is_folded && line != "</details>";
+            if is_folded {
+                continue;
+            }
             match (line.strip_prefix("```"), block, insert_of(line)) {
                 (Some(kind), None, _) => block = Some(kind),
                 (Some(_), Some(_), _) => block = None,
@@ -104,6 +118,12 @@ impl Load {
                 }
             }
             "exercise" => self.add_exercise(name, language),
+            "walkthrough" => {
+                let steps = walkthroughs::markdown(name, language).unwrap_or_default();
+                let steps = Self::of(&steps, language);
+                self.words += steps.words;
+                self.other_s += steps.other_s;
+            }
             "lab" => {
                 if let Some((lab, version)) = lab_and_version(name) {
                     self.add_lab(
@@ -222,7 +242,7 @@ pub(crate) fn table(language: Language) -> String {
     };
     let minutes = |seconds: usize| ((seconds + 30) / 60).to_string();
     let [session, planned] =
-        [["Session", "Séance"], ["plan", "prévu"]].map(|it| language.choose(it));
+        [["Session", "Séance"], ["usual plan", "plan habituel"]].map(|it| language.choose(it));
     let mut table =
         line(session, SessionPart::ALL.map(|it| it.title(language).into()), "Total".into());
     table += &row(vec!["--:".to_owned(); 9]);
@@ -231,7 +251,10 @@ pub(crate) fn table(language: Language) -> String {
     for session in sessions() {
         let loads = session.loads(language);
         let seconds = SessionPart::ALL.map(|part| {
-            loads.iter().find(|(other, _)| *other == part).map_or(0, |(_, load)| load.seconds())
+            loads
+                .iter()
+                .find(|(other, _)| other.id == part.id)
+                .map_or(0, |(_, load)| load.seconds())
         });
         let link = format!("[{}](../{})", session.number, session.path);
         table += &line(&link, seconds.map(minutes), minutes(seconds.iter().sum()));
@@ -247,7 +270,13 @@ fn rates(language: Language) -> String {
         (["a question, beside its words", "une question, en plus de ses mots"], QUESTION_S),
         (["a command", "une commande"], COMMAND_S),
         (["building an image", "construire une image"], IMAGE_BUILD_S),
-        (["reading a line of an example", "lire une ligne d'un exemple"], LINE_READ_S),
+        (
+            [
+                "reading a line of an example or a walkthrough",
+                "lire une ligne d'un exemple ou d'une visite guidée",
+            ],
+            LINE_READ_S,
+        ),
         (["running and changing an example", "lancer et modifier un exemple"], PROGRAM_S),
         (["skimming a line of a starter", "parcourir une ligne du code de départ"], LINE_SKIMMED_S),
         (["writing a line", "écrire une ligne"], LINE_WRITTEN_S),

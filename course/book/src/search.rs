@@ -1,6 +1,6 @@
 //! The search index: the words of every page, and the terms of the glossary. `page/search.js` searches it.
 
-use labs::fill_numbers;
+use labs::{CodeLanguage, choice::choose, fill_numbers};
 use serde_json::{Value, json};
 
 use crate::{Contents, Language, Session, Term, file, files, markdown::plain_text, terms};
@@ -14,8 +14,11 @@ pub(crate) fn index(language: Language) -> String {
         let text = fill_numbers(
             Session::at(&page.path).map_or_else(|| file(&name), |_| files::find(&name))?,
         );
-        let text: Vec<&str> =
-            text.lines().skip(1).filter(|line| !line.starts_with("{{#")).collect();
+        let [python, typescript] = CodeLanguage::ALL.map(|it| choose(&text, it));
+        let others =
+            typescript.lines().filter(|line| python != typescript && !python.contains(line));
+        let lines = python.lines().skip(1).chain(others);
+        let text: Vec<&str> = lines.filter(|line| !line.starts_with("{{#")).collect();
         let url = page.html_path();
         Some(json!([url, page.heading(), plain_text(&text.join("\n"))]))
     });

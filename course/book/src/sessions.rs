@@ -21,7 +21,7 @@ pub struct SessionPart {
 }
 
 impl SessionPart {
-    /// All of them, in their usual order.
+    /// All of them, in their usual order and with their usual minutes.
     pub const ALL: [Self; 7] = [
         Self { id: "review", minutes: 5, titles: ["Review", "Révision"] },
         Self { id: "concept", minutes: 20, titles: ["Concept", "Concept"] },
@@ -32,8 +32,12 @@ impl SessionPart {
         Self { id: "summary", minutes: 5, titles: ["Summary", "Bilan"] },
     ];
 
-    fn named(id: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|part| part.id == id)
+    /// Reads the arguments of `{{#part exercise}}`, or of `{{#part exercise 35}}`, which has other minutes than usual.
+    fn named(arguments: &str) -> Option<Self> {
+        let (id, minutes) = arguments.split_once(' ').unwrap_or((arguments, ""));
+        let usual = Self::ALL.into_iter().find(|part| part.id == id)?;
+        let minutes = if minutes.is_empty() { usual.minutes } else { minutes.parse().ok()? };
+        Some(Self { minutes, ..usual })
     }
 
     /// Its title.
@@ -172,9 +176,9 @@ pub(crate) fn list(language: Language, up: &str) -> String {
 }
 
 /// The heading of a part. `site` cuts the page at these headings.
-pub(crate) fn part_heading(id: &str, language: Language) -> Result<String, String> {
-    let part = SessionPart::named(id).ok_or("there is no such part")?;
-    let (title, minutes) = (part.title(language), part.minutes);
+pub(crate) fn part_heading(arguments: &str, language: Language) -> Result<String, String> {
+    let part = SessionPart::named(arguments).ok_or("there is no such part")?;
+    let (id, title, minutes) = (part.id, part.title(language), part.minutes);
     Ok(format!("<h2 class=\"part\" id=\"{id}\">{title} <small>{minutes}\u{a0}min</small></h2>"))
 }
 

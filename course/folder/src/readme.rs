@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use labs::{CodeLanguage, Lab, Page};
+use labs::{CodeLanguage, Lab, Page, choice::choose};
 use tester::{language::Language, translate};
 
 /// For whom a README is written.
@@ -18,7 +18,7 @@ pub(crate) fn text(lab: &Lab, code_language: CodeLanguage, language: Language) -
     let task = match lab.page(language) {
         Page::Book(address) => {
             let page = book::file(&format!("{}/{address}.md", language.tag())).unwrap_or_default();
-            with_commands_for_links(&task_of(page), address)
+            with_commands_for_links(&task_of(&choose(page, code_language)), address)
         }
         Page::File(path) => task_of(&String::from_utf8_lossy(&fs::read(path).unwrap_or_default())),
     };

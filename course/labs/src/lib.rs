@@ -17,6 +17,7 @@ mod scene_list;
 
 mod carry_over;
 mod catalog;
+pub mod choice;
 mod document;
 mod grade;
 mod hints;

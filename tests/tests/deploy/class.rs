@@ -6,6 +6,7 @@ use harness::{
     Folder, Process, archipel, command, foreign, program, require_program, run, wait_for,
     wait_until,
 };
+use labs::{CodeLanguage, choice::choose};
 use serde_json::{Value, json};
 
 const PAGE: &str = include_str!("../../../course/book/en/class.md");
@@ -87,7 +88,7 @@ impl Class {
     fn serve(&self, laptop: usize, lab: &str, changes: &[(&str, &str)]) -> Process {
         let start = format!("archipel lab serve --lab {lab} ");
         let block = PAGE.split("```text\n").find(|block| block.starts_with(&start)).unwrap();
-        let typed = block.split("\n```").next().unwrap().to_owned();
+        let typed = choose(block.split("\n```").next().unwrap(), CodeLanguage::Python);
         let typed = changes.iter().fold(typed, |typed, (old, new)| typed.replace(old, new));
         let first =
             [program().to_owned(), foreign("node/bin/node")].map(|file| file.with_file_name(""));

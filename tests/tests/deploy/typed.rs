@@ -20,6 +20,7 @@ use harness::{
     Folder, Process, TIMEOUT, command, program, require_program, wait_for, wait_for_within,
     wait_until,
 };
+use labs::{CodeLanguage, choice::choose};
 
 /// Commands that a reader keeps running in another terminal, and what they print when they are ready.
 const BACKGROUND_COMMANDS: [(&str, &str); 9] = [
@@ -128,6 +129,7 @@ impl Reader {
 
     fn type_all(&mut self) {
         let text = fs::read_to_string(root().join(&self.page)).unwrap();
+        let text = choose(&text, CodeLanguage::Python);
         let mut lines = text.lines();
         while let Some(line) = lines.next() {
             let block = lines.clone().take_while(|line| *line != "```");

@@ -25,6 +25,7 @@ fn each_part_of_each_session_fits_into_its_minutes() {
         for session in sessions() {
             let name = format!("{}/{}", language.tag(), session.path);
             let loads = session.loads(language);
+            assert_eq!(loads.iter().map(|(part, _)| part.minutes).sum::<usize>(), 90, "{name}");
             for (part, load) in &loads {
                 let line = format!(
                     "{name} {}: {} s of {}, {load:?}",
@@ -74,7 +75,7 @@ fn ideas_come_before_their_labs_except_that_consensus_is_invented_first() {
         let is_invented_first = position(session, "test") < position(session, "concept");
         assert_eq!(is_invented_first, session.number == consensus, "{}", session.path);
     }
-    let before_paxos = page(&sessions()[consensus - 1]).split("{{#part concept}}").next();
+    let before_paxos = page(&sessions()[consensus - 1]).split("{{#part concept").next();
     assert!(!before_paxos.unwrap_or_default().contains("Paxos"));
 }
 

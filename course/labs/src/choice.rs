@@ -1,0 +1,57 @@
+//! Text that depends on the reader's programming language.
+//!
+//! ```text
+//!   {{python}} … {{typescript}} … {{end}}     within a paragraph, or around whole blocks; one half may be missing
+//!   main.{{py|ts}}                            the short form, on one line
+//! ```
+
+use tester::language::CodeLanguage;
+
+/// The mark after which the text is for all readers again.
+pub const END: &str = "{{end}}";
+
+/// The mark after which the text is only for this language.
+#[must_use]
+pub const fn mark(code_language: CodeLanguage) -> &'static str {
+    match code_language {
+        CodeLanguage::Python => "{{python}}",
+        CodeLanguage::TypeScript => "{{typescript}}",
+    }
+}
+
+/// The Markdown for the readers of one language. All other text between double braces stays as it is.
+#[must_use]
+pub fn choose(markdown: &str, code_language: CodeLanguage) -> String {
+    let (mut chosen, mut rest, mut is_shown) = (String::new(), markdown, true);
+    while let Some(start) = rest.find("{{") {
+        let (before, from) = rest.split_at(start);
+        let mut marks = CodeLanguage::ALL.map(mark).into_iter().chain([END]);
+        if is_shown {
+            chosen.push_str(before);
+        }
+        if let Some(found) = marks.find(|it| from.starts_with(it)) {
+            is_shown = found == END || found == mark(code_language);
+            rest = &from[found.len()..];
+            // A mark that is a paragraph of its own leaves no empty lines behind.
+            if chosen.is_empty() || chosen.ends_with("\n\n") {
+                rest = rest.trim_start_matches('\n');
+            }
+        } else {
+            let (text, after) = short_form(from, code_language).unwrap_or_else(|| from.split_at(1));
+            chosen.extend(is_shown.then_some(text));
+            rest = after;
+        }
+    }
+    chosen.extend(is_shown.then_some(rest));
+    chosen
+}
+
+/// If the text begins with the short form: the half for this language, and what follows.
+fn short_form(text: &str, code_language: CodeLanguage) -> Option<(&str, &str)> {
+    let (inside, after) = text.strip_prefix("{{")?.split_once("}}")?;
+    let (python, typescript) = inside.split_once('|').filter(|_| !inside.contains('\n'))?;
+    match code_language {
+        CodeLanguage::Python => Some((python, after)),
+        CodeLanguage::TypeScript => Some((typescript, after)),
+    }
+}
