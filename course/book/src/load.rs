@@ -293,7 +293,7 @@ fn rates(language: Language) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{Language, Load, count_new_lines};
+    use super::{FOLDED_RULES, LINE_READ_S, Language, Load, count_new_lines};
 
     #[test]
     fn words_figures_commands_and_code_each_take_their_time() {
@@ -303,6 +303,15 @@ mod tests {
         );
         let load = Load::of(&text, Language::English);
         assert_eq!((load.words, load.figures, load.seconds()), (260, 1, 120 + 180 + 30 + 10));
+    }
+
+    #[test]
+    fn a_walkthrough_and_the_longer_language_take_time_and_folded_rules_do_not() {
+        let load = |text: &str| Load::of(text, Language::English);
+        let folded = format!("a {{{{b|c d}}}}\n\n{FOLDED_RULES}\n\ne\n\n</details>\n\nf\n");
+        assert_eq!(load(&folded).words, 4);
+        let steps = load("{{#walkthrough raft-vote short}}");
+        assert!(steps.words > 300 && steps.other_s > 30 * LINE_READ_S, "{steps:?}");
     }
 
     #[test]
