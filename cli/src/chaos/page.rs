@@ -59,7 +59,7 @@ pub(super) fn draw(report: &ScenarioReport, has_history_page: bool) -> String {
 
 fn story_table(report: &ScenarioReport, violation: &Violation) -> String {
     let mut rows = String::new();
-    for line in report.story(violation) {
+    for line in report.story(violation, tester::language::Language::English) {
         let (time, text) = (line.time.as_secs_f64(), escape(&line.text));
         let Some(index) = line.operation else {
             let _ = writeln!(
@@ -121,7 +121,7 @@ impl<'a> Timeline<'a> {
             let x = self.x(fault.began);
             let (width, title, name) = (
                 (self.x(fault.ended.unwrap_or(self.to)) - x).max(2.0),
-                &fault.text,
+                &fault.text.english,
                 fault.kind.name(),
             );
             for y in fault.nodes.iter().map(|node| TOP_PX + node * LANE_PX + 2) {

@@ -10,13 +10,17 @@
 //!
 //! A violation never follows from a timeout alone. Where it takes waiting to tell, as for a task that never comes, the
 //! cluster must have kept responding meanwhile. Otherwise the verdict is undecided.
+//!
+//! The stages of `course/projects` run scenarios too, and also control a [`Cluster`] step by step.
 
 mod clients;
 mod cluster;
 mod config;
+pub mod http;
 mod recorder;
 mod report;
 mod scenarios;
+pub mod sentences;
 mod template;
 mod trial;
 mod workloads;
@@ -26,8 +30,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-pub use cluster::log_excerpt;
-pub use config::{Config, ConfigError, EXAMPLE};
+pub use cluster::{Addresses, Cluster, log_excerpt};
+pub use config::{ClusterConfig, Config, ConfigError, EXAMPLE, NodeConfig, node_name};
 pub use recorder::{Operation, Outcome};
 pub use report::{Fault, FaultKind, ScenarioReport, StoryLine, Verdict, Violation};
 pub use scenarios::Scenario;

@@ -3,9 +3,12 @@
 use std::{collections::BTreeSet, path::PathBuf, time::Duration};
 
 use checker::History;
-use serde_json::Value;
+use tester::{
+    language::{Language, Translated},
+    translate,
+};
 
-use crate::{Operation, Outcome, Scenario, config::node_name};
+use crate::{Operation, Outcome, Scenario, sentences};
 
 /// A kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,7 +54,7 @@ pub struct Fault {
     /// The indexes of the nodes that it has hit.
     pub nodes: Vec<usize>,
     /// What was done, as in "n1 is killed".
-    pub text: String,
+    pub text: Translated,
     /// When that was done, from the start of the scenario.
     pub began: Duration,
     /// When it was repaired.
@@ -152,7 +155,7 @@ impl ScenarioReport {
 
     /// The operations of a violation, and the faults and repairs at their time.
     #[must_use]
-    pub fn story(&self, violation: &Violation) -> Vec<StoryLine> {
+    pub fn story(&self, violation: &Violation, language: Language) -> Vec<StoryLine> {
         let (first, last) = self.span(violation);
         let is_told = |fault: &&Fault| {
             fault.began <= last && fault.ended.is_none_or(|end| end + RECENT >= first)
@@ -171,13 +174,18 @@ impl ScenarioReport {
         if faults.len() > FAULTS_MAX {
             let hidden: Vec<&Fault> =
                 faults.drain(FAULTS_MAX / 2..faults.len() - FAULTS_MAX / 2).collect();
+            let count = hidden.len();
             lines.push(line(
                 hidden[0].began,
-                format!("… {} more faults, which the timeline shows", hidden.len()),
+                translate!(
+                    language,
+                    "… {count} more faults, which the timeline shows",
+                    "… {count} autres pannes"
+                ),
             ));
         }
         for fault in faults {
-            lines.push(line(fault.began, fault.text.clone()));
+            lines.push(line(fault.began, fault.text.get(language).to_owned()));
             // One partition may take the place of another.
             let is_replaced = |end: &Duration| {
                 let mut partitions =
@@ -186,89 +194,19 @@ impl ScenarioReport {
                     && partitions.any(|it| it.began.abs_diff(*end).as_millis() < 2)
             };
             let ended = fault.ended.filter(|end| *end <= last && !is_replaced(end));
-            lines.extend(ended.map(|end| line(end, fault.repair())));
+            let repair = sentences::repaired(fault.kind, &fault.nodes);
+            lines.extend(ended.map(|end| line(end, repair.get(language).to_owned())));
         }
         lines.extend(violation.evidence.iter().map(|&index| {
             let operation = &self.operations[index];
-            StoryLine { time: operation.began, operation: Some(index), text: operation.describe() }
+            StoryLine {
+                time: operation.began,
+                operation: Some(index),
+                text: operation.describe_in(language),
+            }
         }));
         lines.sort_by_key(|line| line.time);
         lines.dedup_by(|one, other| one.operation.is_none() && one.text == other.text);
         lines
-    }
-}
-
-impl Fault {
-    fn repair(&self) -> String {
-        let (names, is_one) = (list_nodes(&self.nodes), self.nodes.len() == 1);
-        match self.kind {
-            FaultKind::Kill | FaultKind::KillAll if is_one => format!("{names} is started again"),
-            FaultKind::Kill | FaultKind::KillAll => format!("{names} are started again"),
-            FaultKind::Pause => format!("{names} continues"),
-            _ => "the network is repaired".to_owned(),
-        }
-    }
-}
-
-/// Such as "n1, n2 and n3".
-pub(crate) fn list_nodes(nodes: &[usize]) -> String {
-    let names: Vec<String> =
-        nodes.iter().copied().collect::<BTreeSet<_>>().into_iter().map(node_name).collect();
-    match names.split_last() {
-        Some((last, others)) if !others.is_empty() => format!("{} and {last}", others.join(", ")),
-        _ => names.concat(),
-    }
-}
-
-impl Operation {
-    /// The request and its result in a few words, such as "read a: 7". It is not escaped.
-    #[must_use]
-    pub fn describe(&self) -> String {
-        let show = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-        let field = |name: &str| show(&self.request[name]);
-        let request = match self.kind() {
-            "read" if self.request["key"].is_string() => format!("read {}", field("key")),
-            "read" if self.request["after"].is_number() => {
-                format!("read the messages after {}", field("after"))
-            }
-            "read" => "read the balance".to_owned(),
-            "write" => format!("write {} = {}", field("key"), field("value")),
-            "cas" => format!("set {} from {} to {}", field("key"), field("from"), field("to")),
-            "put" | "complete" => format!("{} {}", self.kind(), field("task")),
-            "post" => format!("post {}", field("text")),
-            "pay" => format!("pay {} as {}", field("amount"), field("payment")),
-            other => other.to_owned(),
-        };
-        let result = match &self.outcome {
-            Outcome::NotDone => "not done".to_owned(),
-            Outcome::Unknown => "outcome unknown".to_owned(),
-            Outcome::Done(result) if result["refused"] == true => {
-                if self.kind() == "pay" { "declined" } else { "found another value" }.to_owned()
-            }
-            Outcome::Done(result) => {
-                match result.as_object().and_then(|fields| fields.iter().next()) {
-                    None => "acknowledged".to_owned(),
-                    Some((_, Value::Null)) => "got nothing".to_owned(),
-                    Some((_, Value::Array(messages))) => describe_messages(messages),
-                    Some((name, number)) if name == "number" => {
-                        format!("acknowledged as number {number}")
-                    }
-                    Some((_, value)) => format!("got {}", show(value)),
-                }
-            }
-        };
-        format!("{request}: {result}")
-    }
-}
-
-fn describe_messages(messages: &[Value]) -> String {
-    let show =
-        |it: &Value| format!("{} ({})", it["number"], it["text"].as_str().unwrap_or_default());
-    match messages {
-        [] => "got none".to_owned(),
-        [first, _, _, .., last] => {
-            format!("got {} messages, from {} to {}", messages.len(), show(first), show(last))
-        }
-        _ => format!("got {}", messages.iter().map(show).collect::<Vec<_>>().join(", ")),
     }
 }

@@ -250,7 +250,7 @@ impl Process {
             }
             _ => {
                 let code = end["code"].as_i64().and_then(|code| code.try_into().ok()).unwrap_or(1);
-                let ended = blame::ended(code, None, language);
+                let ended = blame::ended(&blame::how_ended(code, None, language), language);
                 if code == 0 && !self.has_sent_message {
                     return (
                         "exit",

@@ -359,7 +359,7 @@ impl Connection {
             );
             return self.blame(Misbehaviour::MACHINE, &text);
         }
-        let text = describe_exit(status, language);
+        let text = blame::ended(&describe_exit(status, language), language);
         let mut misbehaviour = self.blame("exit", &text);
         if misbehaviour.kind == Misbehaviour::MACHINE {
             return misbehaviour;

@@ -10,6 +10,7 @@
 
 mod connection;
 mod environment;
+mod fair_clock;
 mod installation;
 mod interpreter;
 mod limits;
@@ -28,10 +29,11 @@ mod usage;
 mod wasi;
 mod workspace;
 
+pub use fair_clock::FairClock;
 pub use installation::installation_advice;
 pub use limits::Limits;
 pub use lockstep::Lockstep;
-pub use machine::{FILE_TOO_LARGE, clusters_max};
+pub use machine::{FILE_TOO_LARGE, clusters_max, is_symptom, outside_signal};
 pub use paced::Paced;
 pub use process::{Pipes, Process, describe_exit};
 pub use program::{Program, Time, TimeWish, choose_time, find_on_path, let_take_turns};

@@ -40,12 +40,14 @@ pub fn clusters_max(node_count: usize) -> u64 {
 }
 
 /// The signal that has ended a process, if it has come from outside.
-pub(crate) fn outside_signal(status: ExitStatus) -> Option<i32> {
+#[must_use]
+pub fn outside_signal(status: ExitStatus) -> Option<i32> {
     fatal_signal(status).filter(|signal| OUTSIDE_SIGNALS.contains(signal))
 }
 
 /// True if this line in the log of a failed node shows that the machine has caused the failure.
-pub(crate) fn is_symptom(line: &str) -> bool {
+#[must_use]
+pub fn is_symptom(line: &str) -> bool {
     let line = line.to_ascii_lowercase();
     SYMPTOMS.iter().any(|symptom| line.contains(symptom))
 }

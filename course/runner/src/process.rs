@@ -123,8 +123,8 @@ impl Drop for Process {
     }
 }
 
-/// Says that a node has ended, in a sentence without its subject.
+/// Says how a process has ended, without a subject and a full stop.
 #[must_use]
 pub fn describe_exit(status: ExitStatus, language: Language) -> String {
-    blame::ended(status.code().unwrap_or_default(), fatal_signal(status), language)
+    blame::how_ended(status.code().unwrap_or_default(), fatal_signal(status), language)
 }

@@ -196,7 +196,9 @@ impl Program {
         &self.name
     }
 
-    pub(crate) fn command_in_real_time(&self) -> Command {
+    /// The command that starts it without a shim.
+    #[must_use]
+    pub fn command_in_real_time(&self) -> Command {
         self.with_arguments(Command::new(&self.executable))
     }
 

@@ -196,7 +196,8 @@ async fn watch(process: &mut Process, limits: &Limits) -> Fault {
     loop {
         sleep(CHECK_INTERVAL).await;
         if let Some(status) = process.exit_status() {
-            return ("exit", describe_exit(status, Language::English));
+            let how = describe_exit(status, Language::English);
+            return ("exit", tester::blame::ended(&how, Language::English));
         }
         if let Some(fault) = process.excess(limits) {
             return fault;

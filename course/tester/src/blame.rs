@@ -36,10 +36,10 @@ pub fn crashed(language: Language) -> String {
     translate!(language, "has crashed.", "a planté.")
 }
 
-/// It has ended, by itself if `signal` is `None`.
+/// How a process has ended, without a subject and a full stop.
 #[must_use]
-pub fn ended(code: i32, signal: Option<i32>, language: Language) -> String {
-    let how = match signal {
+pub fn how_ended(code: i32, signal: Option<i32>, language: Language) -> String {
+    match signal {
         None => translate!(
             language,
             "has exited with the code {code}",
@@ -50,7 +50,12 @@ pub fn ended(code: i32, signal: Option<i32>, language: Language) -> String {
             "was ended by signal {signal}",
             "a été arrêté par le signal {signal}"
         ),
-    };
+    }
+}
+
+/// It has ended too early. `how` comes from [`how_ended`].
+#[must_use]
+pub fn ended(how: &str, language: Language) -> String {
     translate!(
         language,
         "{how}. A node must run until its standard input ends.",

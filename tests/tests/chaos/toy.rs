@@ -114,6 +114,15 @@ fn a_redirect_after_a_write_is_no_refusal() {
 }
 
 #[test]
+fn a_write_is_repeated_after_301_or_302_only_if_that_means_not_done() {
+    for (status, path) in [(503, "then-refuse"), (302, "found")] {
+        let setup = toy("write = 'PUT /", &format!("not-done = {status}\nwrite = 'PUT /{path}/"));
+        let result = setup.run(&["--scenario", "no-fault", "--json"]);
+        assert_eq!(findings(&result), ["passed"], "{result:?}");
+    }
+}
+
+#[test]
 fn ctrl_c_leaves_no_process() {
     let setup = payments();
     let mut chaos = Process::watch(&mut setup.command(&["--scenario", "random", "--time", "1h"]));

@@ -24,6 +24,13 @@ class Handler(BaseHTTPRequestHandler):
         elif self.path.startswith("/then-redirect/"):
             pairs[self.path.removeprefix("/then-redirect")] = body
             self.respond(302 if int(body) % 2 else 200, "", Location="http://localhost:0/")
+        elif self.path.startswith("/then-refuse/"):
+            pairs[self.path.removeprefix("/then-refuse")] = body
+            self.respond([200, 301, 302][int(body) % 3], "", Location="/refuse")
+        elif self.path == "/refuse":
+            self.respond(503, "")
+        elif self.path.startswith("/found/"):
+            self.respond(302, "", Location=self.path.removeprefix("/found"))
         else:
             balance -= int(body)
             pairs[self.path] = body

@@ -146,10 +146,11 @@ impl Client for Adapters {
     fn problem(&self) -> Option<String> {
         self.adapters.iter().find_map(|Adapter { name, process, .. }| {
             let (process, log) = &mut *lock(process);
-            let ended = cluster::describe_exit(process.exit_status()?);
+            let ended =
+                runner::describe_exit(process.exit_status()?, tester::language::Language::English);
             log.wait_for_end();
             let lines = log_excerpt(&self.logs, name, Duration::MAX, 15).join("\n");
-            Some(format!("{name} {ended} It must keep running when its node fails.\n{lines}"))
+            Some(format!("{name} {ended}. It must keep running when its node fails.\n{lines}"))
         })
     }
 }

@@ -3,11 +3,8 @@
 use base64::{Engine, prelude::BASE64_STANDARD};
 use serde_json::{Value, json};
 
-use super::{
-    Call, Client, Context, Response,
-    http::{self, Request},
-};
-use crate::{Outcome, config::Meaning};
+use super::{Call, Client, Context, Response, http};
+use crate::{Outcome, config::Meaning, http::Request};
 
 pub(super) struct Etcd(pub(super) Context);
 
@@ -26,11 +23,7 @@ impl Client for Etcd {
                 ("txn", json!({ "compare": [compare], "success": [put] }))
             }
         };
-        let request = Request {
-            method: "POST".to_owned(),
-            path: format!("/v3/kv/{path}"),
-            body: body.to_string(),
-        };
+        let request = Request::post(format!("/v3/kv/{path}")).json(&body);
         let (call, received) = match http::exchange(&self.0, call, request) {
             Ok(exchanged) => exchanged,
             Err(failure) => return failure,

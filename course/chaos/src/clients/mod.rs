@@ -6,12 +6,13 @@
 mod adapter;
 mod etcd;
 mod http;
+mod lines;
 mod redis;
 mod responses;
 mod websocket;
 
 use std::{
-    io,
+    io::{self, Read},
     net::{Ipv4Addr, SocketAddr, TcpStream},
     path::Path,
     sync::{Arc, OnceLock},
@@ -28,7 +29,7 @@ use crate::{
 };
 
 /// The most bytes of a response.
-const RESPONSE_BYTES_MAX: usize = 4 << 20;
+pub(crate) const RESPONSE_BYTES_MAX: usize = 4 << 20;
 
 /// One request.
 #[derive(Clone, Debug)]
@@ -82,6 +83,7 @@ pub(crate) fn create(
         Protocol::Redis => Arc::new(redis::Redis(context)),
         Protocol::Etcd => Arc::new(etcd::Etcd(context)),
         Protocol::WebSocket => Arc::new(websocket::WebSockets::new(context)),
+        Protocol::Lines => Arc::new(lines::Lines(context)),
         Protocol::Adapter => {
             Arc::new(adapter::Adapters::start(&context, &config.folder, logs, began)?)
         }
@@ -112,6 +114,16 @@ impl Call {
         let is_answered =
             !matches!(error.kind(), io::ErrorKind::TimedOut | io::ErrorKind::WouldBlock);
         Response { is_answered, ..self.end(Outcome::Unknown, describe(error)) }
+    }
+}
+
+/// Reads until the deadline of a call.
+struct TimedReader<'a>(&'a TcpStream, &'a Call);
+
+impl Read for TimedReader<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.0.set_read_timeout(Some(self.1.remaining()?))?;
+        self.0.read(buffer)
     }
 }
 

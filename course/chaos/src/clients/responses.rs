@@ -47,8 +47,18 @@ impl Received {
 
 impl Context {
     pub(super) fn interpret(&self, call: &Call, received: &Received) -> Response {
+        self.interpret_with(call, received, |text| text.into())
+    }
+
+    /// `read_text` makes a value of a response that is not JSON.
+    pub(super) fn interpret_with(
+        &self,
+        call: &Call,
+        received: &Received,
+        read_text: fn(&str) -> Value,
+    ) -> Response {
         let body = received.body.trim();
-        let parsed = || serde_json::from_str(body).unwrap_or_else(|_| Value::from(body));
+        let parsed = || serde_json::from_str(body).unwrap_or_else(|_| read_text(body));
         let result = match received.meaning(&self.config, call.kind()) {
             Some(Meaning::NotDone) => return call.end(Outcome::NotDone, received.text()),
             Some(Meaning::Mismatch | Meaning::Declined) => Ok(json!({ "refused": true })),

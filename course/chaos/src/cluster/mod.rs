@@ -9,17 +9,17 @@ use std::{
     io::{self, PipeWriter},
     path::{Path, PathBuf},
     process::{Command, ExitStatus, Stdio},
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use fault_proxy::Network;
-use runner::{Process, ScratchFolder, find_on_path};
+use runner::{FairClock, Process, ScratchFolder, find_on_path};
 
 pub use self::logs::log_excerpt;
 pub(crate) use self::{logs::Log, senders::can_find_senders};
 use self::{ports::Ports, senders::Senders};
 use crate::{
-    config::{Config, Proxy, node_name},
+    config::{ClusterConfig, Proxy, node_name},
     template,
 };
 
@@ -31,30 +31,52 @@ struct Node {
 
 /// Where clients reach the nodes.
 #[derive(Clone, Debug)]
-pub(crate) struct Addresses {
+pub struct Addresses {
     /// The port for clients of each node.
-    pub(crate) ports: Vec<u16>,
+    pub ports: Vec<u16>,
     /// All ports that lead to a node, with its index. A redirect may name any of them.
     pub(crate) aliases: Vec<(u16, usize)>,
 }
 
+impl Addresses {
+    /// The node and the path that a redirect names, which the node `from` has sent.
+    #[must_use]
+    pub fn resolve(&self, from: usize, location: &str) -> Option<(usize, String)> {
+        if location.starts_with('/') {
+            return Some((from, location.to_owned()));
+        }
+        let rest = location.trim_start_matches("http://");
+        let (address, path) = rest.split_once('/').unwrap_or((rest, ""));
+        let (host, port) = address.rsplit_once(':')?;
+        let (_, node) = self.aliases.iter().find(|(known, _)| port.parse() == Ok(*known))?;
+        ["127.0.0.1", "localhost", "0.0.0.0", ""]
+            .contains(&host)
+            .then(|| (*node, format!("/{path}")))
+    }
+}
+
 /// The processes end when this is dropped, and also if this process is killed.
-pub(crate) struct Cluster<'a> {
-    config: &'a Config,
+pub struct Cluster {
+    config: ClusterConfig,
     nodes: Vec<Node>,
-    pub(crate) network: Network,
+    /// The proxies between the nodes.
+    pub network: Network,
+    clock: FairClock,
     senders: Senders,
     ports: Ports,
     data: ScratchFolder,
 }
 
-impl<'a> Cluster<'a> {
+impl Cluster {
     /// Prepares a cluster whose nodes are all down. The times in their logs count from `began`.
-    pub(crate) fn new(config: &'a Config, logs: &Path, began: Instant) -> io::Result<Self> {
+    ///
+    /// # Errors
+    /// If there are no free ports, or a folder cannot be written.
+    pub fn new(config: ClusterConfig, logs: &Path, began: Instant) -> io::Result<Self> {
         let (count, data, senders) =
             (config.nodes.len(), ScratchFolder::new()?, Senders::default());
         let ports = Ports::reserve()?;
-        let for_peers: Vec<u16> = (0..count).map(|node| peer_port(config, &ports, node)).collect();
+        let for_peers: Vec<u16> = (0..count).map(|node| peer_port(&config, &ports, node)).collect();
         let network = match config.proxy {
             Proxy::PerLink => Network::per_link(&for_peers)?,
             Proxy::PerNode => {
@@ -68,10 +90,12 @@ impl<'a> Cluster<'a> {
             fs::create_dir(data.path().join(&name))?;
             nodes.push(Node { process: None, log: Log::create(logs, &name, began)? });
         }
-        Ok(Self { config, nodes, network, senders, ports, data })
+        Ok(Self { config, nodes, network, clock: FairClock::default(), senders, ports, data })
     }
 
-    pub(crate) fn addresses(&self) -> Addresses {
+    /// Where clients reach the nodes.
+    #[must_use]
+    pub fn addresses(&self) -> Addresses {
         let nodes = 0..self.nodes.len();
         let mut aliases = Vec::new();
         for to in nodes.clone() {
@@ -82,20 +106,51 @@ impl<'a> Cluster<'a> {
         Addresses { ports: nodes.map(|node| self.ports.for_clients(node)).collect(), aliases }
     }
 
-    pub(crate) fn is_up(&self, node: usize) -> bool {
+    /// The folder that a node keeps across restarts.
+    #[must_use]
+    pub fn data_folder(&self, node: usize) -> PathBuf {
+        self.data.path().join(node_name(node))
+    }
+
+    /// Sets a variable for the next starts of a node. The value may have placeholders.
+    pub fn set_env(&mut self, node: usize, name: &str, value: &str) {
+        self.config.nodes[node].env.insert(name.to_owned(), value.to_owned());
+    }
+
+    /// The time on the nodes' [`FairClock`].
+    #[must_use]
+    pub const fn fair_time(&self) -> Duration {
+        self.clock.time()
+    }
+
+    /// See [`FairClock::advance`].
+    pub fn advance_clock(&mut self) {
+        let processes: Vec<&Process> =
+            self.nodes.iter().filter_map(|node| node.process.as_ref()).collect();
+        self.clock.advance(&processes);
+    }
+
+    /// True if the node was started, and is not known to have ended.
+    #[must_use]
+    pub fn is_up(&self, node: usize) -> bool {
         self.nodes[node].process.is_some()
     }
 
-    /// Starts a node that is down. The error says why its command cannot be executed.
-    pub(crate) fn start(&mut self, node: usize) -> Result<(), String> {
+    /// Starts a node that is down.
+    ///
+    /// # Errors
+    /// Why its command cannot be executed.
+    pub fn start(&mut self, node: usize) -> Result<(), String> {
         self.ports.wait_until_free(node);
         let own = &self.config.nodes[node];
         let fill = |text: &String| {
-            template::fill(text, |name| self.value_of(node, name))
-                .expect("the placeholders are checked")
+            // A command that does not come from `cluster.toml` may have a path with braces.
+            let value_of =
+                |name: &str| self.value_of(node, name).or_else(|| Some(format!("{{{name}}}")));
+            template::fill(text, value_of).expect("each placeholder has a value")
         };
         let words: Vec<String> = own.command.iter().map(fill).collect();
-        let mut command = command(&words, &self.config.folder)?;
+        let mut command = command(&words, &own.folder)?;
         command.envs(own.env.iter().map(|(name, text)| (name, fill(text)))).stdin(Stdio::null());
         let log = &mut self.nodes[node].log;
         log.note(&format!("starts: {}", words.join(" ")));
@@ -112,7 +167,7 @@ impl<'a> Cluster<'a> {
     }
 
     /// Kills these nodes at the same moment.
-    pub(crate) fn kill(&mut self, nodes: &[usize]) {
+    pub fn kill(&mut self, nodes: &[usize]) {
         let mut processes: Vec<Process> =
             nodes.iter().filter_map(|node| self.nodes[*node].process.take()).collect();
         processes.iter_mut().for_each(Process::kill);
@@ -125,7 +180,7 @@ impl<'a> Cluster<'a> {
     }
 
     /// A node whose process has ended by itself. Its log is then complete.
-    pub(crate) fn find_ended(&mut self) -> Option<(usize, ExitStatus)> {
+    pub fn find_ended(&mut self) -> Option<(usize, ExitStatus)> {
         self.nodes.iter_mut().enumerate().find_map(|(index, node)| {
             let status = node.process.as_mut()?.exit_status()?;
             node.process = None;
@@ -146,7 +201,7 @@ impl<'a> Cluster<'a> {
             "port" => self.ports.for_clients(node).to_string(),
             "peer_port" => self.ports.for_peers(node).to_string(),
             "address" => self.address(node, node),
-            "folder" => self.data.path().join(node_name(node)).display().to_string(),
+            "folder" => self.data_folder(node).display().to_string(),
             "peers" => list(&mut nodes.filter(|peer| *peer != node)),
             "cluster" => list(&mut { nodes }),
             _ => match nodes.clone().find(|peer| node_name(*peer) == placeholder) {
@@ -172,23 +227,15 @@ impl<'a> Cluster<'a> {
     }
 }
 
-impl Drop for Cluster<'_> {
+impl Drop for Cluster {
     fn drop(&mut self) {
         self.kill(&(0..self.nodes.len()).collect::<Vec<_>>());
         self.nodes.iter_mut().for_each(|node| node.log.wait_for_end());
     }
 }
 
-/// Says how a process has ended, in a sentence without its subject.
-pub(crate) fn describe_exit(status: ExitStatus) -> String {
-    status.code().map_or_else(
-        || format!("has ended by {status}."),
-        |code| format!("has exited with the code {code}."),
-    )
-}
-
 /// A node that is not told a second port has one for both clients and peers.
-fn peer_port(config: &Config, ports: &Ports, node: usize) -> u16 {
+fn peer_port(config: &ClusterConfig, ports: &Ports, node: usize) -> u16 {
     if config.nodes[node].uses("peer_port") {
         ports.for_peers(node)
     } else {

@@ -6,10 +6,12 @@
 use std::{
     hash::{BuildHasher, RandomState},
     io,
-    net::{Ipv4Addr, TcpListener},
+    net::{Ipv4Addr, SocketAddr, TcpListener},
     thread,
     time::{Duration, Instant},
 };
+
+use socket2::{Domain, Socket, Type};
 
 use crate::config::NODES_MAX;
 
@@ -23,6 +25,17 @@ pub(super) struct Ports {
     _reservation: TcpListener,
 }
 
+/// The socket does not listen. A process that another thread is starting has a copy of it for a moment, which would
+/// take the port and its first connections from the node.
+fn is_free(port: u16) -> bool {
+    let bind = |socket: Socket| {
+        // On Windows, this option would allow binding a port that is in use.
+        socket.set_reuse_address(cfg!(unix))?;
+        socket.bind(&SocketAddr::from((Ipv4Addr::LOCALHOST, port)).into())
+    };
+    Socket::new(Domain::IPV4, Type::STREAM, None).and_then(bind).is_ok()
+}
+
 impl Ports {
     pub(super) fn reserve() -> io::Result<Self> {
         let start = (RandomState::new().hash_one(()) % u64::from(BLOCK_COUNT)) as u16;
@@ -30,8 +43,8 @@ impl Ports {
         let reserve = |block: u16| {
             let first = FIRST + (start + block) % BLOCK_COUNT * BLOCK_SIZE;
             let reservation = bind(first)?;
-            let is_free = (first + 1..first + BLOCK_SIZE).all(|port| bind(port).is_some());
-            is_free.then_some(Self { first, _reservation: reservation })
+            let are_free = (first + 1..first + BLOCK_SIZE).all(is_free);
+            are_free.then_some(Self { first, _reservation: reservation })
         };
         (0..BLOCK_COUNT).find_map(reserve).ok_or_else(|| {
             let last = FIRST + BLOCK_COUNT * BLOCK_SIZE - 1;
@@ -43,8 +56,7 @@ impl Ports {
     pub(super) fn wait_until_free(&self, node: usize) {
         let until = Instant::now() + Duration::from_secs(2);
         for port in [self.for_clients(node), self.for_peers(node)] {
-            while TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_err() && Instant::now() < until
-            {
+            while !is_free(port) && Instant::now() < until {
                 thread::sleep(Duration::from_millis(5));
             }
         }

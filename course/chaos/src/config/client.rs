@@ -25,6 +25,7 @@ pub(crate) enum Protocol {
     Redis,
     Etcd,
     WebSocket,
+    Lines,
     Adapter,
 }
 
@@ -69,6 +70,7 @@ impl ClientConfig {
             ("redis", Protocol::Redis),
             ("etcd", Protocol::Etcd),
             ("websocket", Protocol::WebSocket),
+            ("lines", Protocol::Lines),
             ("adapter", Protocol::Adapter),
         ];
         let protocol = choose(client.protocol.as_ref(), &protocols)?;

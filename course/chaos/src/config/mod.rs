@@ -51,20 +51,60 @@ pub(crate) enum Proxy {
 
 /// How one node is started. Words and values have placeholders.
 #[derive(Clone, Debug)]
-pub(crate) struct NodeConfig {
-    pub(crate) command: Vec<String>,
-    pub(crate) env: BTreeMap<String, String>,
+pub struct NodeConfig {
+    /// The program and its arguments.
+    pub command: Vec<String>,
+    /// What is added to its environment.
+    pub env: BTreeMap<String, String>,
+    /// Where it runs.
+    pub folder: PathBuf,
+}
+
+/// The nodes, and how they find each other.
+#[derive(Clone, Debug)]
+pub struct ClusterConfig {
+    pub(crate) nodes: Vec<NodeConfig>,
+    pub(crate) peer: String,
+    pub(crate) separator: String,
+    pub(crate) proxy: Proxy,
+}
+
+impl ClusterConfig {
+    /// These nodes, with a proxy for each link.
+    ///
+    /// # Panics
+    /// If there are more than nine.
+    #[must_use]
+    pub fn new(nodes: Vec<NodeConfig>) -> Self {
+        assert!(nodes.len() <= NODES_MAX.into(), "each node has ports of its own");
+        Self {
+            nodes,
+            peer: "{address}".to_owned(),
+            separator: ",".to_owned(),
+            proxy: Proxy::PerLink,
+        }
+    }
+
+    fn of(file: &File, folder: &Path) -> Checked<Self> {
+        let default = Self::new(read_nodes(file, folder)?);
+        let proxies = [("link", Proxy::PerLink), ("node", Proxy::PerNode)];
+        Ok(Self {
+            nodes: default.nodes,
+            peer: file.peer.clone().map_or(default.peer, Spanned::into_inner),
+            separator: file.separator.clone().unwrap_or(default.separator),
+            proxy: choose(file.proxy.as_ref(), &proxies)?,
+        })
+    }
 }
 
 /// A server, and how to test it.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Where the commands run.
+    /// Where an adapter runs.
     pub(crate) folder: PathBuf,
-    pub(crate) nodes: Vec<NodeConfig>,
-    pub(crate) peer: String,
-    pub(crate) separator: String,
-    pub(crate) proxy: Proxy,
+    pub(crate) cluster: ClusterConfig,
+    /// True if the configuration is known to be right, so that the nodes are to blame if they do not serve.
+    pub(crate) is_trusted: bool,
     pub(crate) workload: WorkloadKind,
     pub(crate) model: Consistency,
     pub(crate) lease: Duration,
@@ -82,8 +122,25 @@ impl Config {
     /// # Errors
     /// The first mistake.
     pub fn parse(text: &str, folder: &Path) -> Result<Self, ConfigError> {
+        Self::read(text, folder, None)
+    }
+
+    /// Reads a text that has only the workload and the client, for nodes that must follow its protocol. It is then a
+    /// violation if one does not start, or if they do not serve although the machine lets them run.
+    ///
+    /// # Errors
+    /// The first mistake.
+    pub fn for_cluster(text: &str, cluster: ClusterConfig) -> Result<Self, ConfigError> {
+        Self::read(text, Path::new("."), Some(cluster))
+    }
+
+    fn read(
+        text: &str,
+        folder: &Path,
+        cluster: Option<ClusterConfig>,
+    ) -> Result<Self, ConfigError> {
         let file = toml::from_str(text).map_err(|error| explain(&error, text));
-        file.and_then(|file| Self::of(file, folder)).map_err(|Mistake(span, message)| {
+        file.and_then(|file| Self::of(file, folder, cluster)).map_err(|Mistake(span, message)| {
             let line = text.as_bytes()[..span.start].iter().filter(|it| **it == b'\n').count() + 1;
             ConfigError { line, message }
         })
@@ -92,7 +149,7 @@ impl Config {
     /// The number of nodes.
     #[must_use]
     pub const fn node_count(&self) -> usize {
-        self.nodes.len()
+        self.cluster.nodes.len()
     }
 
     /// What a run that passes has shown, as in "a work queue".
@@ -111,7 +168,7 @@ impl Config {
         self.recovery.saturating_sub(Duration::from_secs(DEFAULT_RECOVERY_S)) * 2
     }
 
-    fn of(file: File, folder: &Path) -> Checked<Self> {
+    fn of(file: File, folder: &Path, cluster: Option<ClusterConfig>) -> Checked<Self> {
         let workload = choose(file.workload.as_ref(), &WorkloadKind::ALL)?;
         let models = Consistency::ALL.map(|model| (model.name(), model));
         if let Some(model) = file.model.as_ref().filter(|_| workload != WorkloadKind::Registers) {
@@ -137,11 +194,8 @@ impl Config {
         })?;
         Ok(Self {
             folder: folder.to_owned(),
-            nodes: read_nodes(&file)?,
-            proxy: choose(
-                file.proxy.as_ref(),
-                &[("link", Proxy::PerLink), ("node", Proxy::PerNode)],
-            )?,
+            is_trusted: cluster.is_some(),
+            cluster: cluster.map_or_else(|| ClusterConfig::of(&file, folder), Ok)?,
             workload,
             model: choose(file.model.as_ref(), &models)?,
             lease: duration(file.lease.as_ref(), 0)?,
@@ -150,18 +204,17 @@ impl Config {
             rate: number(file.rate.as_ref(), 30, 1..=200)?.into(),
             faults,
             client: ClientConfig::of(client, workload)?,
-            peer: file.peer.map_or_else(|| "{address}".to_owned(), Spanned::into_inner),
-            separator: file.separator.unwrap_or_else(|| ",".to_owned()),
         })
     }
 }
 
 /// The name of the node with this index.
-pub(crate) fn node_name(index: usize) -> String {
+#[must_use]
+pub fn node_name(index: usize) -> String {
     format!("n{}", index + 1)
 }
 
-fn read_nodes(file: &File) -> Checked<Vec<NodeConfig>> {
+fn read_nodes(file: &File, folder: &Path) -> Checked<Vec<NodeConfig>> {
     let count = number(file.nodes.as_ref(), 3, 1..=NODES_MAX)?;
     let names: Vec<String> = (0..count.into()).map(node_name).collect();
     if let Some(name) = file.node.keys().find(|name| !names.contains(name.get_ref())) {
@@ -182,7 +235,8 @@ fn read_nodes(file: &File) -> Checked<Vec<NodeConfig>> {
             check_placeholders(&text, value.span(), &allowed)?;
             env.insert(key.clone(), text);
         }
-        let node = NodeConfig { command: words(command, &allowed)?, env };
+        let node =
+            NodeConfig { command: words(command, &allowed)?, env, folder: folder.to_owned() };
         if !["port", "address", "cluster"].into_iter().any(|name| node.uses(name)) {
             return Err(at(command, "The command or its `env` must tell the node its {port}."));
         }

@@ -2,12 +2,13 @@
 
 use std::time::{Duration, Instant};
 
+use tester::language::Translated;
+
 use super::{Step, Stop, Trial};
 use crate::{
     Fault,
     FaultKind::{self, Delay, Kill, KillAll, LoseResponse, Partition, Pause},
-    config::node_name,
-    report::list_nodes,
+    sentences,
 };
 
 /// How long an episode waits for a node to take over. Not every system has failover, so it then goes on.
@@ -19,13 +20,13 @@ const RECENT_WRITES: usize = 4;
 
 impl Trial<'_> {
     pub(crate) fn all_but(&self, excluded: &[usize]) -> Vec<usize> {
-        (0..self.config.nodes.len()).filter(|node| !excluded.contains(node)).collect()
+        (0..self.config.node_count()).filter(|node| !excluded.contains(node)).collect()
     }
 
     /// As many random nodes as a majority can do without, but at least one if there is any.
     pub(crate) fn minority_without(&mut self, excluded: &[usize]) -> Vec<usize> {
         let mut nodes = self.all_but(excluded);
-        while nodes.len() > ((self.config.nodes.len() - 1) / 2).max(1) {
+        while nodes.len() > ((self.config.node_count() - 1) / 2).max(1) {
             nodes.swap_remove(self.rng.below(nodes.len() as u64) as usize);
         }
         nodes
@@ -72,7 +73,7 @@ impl Trial<'_> {
 
     /// Waits until the other nodes serve without this one.
     pub(crate) fn wait_for_takeover(&mut self, leader: usize) -> Step {
-        if self.config.nodes.len() > 1
+        if self.config.node_count() > 1
             && !self.wait_for_write_elsewhere(&[leader])?
             && self.faults.len() == 1
         {
@@ -84,8 +85,8 @@ impl Trial<'_> {
         Ok(())
     }
 
-    fn record(&mut self, kind: FaultKind, nodes: &[usize], text: String) {
-        (self.on_step)(&text);
+    fn record(&mut self, kind: FaultKind, nodes: &[usize], text: Translated) {
+        (self.on_step)(&text.english);
         self.faults.push(Fault {
             kind,
             nodes: nodes.to_vec(),
@@ -106,8 +107,8 @@ impl Trial<'_> {
     }
 
     pub(crate) fn kill(&mut self, nodes: &[usize]) {
-        let (kind, verb) = if nodes.len() == 1 { (Kill, "is") } else { (KillAll, "are") };
-        self.record(kind, nodes, format!("{} {verb} killed", list_nodes(nodes)));
+        let kind = if nodes.len() == 1 { Kill } else { KillAll };
+        self.record(kind, nodes, sentences::killed(nodes));
         self.cluster.kill(nodes);
         self.recorder.interrupt(nodes);
     }
@@ -136,7 +137,7 @@ impl Trial<'_> {
     }
 
     pub(crate) fn pause(&mut self, node: usize) {
-        self.record(Pause, &[node], format!("{} is paused", node_name(node)));
+        self.record(Pause, &[node], sentences::paused(&[node]));
         self.cluster.set_paused(node, true);
     }
 
@@ -148,40 +149,26 @@ impl Trial<'_> {
 
     /// Separates these nodes from the others, in place of any earlier partition.
     pub(crate) fn cut_off(&mut self, nodes: &[usize]) {
-        let instead =
-            if self.end(|fault| fault.kind == Partition).is_empty() { "" } else { "instead, " };
-        let verb = if nodes.len() == 1 { "is" } else { "are" };
-        let text = format!(
-            "{instead}{} {verb} cut off from {}",
-            list_nodes(nodes),
-            list_nodes(&self.all_but(nodes))
-        );
+        let is_replacement = !self.end(|fault| fault.kind == Partition).is_empty();
+        let text = sentences::cut_off(nodes, &self.all_but(nodes), is_replacement);
         self.record(Partition, nodes, text);
         self.cluster.network.partition(nodes);
     }
 
     pub(crate) fn cut_link(&mut self, one: usize, other: usize) {
-        self.record(
-            Partition,
-            &[one, other],
-            format!("the link between {} is cut", list_nodes(&[one, other])),
-        );
+        self.record(Partition, &[one, other], sentences::link_cut(one, other));
         self.cluster.network.cut(one, other);
         self.cluster.network.cut(other, one);
     }
 
     pub(crate) fn slow_down(&mut self, node: usize) {
         let ms = self.rng.between(40, 100);
-        self.record(
-            Delay,
-            &[node],
-            format!("the links of {} take {ms} ms each way", node_name(node)),
-        );
+        self.record(Delay, &[node], sentences::slowed_down(node, ms.into()));
         self.cluster.network.slow_down(node, Duration::from_millis(ms));
     }
 
     pub(crate) fn lose_responses(&mut self) {
-        self.record(LoseResponse, &self.all_but(&[]), "some responses are lost".to_owned());
+        self.record(LoseResponse, &self.all_but(&[]), sentences::responses_lost());
         self.cluster.network.lose_responses(LOSS_INTERVAL);
     }
 

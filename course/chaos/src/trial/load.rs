@@ -6,13 +6,12 @@ use std::{
     time::{Duration, Instant},
 };
 
+use runner::describe_exit;
 use serde_json::Value;
+use tester::language::Language;
 
 use super::{Step, Stop, Trial};
-use crate::{
-    FaultKind, Outcome, Violation, cluster::describe_exit, config::node_name, log_excerpt,
-    workloads::FollowUp,
-};
+use crate::{FaultKind, Outcome, Violation, config::node_name, log_excerpt, workloads::FollowUp};
 
 /// The most open requests at one node.
 const OPEN_MAX: usize = 80;
@@ -112,7 +111,7 @@ impl Trial<'_> {
         if now < self.load.next_request {
             return;
         }
-        let count = self.config.nodes.len() as u64;
+        let count = self.config.node_count() as u64;
         // Nodes that are starting need the processors.
         let rate = if self.is_warm { self.config.rate } else { self.config.rate.div_ceil(4) };
         let gap_us = 1_000_000 / (u64::from(rate) * count);
@@ -198,8 +197,11 @@ impl Trial<'_> {
 
     fn tick(&mut self, now: Instant) -> Step {
         self.load.next_tick = now + TICK;
+        if self.config.is_trusted {
+            self.cluster.advance_clock();
+        }
         let traffic =
-            (0..self.config.nodes.len()).map(|node| self.cluster.network.passed_bytes(node));
+            (0..self.config.node_count()).map(|node| self.cluster.network.passed_bytes(node));
         self.load.traffic.push_back(traffic.collect());
         if self.load.traffic.len() > RECENT_TICKS {
             self.load.traffic.pop_front();
@@ -208,7 +210,7 @@ impl Trial<'_> {
             return Err(Stop::Misconfigured(problem));
         }
         let Some((node, status)) = self.cluster.find_ended() else { return Ok(()) };
-        let (name, ended) = (node_name(node), describe_exit(status));
+        let (name, ended) = (node_name(node), describe_exit(status, Language::English));
         let lines = log_excerpt(self.folder, &name, Duration::MAX, 25);
         let is_in_use =
             lines.iter().any(|line| line.to_lowercase().contains("address already in use"));
@@ -219,10 +221,10 @@ impl Trial<'_> {
             }
             false => "",
         };
-        if !self.is_warm {
+        if !self.is_warm && !self.config.is_trusted {
             let lines = lines.join("\n");
             return Err(Stop::Misconfigured(format!(
-                "{name} has not started: it {ended}{advice} Its log:\n{lines}"
+                "{name} has not started: it {ended}.{advice} Its log:\n{lines}"
             )));
         }
         // The system kills a process when memory runs out, and so may a person.
@@ -232,7 +234,7 @@ impl Trial<'_> {
             )));
         }
         let (summary, crash) =
-            (format!("{name} {ended}{advice}"), Some((node, self.began.elapsed())));
+            (format!("{name} {ended}.{advice}"), Some((node, self.began.elapsed())));
         Err(Stop::Violated(Violation { rule: "crash", summary, evidence: Vec::new(), crash }))
     }
 }

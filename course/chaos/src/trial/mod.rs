@@ -18,6 +18,7 @@ use checker::{Consistency, SEQUENTIAL_OPERATIONS_MAX};
 use kernel::Rng;
 use runner::Process;
 use serde_json::json;
+use tester::language::Language;
 
 use crate::{
     Config, Fault, FaultKind, Operation, Outcome, Scenario, ScenarioReport, Verdict, Violation,
@@ -25,8 +26,8 @@ use crate::{
     cluster::{Cluster, can_find_senders},
     config::{Proxy, node_name},
     recorder::Recorder,
-    report::list_nodes,
     scenarios::Episode,
+    sentences::list_nodes,
     workloads::{self, Workload, WorkloadKind},
 };
 
@@ -57,7 +58,7 @@ pub(crate) type Step<T = ()> = Result<T, Stop>;
 
 pub(crate) struct Trial<'a> {
     config: &'a Config,
-    cluster: Cluster<'a>,
+    cluster: Cluster,
     recorder: Recorder,
     workload: Box<dyn Workload>,
     rng: Rng,
@@ -84,7 +85,7 @@ impl<'a> Trial<'a> {
         on_step: &'a mut dyn FnMut(&str),
     ) -> Result<ScenarioReport, String> {
         let began = Instant::now();
-        let cluster = Cluster::new(config, folder, began).map_err(|error| {
+        let cluster = Cluster::new(config.cluster.clone(), folder, began).map_err(|error| {
             format!("The cluster cannot be prepared, with logs in {}: {error}.", folder.display())
         })?;
         let client = clients::create(config, cluster.addresses(), (folder, began))?;
@@ -110,7 +111,7 @@ impl<'a> Trial<'a> {
         drop(cluster);
         let history = workload.history(&recorder.operations);
         let (operations, nodes) =
-            (recorder.operations, (0..config.nodes.len()).map(node_name).collect());
+            (recorder.operations, (0..config.node_count()).map(node_name).collect());
         let (time, notes, folder) =
             (began.elapsed(), notes.into_iter().collect(), folder.to_owned());
         Ok(ScenarioReport {
@@ -191,7 +192,7 @@ impl<'a> Trial<'a> {
         for episode in scenario
             .episodes(&mut self.rng)
             .into_iter()
-            .filter(|it| it.nodes_min <= self.config.nodes.len())
+            .filter(|it| it.nodes_min <= self.config.node_count())
         {
             match episode.needs.iter().find_map(|kind| Some((kind, self.obstacle(*kind)?))) {
                 None => possible.push(episode),
@@ -223,13 +224,15 @@ impl<'a> Trial<'a> {
             matches!(self.config.workload, WorkloadKind::Queue | WorkloadKind::Payments);
         let needs_proxy = matches!(kind, FaultKind::Partition | FaultKind::Delay)
             || (kind == FaultKind::LoseResponse && !loses_own);
-        let has_traffic =
-            || (0..self.config.nodes.len()).any(|node| self.cluster.network.passed_bytes(node) > 0);
+        let has_traffic = || {
+            (0..self.config.node_count()).any(|node| self.cluster.network.passed_bytes(node) > 0)
+        };
         if !self.config.faults.contains(&kind) {
             Some("`faults` does not list it")
         } else if kind == FaultKind::Pause && !Process::CAN_PAUSE {
             Some("Windows cannot pause a process")
-        } else if needs_proxy && self.config.proxy == Proxy::PerNode && !can_find_senders() {
+        } else if needs_proxy && self.config.cluster.proxy == Proxy::PerNode && !can_find_senders()
+        {
             Some(
                 "with proxy = \"node\", this system does not tell which node has opened a connection",
             )
@@ -289,12 +292,21 @@ impl<'a> Trial<'a> {
         };
         let serves =
             |trial: &Self| trial.has_write_since(first, &[]) && silent_nodes(trial).is_empty();
+        if self.config.is_trusted {
+            let end = self.cluster.fair_time() + limit;
+            self.wait_until(self.deadline, |trial| {
+                serves(trial) || trial.cluster.fair_time() >= end
+            })?;
+            return if serves(self) { Ok(()) } else { Err(self.unavailable(first)) };
+        }
         if self.wait_until(Instant::now() + limit, serves)? {
             return Ok(());
         }
         let what = match silent_nodes(self) {
             silent if silent.is_empty() => "no write was acknowledged".to_owned(),
-            silent => format!("no response has come from {}", list_nodes(&silent)),
+            silent => {
+                format!("no response has come from {}", list_nodes(&silent, Language::English))
+            }
         };
         Err(self.undecided(&format!("{since}, {what}"), limit, first))
     }
@@ -343,6 +355,19 @@ impl<'a> Trial<'a> {
             .check(&self.recorder.operations, workloads::Circumstances { is_overdue, first_fault })
     }
 
+    /// The cluster does not serve. The evidence is each node's latest failure, from the operation `first` on.
+    fn unavailable(&self, first: usize) -> Stop {
+        let operations = &self.recorder.operations;
+        let latest = |node: usize| {
+            let has_failed =
+                |it: &Operation| it.asked == node && it.ended.is_some() && it.result().is_none();
+            (first..operations.len()).rfind(|index| has_failed(&operations[*index]))
+        };
+        let evidence = (0..self.config.node_count()).filter_map(latest).collect();
+        let summary = "The cluster does not serve, although nothing is broken.".to_owned();
+        Stop::Violated(Violation { rule: "unavailable", summary, evidence, crash: None })
+    }
+
     /// Says what has not happened in time, with the latest response of each node from the operation `first` on.
     fn undecided(&self, what: &str, limit: Duration, first: usize) -> Stop {
         let ended =
@@ -360,7 +385,7 @@ impl<'a> Trial<'a> {
                 operation.response
             ))
         };
-        let responses: String = (0..self.config.nodes.len()).filter_map(latest).collect();
+        let responses: String = (0..self.config.node_count()).filter_map(latest).collect();
         Stop::Undecided(format!(
             "{what} within {:.0} s. If the cluster or this machine is just slow, raise `recovery` and `timeout`. The \
              latest responses:{responses}",

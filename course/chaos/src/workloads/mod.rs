@@ -94,7 +94,7 @@ pub(crate) trait Workload {
 }
 
 pub(crate) fn create(config: &Config, rng: &mut Rng) -> Box<dyn Workload> {
-    let node_count = config.nodes.len();
+    let node_count = config.node_count();
     match config.workload {
         WorkloadKind::Registers => Box::new(registers::Registers::new(config, rng)),
         WorkloadKind::Queue => Box::new(queue::Queue::new(node_count, config.lease)),

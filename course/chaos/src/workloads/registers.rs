@@ -57,7 +57,7 @@ impl Registers {
         Self {
             model: config.model,
             has_cas: config.client.requests.contains_key("cas"),
-            node_count: config.nodes.len(),
+            node_count: config.node_count(),
             prefix: (0..3).map(|_| char::from(b'a' + rng.below(26) as u8)).collect(),
             keys: vec![Key::default(), Key::default()],
             hot: 1,

@@ -1,0 +1,36 @@
+//! Requests and responses of one line each, over a TCP connection of their own.
+
+use std::io::{self, BufRead, BufReader, Read, Write};
+
+use serde_json::json;
+
+use super::{
+    Call, Client, Context, RESPONSE_BYTES_MAX, Response, TimedReader, escape_for_json,
+    responses::Received,
+};
+
+pub(super) struct Lines(pub(super) Context);
+
+impl Client for Lines {
+    fn call(&self, call: &Call) -> Response {
+        self.exchange(call).unwrap_or_else(|failure| failure)
+    }
+}
+
+impl Lines {
+    fn exchange(&self, call: &Call) -> Result<Response, Response> {
+        let request = self.0.fill(self.0.template(call), call, escape_for_json)? + "\n";
+        let (mut stream, mut body) = (self.0.connect(call)?, String::new());
+        stream.write_all(request.as_bytes()).map_err(|error| call.fail(&error))?;
+        let reader = TimedReader(&stream, call).take(RESPONSE_BYTES_MAX as u64);
+        BufReader::new(reader).read_line(&mut body).map_err(|error| call.fail(&error))?;
+        if !body.ends_with('\n') {
+            return Err(call.fail(&io::ErrorKind::UnexpectedEof.into()));
+        }
+        let mut received = Received { status: None, is_error: false, body };
+        let replies = &self.0.config.reply;
+        received.is_error = !replies.is_empty() && !replies.iter().any(|it| received.matches(it));
+        let words = |line: &str| json!({ "words": line.split_whitespace().collect::<Vec<_>>() });
+        Ok(self.0.interpret_with(call, &received, words))
+    }
+}

@@ -1,0 +1,212 @@
+//! The messages of HTTP/1.1, for a client that opens a connection for each request.
+
+use std::io::{self, Read};
+
+use serde_json::Value;
+
+use crate::clients::RESPONSE_BYTES_MAX;
+
+/// The most responses with a status below 200 before the final one.
+const INTERIM_RESPONSES_MAX: usize = 8;
+
+/// What a client sends.
+#[derive(Clone, Debug)]
+#[must_use]
+pub struct Request {
+    /// Such as `GET`.
+    pub method: String,
+    /// The path, with its query.
+    pub path: String,
+    /// The headers besides those that [`Self::encode`] adds.
+    pub headers: Vec<(String, String)>,
+    /// It may be empty.
+    pub body: String,
+}
+
+impl Request {
+    /// A request without headers and body.
+    pub fn new(method: &str, path: impl AsRef<str>) -> Self {
+        let (method, path) = (method.to_owned(), path.as_ref().to_owned());
+        Self { method, path, headers: Vec::new(), body: String::new() }
+    }
+
+    /// A `GET` request.
+    pub fn get(path: impl AsRef<str>) -> Self {
+        Self::new("GET", path)
+    }
+
+    /// A `PUT` request.
+    pub fn put(path: impl AsRef<str>) -> Self {
+        Self::new("PUT", path)
+    }
+
+    /// A `POST` request.
+    pub fn post(path: impl AsRef<str>) -> Self {
+        Self::new("POST", path)
+    }
+
+    /// A `DELETE` request.
+    pub fn delete(path: impl AsRef<str>) -> Self {
+        Self::new("DELETE", path)
+    }
+
+    /// Adds a header.
+    pub fn header(mut self, name: &str, value: impl AsRef<str>) -> Self {
+        self.headers.push((name.to_owned(), value.as_ref().to_owned()));
+        self
+    }
+
+    /// Sets the body.
+    pub fn body(self, body: impl AsRef<str>) -> Self {
+        Self { body: body.as_ref().to_owned(), ..self }
+    }
+
+    /// Sets a body in JSON.
+    pub fn json(self, body: &Value) -> Self {
+        Self { body: body.to_string(), ..self }
+    }
+
+    /// What is sent to a port of this machine. Unless a header names the type of the body, it is guessed.
+    #[must_use]
+    pub fn encode(&self, port: u16) -> String {
+        let Self { method, path, headers, body } = self;
+        let mut head =
+            format!("{method} {path} HTTP/1.1\r\nHost: 127.0.0.1:{port}\r\nConnection: close\r\n");
+        for (name, value) in headers {
+            head += &format!("{name}: {value}\r\n");
+        }
+        if find_header(headers, "content-type").is_none() && !body.is_empty() {
+            head += match body.as_bytes()[0] {
+                b'{' | b'[' | b'"' => "Content-Type: application/json\r\n",
+                _ if body.contains('=') => "Content-Type: application/x-www-form-urlencoded\r\n",
+                _ => "Content-Type: text/plain\r\n",
+            };
+        }
+        if method != "GET" || !body.is_empty() {
+            head += &format!("Content-Length: {}\r\n", body.len());
+        }
+        format!("{head}\r\n{body}")
+    }
+}
+
+/// What a server has sent.
+#[derive(Clone, Debug)]
+pub struct Response {
+    /// Such as 200.
+    pub status: u16,
+    /// The names and values of its headers.
+    pub headers: Vec<(String, String)>,
+    /// Bytes that are not UTF-8 are replaced.
+    pub body: String,
+}
+
+impl Response {
+    /// Reads a whole response.
+    ///
+    /// # Errors
+    /// Those of the stream; `UnexpectedEof` if it ends too early; `InvalidData` if it is not HTTP, or too long.
+    pub fn read(mut stream: impl Read) -> io::Result<Self> {
+        let (mut bytes, mut buffer) = (Vec::new(), [0; 16 << 10]);
+        while bytes.len() <= RESPONSE_BYTES_MAX {
+            let count = stream.read(&mut buffer)?;
+            bytes.extend(&buffer[..count]);
+            if let Some(response) = parse(&bytes, count == 0, INTERIM_RESPONSES_MAX)? {
+                return Ok(response);
+            }
+            if count == 0 {
+                return Err(io::ErrorKind::UnexpectedEof.into());
+            }
+        }
+        Err(io::Error::new(io::ErrorKind::InvalidData, "the response has more than 4 MiB"))
+    }
+
+    /// The first header with this name, in small or capital letters.
+    #[must_use]
+    pub fn header(&self, name: &str) -> Option<&str> {
+        find_header(&self.headers, name)
+    }
+
+    /// The body, or null if that is not JSON.
+    #[must_use]
+    pub fn json(&self) -> Value {
+        serde_json::from_str(&self.body).unwrap_or_default()
+    }
+}
+
+fn find_header<'a>(headers: &'a [(String, String)], name: &str) -> Option<&'a str> {
+    headers.iter().find(|(own, _)| own.eq_ignore_ascii_case(name)).map(|(_, value)| value.as_str())
+}
+
+/// `None` if more must follow.
+fn parse(bytes: &[u8], is_closed: bool, interim_max: usize) -> io::Result<Option<Response>> {
+    let invalid = || {
+        let start = String::from_utf8_lossy(&bytes[..bytes.len().min(60)]);
+        io::Error::new(io::ErrorKind::InvalidData, format!("the response is not HTTP: {start}"))
+    };
+    let mut headers = [httparse::EMPTY_HEADER; 100];
+    let mut response = httparse::Response::new(&mut headers);
+    let httparse::Status::Complete(length) = response.parse(bytes).map_err(|_| invalid())? else {
+        return Ok(None);
+    };
+    let text = |bytes| String::from_utf8_lossy(bytes).trim().to_owned();
+    let headers: Vec<_> =
+        response.headers.iter().map(|it| (it.name.to_owned(), text(it.value))).collect();
+    let header = |name: &str| find_header(&headers, name);
+    let (status, rest) = (response.code.unwrap_or_default(), &bytes[length..]);
+    let body = match (status, header("content-length")) {
+        (100..200, _) if interim_max > 0 => return parse(rest, is_closed, interim_max - 1),
+        (100..200, _) => return Err(invalid()),
+        (204 | 304, _) => Some(Vec::new()),
+        _ if header("transfer-encoding").is_some() => join_chunks(rest).map_err(|_| invalid())?,
+        (_, Some(length)) => rest.get(..length.parse().map_err(|_| invalid())?).map(<[u8]>::to_vec),
+        (_, None) => is_closed.then(|| rest.to_vec()),
+    };
+    Ok(body.map(|body| {
+        let body = String::from_utf8_lossy(&body).into_owned();
+        Response { status, headers, body }
+    }))
+}
+
+fn join_chunks(mut rest: &[u8]) -> Result<Option<Vec<u8>>, httparse::InvalidChunkSize> {
+    let mut body = Vec::new();
+    while let httparse::Status::Complete((start, size)) = httparse::parse_chunk_size(rest)? {
+        if size == 0 {
+            return Ok(Some(body));
+        }
+        let end = usize::try_from(size).unwrap_or(usize::MAX).saturating_add(start);
+        let Some(after) = rest.get(end.saturating_add(2)..) else { break };
+        body.extend(&rest[start..end]);
+        rest = after;
+    }
+    Ok(None)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::parse;
+
+    #[test]
+    fn a_response_counts_only_when_it_is_complete() {
+        for (text, is_closed) in [
+            ("HTTP/1.1 200 OK\r\ncontent-length: 3\r\n\r\n700", false),
+            (
+                "HTTP/1.1 100 \r\n\r\nHTTP/1.1 200 \r\nTransfer-Encoding: chunked\r\n\r\n1\r\n7\r\n2\r\n00\r\n0\r\n",
+                false,
+            ),
+            ("HTTP/1.0 200 OK\n\n700", true),
+        ] {
+            let bytes = text.as_bytes();
+            assert!(
+                (0..bytes.len()).all(|end| parse(&bytes[..end], !is_closed, 1).unwrap().is_none()),
+                "{text}"
+            );
+            assert_eq!(parse(bytes, is_closed, 1).unwrap().unwrap().body, "700");
+        }
+        assert!(
+            parse(b"-ERR unknown command\r\n", true, 1)
+                .unwrap_err()
+                .to_string()
+                .contains("not HTTP: -ERR")
+        );
+    }
+}

@@ -1,0 +1,277 @@
+//! The stages of a work queue that speaks in lines over TCP.
+
+use std::time::{Duration, Instant};
+
+use chaos::Scenario;
+use tester::{blame::quote, language::Translated};
+
+use crate::stage::{Node, Run, StageFn, Step, Tcp};
+
+pub(crate) const STAGES: &[(&str, StageFn)] = &[
+    ("listen", listen),
+    ("lines", lines),
+    ("clients", clients),
+    ("tasks", tasks),
+    ("leases", leases),
+    ("restart", restart),
+];
+
+/// Lets the server read one piece of a request before the next one comes.
+const GAP: Duration = Duration::from_millis(150);
+const LEASE: Duration = Duration::from_secs(1);
+/// How long a task may take to come back. It is less than the lease of a program that does not read `LEASE`.
+const RETURN_S: u64 = 4;
+
+const WORKLOAD: &str = r#"
+workload = "queue"
+lease = "1s"
+recovery = "4s"
+[client]
+protocol = "lines"
+put = "PUT {task}"
+take = "TAKE"
+complete = "DONE {words.1}"
+fields.task = "words.2"
+reply = ["OK", "TASK"]
+missing = "EMPTY"
+"#;
+
+fn listen(run: &Run<'_>) -> Step {
+    run.start(&[Node::new()])?;
+    for name in ["Ada", "Bo"] {
+        let mut client = run.tcp(name, 0)?;
+        client.expect("PING", "PONG")?;
+        client.close();
+    }
+    Ok(())
+}
+
+fn lines(run: &Run<'_>) -> Step {
+    run.start(&[Node::new()])?;
+    let mut ada = run.tcp("Ada", 0)?;
+    ada.expect("ECHO hello world", "hello world")?;
+    expect_error(run, &mut ada, "DANCE")?;
+    ada.expect("PING\r", "PONG")?;
+
+    ada.send("ECHO one\nECHO two\n")?;
+    let joined = text!(
+        "Two requests arrived joined, and the answers should be `one`, then `two`. One read can bring several lines: \
+         answer each of them.",
+        "Deux requêtes sont arrivées collées, et les réponses devraient être `one`, puis `two`. Une seule lecture peut \
+         apporter plusieurs lignes : répondez à chacune."
+    );
+    expect_line(run, &mut ada, "one", &joined)?;
+    expect_line(run, &mut ada, "two", &joined)?;
+
+    send_in_pieces(run, &mut ada, &[b"EC", b"HO thr", b"ee\n"])?;
+    let split = text!(
+        "A request arrived split into three pieces, and its only answer should be `three`. Keep what you have \
+         received until its newline comes.",
+        "Une requête est arrivée en trois morceaux, et sa seule réponse devrait être `three`. Gardez ce que vous avez \
+         reçu jusqu'à l'arrivée du saut de ligne."
+    );
+    expect_line(run, &mut ada, "three", &split)?;
+
+    send_in_pieces(run, &mut ada, &[b"ECHO caf\xc3", b"\xa9\n"])?;
+    let letter = text!(
+        "The answer should be `café`. The letter é takes two bytes, and they arrived separately. Do not turn each \
+         piece into text by itself.",
+        "La réponse devrait être `café`. La lettre é occupe deux octets, qui sont arrivés séparément. Ne convertissez \
+         pas chaque morceau en texte isolément."
+    );
+    expect_line(run, &mut ada, "café", &letter)?;
+    ada.close();
+
+    let mut bo = run.tcp("Bo", 0)?;
+    bo.send("PING\n")?;
+    let next = text!(
+        "Ada has left, and Bo should get `PONG`. A read that returns no bytes means that the client has left: stop \
+         reading from that connection.",
+        "Ada est partie, et Bo devrait recevoir `PONG`. Une lecture qui ne renvoie aucun octet signifie que le client \
+         est parti : cessez de lire cette connexion."
+    );
+    expect_line(run, &mut bo, "PONG", &next)
+}
+
+fn clients(run: &Run<'_>) -> Step {
+    run.start(&[Node::new()])?;
+    let mut ada = run.tcp("Ada", 0)?;
+    ada.expect("PING", "PONG")?;
+    let mut bo = run.tcp("Bo", 0)?;
+    bo.send("PING\n")?;
+    let blocked = text!(
+        "Bo should get `PONG` while Ada is still connected. Does the server wait for Ada to leave before it serves \
+         the next client?",
+        "Bo devrait recevoir `PONG` pendant qu'Ada est encore connectée. Le serveur attend-il le départ d'Ada pour \
+         servir le client suivant ?"
+    );
+    expect_line(run, &mut bo, "PONG", &blocked)?;
+
+    send_in_pieces(run, &mut ada, &[b"ECHO A"])?;
+    bo.send("ECHO Bo\n")?;
+    let mixed = text!(
+        "Bo sent a request in the middle of Ada's. Bo should get `Bo`, and Ada should get `Ada`. Each connection \
+         needs a buffer of its own.",
+        "Bo a envoyé une requête au milieu de celle d'Ada. Bo devrait recevoir `Bo`, et Ada `Ada`. Chaque connexion a \
+         besoin de son propre tampon."
+    );
+    expect_line(run, &mut bo, "Bo", &mixed)?;
+    ada.send("da\n")?;
+    expect_line(run, &mut ada, "Ada", &mixed)?;
+
+    ada.reset();
+    run.sleep(GAP);
+    bo.expect("PING", "PONG")?;
+    run.tcp("Cy", 0)?.expect("PING", "PONG")
+}
+
+fn tasks(run: &Run<'_>) -> Step {
+    run.start(&[Node::new().env("LEASE", "3600")])?;
+    let (mut ada, mut bo, mut cy) = (run.tcp("Ada", 0)?, run.tcp("Bo", 0)?, run.tcp("Cy", 0)?);
+    expect_empty_queue(run, &mut bo)?;
+    ada.expect("PUT four cheeses", "OK 1")?;
+    ada.expect("PUT calzone", "OK 2")?;
+    ada.expect("PUT calzone", "OK 3")?;
+    bo.expect("TAKE", "TASK 1 four cheeses")?;
+    cy.expect("TAKE", "TASK 2 calzone")?;
+    ada.expect("STATS", "waiting=1 taken=2 done=0")?;
+    bo.expect("DONE 1", "OK")?;
+    bo.expect("DONE 1", "OK")?;
+    expect_error(run, &mut bo, "DONE 99")?;
+    expect_error(run, &mut bo, "DONE pizza")?;
+    bo.expect("TAKE", "TASK 3 calzone")?;
+    cy.expect("TAKE", "EMPTY")?;
+    ada.expect("STATS", "waiting=0 taken=2 done=1")?;
+    ada.expect("PUT marinara", "OK 4")
+}
+
+fn leases(run: &Run<'_>) -> Step {
+    run.start(&[with_short_lease()])?;
+    run.say(text!("LEASE=1, so a lease lasts one second", "LEASE=1 : un bail dure une seconde"));
+    let (mut ada, mut bo, mut cy) = (run.tcp("Ada", 0)?, run.tcp("Bo", 0)?, run.tcp("Cy", 0)?);
+    expect_empty_queue(run, &mut bo)?;
+    ada.expect("PUT calzone", "OK 1")?;
+    let mut asked_at = Instant::now();
+    bo.expect("TAKE", "TASK 1 calzone")?;
+    bo.reset();
+    // Cy keeps the connection and stays silent, as a worker does whose machine has lost power.
+    for worker in [&mut cy, &mut ada] {
+        let lost = text!(
+            "A worker took task 1 and never finished it. Its lease of one second is over, so `TAKE` should deliver \
+             the task again. Does the program read the environment variable LEASE, in seconds?",
+            "Un worker a pris la tâche 1 et ne l'a jamais finie. Son bail d'une seconde a expiré : `TAKE` devrait donc \
+             la redistribuer. Le programme lit-il la variable d'environnement LEASE, en secondes ?"
+        );
+        let asked_again_at = wait_for_task(run, worker, "TASK 1 calzone", lost)?;
+        let early = text!(
+            "Task 1 was delivered again before its lease of one second was over. Each `TAKE` that delivers a task \
+             begins a new lease, which lasts even if the connection ends.",
+            "La tâche 1 a été redistribuée avant la fin de son bail d'une seconde. Chaque `TAKE` qui distribue une \
+             tâche ouvre un nouveau bail, qui continue même si la connexion se termine."
+        );
+        // A slow machine can only make this time longer.
+        run.ensure(asked_at.elapsed() >= LEASE / 2, early)?;
+        asked_at = asked_again_at;
+    }
+    ada.expect("DONE 1", "OK")?;
+    run.sleep(LEASE + GAP);
+    cy.send("TAKE\n")?;
+    let finished = text!(
+        "The answer should be `EMPTY`. A task that is done never comes back, even when its lease is over.",
+        "La réponse devrait être `EMPTY`. Une tâche finie ne revient jamais, même quand son bail expire."
+    );
+    expect_line(run, &mut cy, "EMPTY", &finished)
+}
+
+fn restart(run: &Run<'_>) -> Step {
+    let reconnect = || {
+        run.kill(&[0]);
+        run.restart(&[0])?;
+        run.tcp("Ada", 0)
+    };
+    run.start(&[with_short_lease()])?;
+    let mut ada = run.tcp("Ada", 0)?;
+    expect_empty_queue(run, &mut ada)?;
+    ada.expect("PUT four cheeses", "OK 1")?;
+    ada.expect("PUT crème brûlée", "OK 2")?;
+
+    ada = reconnect()?;
+    ada.send("TAKE\n")?;
+    let lost = text!(
+        "The server has confirmed two tasks, so after its restart the answer should be `TASK 1 four cheeses`. Write \
+         each task to a file in the folder DATA, and flush it, before you answer `OK`. Read that file at the start.",
+        "Le serveur a confirmé deux tâches : après son redémarrage, la réponse devrait donc être \
+         `TASK 1 four cheeses`. Écrivez chaque tâche dans un fichier du dossier DATA, et videz le tampon, avant de \
+         répondre `OK`. Relisez ce fichier au démarrage."
+    );
+    expect_line(run, &mut ada, "TASK 1 four cheeses", &lost)?;
+    ada.expect("DONE 1", "OK")?;
+    ada.expect("TAKE", "TASK 2 crème brûlée")?;
+
+    ada = reconnect()?;
+    let unfinished = text!(
+        "Before the second restart, task 1 was done and task 2 was only taken. So `TAKE` should now deliver \
+         `TASK 2 crème brûlée`. Does the file still have every `PUT` and every `DONE`?",
+        "Avant le second redémarrage, la tâche 1 était finie, et la tâche 2 seulement prise. `TAKE` devrait donc \
+         renvoyer `TASK 2 crème brûlée`. Le fichier contient-il toujours chaque `PUT` et chaque `DONE` ?"
+    );
+    wait_for_task(run, &mut ada, "TASK 2 crème brûlée", unfinished)?;
+    ada.expect("DONE 2", "OK")?;
+    ada.expect("STATS", "waiting=0 taken=0 done=2")?;
+    ada.expect("PUT marinara", "OK 3")?;
+    run.trial(&[with_short_lease()], Scenario::RestartAll, WORKLOAD)
+}
+
+fn with_short_lease() -> Node {
+    Node::new().env("LEASE", LEASE.as_secs().to_string())
+}
+
+fn send_in_pieces(run: &Run<'_>, client: &mut Tcp<'_>, pieces: &[&[u8]]) -> Step {
+    pieces.iter().try_for_each(|piece| client.send_bytes(piece).map(|()| run.sleep(GAP)))
+}
+
+/// Fails for this reason if another line comes, or none.
+fn expect_line(run: &Run<'_>, client: &mut Tcp<'_>, expected: &str, reason: &Translated) -> Step {
+    run.ensure(client.line_or(reason.clone())? == expected, reason.clone())
+}
+
+fn expect_error(run: &Run<'_>, client: &mut Tcp<'_>, request: &str) -> Step {
+    let answer = quote(client.ask(request)?.as_bytes());
+    let reason = text!(
+        "The answer to `{request}` should begin with `ERROR`, but it was `{answer}`.",
+        "La réponse à `{request}` devrait commencer par `ERROR`, mais c'était `{answer}`."
+    );
+    run.ensure(answer.starts_with("ERROR"), reason)
+}
+
+/// A program that keeps its file outside `DATA` finds the tasks of earlier stages in it.
+fn expect_empty_queue(run: &Run<'_>, client: &mut Tcp<'_>) -> Step {
+    let answer = client.ask("TAKE")?;
+    let reason = match answer.starts_with("TASK") {
+        true => text!(
+            "The server has a task that nobody has put in this stage. Keep your file in the folder that the \
+             environment variable DATA names: each stage begins with an empty one.",
+            "Le serveur a une tâche que personne n'a déposée pendant cette étape. Placez votre fichier dans le dossier \
+             donné par la variable d'environnement DATA : chaque étape commence avec un dossier vide."
+        ),
+        false => text!(
+            "No task is waiting, so the answer to `TAKE` should be `EMPTY`.",
+            "Aucune tâche n'attend : la réponse à `TAKE` devrait donc être `EMPTY`."
+        ),
+    };
+    run.ensure(answer == "EMPTY", reason)
+}
+
+/// Asks until a task comes, which must be this one. Returns when the last request was sent.
+fn wait_for_task(
+    run: &Run<'_>,
+    worker: &mut Tcp<'_>,
+    expected: &str,
+    reason: Translated,
+) -> Step<Instant> {
+    let (asked_at, answer) = run.wait_for(RETURN_S, reason.clone(), || {
+        let (asked_at, answer) = (Instant::now(), worker.ask("TAKE")?);
+        Ok((answer != "EMPTY").then_some((asked_at, answer)))
+    })?;
+    run.ensure(answer == expected, reason).map(|()| asked_at)
+}

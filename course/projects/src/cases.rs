@@ -1,0 +1,209 @@
+//! [`Case`]: a program whose verdict is known, which so tests the stages of its project.
+
+use std::{
+    collections::BTreeMap,
+    env, fs, io,
+    path::{Path, PathBuf},
+};
+
+use serde::Deserialize;
+use tester::language::{CodeLanguage, Language};
+
+use crate::{Check, Project, Server, StageResult, Verdict, manifest::join_lines};
+
+/// A solution, a starter, a mistake or an alternative.
+#[derive(Clone, Debug)]
+pub struct Case {
+    /// Such as "solution.py", "starter.ts", "mistake: NAME" or "alternative: NAME".
+    pub name: String,
+    /// The language of its program.
+    pub code: CodeLanguage,
+    /// What a check must find.
+    pub expectation: Expectation,
+    /// Runs it in place of the interpreter on the path.
+    pub interpreter: Option<PathBuf>,
+    files: Vec<(String, String)>,
+}
+
+/// What a check must find.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Expectation {
+    /// All stages pass.
+    Passes,
+    /// One stage fails, and those before it pass.
+    Fails {
+        /// Its index.
+        stage: usize,
+        /// A part of its English story.
+        told: String,
+    },
+}
+
+/// An entry of `mistakes.toml` or `alternatives.toml`.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Patch {
+    name: String,
+    stage: Option<String>,
+    #[serde(default)]
+    told: String,
+    edits: Vec<Edit>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Edit {
+    old: String,
+    new: String,
+}
+
+impl Project {
+    /// Its solutions, starters, mistakes and alternatives.
+    ///
+    /// # Errors
+    /// If a file is malformed, an edit does not fit the solution, or a stage has no mistake.
+    pub fn cases(&self) -> Result<Vec<Case>, String> {
+        let mut cases = Vec::new();
+        let mut add = |name, code, expectation, files| {
+            cases.push(Case { name, code, expectation, interpreter: None, files });
+        };
+        for code in CodeLanguage::ALL {
+            let (ending, language) = (code.extension(), Language::English);
+            add(
+                format!("solution.{ending}"),
+                code,
+                Expectation::Passes,
+                self.solution_files(code, language),
+            );
+            let fails = Expectation::Fails { stage: 0, told: String::new() };
+            add(format!("starter.{ending}"), code, fails, self.starter_files(code, language));
+        }
+        let mistakes = self.read_patches("mistakes")?;
+        for patch in &mistakes {
+            let name = format!("mistake: {}", patch.name);
+            let stage = self.stages.iter().position(|it| Some(&it.name) == patch.stage.as_ref());
+            let stage = stage.ok_or_else(|| format!("{name}: `stage` must name a stage."))?;
+            let fails = Expectation::Fails { stage, told: join_lines(&patch.told) };
+            add(name, CodeLanguage::Python, fails, self.apply(patch)?);
+        }
+        for patch in &self.read_patches("alternatives")? {
+            let name = format!("alternative: {}", patch.name);
+            add(name, CodeLanguage::Python, Expectation::Passes, self.apply(patch)?);
+        }
+        let mut names = self.stages.iter().map(|stage| &stage.name);
+        match names.find(|name| mistakes.iter().all(|it| it.stage.as_ref() != Some(name))) {
+            Some(name) => {
+                Err(format!("{}/mistakes.toml has none for the stage {name}.", self.name))
+            }
+            None => Ok(cases),
+        }
+    }
+
+    /// Copies the packages for Node that a folder lacks from `./node_modules` or `NODE_PATH`. Python finds its own.
+    ///
+    /// # Errors
+    /// If one is not installed, or cannot be copied.
+    pub fn provide_packages(&self, code: CodeLanguage, folder: &Path) -> Result<(), String> {
+        let is_missing = |name: &&String| {
+            code == CodeLanguage::TypeScript && !folder.join("node_modules").join(name).exists()
+        };
+        self.packages(code)
+            .iter()
+            .filter(is_missing)
+            .try_for_each(|name| copy_package(name, folder))
+    }
+
+    /// Checks a case, perhaps at one stage only.
+    ///
+    /// # Errors
+    /// How the result differs from the expectation. Stories are compared only in English.
+    pub fn verify(
+        &self,
+        case: &Case,
+        only: Option<usize>,
+        language: Language,
+    ) -> Result<Vec<StageResult>, String> {
+        let server = Server::from_files(&case.files, case.interpreter.as_deref())?;
+        self.provide_packages(case.code, &server.folder)?;
+        let mut results = Vec::new();
+        for index in only.map_or(0..self.stages.len(), |only| only..only + 1) {
+            let check =
+                Check { server: &server, partner: None, language, only: Some(index), logs: None };
+            let result = self.check(&check, &mut |_| {}).pop().ok_or("There is no such stage.")?;
+            let (name, StageResult { stage, verdict, story, .. }) = (&case.name, &result);
+            let (expected, told) = match &case.expectation {
+                Expectation::Fails { stage, told } if *stage == index => {
+                    (Verdict::Failed, told.as_str())
+                }
+                _ => (Verdict::Passed, ""),
+            };
+            if *verdict != expected {
+                return Err(format!(
+                    "{name}: the verdict of {stage} is {verdict:?}, not {expected:?}.\n{story}"
+                ));
+            }
+            if language == Language::English && !join_lines(story).contains(told) {
+                return Err(format!("{name}: the story of {stage} lacks {told:?}.\n{story}"));
+            }
+            results.push(result);
+            if expected == Verdict::Failed {
+                break;
+            }
+        }
+        Ok(results)
+    }
+
+    /// Reads the list in the file that is named like its only key. The file may be missing.
+    fn read_patches(&self, key: &str) -> Result<Vec<Patch>, String> {
+        let file = format!("{key}.toml");
+        let Some(text) = self.file(&file) else { return Ok(Vec::new()) };
+        let mut lists: BTreeMap<String, Vec<Patch>> =
+            toml::from_str(text).map_err(|error| format!("{}/{file}: {error}", self.name))?;
+        let list = lists.remove(key).filter(|_| lists.is_empty());
+        list.ok_or_else(|| format!("{}/{file}: each entry begins with [[{key}]].", self.name))
+    }
+
+    /// The files of the solution in Python, with these edits.
+    fn apply(&self, Patch { name, edits, .. }: &Patch) -> Result<Vec<(String, String)>, String> {
+        let mut files = self.solution_files(CodeLanguage::Python, Language::English);
+        let own = self.own_file(CodeLanguage::Python);
+        let (_, program) =
+            files.iter_mut().find(|it| it.0 == own).expect("a solution has this file");
+        for Edit { old, new } in edits {
+            let count = program.matches(old).count();
+            if count != 1 {
+                return Err(format!(
+                    "{name}: solution.py must contain {old:?} once, not {count} times."
+                ));
+            }
+            *program = program.replace(old, new);
+        }
+        Ok(files)
+    }
+}
+
+/// `import` does not look in `NODE_PATH`, so a package must be beside the program.
+fn copy_package(name: &str, folder: &Path) -> Result<(), String> {
+    let listed = env::var_os("NODE_PATH").unwrap_or_default();
+    let places = [PathBuf::from("node_modules")].into_iter().chain(env::split_paths(&listed));
+    let found = places.map(|place| place.join(name)).find(|path| path.is_dir());
+    let found = found.ok_or_else(|| {
+        format!("A package is missing. Run `npm install {name}`, or set NODE_PATH.")
+    })?;
+    copy_folder(&found, &folder.join("node_modules").join(name))
+        .map_err(|error| format!("{} cannot be copied: {error}.", found.display()))
+}
+
+fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
+    fs::create_dir_all(to)?;
+    for entry in folder_listing::read_dir(from)? {
+        let entry = entry?;
+        let (from, to) = (entry.path(), to.join(entry.file_name()));
+        if from.is_dir() {
+            copy_folder(&from, &to)?;
+        } else {
+            fs::copy(from, to)?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,30 @@
+//! The projects of the course: ordinary servers with real sockets, which learners build in stages. Each project is a
+//! folder beside `src/`, which `README.md` describes.
+//!
+//! ```text
+//!   NAME/manifest.toml ─▶ manifest ─▶ Project            catalog has those of the course
+//!   Project, Server ─▶ check ─▶ StageResult              the loop over the stages
+//!   NAME/stages.rs ─▶ stage::Run ─▶ chaos                what a stage can do, and the story of its failure
+//!   NAME/solution.*, mistakes.toml ─▶ Case ─▶ verify     tests a project itself
+//! ```
+
+/// Formats a text in English and in French: `text!("{n} tasks", "{n} tâches")`.
+macro_rules! text {
+    ($english:literal, $french:literal $(,)?) => {
+        ::tester::language::Translated { english: format!($english), french: format!($french) }
+    };
+}
+
+mod cases;
+mod catalog;
+mod check;
+mod manifest;
+mod project;
+mod server;
+pub mod stage;
+
+pub use cases::{Case, Expectation};
+pub use catalog::projects;
+pub use check::{Check, Progress, StageResult, Verdict};
+pub use project::{Project, Stage};
+pub use server::Server;

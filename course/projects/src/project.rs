@@ -1,0 +1,124 @@
+//! [`Project`]: its stages, and the files that a learner gets.
+
+use std::collections::BTreeMap;
+
+use labs::{Lab, Version};
+use tester::language::{CodeLanguage, Language, Translated};
+
+use crate::stage::StageFn;
+
+/// A server that a learner builds from a nearly empty file.
+#[derive(Debug)]
+pub struct Project {
+    /// The name of its folder.
+    pub name: String,
+    /// Its place among the projects, from 1.
+    pub number: usize,
+    /// Its title.
+    pub title: Translated,
+    /// The chapter of the book that it belongs to.
+    pub chapter: String,
+    /// If the learner writes a new library for the unchanged program of a lab, the name of that lab.
+    pub library_of: Option<String>,
+    /// True if a stage can use a classmate's program.
+    pub has_partner: bool,
+    /// Its stages, in their order.
+    pub stages: Vec<Stage>,
+    pub(crate) python: Needs,
+    pub(crate) typescript: Needs,
+    pub(crate) files: BTreeMap<String, String>,
+}
+
+/// One step of a project, with a check of its own.
+#[derive(Debug)]
+pub struct Stage {
+    /// Its name in commands and files.
+    pub name: String,
+    /// Its title.
+    pub title: Translated,
+    /// Its hints, the smallest first.
+    pub hints: Vec<Translated>,
+    pub(crate) play: StageFn,
+}
+
+/// What a program in one language needs beside it.
+#[derive(Debug)]
+pub(crate) struct Needs {
+    pub(crate) files: Vec<String>,
+    pub(crate) packages: Vec<String>,
+}
+
+impl Project {
+    /// The text of a file in its folder.
+    #[must_use]
+    pub fn file(&self, name: &str) -> Option<&str> {
+        self.files.get(name).map(String::as_str)
+    }
+
+    /// The packages that its solution imports.
+    #[must_use]
+    pub fn packages(&self, code: CodeLanguage) -> &[String] {
+        &self.needs(code).packages
+    }
+
+    /// The name of the file that the learner writes.
+    #[must_use]
+    pub fn own_file(&self, code: CodeLanguage) -> String {
+        let stem = if self.library_of.is_some() { "node" } else { "main" };
+        format!("{stem}.{}", code.extension())
+    }
+
+    /// The names and texts of the files that a learner begins with. The first one is started.
+    #[must_use]
+    pub fn starter_files(&self, code: CodeLanguage, language: Language) -> Vec<(String, String)> {
+        self.files_around("starter", code, language)
+    }
+
+    /// The same for the finished project, with its Dockerfile and Compose file.
+    #[must_use]
+    pub fn solution_files(&self, code: CodeLanguage, language: Language) -> Vec<(String, String)> {
+        let mut files = self.files_around("solution", code, language);
+        for name in ["Dockerfile", "compose.yaml"] {
+            let own = self.translated_file(&format!("{}.{name}", code.tag()), language);
+            let text = own.or_else(|| self.translated_file(name, language));
+            files.extend(text.map(|text| (name.to_owned(), text)));
+        }
+        files
+    }
+
+    const fn needs(&self, code: CodeLanguage) -> &Needs {
+        match code {
+            CodeLanguage::Python => &self.python,
+            CodeLanguage::TypeScript => &self.typescript,
+        }
+    }
+
+    /// In French, `starter.fr.py` takes the place of `starter.py`.
+    fn translated_file(&self, name: &str, language: Language) -> Option<String> {
+        let translation = name.replacen('.', &format!(".{}.", language.tag()), 1);
+        self.file(&translation).or_else(|| self.file(name)).map(str::to_owned)
+    }
+
+    fn files_around(
+        &self,
+        stem: &str,
+        code: CodeLanguage,
+        language: Language,
+    ) -> Vec<(String, String)> {
+        let text =
+            |name: &str| self.translated_file(name, language).expect("the manifest is checked");
+        let lab = self.library_of.as_deref().and_then(Lab::named);
+        let main = lab.and_then(|lab| lab.program(code, Version::Solution, language));
+        let mut files =
+            Vec::from_iter(main.map(|main| (format!("main.{}", code.extension()), main)));
+        files.push((self.own_file(code), text(&format!("{stem}.{}", code.extension()))));
+        files.extend(self.needs(code).files.iter().map(|name| (name.clone(), text(name))));
+        // The first companion is the labs' library, which no project uses.
+        for (name, text) in &code.companions()[1..] {
+            if files.iter().all(|(own, _)| own != name) {
+                files.push(((*name).to_owned(), (*text).to_owned()));
+            }
+        }
+        files
+    }
+}

@@ -1,0 +1,87 @@
+//! [`Server`]: the command that starts a program, and the folder in which it runs.
+
+use std::{
+    ffi::OsString,
+    fs, iter,
+    path::{self, Path, PathBuf},
+    sync::Arc,
+};
+
+use runner::{Program, ScratchFolder};
+use tester::language::CodeLanguage;
+
+/// The interpreter of the virtual environment in a learner's folder.
+const OWN_PYTHON: &str =
+    if cfg!(windows) { r".venv\Scripts\python.exe" } else { ".venv/bin/python" };
+
+/// A program that can be started as a node, in any language.
+#[derive(Clone, Debug)]
+pub struct Server {
+    program: Program,
+    pub(crate) folder: PathBuf,
+    /// Keeps the folder of a program that was given as texts.
+    _scratch: Option<Arc<ScratchFolder>>,
+}
+
+impl Server {
+    /// Finds the program of a command whose paths count from `folder`. A file in Python gets the interpreter of the
+    /// virtual environment `.venv` in that folder, if there is one.
+    ///
+    /// # Errors
+    /// A sentence that says what is missing.
+    pub fn new(command: &[String], folder: &Path) -> Result<Self, String> {
+        let folder = path::absolute(folder).unwrap_or_else(|_| folder.to_owned());
+        let locate = |(index, word): (usize, &String)| -> OsString {
+            let path = folder.join(word);
+            let is_path = if index == 0 {
+                path.is_file()
+            } else {
+                word.contains(['.', '/', '\\']) && path.exists()
+            };
+            if is_path { path.into() } else { word.into() }
+        };
+        let is_python = command.first().is_some_and(|word| word.ends_with(".py"));
+        let python = Some(folder.join(OWN_PYTHON)).filter(|python| is_python && python.is_file());
+        let words =
+            python.map(OsString::from).into_iter().chain(command.iter().enumerate().map(locate));
+        Ok(Self::of(&Program::new(words.collect())?, &folder))
+    }
+
+    /// A program that has been found already.
+    #[must_use]
+    pub fn of(program: &Program, folder: &Path) -> Self {
+        Self { program: program.clone(), folder: folder.to_owned(), _scratch: None }
+    }
+
+    /// Writes files with these names and texts into a temporary folder. The first one is the program.
+    ///
+    /// # Errors
+    /// A sentence that says why they cannot be written, or what is missing.
+    pub fn from_files(
+        files: &[(String, String)],
+        interpreter: Option<&Path>,
+    ) -> Result<Self, String> {
+        let unwritable = |error| format!("The temporary folder cannot be written: {error}.");
+        let scratch = ScratchFolder::new().map_err(unwritable)?;
+        let folder = scratch.path().to_owned();
+        for (name, text) in files {
+            fs::write(folder.join(name), text).map_err(unwritable)?;
+        }
+        let main = files.first().map(|(name, _)| folder.join(name).into());
+        let program =
+            Program::new(interpreter.map(OsString::from).into_iter().chain(main).collect())?;
+        Ok(Self { program, folder, _scratch: Some(Arc::new(scratch)) })
+    }
+
+    /// Its language, if Python or Node runs it.
+    pub(crate) fn code(&self) -> Option<CodeLanguage> {
+        self.program.toolchain().map(|toolchain| toolchain.language)
+    }
+
+    /// The executable and its arguments.
+    pub(crate) fn words(&self) -> Vec<String> {
+        let command = self.program.command_in_real_time();
+        let words = iter::once(command.get_program()).chain(command.get_args());
+        words.map(|word| word.to_string_lossy().into_owned()).collect()
+    }
+}

@@ -1,0 +1,135 @@
+//! [`Crash`]: a node that has ended by itself, with advice for the usual causes.
+
+use std::process::ExitStatus;
+
+use chaos::node_name;
+use runner::{describe_exit, is_symptom, outside_signal};
+use tester::language::{Language, Translated};
+
+use super::{State, Stop, nodes::Author};
+use crate::Verdict;
+
+#[derive(Clone, Copy)]
+pub(super) struct Crash {
+    pub(super) node: usize,
+    /// A trial does not report it.
+    pub(super) status: Option<ExitStatus>,
+}
+
+impl State {
+    /// A crash is told in place of any other failure, which most likely follows from it.
+    pub(super) fn explain_crash(&self) -> Option<Stop> {
+        let Crash { node, status } = self.crash?;
+        let (name, log) = (node_name(node), self.log(node).join("\n"));
+        let [english, french] = Language::ALL.map(|language| match status {
+            Some(status) => describe_exit(status, language),
+            None => language.choose(["has ended by itself", "s'est arrêté tout seul"]).to_owned(),
+        });
+        let ended = text!("{name} {english}.", "{name} {french}.");
+        if status.and_then(outside_signal).is_some() || is_symptom(&log) {
+            let cause = text!(
+                "The cause seems to be this machine, which may lack memory or disk space. Check again.",
+                "La cause semble être cette machine, qui manque peut-être de mémoire ou d'espace disque. Relancez la \
+                 vérification."
+            );
+            return Some(Stop { verdict: Verdict::Undecided, reason: join(&ended, &cause) });
+        }
+        let has_listened = self.members[node].has_listened;
+        let advice = if status.is_some_and(|status| status.success()) {
+            advise_on_end(has_listened)
+        } else {
+            advise_on_package(&log).unwrap_or_else(|| advise_on_error(&log, has_listened))
+        };
+        Some(self.blame(node, join(&ended, &advice)))
+    }
+
+    /// A node has failed. That is a verdict only if it runs the learner's program.
+    pub(super) fn blame(&self, node: usize, reason: Translated) -> Stop {
+        let name = node_name(node);
+        let whose = match self.members[node].author {
+            Author::Learner => return Stop { verdict: Verdict::Failed, reason },
+            Author::Partner => text!(
+                "The problem is in your classmate's program, which runs as {name}.",
+                "Le problème vient du programme de votre camarade, lancé sous le nom {name}."
+            ),
+            Author::Course => text!(
+                "The problem is in a program of the course, which runs as {name}.",
+                "Le problème vient d'un programme du cours, lancé sous le nom {name}."
+            ),
+        };
+        Stop { verdict: Verdict::Undecided, reason: join(&whose, &reason) }
+    }
+}
+
+fn join(first: &Translated, second: &Translated) -> Translated {
+    let [english, french] = Language::ALL.map(|it| format!("{} {}", first.get(it), second.get(it)));
+    Translated { english, french }
+}
+
+fn advise_on_end(has_listened: bool) -> Translated {
+    if has_listened {
+        return text!(
+            "A server keeps running: when a client leaves, it waits for the next one. The check's first connection \
+             only tests that the port is open, and closes without sending anything.",
+            "Un serveur ne s'arrête pas : quand un client part, il attend le suivant. La première connexion de la \
+             vérification sert juste à voir si le port est ouvert, et se ferme sans rien envoyer."
+        );
+    }
+    text!(
+        "The program has reached its end before any client could connect. A server listens on the port in the \
+         environment variable PORT, and then keeps waiting for clients.",
+        "Le programme est arrivé à sa fin avant qu'un client ait pu se connecter. Un serveur écoute sur le port donné \
+         par la variable d'environnement PORT, puis attend des clients sans s'arrêter."
+    )
+}
+
+/// Names no command with the missing name: installing a mistyped one could run a stranger's code.
+fn advise_on_package(log: &str) -> Option<Translated> {
+    let signs = ["No module named '", "Cannot find package '", "Cannot find module '"];
+    let (name, _) = signs.iter().find_map(|sign| log.split_once(sign)?.1.split_once('\''))?;
+    Some(text!(
+        "It imports `{name}`, which cannot be found. Check the spelling. If it is a package, install it in the \
+         project's folder, as the project's page shows.",
+        "Il importe `{name}`, qui est introuvable. Vérifiez l'orthographe. S'il s'agit d'un paquet, installez-le dans \
+         le dossier du projet, comme l'indique la page du projet."
+    ))
+}
+
+fn advise_on_error(log: &str, has_listened: bool) -> Translated {
+    let has = |signs: &[&str]| signs.iter().any(|sign| log.contains(sign));
+    let is_in_use = has(&["ddress already in use", "EADDRINUSE", "WinError 10048", "Errno 10048"]);
+    if is_in_use && has_listened {
+        text!(
+            "After a server ends, the system keeps its port reserved for a while. To listen on it again at once, set \
+             the option SO_REUSEADDR. In Python, `socket.create_server` does that for you.",
+            "Après l'arrêt d'un serveur, le système garde son port réservé un moment. Pour le réutiliser aussitôt, \
+             activez l'option SO_REUSEADDR. En Python, `socket.create_server` le fait pour vous."
+        )
+    } else if is_in_use {
+        text!(
+            "The port that it asks for is taken. Listen only once, on the port in the environment variable PORT. If \
+             you do so already, set the option SO_REUSEADDR, as Python's `socket.create_server` does.",
+            "Le port qu'il demande est déjà pris. N'écoutez qu'une fois, sur le port donné par la variable \
+             d'environnement PORT. Si c'est déjà le cas, activez l'option SO_REUSEADDR, comme le fait \
+             `socket.create_server` en Python."
+        )
+    } else if has(&["Unhandled 'error' event"]) {
+        text!(
+            "A connection can break at any time. Node then ends the whole program, unless that connection has a \
+             listener for errors: add one with `.on(\"error\", …)`.",
+            "Une connexion peut se rompre à tout moment. Node arrête alors tout le programme, sauf si une fonction \
+             traite les erreurs de cette connexion : ajoutez-en une avec `.on(\"error\", …)`."
+        )
+    } else if has(&["ConnectionResetError", "ConnectionAbortedError", "BrokenPipeError"]) {
+        text!(
+            "A connection can break at any time. Catch `ConnectionError`, and go on serving the other clients.",
+            "Une connexion peut se rompre à tout moment. Interceptez `ConnectionError`, et continuez à servir les \
+             autres clients."
+        )
+    } else {
+        text!(
+            "Look for the error in what it has printed.",
+            "Cherchez l'erreur dans ce qu'il a affiché."
+        )
+    }
+}

@@ -1,0 +1,68 @@
+//! The faults that a stage can inject. Each goes into the transcript. None affects the links to the stage's clients.
+
+use std::{fs, time::Duration};
+
+use chaos::{FaultKind, node_name, sentences};
+use fault_proxy::Network;
+
+use super::{Run, Step, broken};
+
+impl Run<'_> {
+    /// Kills these nodes at the same moment, without a warning.
+    pub fn kill(&self, nodes: &[usize]) {
+        // The kill must not hide an earlier crash.
+        self.observe();
+        self.state().cluster().kill(nodes);
+        self.say(sentences::killed(nodes));
+    }
+
+    /// Empties the data folder of a node that is down.
+    pub fn wipe(&self, node: usize) -> Step {
+        let (name, folder) = (node_name(node), self.data(node));
+        self.say(text!("the files of {name} are erased", "les fichiers de {name} sont effacés"));
+        fs::remove_dir_all(&folder).and_then(|()| fs::create_dir(&folder)).map_err(broken)
+    }
+
+    /// Separates these nodes from the others, in place of any earlier partition.
+    pub fn cut_off(&self, nodes: &[usize]) {
+        let count = self.state().members.len();
+        let others: Vec<usize> = (0..count).filter(|node| !nodes.contains(node)).collect();
+        self.with_network(|network| network.partition(nodes));
+        self.say(sentences::cut_off(nodes, &others, false));
+    }
+
+    /// Cuts the link between two nodes, both ways.
+    pub fn cut_link(&self, one: usize, other: usize) {
+        self.with_network(|network| {
+            network.cut(one, other);
+            network.cut(other, one);
+        });
+        self.say(sentences::link_cut(one, other));
+    }
+
+    /// Delays everything between a node and the others.
+    pub fn slow_down(&self, node: usize, delay: Duration) {
+        self.with_network(|network| network.slow_down(node, delay));
+        self.say(sentences::slowed_down(node, delay.as_millis()));
+    }
+
+    /// Lets each request between nodes arrive, and ends its connection in place of the response.
+    pub fn lose_responses(&self) {
+        self.with_network(|network| network.lose_responses(1));
+        self.say(text!(
+            "from now on, requests between the servers arrive, but their responses are lost",
+            "désormais, les requêtes entre serveurs arrivent, mais leurs réponses se perdent"
+        ));
+    }
+
+    /// Repairs all links.
+    pub fn heal(&self) {
+        self.with_network(Network::heal);
+        self.say(sentences::repaired(FaultKind::Partition, &[]));
+    }
+
+    /// Gives access to the proxies. The function must not use this run.
+    pub fn with_network<T>(&self, act: impl FnOnce(&Network) -> T) -> T {
+        act(&self.state().cluster().network)
+    }
+}

@@ -1,0 +1,125 @@
+//! A stage's requests over HTTP. Each has a connection of its own.
+
+use std::{
+    io::{ErrorKind, Write},
+    time::{Duration, Instant},
+};
+
+use chaos::node_name;
+use tester::{blame::quote, language::Translated};
+
+use super::{
+    Request, Response, Run, Step,
+    stream::{Limit, RESPONSE_S, Stream},
+};
+
+const CLIENT: &str = "client";
+const REDIRECTS_MAX: usize = 3;
+/// The headers of a response that the transcript shows.
+const SHOWN_HEADERS: [&str; 3] = ["Location", "ETag", "Set-Cookie"];
+
+impl Run<'_> {
+    /// Sends a request, and fails if no response comes. It follows no redirect.
+    pub fn http(&self, node: usize, request: &Request) -> Step<Response> {
+        self.exchange(node, request, Limit::for_response(self))
+    }
+
+    /// Sends a request that need not get a response, and gives it up after this much real time.
+    pub fn try_http(&self, node: usize, request: &Request, time: Duration) -> Option<Response> {
+        let response = self.exchange(node, request, Limit::Real(Instant::now() + time)).ok();
+        if response.is_none() {
+            let name = node_name(node);
+            self.note(&text!("no response comes from {name}", "aucune réponse ne vient de {name}"));
+        }
+        response
+    }
+
+    /// Sends a request, and follows a few redirects with the status 307 or 308 to nodes that are up.
+    pub fn http_following(&self, mut node: usize, request: &Request) -> Step<Response> {
+        let (mut request, addresses) = (request.clone(), self.state().cluster().addresses());
+        for _ in 0..REDIRECTS_MAX {
+            let response = self.http(node, &request)?;
+            let location =
+                response.header("location").filter(|_| matches!(response.status, 307 | 308));
+            let next = location.and_then(|location| addresses.resolve(node, location));
+            let Some(next) = next.filter(|(node, _)| self.state().cluster().is_up(*node)) else {
+                return Ok(response);
+            };
+            (node, request.path) = next;
+        }
+        self.http(node, &request)
+    }
+
+    /// Sends a request, and fails unless the response has this status.
+    pub fn expect_http(&self, node: usize, request: &Request, status: u16) -> Step<Response> {
+        let response = self.http(node, request)?;
+        let (name, found, Request { method, path, .. }) =
+            (node_name(node), response.status, request);
+        let reason = text!(
+            "{name} should answer `{method} {path}` with the status {status}, but the status was {found}.",
+            "{name} devrait répondre à `{method} {path}` avec le statut {status}, mais le statut était {found}."
+        );
+        self.ensure(found == status, reason).map(|()| response)
+    }
+
+    fn exchange(&self, node: usize, request: &Request, limit: Limit) -> Step<Response> {
+        let line = format!("{} {}", request.method, request.path);
+        self.record(
+            CLIENT,
+            '→',
+            node,
+            show(&line, request.headers.iter(), &request.body).as_bytes(),
+        );
+        let mut stream = Stream::open(self, CLIENT, node, limit, None)?;
+        let sent = stream.write_all(request.encode(self.port(node)).as_bytes());
+        let response = sent.and_then(|()| Response::read(&mut stream)).map_err(|error| {
+            if !stream.head.is_empty() {
+                stream.record('←', &stream.head);
+            }
+            stream.fail(explain(&stream, &quote(line.as_bytes()), error.kind()))
+        })?;
+        let is_shown = |name: &str| SHOWN_HEADERS.iter().any(|it| it.eq_ignore_ascii_case(name));
+        let headers = response.headers.iter().filter(|(name, _)| is_shown(name));
+        stream.record('←', show(&response.status.to_string(), headers, &response.body).as_bytes());
+        Ok(response)
+    }
+}
+
+fn show<'a>(
+    start: &str,
+    headers: impl Iterator<Item = &'a (String, String)>,
+    body: &str,
+) -> String {
+    let headers: Vec<String> = headers.map(|(name, value)| format!(" [{name}: {value}]")).collect();
+    format!("{start}{}{}{body}", headers.concat(), if body.is_empty() { "" } else { " " })
+}
+
+fn explain(stream: &Stream<'_>, request: &str, error: ErrorKind) -> Translated {
+    let name = node_name(stream.node);
+    match error {
+        ErrorKind::InvalidData => text!(
+            "The response of {name} to `{request}` is not valid HTTP. Send the status first, then the headers and an \
+             empty line, and only then the body.",
+            "La réponse de {name} à `{request}` n'est pas du HTTP valide. Envoyez d'abord le statut, puis les en-têtes \
+             et une ligne vide, et seulement ensuite le corps."
+        ),
+        _ if !stream.head.is_empty() => text!(
+            "{name} has begun its response to `{request}`, but has not finished it. Does the program end the \
+             response? Is Content-Length the number of bytes in the body?",
+            "{name} a commencé sa réponse à `{request}`, mais ne l'a pas finie. Le programme termine-t-il la \
+             réponse ? Content-Length est-il bien le nombre d'octets du corps ?"
+        ),
+        ErrorKind::WouldBlock => text!(
+            "{name} has not answered `{request}` within {RESPONSE_S} seconds. Does the program send a response in \
+             every case? Is it waiting for something that never comes?",
+            "{name} n'a pas répondu à `{request}` en {RESPONSE_S} secondes. Le programme envoie-t-il une réponse dans \
+             tous les cas ? Attend-il quelque chose qui n'arrive jamais ?"
+        ),
+        _ => text!(
+            "{name} has closed the connection without answering `{request}`. The code that handles this request has \
+             raised an error, or has ended without sending a response.",
+            "{name} a fermé la connexion sans répondre à `{request}`. Le code qui traite cette requête a levé une \
+             erreur, ou s'est terminé sans envoyer de réponse."
+        ),
+    }
+}

@@ -1,0 +1,149 @@
+//! [`Run`]: all that a stage can do with a learner's program.
+//!
+//! ```text
+//!   nodes, faults ─▶ chaos::Cluster        starts and kills nodes, and cuts their links
+//!   tcp, http, websocket ─▶ stream         conversations, which go into the transcript
+//!   waiting                                timeouts that do not blame a program for a slow machine
+//!   trial ─▶ chaos::run                    many clients, a fault and a checker
+//!   story, crash                           the failure, the end of the transcript, the logs, and advice
+//! ```
+//! Nodes are named by their indexes, from 0. The learner sees them as n1, n2 and so on.
+
+mod crash;
+mod faults;
+mod http;
+mod nodes;
+mod story;
+mod stream;
+mod tcp;
+mod trial;
+mod waiting;
+mod websocket;
+
+use std::{
+    path::PathBuf,
+    sync::{Mutex, MutexGuard, PoisonError},
+    time::{Duration, Instant},
+};
+
+use chaos::Cluster;
+pub use chaos::http::{Request, Response};
+use runner::ScratchFolder;
+use tester::language::Translated;
+
+use self::{crash::Crash, nodes::Member, story::Line};
+pub use self::{nodes::Node, tcp::Tcp, websocket::WebSocket};
+use crate::{Check, Project, Stage, Verdict};
+
+/// The check of one stage.
+pub type StageFn = fn(&Run<'_>) -> Step;
+
+/// The result of something that can end a stage.
+pub type Step<T = ()> = Result<T, Stop>;
+
+/// Why a stage does not pass.
+#[derive(Clone, Debug)]
+#[must_use]
+pub struct Stop {
+    verdict: Verdict,
+    reason: Translated,
+}
+
+/// One stage, played with one program. Several threads can use it at once.
+pub struct Run<'a> {
+    project: &'a Project,
+    check: Check<'a>,
+    /// The folder for the logs of this stage.
+    folder: PathBuf,
+    state: Mutex<State>,
+}
+
+/// What belongs to the latest cluster.
+struct State {
+    cluster: Option<Cluster>,
+    members: Vec<Member>,
+    began: Instant,
+    /// The folder with its logs, and the time up to which the story shows them.
+    logs: (PathBuf, Duration),
+    transcript: Vec<Line>,
+    /// The first node that has ended by itself.
+    crash: Option<Crash>,
+}
+
+impl State {
+    fn new(members: Vec<Member>, logs: PathBuf) -> Self {
+        let (began, logs) = (Instant::now(), (logs, Duration::MAX));
+        Self { cluster: None, members, began, logs, transcript: Vec::new(), crash: None }
+    }
+
+    const fn cluster(&mut self) -> &mut Cluster {
+        self.cluster.as_mut().expect("a stage starts its nodes before it uses them")
+    }
+}
+
+impl<'a> Run<'a> {
+    /// Returns the verdict, its story, and the log of a crash.
+    pub(crate) fn play(
+        project: &'a Project,
+        stage: &Stage,
+        check: Check<'a>,
+    ) -> (Verdict, String, Option<String>) {
+        let scratch = match ScratchFolder::new() {
+            Ok(scratch) => scratch,
+            Err(error) => {
+                return (
+                    Verdict::Undecided,
+                    broken(error).reason.get(check.language).to_owned(),
+                    None,
+                );
+            }
+        };
+        let folder = check.logs.unwrap_or_else(|| scratch.path()).join(&stage.name);
+        let state = Mutex::new(State::new(Vec::new(), folder.clone()));
+        let run = Self { project, check, folder, state };
+        let stop = (stage.play)(&run).err();
+        if stop.is_some() {
+            run.wait_for_last_words();
+        }
+        run.observe();
+        let mut state = run.state();
+        // This ends the processes, after which their logs are complete.
+        state.cluster = None;
+        match state.explain_crash().or(stop) {
+            None => (Verdict::Passed, String::new(), None),
+            Some(stop) => {
+                let crash = state.crash.filter(|_| stop.verdict == Verdict::Failed);
+                let log = crash.map(|crash| state.log(crash.node).join("\n"));
+                (stop.verdict, state.story(&stop.reason, check.language), log)
+            }
+        }
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The program is wrong. The reason says what was expected; the transcript and the logs are added to it.
+    pub const fn fail(&self, reason: Translated) -> Stop {
+        Stop { verdict: Verdict::Failed, reason }
+    }
+
+    /// The stage cannot tell whether the program is right.
+    pub const fn undecided(&self, reason: Translated) -> Stop {
+        Stop { verdict: Verdict::Undecided, reason }
+    }
+
+    /// Fails unless a condition holds.
+    pub fn ensure(&self, holds: bool, reason: Translated) -> Step {
+        if holds { Ok(()) } else { Err(self.fail(reason)) }
+    }
+}
+
+/// The check itself has failed.
+fn broken(cause: impl std::fmt::Display) -> Stop {
+    let reason = text!(
+        "The check cannot go on, and gives no verdict on your program: {cause}",
+        "La vérification ne peut pas continuer, et ne juge pas votre programme : {cause}"
+    );
+    Stop { verdict: Verdict::Undecided, reason }
+}

@@ -1,0 +1,214 @@
+//! [`Node`]: a program and its environment; and how a stage starts its nodes.
+
+use std::{
+    collections::BTreeMap,
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, TcpStream},
+    path::PathBuf,
+    time::Duration,
+};
+
+use chaos::{Cluster, ClusterConfig, FaultKind, NodeConfig, node_name, sentences};
+use tester::language::CodeLanguage;
+
+use super::{Run, State, Step, broken};
+use crate::Server;
+
+/// How long a script may take to listen, and a command that may have to compile its program first.
+const START_S: u64 = 6;
+const START_WITH_BUILD_S: u64 = 30;
+/// Windows takes two seconds to refuse a connection.
+const PROBE_TIMEOUT: Duration = Duration::from_millis(100);
+
+/// How a node is started. It gets `PORT`, `HOST`, `NAME`, `PEERS` and `DATA`.
+#[derive(Clone, Debug, Default)]
+#[must_use]
+pub struct Node {
+    supplied: Option<String>,
+    prefers_partner: bool,
+    env: BTreeMap<String, String>,
+    is_down: bool,
+}
+
+impl Node {
+    /// The learner's program.
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    /// The program `STEM.py` or `STEM.ts` of the project's folder, in the learner's language if possible.
+    pub fn supplied(stem: &str) -> Self {
+        Self { supplied: Some(stem.to_owned()), ..Self::default() }
+    }
+
+    /// A classmate's program if the check has one, or else a supplied one.
+    pub fn partner_or(stem: &str) -> Self {
+        Self { prefers_partner: true, ..Self::supplied(stem) }
+    }
+
+    /// Sets a variable. In its value, `{n2}` is the address at which this node reaches n2, through a proxy.
+    pub fn env(mut self, name: &str, value: impl AsRef<str>) -> Self {
+        self.env.insert(name.to_owned(), value.as_ref().to_owned());
+        self
+    }
+
+    /// The node stays down until [`Run::restart`].
+    pub fn down(self) -> Self {
+        Self { is_down: true, ..self }
+    }
+}
+
+/// Whose program a node runs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Author {
+    Learner,
+    Partner,
+    Course,
+}
+
+/// A node of the cluster.
+pub(super) struct Member {
+    pub(super) server: Server,
+    pub(super) author: Author,
+    pub(super) has_listened: bool,
+}
+
+impl Run<'_> {
+    /// Starts a new cluster in place of the former one, and waits until its nodes listen.
+    pub fn start(&self, nodes: &[Node]) -> Step {
+        let config = self.prepare(nodes)?;
+        let began = self.state().began;
+        let cluster = Cluster::new(config, &self.folder, began).map_err(broken)?;
+        self.state().cluster = Some(cluster);
+        self.restart(&(0..nodes.len()).filter(|node| !nodes[*node].is_down).collect::<Vec<_>>())
+    }
+
+    /// Starts those of the nodes that are down, and waits until they listen.
+    pub fn restart(&self, nodes: &[usize]) -> Step {
+        let down: Vec<usize> =
+            nodes.iter().copied().filter(|node| !self.state().cluster().is_up(*node)).collect();
+        for &node in &down {
+            let (name, port) = (node_name(node), self.port(node));
+            let has_listened = self.state().members[node].has_listened;
+            self.say(match has_listened {
+                true => sentences::repaired(FaultKind::Kill, &[node]),
+                false => {
+                    text!("{name} is started with PORT={port}", "{name} est lancé avec PORT={port}")
+                }
+            });
+            self.state().cluster().start(node).map_err(broken)?;
+        }
+        down.into_iter().try_for_each(|node| self.wait_for_port(node))
+    }
+
+    /// True if the check has a classmate's program.
+    pub const fn has_partner(&self) -> bool {
+        self.check.partner.is_some()
+    }
+
+    /// The port of a node at 127.0.0.1.
+    pub fn port(&self, node: usize) -> u16 {
+        self.state().cluster().addresses().ports[node]
+    }
+
+    /// The folder that a node gets as `DATA`.
+    pub fn data(&self, node: usize) -> PathBuf {
+        self.state().cluster().data_folder(node)
+    }
+
+    /// The node that a URL or an address leads to, directly or through a proxy.
+    pub fn node_at(&self, url: &str) -> Option<usize> {
+        let (node, _) = self.state().cluster().addresses().resolve(0, url)?;
+        (!url.starts_with('/')).then_some(node)
+    }
+
+    /// Sets a variable for the next starts of a node.
+    pub fn set_env(&self, node: usize, name: &str, value: &str) {
+        self.state().cluster().set_env(node, name, value);
+    }
+
+    /// Ends the former cluster, and finds the programs of the next one.
+    pub(super) fn prepare(&self, nodes: &[Node]) -> Step<ClusterConfig> {
+        self.require_no_crash()?;
+        let members = nodes.iter().map(|node| self.member(node)).collect::<Step<Vec<_>>>()?;
+        let configure = |(index, Member { server, .. }): (usize, &Member)| {
+            let others = (0..nodes.len()).filter(|other| *other != index).map(node_name);
+            let peers =
+                others.map(|name| format!("{name}={{{name}}}")).collect::<Vec<_>>().join(",");
+            let usual = [
+                ("PORT", "{port}"),
+                ("HOST", "127.0.0.1"),
+                ("NAME", "{name}"),
+                ("PEERS", &peers),
+                ("DATA", "{folder}"),
+                // Otherwise Python sends its requests for other nodes to the proxy of a school's network.
+                ("no_proxy", "*"),
+                ("PYTHONBREAKPOINT", "0"),
+                ("PYTHONDONTWRITEBYTECODE", "1"),
+            ];
+            let mut env =
+                BTreeMap::from(usual.map(|(name, value)| (name.to_owned(), value.to_owned())));
+            env.extend(nodes[index].env.clone());
+            NodeConfig { command: server.words(), env, folder: server.folder.clone() }
+        };
+        let config = ClusterConfig::new(members.iter().enumerate().map(configure).collect());
+        *self.state() = State::new(members, self.folder.clone());
+        Ok(config)
+    }
+
+    fn member(&self, node: &Node) -> Step<Member> {
+        let (server, author) = match (self.check.partner, &node.supplied) {
+            (Some(partner), _) if node.prefers_partner => (partner.clone(), Author::Partner),
+            (_, Some(stem)) => (self.supplied(stem).map_err(broken)?, Author::Course),
+            (_, None) => (self.check.server.clone(), Author::Learner),
+        };
+        Ok(Member { server, author, has_listened: false })
+    }
+
+    fn supplied(&self, stem: &str) -> Result<Server, String> {
+        let learner = self.check.server;
+        let write = |code: CodeLanguage| {
+            let name = format!("{stem}.{}", code.extension());
+            let text = self.project.file(&name).ok_or_else(|| format!("{name} is missing."))?;
+            let mut files = vec![(name, text.to_owned())];
+            files.extend(self.project.solution_files(code, self.check.language));
+            let interpreter =
+                (learner.code() == Some(code)).then(|| PathBuf::from(&learner.words()[0]));
+            Server::from_files(&files, interpreter.as_deref())
+        };
+        let mut codes = CodeLanguage::ALL;
+        codes.sort_by_key(|code| learner.code() != Some(*code));
+        write(codes[0]).or_else(|error| write(codes[1]).map_err(|_| error))
+    }
+
+    fn wait_for_port(&self, node: usize) -> Step {
+        let (name, port) = (node_name(node), self.port(node));
+        let listens =
+            |host: IpAddr| TcpStream::connect_timeout(&(host, port).into(), PROBE_TIMEOUT).is_ok();
+        let is_script = self.state().members[node].server.code().is_some();
+        let timeout = self.timeout(if is_script { START_S } else { START_WITH_BUILD_S });
+        while !listens(Ipv4Addr::LOCALHOST.into()) {
+            self.sleep(Duration::from_millis(20));
+            if !self.has_expired(timeout)? {
+                continue;
+            }
+            let reason = if listens(Ipv6Addr::LOCALHOST.into()) {
+                text!(
+                    "{name} listens only on the IPv6 address ::1, which is what `localhost` can mean. Listen on the \
+                     address in the environment variable HOST, which is 127.0.0.1.",
+                    "{name} n'écoute que sur l'adresse IPv6 ::1, que `localhost` peut désigner. Écoutez sur l'adresse \
+                     donnée par la variable d'environnement HOST, qui vaut 127.0.0.1."
+                )
+            } else {
+                text!(
+                    "{name} is running, but nothing listens on 127.0.0.1:{port}. The check chooses a new port each \
+                     time. Does the program listen on the port in the environment variable PORT?",
+                    "{name} tourne, mais rien n'écoute sur 127.0.0.1:{port}. La vérification choisit un nouveau port à \
+                     chaque fois. Le programme écoute-t-il sur le port donné par la variable d'environnement PORT ?"
+                )
+            };
+            return Err(self.state().blame(node, reason));
+        }
+        self.state().members[node].has_listened = true;
+        Ok(())
+    }
+}

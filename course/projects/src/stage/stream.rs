@@ -1,0 +1,177 @@
+//! [`Stream`]: a client's connection to a node, whose reads and writes wait by the rules of `waiting`.
+
+use std::{
+    io::{self, ErrorKind, Read, Write},
+    net::{Ipv4Addr, SocketAddr, TcpStream},
+    thread,
+    time::{Duration, Instant},
+};
+
+use chaos::node_name;
+use socket2::{Domain, SockRef, Socket, Type};
+use tester::language::Translated;
+
+use super::{Run, Step, Stop, broken, waiting::Timeout};
+
+/// How long a node may take to respond.
+pub(super) const RESPONSE_S: u64 = 5;
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(250);
+const PAUSE_MIN: Duration = Duration::from_micros(200);
+const PAUSE_MAX: Duration = Duration::from_millis(10);
+/// How much of what a node sends is kept, to show a response that cannot be parsed.
+const HEAD_BYTES_MAX: usize = 1024;
+
+/// When a wait ends.
+#[derive(Clone, Copy)]
+pub(super) enum Limit {
+    /// The node is to blame afterwards.
+    Fair(Timeout),
+    /// The client merely gives up.
+    Real(Instant),
+}
+
+pub(super) struct Stream<'a> {
+    pub(super) run: &'a Run<'a>,
+    pub(super) client: String,
+    pub(super) node: usize,
+    /// After it, reads and writes fail with `WouldBlock`.
+    pub(super) limit: Limit,
+    /// The first bytes that were read.
+    pub(super) head: Vec<u8>,
+    /// It does not block, because Windows leaves a socket in an undefined state after a timeout.
+    socket: TcpStream,
+}
+
+impl Limit {
+    pub(super) fn for_response(run: &Run<'_>) -> Self {
+        Self::Fair(run.timeout(RESPONSE_S))
+    }
+
+    pub(super) fn is_reached(self, run: &Run<'_>) -> Step<bool> {
+        match self {
+            Self::Fair(timeout) => run.has_expired(timeout),
+            Self::Real(end) => run.require_no_crash().map(|()| Instant::now() >= end),
+        }
+    }
+}
+
+impl<'a> Stream<'a> {
+    /// Connects, perhaps with a receive buffer of this size.
+    pub(super) fn open(
+        run: &'a Run<'a>,
+        client: &str,
+        node: usize,
+        limit: Limit,
+        buffer_bytes: Option<usize>,
+    ) -> Step<Self> {
+        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, run.port(node)));
+        // The port of a node that is down may be anybody's.
+        while run.state().cluster().is_up(node) {
+            let socket = Socket::new(Domain::IPV4, Type::STREAM, None).map_err(broken)?;
+            socket.set_tcp_nodelay(true).map_err(broken)?;
+            if let Some(bytes) = buffer_bytes {
+                socket.set_recv_buffer_size(bytes).map_err(broken)?;
+            }
+            match socket.connect_timeout(&address.into(), CONNECT_TIMEOUT) {
+                Ok(()) => {
+                    socket.set_nonblocking(true).map_err(broken)?;
+                    let (client, socket) = (client.to_owned(), socket.into());
+                    return Ok(Self { run, client, node, limit, head: Vec::new(), socket });
+                }
+                Err(error) if error.kind() == ErrorKind::AddrNotAvailable => {
+                    return Err(broken(error));
+                }
+                Err(_) if limit.is_reached(run)? => break,
+                Err(_) => thread::sleep(PAUSE_MAX),
+            }
+        }
+        let name = node_name(node);
+        let reason = text!(
+            "{name} no longer accepts connections. A server must keep listening while it serves its clients.",
+            "{name} n'accepte plus de connexions. Un serveur doit continuer à écouter pendant qu'il sert ses clients."
+        );
+        Err(run.state().blame(node, reason))
+    }
+
+    /// Gives the node the time for one response, from now on.
+    pub(super) fn renew_limit(&mut self) {
+        self.limit = Limit::for_response(self.run);
+    }
+
+    pub(super) fn record(&self, arrow: char, message: &[u8]) {
+        self.run.record(&self.client, arrow, self.node, message);
+    }
+
+    /// Blames the node, unless the wait has ended because of a crash or a slow machine.
+    pub(super) fn fail(&self, reason: Translated) -> Stop {
+        let other_cause = self.limit.is_reached(self.run).err();
+        other_cause.unwrap_or_else(|| self.run.state().blame(self.node, reason))
+    }
+
+    pub(super) fn fail_to_send(&self) -> Stop {
+        let (client, name) = (&self.client, node_name(self.node));
+        self.fail(text!(
+            "{client} cannot send: {name} has closed the connection, or no longer reads from it.",
+            "{client} ne peut rien envoyer : {name} a fermé la connexion, ou ne la lit plus."
+        ))
+    }
+
+    pub(super) fn note_opening(&self, path: &str) {
+        let (client, name) = (&self.client, node_name(self.node));
+        self.run.note(&text!(
+            "{client} connects to {name}{path}",
+            "{client} se connecte à {name}{path}"
+        ));
+    }
+
+    pub(super) fn note_closing(&self) {
+        let client = &self.client;
+        self.run.note(&text!("{client} closes the connection", "{client} ferme la connexion"));
+    }
+
+    /// Lets the connection end with a reset when it is dropped, as that of a killed client can.
+    pub(super) fn prepare_reset(&self) {
+        let client = &self.client;
+        self.run.say(text!(
+            "{client} crashes, which breaks the connection",
+            "{client} plante, ce qui rompt la connexion"
+        ));
+        let _ = SockRef::from(&self.socket).set_linger(Some(Duration::ZERO));
+    }
+
+    fn retry(&self, mut act: impl FnMut(&TcpStream) -> io::Result<usize>) -> io::Result<usize> {
+        let mut pause = PAUSE_MIN;
+        loop {
+            let is_last = self.limit.is_reached(self.run).unwrap_or(true);
+            // A node that sends without end must run out of time too.
+            if is_last && matches!(self.limit, Limit::Fair(_)) {
+                return Err(ErrorKind::WouldBlock.into());
+            }
+            match act(&self.socket) {
+                Err(error) if error.kind() == ErrorKind::WouldBlock && !is_last => {
+                    thread::sleep(pause)
+                }
+                result => return result,
+            }
+            pause = PAUSE_MAX.min(2 * pause);
+        }
+    }
+}
+
+impl Read for Stream<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.retry(|mut socket| socket.read(buffer))?;
+        self.head.extend(&buffer[..count.min(HEAD_BYTES_MAX - self.head.len())]);
+        Ok(count)
+    }
+}
+
+impl Write for Stream<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.retry(|mut socket| socket.write(bytes))
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}

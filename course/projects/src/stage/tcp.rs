@@ -1,0 +1,109 @@
+//! [`Tcp`]: a client that sends bytes, and receives lines.
+
+use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
+
+use chaos::node_name;
+use tester::{blame::quote, language::Translated};
+
+use super::{
+    Run, Step,
+    stream::{Limit, RESPONSE_S, Stream},
+};
+
+const LINE_BYTES_MAX: u64 = 1 << 20;
+
+/// A TCP connection to a node.
+pub struct Tcp<'a>(BufReader<Stream<'a>>);
+
+impl Run<'_> {
+    /// Connects a client with this name.
+    pub fn tcp(&self, client: &str, node: usize) -> Step<Tcp<'_>> {
+        let stream = Stream::open(self, client, node, Limit::for_response(self), None)?;
+        stream.note_opening("");
+        Ok(Tcp(BufReader::new(stream)))
+    }
+}
+
+impl Tcp<'_> {
+    /// Sends exactly this text, at once.
+    pub fn send(&mut self, text: &str) -> Step {
+        self.send_bytes(text.as_bytes())
+    }
+
+    /// Sends exactly these bytes, at once.
+    pub fn send_bytes(&mut self, bytes: &[u8]) -> Step {
+        let stream = self.0.get_mut();
+        stream.renew_limit();
+        stream.record('→', bytes);
+        stream.write_all(bytes).map_err(|_| stream.fail_to_send())
+    }
+
+    /// The next line, without its `\n` or `\r\n`.
+    pub fn line(&mut self) -> Step<String> {
+        let (client, name) = (&self.0.get_ref().client, node_name(self.0.get_ref().node));
+        self.line_or(text!(
+            "{client} has waited {RESPONSE_S} seconds, and {name} has not answered. Does it wait for more bytes, or is \
+             its answer still in a buffer that it must flush?",
+            "{client} a attendu {RESPONSE_S} secondes, et {name} n'a pas répondu. Attend-il d'autres octets, ou sa \
+             réponse est-elle restée dans un tampon qu'il faut vider (`flush`) ?"
+        ))
+    }
+
+    /// The same, with the reason for the failure if nothing comes.
+    pub fn line_or(&mut self, silence: Translated) -> Step<String> {
+        self.0.get_mut().renew_limit();
+        let mut bytes = Vec::new();
+        let result = self.0.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut bytes);
+        let stream = self.0.get_ref();
+        let (client, name) = (&stream.client, node_name(stream.node));
+        if bytes.is_empty() {
+            let closed = text!(
+                "{name} has closed the connection while {client} was waiting for an answer.",
+                "{name} a fermé la connexion alors que {client} attendait une réponse."
+            );
+            let is_open = result.is_err_and(|error| error.kind() == ErrorKind::WouldBlock);
+            return Err(stream.fail(if is_open { silence } else { closed }));
+        }
+        stream.record('←', &bytes);
+        let Some(line) = bytes.strip_suffix(b"\n") else {
+            let sent = quote(&bytes);
+            return Err(stream.fail(text!(
+                "{name} has sent `{sent}`, but no newline after it. End each answer with the character `\\n`: that \
+                 is how a client knows that it is complete.",
+                "{name} a envoyé `{sent}`, mais sans saut de ligne. Terminez chaque réponse par le caractère `\\n` : \
+                 c'est ainsi qu'un client sait qu'elle est complète."
+            )));
+        };
+        Ok(String::from_utf8_lossy(line.strip_suffix(b"\r").unwrap_or(line)).into_owned())
+    }
+
+    /// Sends a line, and returns the next one that comes.
+    pub fn ask(&mut self, request: &str) -> Step<String> {
+        self.send(&format!("{request}\n"))?;
+        self.line()
+    }
+
+    /// Sends a line, and fails unless this one comes back.
+    pub fn expect(&mut self, request: &str, expected: &str) -> Step {
+        let answer = self.ask(request)?;
+        if answer == expected {
+            return Ok(());
+        }
+        let [request, expected, answer] =
+            [request, expected, &answer].map(|it| quote(it.as_bytes()));
+        Err(self.0.get_ref().fail(text!(
+            "The answer to `{request}` should be `{expected}`, but it was `{answer}`.",
+            "La réponse à `{request}` devrait être `{expected}`, mais c'était `{answer}`."
+        )))
+    }
+
+    /// Ends the connection in the normal way.
+    pub fn close(self) {
+        self.0.get_ref().note_closing();
+    }
+
+    /// Breaks the connection, so that the node's next read fails.
+    pub fn reset(self) {
+        self.0.get_ref().prepare_reset();
+    }
+}

@@ -1,0 +1,188 @@
+//! Runs a scenario of `archipel chaos` as a part of a stage, and explains its verdict to a learner.
+
+use std::time::Duration;
+
+use chaos::{
+    Config, Observer, Operation, Options, Outcome, Scenario, ScenarioReport, Verdict, Violation,
+    node_name,
+};
+use tester::{blame::quote, language::Translated};
+
+use super::{Node, Run, Step, broken, crash::Crash, story::Line};
+
+/// Every check sends the same requests.
+const SEED: u64 = 1;
+/// A named scenario ends after a few seconds, unless the machine is slow. The random one uses its time.
+const TIME_MAX: Duration = Duration::from_secs(120);
+const RANDOM_TIME: Duration = Duration::from_secs(25);
+/// How many of the last requests an undecided trial shows.
+const LAST_REQUESTS: usize = 8;
+
+struct LastReport(Option<ScenarioReport>);
+
+impl Observer for LastReport {
+    fn on_step(&mut self, _: Scenario, _: &str) {}
+
+    fn on_report(&mut self, report: ScenarioReport) {
+        self.0 = Some(report);
+    }
+}
+
+impl Run<'_> {
+    /// Ends the stage's cluster, and plays a scenario on a new one. `settings` is a `cluster.toml` without its nodes.
+    pub fn trial(&self, nodes: &[Node], scenario: Scenario, settings: &str) -> Step {
+        let config = Config::for_cluster(settings, self.prepare(nodes)?)
+            .map_err(|error| broken(error.message))?;
+        self.state().logs.0 = self.folder.join(scenario.name());
+        self.say(text!(
+            "the check starts afresh, and many clients send requests at once; only those that matter are shown",
+            "la vérification repart de zéro, avec de nombreux clients à la fois ; voici les requêtes qui comptent"
+        ));
+        let time = if scenario == Scenario::Random { RANDOM_TIME } else { TIME_MAX };
+        let options = Options { scenarios: &[scenario], seed: SEED, time, folder: &self.folder };
+        let mut last = LastReport(None);
+        chaos::run(&config, options, &mut last).map_err(broken)?;
+        let report = last.0.expect("each scenario has a report");
+        match &report.verdict {
+            Verdict::Passed => Ok(()),
+            Verdict::Skipped(reason) => Err(broken(reason)),
+            Verdict::Violated(violation) => {
+                self.tell_violation(&report, violation);
+                Err(self.fail(explain(violation.rule)))
+            }
+            Verdict::Undecided(_) => {
+                let last = report.operations.iter().rev().take(LAST_REQUESTS).rev();
+                self.state().transcript.extend(last.map(|operation| self.line_of(operation)));
+                Err(self.undecided(text!(
+                    "Too few requests have succeeded to tell whether your program is right. If this machine is busy, \
+                     close some programs and check again. Otherwise, look at the last requests.",
+                    "Trop peu de requêtes ont abouti pour savoir si votre programme est correct. Si cette machine est \
+                     chargée, fermez quelques programmes et recommencez. Sinon, examinez les dernières requêtes."
+                )))
+            }
+        }
+    }
+
+    fn tell_violation(&self, report: &ScenarioReport, violation: &Violation) {
+        let mut state = self.state();
+        for line in report.story(violation, self.check.language) {
+            state.transcript.push(match line.operation {
+                Some(index) => self.line_of(&report.operations[index]),
+                None => Line { time: line.time, text: line.text, is_message: false },
+            });
+        }
+        if let Some((node, _)) = violation.crash {
+            state.crash = Some(Crash { node, status: None });
+            state.members[node].has_listened = !report.faults.is_empty();
+        } else {
+            state.logs.1 = report.span(violation).1;
+        }
+    }
+
+    fn line_of(&self, operation: &Operation) -> Line {
+        let Operation { client, node, response, outcome, began, .. } = operation;
+        let what = operation.describe_in(self.check.language);
+        let mut text = format!("client {client} → {}  {what}", node_name(*node));
+        // Without a result or a status, the text is the tester's own, and in English.
+        if matches!(outcome, Outcome::Done(_))
+            || response.starts_with(|it: char| it.is_ascii_digit())
+        {
+            text += &format!("  [{}]", quote(response.as_bytes()));
+        }
+        Line { time: *began, text, is_message: true }
+    }
+}
+
+/// The summaries of `archipel chaos` are for those who have written its configuration.
+fn explain(rule: &str) -> Translated {
+    let found = EXPLANATIONS.iter().find(|(known, ..)| *known == rule);
+    let (english, french) = found.map_or(CONTRADICTION, |(_, english, french)| (*english, *french));
+    Translated { english: english.to_owned(), french: french.to_owned() }
+}
+
+const CONTRADICTION: (&str, &str) = (
+    "The responses contradict each other: no order of these requests explains them all.",
+    "Les réponses se contredisent : aucun ordre de ces requêtes ne les explique toutes.",
+);
+
+/// The rules of the workloads, with what each means in English and in French.
+const EXPLANATIONS: &[(&str, &str, &str)] = &[
+    (
+        "unavailable",
+        "All servers are running and the network works, but requests keep failing.",
+        "Tous les serveurs tournent et le réseau fonctionne, mais les requêtes continuent d'échouer.",
+    ),
+    (
+        "lost-write",
+        "An acknowledged write is lost: from some time on, no read finds it.",
+        "Une écriture confirmée est perdue : à partir d'un certain moment, aucune lecture ne la retrouve.",
+    ),
+    (
+        "stale-read",
+        "A stale read: it has returned an old state, although a client had already written or read a newer one.",
+        "Une lecture a renvoyé un état périmé, alors qu'un client avait déjà écrit ou lu un état plus récent.",
+    ),
+    (
+        "unwritten-value",
+        "A read has returned a value that nobody has written to this key.",
+        "Une lecture a renvoyé une valeur que personne n'a écrite sous cette clé.",
+    ),
+    (
+        "refused-write",
+        "A write was refused, and yet a read has returned its value.",
+        "Une écriture a été refusée, et pourtant une lecture a renvoyé sa valeur.",
+    ),
+    (
+        "eventual",
+        "The writes have stopped, but the servers do not come to agree on a value that was written.",
+        "Les écritures ont cessé, mais les serveurs ne finissent pas par s'accorder sur une valeur écrite.",
+    ),
+    (
+        "two-holders",
+        "A task was delivered again while a worker had its lease.",
+        "Une tâche a été redistribuée alors que son bail courait encore.",
+    ),
+    (
+        "never-put",
+        "A task was delivered that the queue had never accepted.",
+        "Une tâche a été distribuée alors que la file ne l'avait jamais acceptée.",
+    ),
+    (
+        "delivered-after-end",
+        "A task was delivered after it was completed.",
+        "Une tâche a été distribuée alors qu'elle était déjà terminée.",
+    ),
+    (
+        "lost-task",
+        "A task is lost: it was accepted and never completed, but the queue no longer delivers it.",
+        "Une tâche est perdue : elle a été acceptée et jamais terminée, mais la file ne la distribue plus.",
+    ),
+    (
+        "never-posted",
+        "A reader got a message that nobody had posted, or whose post was refused.",
+        "Un lecteur a reçu un message que personne n'avait publié, ou qui avait été refusé.",
+    ),
+    ("two-numbers", "One message has two numbers.", "Un même message a deux numéros."),
+    ("duplicate-number", "Two messages have the same number.", "Deux messages ont le même numéro."),
+    (
+        "gap",
+        "A reader got a message other than the one that follows its last.",
+        "Un lecteur a reçu un message qui n'est pas le suivant dans l'ordre des numéros.",
+    ),
+    ("lost-message", "An acknowledged message is lost.", "Un message confirmé est perdu."),
+    (
+        "changed-result",
+        "One payment was both paid and declined.",
+        "Un même paiement a été à la fois accepté et refusé.",
+    ),
+    (
+        "lost-payment",
+        "The balance has changed by less than the acknowledged payments add up to.",
+        "Le solde a varié d'un montant inférieur au total des paiements confirmés.",
+    ),
+    (
+        "charged-twice",
+        "Too much was charged. A payment that is sent again must count only once.",
+        "Le compte a été trop débité. Un paiement envoyé plusieurs fois ne doit compter qu'une fois.",
+    ),
+];

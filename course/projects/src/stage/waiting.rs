@@ -1,0 +1,120 @@
+//! Timeouts. They count on the nodes' [`runner::FairClock`], so a program that never answers fails, and one that the
+//! machine does not let run gets more time. If that clock hardly advances, the stage is undecided.
+
+use std::{
+    thread,
+    time::{Duration, Instant},
+};
+
+use tester::language::Translated;
+
+use super::{Run, Step, Stop, crash::Crash};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// How much real time a timeout may take, besides twice its length.
+const EXTRA_TIME: Duration = Duration::from_secs(60);
+/// How long a failed program gets to print its error and to end.
+const LAST_WORDS: Duration = Duration::from_millis(300);
+
+/// The end of a wait, on the fair clock and in real time.
+#[derive(Clone, Copy)]
+pub(super) struct Timeout {
+    fair_end: Duration,
+    real_end: Instant,
+}
+
+impl Run<'_> {
+    /// Tries again and again until a condition holds, and fails with this reason if it does not in time. The
+    /// transcript keeps only the last try.
+    pub fn wait_until(
+        &self,
+        seconds: u64,
+        reason: Translated,
+        mut holds: impl FnMut() -> Step<bool>,
+    ) -> Step {
+        self.wait_for(seconds, reason, || Ok(holds()?.then_some(())))
+    }
+
+    /// The same for something that a try can find.
+    pub fn wait_for<T>(
+        &self,
+        seconds: u64,
+        reason: Translated,
+        mut find: impl FnMut() -> Step<Option<T>>,
+    ) -> Step<T> {
+        let timeout = self.timeout(seconds);
+        let first = self.state().transcript.len();
+        loop {
+            let is_last = self.has_expired(timeout)?;
+            self.state().forget_messages_from(first);
+            match find()? {
+                Some(found) => return Ok(found),
+                None if is_last => return Err(self.fail(reason)),
+                None => thread::sleep(POLL_INTERVAL),
+            }
+        }
+    }
+
+    /// Lets real time pass. No failure may rest on what the program has not done meanwhile.
+    pub fn sleep(&self, time: Duration) {
+        let end = Instant::now() + time;
+        while let Some(left) = end.checked_duration_since(Instant::now()) {
+            thread::sleep(left.min(POLL_INTERVAL));
+            self.observe();
+        }
+    }
+
+    /// The machine is too slow for a verdict.
+    pub fn too_slow(&self) -> Stop {
+        self.undecided(text!(
+            "This machine is too busy to tell whether your program is right. Close some programs, and check again.",
+            "Cette machine est trop chargée pour savoir si votre programme est correct. Fermez quelques programmes, \
+             puis relancez la vérification."
+        ))
+    }
+
+    pub(super) fn timeout(&self, seconds: u64) -> Timeout {
+        self.timeout_after(Duration::from_secs(seconds))
+    }
+
+    fn timeout_after(&self, time: Duration) -> Timeout {
+        let fair_end = self.state().cluster().fair_time() + time;
+        Timeout { fair_end, real_end: Instant::now() + 2 * time + EXTRA_TIME }
+    }
+
+    /// Stops the stage if a node has crashed, or the machine is too slow.
+    pub(super) fn has_expired(&self, timeout: Timeout) -> Step<bool> {
+        self.require_no_crash()?;
+        let has_expired = self.state().cluster().fair_time() >= timeout.fair_end;
+        if !has_expired && Instant::now() >= timeout.real_end {
+            return Err(self.too_slow());
+        }
+        Ok(has_expired)
+    }
+
+    pub(super) fn require_no_crash(&self) -> Step {
+        self.observe();
+        self.state().explain_crash().map_or(Ok(()), Err)
+    }
+
+    /// A program that crashes closes its connections before it prints why.
+    pub(super) fn wait_for_last_words(&self) {
+        if self.state().cluster.is_none() {
+            return;
+        }
+        let timeout = self.timeout_after(LAST_WORDS);
+        while matches!(self.has_expired(timeout), Ok(false)) {
+            thread::sleep(POLL_INTERVAL);
+        }
+    }
+
+    /// Advances the fair clock, and notes a crash.
+    pub(super) fn observe(&self) {
+        let mut state = self.state();
+        let Some(cluster) = &mut state.cluster else { return };
+        cluster.advance_clock();
+        if let Some((node, status)) = cluster.find_ended() {
+            state.crash.get_or_insert(Crash { node, status: Some(status) });
+        }
+    }
+}

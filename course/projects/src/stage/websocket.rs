@@ -1,0 +1,173 @@
+//! [`WebSocket`]: a client that reads, and answers pings, only when the stage tells it to.
+
+use std::{
+    io::ErrorKind,
+    time::{Duration, Instant},
+};
+
+use chaos::node_name;
+use serde_json::Value;
+use tester::{blame::quote, language::Translated};
+use tokio_tungstenite::tungstenite::{
+    self, Error, HandshakeError, Message,
+    protocol::{CloseFrame, WebSocketConfig, frame::coding::CloseCode},
+};
+
+use super::{
+    Run, Step,
+    stream::{Limit, Stream},
+};
+
+const SMALL_BUFFER_BYTES: usize = 4096;
+/// How long a client that closes waits for the node to do the same.
+const CLOSE_WAIT_MAX: Duration = Duration::from_millis(500);
+
+/// A WebSocket connection to a node.
+pub struct WebSocket<'a> {
+    socket: tungstenite::WebSocket<Stream<'a>>,
+    is_closed: bool,
+}
+
+impl Run<'_> {
+    /// Connects a client with this name.
+    pub fn websocket(&self, client: &str, node: usize, path: &str) -> Step<WebSocket<'_>> {
+        WebSocket::open(Stream::open(self, client, node, Limit::for_response(self), None)?, path)
+    }
+
+    /// The same with a small receive buffer, which is soon full if the client stops reading.
+    pub fn slow_websocket(&self, client: &str, node: usize, path: &str) -> Step<WebSocket<'_>> {
+        let limit = Limit::for_response(self);
+        WebSocket::open(Stream::open(self, client, node, limit, Some(SMALL_BUFFER_BYTES))?, path)
+    }
+}
+
+impl<'a> WebSocket<'a> {
+    fn open(stream: Stream<'a>, path: &str) -> Step<Self> {
+        stream.note_opening(&format!(" (WebSocket {path})"));
+        let (run, node, limit, client) =
+            (stream.run, stream.node, stream.limit, stream.client.clone());
+        let (name, url) = (node_name(node), format!("ws://127.0.0.1:{}{path}", run.port(node)));
+        let config = WebSocketConfig::default().read_buffer_size(16 << 10);
+        match tungstenite::client::client_with_config(url, stream, Some(config)) {
+            Ok((socket, _)) => return Ok(Self { socket, is_closed: false }),
+            Err(HandshakeError::Failure(Error::Http(response))) => {
+                run.record(&client, '←', node, response.status().to_string().as_bytes());
+            }
+            Err(_) => {}
+        }
+        limit.is_reached(run)?;
+        let reason = text!(
+            "{client} has asked {name} to open a WebSocket at `{path}`, and {name} has not accepted. Is it a WebSocket \
+             server that listens on PORT? Is it stuck with another client?",
+            "{client} a demandé à {name} d'ouvrir une connexion WebSocket sur `{path}`, et {name} n'a pas accepté. \
+             Est-ce bien un serveur WebSocket qui écoute sur PORT ? Est-il bloqué par un autre client ?"
+        );
+        Err(run.state().blame(node, reason))
+    }
+
+    /// Sends a text message.
+    pub fn send(&mut self, text: &str) -> Step {
+        self.socket.get_mut().renew_limit();
+        self.socket.get_ref().record('→', text.as_bytes());
+        self.socket.send(Message::text(text)).map_err(|_| self.socket.get_ref().fail_to_send())
+    }
+
+    /// Sends a text message in JSON.
+    pub fn send_json(&mut self, message: &Value) -> Step {
+        self.send(&message.to_string())
+    }
+
+    /// The next message. Fails with this reason if none comes.
+    pub fn receive(&mut self, reason: Translated) -> Step<String> {
+        self.socket.get_mut().renew_limit();
+        self.read_text(&reason)
+    }
+
+    /// The next message that is wanted. Fails with this reason if none comes, and also if a message is not JSON.
+    pub fn receive_json(
+        &mut self,
+        reason: Translated,
+        mut is_wanted: impl FnMut(&Value) -> bool,
+    ) -> Step<Value> {
+        self.socket.get_mut().renew_limit();
+        loop {
+            let text = self.read_text(&reason)?;
+            let message = serde_json::from_str(&text).map_err(|_| {
+                let (client, text) = (&self.socket.get_ref().client, quote(text.as_bytes()));
+                self.socket.get_ref().fail(text!(
+                    "{client} has received `{text}`, which is not JSON.",
+                    "{client} a reçu `{text}`, qui n'est pas du JSON."
+                ))
+            })?;
+            if is_wanted(&message) {
+                return Ok(message);
+            }
+        }
+    }
+
+    /// The next message, if one comes within this much real time.
+    pub fn poll(&mut self, time: Duration) -> Option<String> {
+        self.socket.get_mut().limit = Limit::Real(Instant::now() + time);
+        self.read().map(|message| String::from_utf8_lossy(&message.into_data()).into_owned())
+    }
+
+    /// True if the client has read up to the end of the connection.
+    #[must_use]
+    pub const fn is_closed(&self) -> bool {
+        self.is_closed
+    }
+
+    /// Ends the connection with a closing handshake.
+    pub fn close(mut self) {
+        let end = Instant::now() + CLOSE_WAIT_MAX;
+        self.socket.get_ref().note_closing();
+        self.socket.get_mut().limit = Limit::Real(end);
+        let _ = self.socket.close(Some(CloseFrame { code: CloseCode::Normal, reason: "".into() }));
+        while Instant::now() < end && self.socket.read().is_ok() {}
+    }
+
+    /// Breaks the connection without one.
+    pub fn reset(self) {
+        self.socket.get_ref().prepare_reset();
+    }
+
+    fn read_text(&mut self, silence: &Translated) -> Step<String> {
+        let reason = match self.read() {
+            Some(Message::Text(text)) => return Ok(text.to_string()),
+            Some(_) => text!(
+                "The last message was sent as bytes, which a browser does not read as text. Convert it to a string \
+                 before you send it.",
+                "Le dernier message a été envoyé sous forme d'octets, qu'un navigateur ne lit pas comme du texte. \
+                 Convertissez-le en chaîne de caractères avant de l'envoyer."
+            ),
+            None => silence.clone(),
+        };
+        Err(self.socket.get_ref().fail(reason))
+    }
+
+    /// The next message with data. `None` if the time is up, or the connection has ended.
+    fn read(&mut self) -> Option<Message> {
+        while !self.is_closed {
+            let (result, stream) = (self.socket.read(), self.socket.get_ref());
+            match result {
+                Ok(message @ (Message::Text(_) | Message::Binary(_))) => {
+                    stream.record('←', &message.clone().into_data());
+                    return Some(message);
+                }
+                Err(Error::Io(error)) if error.kind() == ErrorKind::WouldBlock => break,
+                Ok(Message::Close(_)) | Err(_) => {
+                    let (client, name) = (&stream.client, node_name(stream.node));
+                    stream.run.say(text!(
+                        "{name} has closed its connection with {client}",
+                        "{name} a fermé sa connexion avec {client}"
+                    ));
+                    self.is_closed = true;
+                    // This sends the client's half of the closing handshake.
+                    let _ = self.socket.flush();
+                }
+                Ok(_) => {}
+            }
+        }
+        None
+    }
+}

@@ -1,0 +1,108 @@
+//! Tests each project with its own programs, which are read from its folder when the test runs.
+//!
+//! `ARCHIPEL_STAGE` chooses one stage, `ARCHIPEL_CASE` the programs with that text in their names, and `ARCHIPEL_LANG`
+//! the language of the stories, which `--nocapture` shows.
+
+use std::{
+    env,
+    path::{Path, PathBuf},
+};
+
+use archipel_projects::{Case, Expectation, Project};
+use tester::language::{CodeLanguage, Language};
+
+/// Cargo starts a test in its crate, and a person in the root of the repository.
+fn read(name: &str) -> Project {
+    let from_root = Path::new("course/projects").join(name);
+    let path = if from_root.exists() { &from_root } else { Path::new(name) };
+    Project::read(path).unwrap_or_else(|error| panic!("{error}"))
+}
+
+fn interpreter(code: CodeLanguage) -> Option<PathBuf> {
+    let named = |variable| env::var_os(variable).map(PathBuf::from);
+    match code {
+        CodeLanguage::Python => named("ARCHIPEL_PYTHON"),
+        CodeLanguage::TypeScript => {
+            named("ARCHIPEL_NODE").or_else(|| Some(harness::foreign("node/bin/node")))
+        }
+    }
+}
+
+/// Verifies the cases whose names begin with `kind`.
+fn verify(name: &str, kind: &str) {
+    let project = read(name);
+    let language = Language::from_tag(&env::var("ARCHIPEL_LANG").unwrap_or_default());
+    let only = env::var("ARCHIPEL_STAGE").ok().map(|name| {
+        project
+            .stages
+            .iter()
+            .position(|stage| stage.name == name)
+            .expect("ARCHIPEL_STAGE names a stage")
+    });
+    let mut cases = project.cases().unwrap_or_else(|error| panic!("{error}"));
+    cases.retain(|case| case.name.contains(&env::var("ARCHIPEL_CASE").unwrap_or_default()));
+    assert!(!cases.is_empty(), "ARCHIPEL_CASE is a part of no name");
+    let is_at_stage = |case: &Case| match case.expectation {
+        Expectation::Fails { stage, .. } => only.is_none_or(|only| only == stage),
+        Expectation::Passes => true,
+    };
+    let mut errors = Vec::new();
+    for mut case in
+        cases.into_iter().filter(|case| case.name.starts_with(kind) && is_at_stage(case))
+    {
+        case.interpreter = interpreter(case.code);
+        println!("\n== {name}, {}", case.name);
+        match project.verify(&case, only, language) {
+            Ok(results) => {
+                for result in results {
+                    println!(
+                        "{} ({} ms): {:?} {}",
+                        result.stage, result.time_ms, result.verdict, result.story
+                    );
+                }
+            }
+            Err(error) => errors.push(error),
+        }
+    }
+    assert!(errors.is_empty(), "{}", errors.join("\n\n"));
+}
+
+fn assert_complete(name: &str) {
+    let project = read(name);
+    project.cases().unwrap_or_else(|error| panic!("{error}"));
+    assert!(project.file("en.md").and(project.file("fr.md")).is_some(), "a page is missing");
+    assert!(project.stages.iter().all(|stage| !stage.hints.is_empty()), "a stage has no hint");
+    let built_in = Project::named(name).expect("the build has found it");
+    for code in CodeLanguage::ALL {
+        let files = built_in.solution_files(code, Language::French);
+        for needed in ["Dockerfile", "compose.yaml"] {
+            assert!(files.iter().any(|(name, _)| name == needed), "{code:?} has no {needed}");
+        }
+    }
+}
+
+macro_rules! project_tests {
+    ($module:ident, $name:literal) => {
+        mod $module {
+            #[test]
+            fn folder_is_complete_and_has_a_mistake_for_each_stage() {
+                super::assert_complete($name);
+            }
+
+            project_tests!($name, python_solution_passes, "solution.py");
+            project_tests!($name, typescript_solution_passes, "solution.ts");
+            project_tests!($name, starters_fail_the_first_stage, "starter");
+            project_tests!($name, mistakes_fail_at_their_stages, "mistake");
+            project_tests!($name, alternatives_pass, "alternative");
+        }
+    };
+    ($name:literal, $test:ident, $kind:literal) => {
+        #[test]
+        #[ignore = "runs servers in real time, with Node and packages: the full level runs it"]
+        fn $test() {
+            super::verify($name, $kind);
+        }
+    };
+}
+
+include!(concat!(env!("OUT_DIR"), "/project_tests.rs"));

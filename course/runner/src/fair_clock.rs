@@ -1,0 +1,52 @@
+//! [`FairClock`]: a clock for timeouts, which stands still while processes wait for a processor.
+
+use std::time::{Duration, Instant};
+
+use crate::{
+    limits::CHECK_INTERVAL,
+    os::measure::{is_runnable, measure},
+    process::Process,
+};
+
+/// Of a longer time between two measurements nothing is known: the whole machine may have stood still.
+const STEP_MAX: Duration = Duration::from_millis(300);
+/// If the system does not say whether a process waits for a processor, the clock is so many times slower.
+const MARGIN: u32 = 2;
+
+/// The time in which some processes have computed, or had nothing to do.
+#[derive(Debug, Default)]
+pub struct FairClock {
+    time: Duration,
+    /// When they were last measured, and their processor time then.
+    measured: Option<(Instant, Duration)>,
+}
+
+impl FairClock {
+    /// The time so far.
+    #[must_use]
+    pub const fn time(&self) -> Duration {
+        self.time
+    }
+
+    /// Measures the processes, if that is due. Whoever waits calls this at least ten times a second.
+    pub fn advance(&mut self, processes: &[&Process]) {
+        if self.measured.is_some_and(|(at, _)| at.elapsed() < CHECK_INTERVAL) {
+            return;
+        }
+        let usages = measure(processes);
+        let cpu: Duration = usages.iter().map(|usage| usage.cpu).sum();
+        let ids: Vec<u32> = usages.into_iter().flat_map(|usage| usage.processes).collect();
+        if let Some((at, before)) = self.measured.replace((Instant::now(), cpu)) {
+            self.time += step(at.elapsed(), cpu.saturating_sub(before), is_runnable(&ids));
+        }
+    }
+}
+
+fn step(elapsed: Duration, computed: Duration, is_runnable: Option<bool>) -> Duration {
+    let elapsed = elapsed.min(STEP_MAX);
+    match is_runnable {
+        Some(false) => elapsed,
+        Some(true) => computed.min(elapsed),
+        None => computed.clamp(elapsed / MARGIN, elapsed),
+    }
+}
