@@ -1,4 +1,4 @@
-FROM python:3.13-slim
+FROM python:3.13-slim-trixie
 WORKDIR /app
 COPY *.py ./
 ENV HOST=0.0.0.0 PYTHONUNBUFFERED=1
