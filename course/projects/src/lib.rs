@@ -18,6 +18,7 @@ macro_rules! text {
 mod cases;
 mod catalog;
 mod check;
+mod key_value;
 mod manifest;
 mod project;
 mod server;
