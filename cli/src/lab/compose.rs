@@ -8,13 +8,14 @@ use command::{
     table::escape_line,
 };
 use folder::{CourseResult, LearnerFolder, compose::Cluster};
+use tester::{language::Language, translate};
 
-use super::terminal::command_error;
+use super::{course::LanguageOption, terminal::command_error};
 
 /// Write a Dockerfile and a Compose file that run a cluster of a program.
 ///
 /// The files are written into the program's folder, all of which goes into the image. Each node runs `archipel lab
-/// serve`, and has a volume and a port on this machine.
+/// serve`, and has a volume and a port on this machine. A queue also gets a producer and workers.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -25,10 +26,13 @@ pub(crate) struct ComposeOptions {
     #[arg(value_name = "FILE", default_value = ".")]
     file: PathBuf,
 
-    /// The number of nodes.
-    #[arg(long, alias = "nodes", value_name = "COUNT", default_value_t = 3,
-        value_parser = value_parser!(u16).range(1..=100))]
-    node_count: u16,
+    /// The number of nodes. Default: 3, or 1 with workers.
+    #[arg(long, alias = "nodes", value_name = "COUNT", value_parser = value_parser!(u16).range(1..=100))]
+    node_count: Option<u16>,
+
+    /// The number of workers that take a producer's tasks from n0. Default: 3 in the folder of a queue's lab, else 0.
+    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u16).range(0..=100))]
+    workers: Option<u16>,
 
     /// The port of the first node on this machine. The others get the next ones.
     #[arg(long, value_name = "PORT", default_value_t = 3001, value_parser = value_parser!(u16).range(1..=65_000))]
@@ -41,6 +45,9 @@ pub(crate) struct ComposeOptions {
     /// Copy archipel from this image, instead of from this installation.
     #[arg(long, value_name = "IMAGE", value_parser = image_name)]
     archipel_image: Option<String>,
+
+    #[command(flatten)]
+    language: LanguageOption,
 
     /// Arguments for the program.
     #[arg(value_name = "ARGUMENT", last = true)]
@@ -59,23 +66,34 @@ fn image_name(text: &str) -> Result<String, String> {
 
 /// Writes the files, unless one of them exists.
 pub(crate) fn run(options: &ComposeOptions) -> CommandResult {
-    print_paths(LearnerFolder::at(&options.file).write_compose_files(Cluster {
-        node_count: options.node_count,
-        port: options.port,
+    let (folder, language, port) =
+        (LearnerFolder::at(&options.file), options.language.get(), options.port);
+    let worker_count =
+        options.workers.unwrap_or_else(|| if folder.holds_a_queue() { 3 } else { 0 });
+    let written = folder.write_compose_files(Cluster {
+        node_count: options.node_count.unwrap_or(if worker_count > 0 { 1 } else { 3 }),
+        worker_count,
+        language,
+        port,
         base_image: options.base_image.as_deref(),
         archipel_image: options.archipel_image.as_deref(),
         arguments: &options.arguments,
-    }))?;
-    println!(
-        "Run `docker compose up --build --detach --wait` in that folder. Then open n0 at http://localhost:{}.",
-        options.port
+    });
+    print_paths(written, language)?;
+    let next_step = translate!(
+        language,
+        "Run `docker compose up --build --detach --wait` in that folder. Then open \
+         n0 at http://localhost:{port}.",
+        "Lancez `docker compose up --build --detach --wait` dans ce dossier. Ouvrez \
+         ensuite la page de n0 : http://localhost:{port}"
     );
+    println!("{next_step}");
     Ok(Exit::Success)
 }
 
 /// Writes the files of the course's container, unless one of them exists.
 pub(crate) fn write_course_container(folder: &Path) -> CommandResult {
-    print_paths(LearnerFolder::new(folder).write_course_container())?;
+    print_paths(LearnerFolder::new(folder).write_course_container(), Language::English)?;
     println!(
         "In that folder, `docker compose run --rm --service-ports course` opens a terminal, and `docker compose up` \
          serves the book."
@@ -83,9 +101,10 @@ pub(crate) fn write_course_container(folder: &Path) -> CommandResult {
     Ok(Exit::Success)
 }
 
-fn print_paths(written: CourseResult<Vec<PathBuf>>) -> CommandResult<()> {
+fn print_paths(written: CourseResult<Vec<PathBuf>>, language: Language) -> CommandResult<()> {
     for path in written.map_err(command_error)? {
-        println!("Wrote {}", escape_line(&path.to_string_lossy()));
+        let verb = language.choose(["Wrote", "Écrit :"]);
+        println!("{verb} {}", escape_line(&path.to_string_lossy()));
     }
     Ok(())
 }

@@ -22,7 +22,9 @@ use framework::origin::Origins;
 use labs::{Lab, Witness};
 use runner::Program;
 use serve::{Config, Page, Secret, ServeError};
+use tester::{language::Language, translate};
 
+use super::course::LanguageOption;
 use crate::play::CLUSTER_PAGE;
 
 /// The port for clients, unless an option names another one.
@@ -113,6 +115,14 @@ pub(crate) struct ServeOptions {
     #[arg(long, env = "ARCHIPEL_REQUEST_TYPES", value_name = "TYPE,...", value_delimiter = ',')]
     request_types: Vec<String>,
 
+    /// The ports of all nodes on the machine of the browser. If its node dies, a page at localhost moves to another of
+    /// them, so pages at these ports may send requests. Default: those of the nodes at localhost in --peers.
+    #[arg(long, env = "ARCHIPEL_PAGE_PORTS", value_name = "PORT,...", value_delimiter = ',')]
+    page_ports: Vec<u16>,
+
+    #[command(flatten)]
+    language: LanguageOption,
+
     /// The program and its arguments.
     #[arg(value_name = "COMMAND", required = true)]
     command: Vec<OsString>,
@@ -143,7 +153,7 @@ fn secret(text: &str) -> Result<Secret, String> {
 }
 
 fn judged_lab(name: &str) -> Result<&'static Lab, String> {
-    let is_judged = |lab: &&Lab| Witness::of(lab, &[]).is_some();
+    let is_judged = |lab: &&Lab| Witness::of(lab, &[], Language::English).is_some();
     Lab::named(name).or_else(|| Lab::numbered(name.parse().ok()?)).filter(is_judged).ok_or_else(
         || {
             let names: Vec<&str> =
@@ -162,23 +172,31 @@ fn lab_beside(command: &[OsString]) -> Option<String> {
 /// Serves the program until a signal arrives.
 pub(crate) async fn run(options: &ServeOptions) -> CommandResult {
     let config = configure(options)?;
+    let language = config.program.explains_in;
     let mut signals = StopSignals::listen()?;
     log_lines::init(tracing::Level::INFO, false);
     let stop = async {
-        let signal = signals.next().await;
-        tracing::info!("The node stops after {}.", signal.name());
+        let signal = signals.next().await.name();
+        let sentence = translate!(
+            language,
+            "The node stops after {signal}.",
+            "Le nœud s'arrête après {signal}."
+        );
+        tracing::info!("{sentence}");
     };
     serve::serve(config, stop).await.map_err(|error| match &error {
         ServeError::Listen { error: cause, .. } | ServeError::Folder { error: cause, .. } => {
-            CommandError::from_io_error(cause, error.to_string())
+            CommandError::from_io_error(cause, error.explain(language))
         }
         ServeError::Names(_) | ServeError::OtherDisk { .. } => {
-            CommandError::usage(error.to_string())
+            CommandError::usage(error.explain(language))
         }
-        ServeError::FolderInUse(_) => CommandError::new(Exit::TemporaryFailure, error.to_string()),
-        ServeError::Damaged { .. } => CommandError::new(Exit::Damaged, error.to_string()),
+        ServeError::FolderInUse(_) => {
+            CommandError::new(Exit::TemporaryFailure, error.explain(language))
+        }
+        ServeError::Damaged { .. } => CommandError::new(Exit::Damaged, error.explain(language)),
         ServeError::Disk { .. } | ServeError::Program(_) => {
-            CommandError::new(Exit::InternalError, error.to_string())
+            CommandError::new(Exit::InternalError, error.explain(language))
         }
     })?;
     Ok(Exit::Success)
@@ -205,11 +223,13 @@ fn configure(options: &ServeOptions) -> CommandResult<Config> {
     };
     let mut allowed = options.origins.allow_origins.clone();
     allowed.extend(options.peers.iter().filter_map(|peer| peer.host.parse().ok()));
+    let page = Page { lab, ports: page_ports(options), shared_files: &CLUSTER_PAGE };
+    allowed.extend(page.origins("http").filter_map(|origin| origin.parse().ok()));
     let default_folder = || PathBuf::from("archipel-lab").join(&options.node);
     let mut program = Program::new(options.command.clone()).map_err(CommandError::usage)?;
     program.limits.memory_bytes = options.memory_mib << 20;
     Ok(Config {
-        program,
+        program: program.explained_in(options.language.get()),
         name: options.node.clone(),
         peers: others.into_iter().map(as_peer).collect(),
         folder: options.dir.clone().unwrap_or_else(default_folder),
@@ -217,7 +237,7 @@ fn configure(options: &ServeOptions) -> CommandResult<Config> {
         peer_address: SocketAddr::new(address, peer_port),
         secret: options.secret.clone(),
         rules_of: options.lab,
-        page: Page { lab, shared_files: &CLUSTER_PAGE },
+        page,
         request_types: options.request_types.clone(),
         limits: framework::Limits {
             connections_max: framework::raise_open_files(options.max_connections),
@@ -231,16 +251,35 @@ fn configure(options: &ServeOptions) -> CommandResult<Config> {
     })
 }
 
+fn page_ports(options: &ServeOptions) -> Vec<u16> {
+    if !options.page_ports.is_empty() {
+        return options.page_ports.clone();
+    }
+    let is_local = |peer: &&Peer| loopback_address(peer) == Some(Ipv4Addr::LOCALHOST.into());
+    options.peers.iter().filter(is_local).map(|peer| peer.client_port).collect()
+}
+
 /// The address to listen on. Without --trust-network or --secret, the node and all its peers must be on loopback.
 fn listen_address(options: &ServeOptions, own: Option<&Peer>) -> CommandResult<IpAddr> {
     let remote = options.peers.iter().find(|peer| loopback_address(peer).is_none());
     let exposed = options.listen.filter(|address| !address.is_loopback());
-    let cause = exposed.map(|address| format!("With --listen {address}"));
-    let cause = cause.or_else(|| remote.map(|peer| format!("With a node at {}", peer.host)));
+    let language = options.language.get();
+    let cause = exposed
+        .map(|address| translate!(language, "With --listen {address}", "Avec --listen {address}"));
+    let cause = cause.or_else(|| {
+        remote.map(|Peer { host, .. }| {
+            translate!(language, "With a node at {host}", "Avec un nœud sur {host}")
+        })
+    });
     if let Some(cause) = cause.filter(|_| !options.trust_network && options.secret.is_none()) {
-        return Err(CommandError::usage(format!(
-            "{cause}, everybody on the network could send any message to the program. Add --trust-network if that \
-             is intended, or else give all nodes the same --secret."
+        return Err(CommandError::usage(translate!(
+            language,
+            "{cause}, everybody on the network could send any message to the program. \
+             Add --trust-network if that is intended, or else give all nodes the same \
+             --secret.",
+            "{cause}, tout le réseau pourrait envoyer n'importe quel message au \
+             programme. Ajoutez --trust-network si c'est voulu, ou donnez le même \
+             --secret à tous les nœuds."
         )));
     }
     Ok(options.listen.unwrap_or_else(|| match remote {
@@ -266,7 +305,8 @@ mod tests {
     /// The two addresses to listen on and those of the peers, or the error.
     fn addresses(line: &str) -> String {
         let command = ServeOptions::augment_args(Command::new("serve").no_binary_name(true));
-        let matches = command.get_matches_from(line.split_whitespace().chain(["--", "cat"]));
+        let matches =
+            command.get_matches_from(line.split_whitespace().chain(["--lang=en", "--", "cat"]));
         match configure(&ServeOptions::from_arg_matches(&matches).unwrap()) {
             Ok(config) => {
                 let peers: Vec<_> = config.peers.iter().map(|peer| &peer.address).collect();

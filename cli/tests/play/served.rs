@@ -1,6 +1,11 @@
 //! The page of `archipel lab serve`, with our solutions behind it.
 
-use harness::{Folder, Process, archipel, free_ports, run};
+use std::{
+    io::{BufRead, BufReader, Write},
+    net::TcpStream,
+};
+
+use harness::{Folder, Process, archipel, command, free_ports, run};
 
 use crate::play::{browser::Browser, click};
 
@@ -8,7 +13,7 @@ use crate::play::{browser::Browser, click};
 struct Served {
     nodes: Vec<Process>,
     first_port: u16,
-    _folder: Folder,
+    folder: Folder,
 }
 
 impl Served {
@@ -28,7 +33,7 @@ impl Served {
             process.wait_for_line("is ready at");
             process
         };
-        Self { nodes: labs.iter().enumerate().map(start).collect(), first_port, _folder: folder }
+        Self { nodes: labs.iter().enumerate().map(start).collect(), first_port, folder }
     }
 
     /// Opens the page of a node, and waits until that reaches all others.
@@ -49,6 +54,20 @@ fn submit(browser: &mut Browser, form: &str, values: &[&str]) {
     ));
 }
 
+/// Joins as Bob through a WebSocket that stays open, but is never read.
+fn join_and_freeze(port: u16) -> TcpStream {
+    let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
+    let upgrade = "GET / HTTP/1.1\r\nhost: localhost\r\nconnection: upgrade\r\nupgrade: websocket\r\n\
+                   sec-websocket-version: 13\r\nsec-websocket-key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n";
+    stream.write_all(upgrade.as_bytes()).unwrap();
+    BufReader::new(&stream).read_line(&mut String::new()).unwrap();
+    let join = br#"{"type": "join", "user": "Bob", "after": 0}"#;
+    // The head of a text frame whose mask is zero.
+    stream.write_all(&[0x81, 0x80 | join.len() as u8, 0, 0, 0, 0]).unwrap();
+    stream.write_all(join).unwrap();
+    stream
+}
+
 fn wait_for_text(browser: &mut Browser, selector: &str, text: &str) {
     browser.wait_for(&format!(
         "!!document.querySelector({selector:?})?.textContent.includes({text:?})"
@@ -63,14 +82,51 @@ fn two_windows_chat_through_a_served_program() {
     submit(&mut ada, "join", &["Ada"]);
     submit(&mut ada, "post", &["<b>Hello</b>"]);
     submit(&mut bob, "join", &["Bob"]);
-    wait_for_text(&mut bob, "#messages", "1Ada: <b>Hello</b>");
+    wait_for_text(&mut bob, "#messages", "#1Ada<b>Hello</b>");
     submit(&mut bob, "post", &["Hi"]);
-    wait_for_text(&mut ada, "#messages", "2Bob: Hi");
-    wait_for_text(&mut ada, "#people", "Ada, Bob");
+    wait_for_text(&mut ada, "#messages", "#2BobHi");
+    wait_for_text(&mut ada, "#people", "AdaBob");
     served.nodes[2].kill();
-    wait_for_text(&mut ada, "#states", "n2unreachable");
-    wait_for_text(&mut bob, "#summary", "does not respond");
-    ada.save_screenshot("served-chat");
+    submit(&mut ada, "post", &["Still there?"]);
+    wait_for_text(&mut ada, "#events", "n2 no longer responds");
+    wait_for_text(&mut bob, "#messages", "#3AdaStill there?");
+    submit(&mut bob, "post", &["Yes"]);
+    wait_for_text(&mut bob, "#messages", "#4BobYes");
+    wait_for_text(&mut bob, "#messages", "Reconnected");
+    assert_eq!(bob.evaluate("document.querySelectorAll('.bubble').length"), 4);
+    bob.save_screenshot("served-chat");
+    drop(bob);
+    ada.wait_for("document.querySelector('#people').textContent === 'In the room:Ada'");
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn a_client_that_answers_no_pings_leaves_the_room_and_a_quiet_browser_stays() {
+    let served = Served::start(&["room"]);
+    let mut ada = served.open(0);
+    submit(&mut ada, "join", &["Ada"]);
+    wait_for_text(&mut ada, "#people", "Ada");
+    let _frozen = join_and_freeze(served.first_port);
+    wait_for_text(&mut ada, "#people", "AdaBob");
+    ada.wait_for("document.querySelector('#people').textContent === 'In the room:Ada'");
+    assert_eq!(ada.evaluate("document.querySelectorAll('.notice').length"), 0);
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn a_worker_finishes_the_task_that_another_has_abandoned() {
+    let queue = Served::start(&["work-queue"]);
+    let own = queue.folder.join("n0");
+    run(archipel().args(["lab", "compose", "--archipel-image", "archipel"]).arg(&own)).success();
+    let mut page = queue.open(0);
+    submit(&mut page, "put", &["<i>regina"]);
+    wait_for_text(&mut page, "#waiting", "<i>regina");
+    click(&mut page, "#take");
+    wait_for_text(&mut page, "#waiting s", "you");
+    let mut worker = command("python3");
+    worker.arg(own.join("clients/worker.py")).env("NAME", "worker-2");
+    let _worker = Process::watch(worker.env("QUEUE", format!("127.0.0.1:{}", queue.first_port)));
+    wait_for_text(&mut page, "#rescued", "<i>reginayou → worker-2");
 }
 
 #[test]

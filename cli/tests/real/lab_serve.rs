@@ -142,3 +142,35 @@ fn compose_writes_its_files_once_and_quotes_the_command() {
     assert!(read("Dockerfile").contains("COPY .archipel/archipel "));
     run(harness::command(folder.path().join(".archipel/archipel")).arg("--version")).success();
 }
+
+#[test]
+fn a_queue_gets_a_producer_and_workers_in_the_languages_of_the_learner() {
+    let folder = Folder::new("lab-compose-queue");
+    let lab =
+        |line: &str| run(archipel().current_dir(folder.path()).args(line.split(' '))).success();
+    let read = |name| fs::read_to_string(folder.join("queue").join(name)).unwrap();
+    lab("lab solution work-queue --typescript --write queue");
+    fs::create_dir(folder.join("queue/clients")).unwrap();
+    fs::write(folder.join("queue/clients/producer.ts"), "mine").unwrap();
+    assert!(lab("lab compose queue --lang fr --archipel-image archipel").contains("Lancez"));
+    let cluster = read("compose.yaml");
+    assert!(cluster.starts_with("# Un cluster") && !cluster.contains("n1:"), "{cluster}");
+    assert_eq!(cluster.matches("command: [node, worker.ts]").count(), 3, "{cluster}");
+    assert!(read("clients/worker.ts").starts_with("// Un worker"));
+    assert!(read("Dockerfile").contains(r#""--lang", "fr""#));
+    assert_eq!(read("clients/producer.ts"), "mine");
+}
+
+#[test]
+fn a_french_node_logs_and_refuses_in_french() {
+    let (folder, port) = (Folder::new("lab-serve-french"), free_ports(1));
+    let mut command = archipel();
+    command.args(["lab", "serve", "--lang=fr", "--request-timeout=600s", "--dir"]);
+    command.arg(folder.path()).args(["--port", &port.to_string(), "--", "python3", "-B", PROBE]);
+    let node = Process::watch(&mut command);
+    node.wait_for_line("n0 est prêt");
+    let error = post(port, "/fail", r#"{"code": 20}"#).body["error"].to_string();
+    assert!(error.contains("La clé n'existe pas"), "{error}");
+    post(port, "/misbehave", r#"{"how": "print"}"#);
+    node.wait_for_line("n0 a écrit `hello, world` sur la sortie standard");
+}

@@ -4,6 +4,7 @@
 //!   raft.py              the program; its whole folder goes into the image
 //!   Dockerfile           an image of Python or Node.js, the folder, and the command
 //!   compose.yaml         the nodes, each with a volume and a port on loopback
+//!   clients/             for a queue: a producer and a worker, unless they are there
 //!   .dockerignore        unless there is one
 //!   .archipel/archipel   a copy of archipel for Linux, so that the build needs no registry for it
 //! ```
@@ -19,9 +20,9 @@ use std::{
 
 use runner::{OWN_FOLDER, Toolchain};
 use serde_json::json;
-use tester::language::Language;
+use tester::{language::Language, translate};
 
-use crate::{CourseError, CourseResult, LearnerFolder, staging::Staging};
+use crate::{CourseError, CourseResult, LearnerFolder, queue_clients, staging::Staging};
 
 /// The packages for macOS and Windows install the program for Linux under this name, beside their own.
 const LINUX_PROGRAM: &str = "archipel-linux";
@@ -33,6 +34,10 @@ const IGNORED: &str = ".git\n.env\n.venv\n**/__pycache__\narchipel-lab\n";
 pub struct Cluster<'a> {
     /// The number of nodes.
     pub node_count: u16,
+    /// The number of workers that take tasks from the first node. With any, there is a producer too.
+    pub worker_count: u16,
+    /// The language of the comments, of errors, and of the nodes.
+    pub language: Language,
     /// The port of the first node on this machine. The others get the next ones.
     pub port: u16,
     /// An image that has the interpreter, in place of the usual one.
@@ -44,14 +49,34 @@ pub struct Cluster<'a> {
 }
 
 impl LearnerFolder {
+    /// True if its `lab.toml` names a lab whose program is a work queue.
+    #[must_use]
+    pub fn holds_a_queue(&self) -> bool {
+        let lab = self.lab(None, Language::English);
+        lab.is_ok_and(|lab| queue_clients::LABS.contains(&lab.name.as_str()))
+    }
+
     /// Writes the files for a cluster of the program, and returns their paths.
     ///
     /// # Errors
     /// If the program cannot run in a container, or one of the files exists or cannot be written.
     pub fn write_compose_files(&self, cluster: Cluster<'_>) -> CourseResult<Vec<PathBuf>> {
-        let texts = [dockerfile(self, cluster)?, compose_file(cluster)];
-        let program = cluster.archipel_image.is_none().then(require_linux_program).transpose()?;
-        write_new(self, texts, program.as_deref())
+        let language = cluster.language;
+        let main = self.main(language)?;
+        let (toolchain, name) = inspect(&main, language)?;
+        let mut files = vec![
+            ("Dockerfile", dockerfile(self, toolchain, name, cluster)),
+            ("compose.yaml", compose_file(toolchain, cluster)),
+        ];
+        if cluster.worker_count > 0 {
+            let base_image = cluster.base_image.unwrap_or(toolchain.image);
+            files.extend(queue_clients::files(toolchain, base_image));
+        }
+        for (_, text) in &mut files {
+            *text = choose_comments(text, language);
+        }
+        let program = cluster.archipel_image.is_none().then(|| require_linux_program(language));
+        write_new(self, files, program.transpose()?.as_deref(), language)
     }
 
     /// The same for the course's container.
@@ -59,9 +84,23 @@ impl LearnerFolder {
     /// # Errors
     /// If there is no archipel for Linux, or one of the files exists or cannot be written.
     pub fn write_course_container(&self) -> CourseResult<Vec<PathBuf>> {
-        let texts = [course_dockerfile(), include_str!("course-compose.yaml").to_owned()];
-        write_new(self, texts, Some(&require_linux_program()?))
+        let compose_file = include_str!("course-compose.yaml").to_owned();
+        let files = vec![("Dockerfile", course_dockerfile()), ("compose.yaml", compose_file)];
+        let language = Language::English;
+        write_new(self, files, Some(&require_linux_program(language)?), language)
     }
+}
+
+/// Of the comments that begin with `en:` or `fr:`, keeps those in this language, without that mark.
+fn choose_comments(text: &str, language: Language) -> String {
+    let [own, other] = [language, language.other()].map(|it| format!("{}:", it.tag()));
+    let choose = |line: &str| {
+        let (sign, words) =
+            line.split_at(line.len() - line.trim_start_matches([' ', '#', '/']).len());
+        let words = words.strip_prefix(&own).unwrap_or(words);
+        (!words.starts_with(&other)).then(|| format!("{sign}{words}\n"))
+    };
+    text.lines().filter_map(choose).collect()
 }
 
 /// The stages of the learners' image, with the copied program in place of one that is built from the sources.
@@ -81,20 +120,26 @@ pub fn linux_program() -> Option<PathBuf> {
     installed.find(|path| path.is_file()).or_else(|| cfg!(target_os = "linux").then_some(running))
 }
 
-fn require_linux_program() -> CourseResult<PathBuf> {
+fn require_linux_program(language: Language) -> CourseResult<PathBuf> {
     linux_program().ok_or_else(|| {
-        CourseError::from(format!(
-            "Containers need archipel for Linux, and there is no file {LINUX_PROGRAM} beside this program. Install a \
-             wheel or an npm package, which has both: see `archipel docs install`."
+        CourseError::from(translate!(
+            language,
+            "Containers need archipel for Linux, and there is no file {LINUX_PROGRAM} \
+             beside this program. Install a wheel or an npm package, which has both: \
+             see `archipel docs install`.",
+            "Les conteneurs ont besoin d'archipel pour Linux, et il n'y a pas de \
+             fichier {LINUX_PROGRAM} à côté de ce programme. Installez un paquet wheel \
+             ou npm, qui contient les deux : voir `archipel docs install`."
         ))
     })
 }
 
-/// Writes a Dockerfile, a Compose file and a copy of the program. The debugger shares the folder of that copy.
+/// Writes the files that are missing, and a copy of the program. The debugger shares the folder of that copy.
 fn write_new(
     folder: &LearnerFolder,
-    texts: [String; 2],
+    mut files: Vec<(&str, String)>,
     program: Option<&Path>,
+    language: Language,
 ) -> CourseResult<Vec<PathBuf>> {
     let exists = |name: &str| folder.file(name).symlink_metadata().is_ok();
     // Compose would take one of these and ignore the others.
@@ -102,16 +147,27 @@ fn write_new(
         ["Dockerfile", "compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"];
     let existing: Vec<_> = taken.into_iter().filter(|name| exists(name)).collect();
     if !existing.is_empty() {
-        return Err(CourseError::from(format!(
-            "Nothing was written, because the folder has {} already. Move or remove that first.",
-            existing.join(", ")
+        let existing = existing.join(", ");
+        return Err(CourseError::from(translate!(
+            language,
+            "Nothing was written, because the folder has {existing} already. Move or \
+             remove that first.",
+            "Rien n'a été écrit, car le dossier contient déjà {existing}. Déplacez ou \
+             supprimez d'abord ces fichiers."
         )));
     }
-    let mut files: Vec<_> = taken.into_iter().zip(texts).collect();
-    files.extend((!exists(".dockerignore")).then(|| (".dockerignore", IGNORED.to_owned())));
+    files.push((".dockerignore", IGNORED.to_owned()));
+    files.retain(|(name, _)| !exists(name));
     write(folder, &files, program).map_err(|error| {
         let folder = folder.path().display();
-        CourseError::io(&error, format!("The files cannot be written to {folder}: {error}."))
+        CourseError::io(
+            &error,
+            translate!(
+                language,
+                "The files cannot be written to {folder}: {error}.",
+                "Impossible d'écrire les fichiers dans {folder} : {error}."
+            ),
+        )
     })?;
     Ok(files
         .iter()
@@ -141,27 +197,40 @@ fn write(
 }
 
 /// The toolchain of a program, and the name of its file.
-fn inspect(file: &Path) -> Result<(&'static Toolchain, &str), String> {
-    let refuse = |problem: &str| format!("{} {problem}", file.display());
+fn inspect(file: &Path, language: Language) -> Result<(&'static Toolchain, &str), String> {
+    let refuse = |problem| format!("{} {}", file.display(), language.choose(problem));
     let name = file.file_name().and_then(|name| name.to_str());
-    let name = name.ok_or_else(|| refuse("has a name that is not UTF-8. Rename it."))?;
+    let name = name.ok_or_else(|| {
+        refuse([
+            "has a name that is not UTF-8. Rename it.",
+            "a un nom qui n'est pas en UTF-8. Renommez-le.",
+        ])
+    })?;
     if file.is_symlink() {
-        return Err(refuse(
+        return Err(refuse([
             "is a symbolic link, which Docker would not follow. Name the file itself.",
-        ));
+            "est un lien symbolique, que Docker ne suivrait pas. Indiquez le fichier \
+             lui-même.",
+        ]));
     }
     let toolchain = Toolchain::of_file(file).ok_or_else(|| {
-        refuse(
-            "is not Python, JavaScript or TypeScript. For another language, write a Dockerfile that runs `archipel \
-             lab serve`.",
-        )
+        refuse([
+            "is not Python, JavaScript or TypeScript. For another language, write a \
+             Dockerfile that runs `archipel lab serve`.",
+            "n'est ni en Python, ni en JavaScript, ni en TypeScript. Pour un autre \
+             langage, écrivez un Dockerfile qui lance `archipel lab serve`.",
+        ])
     })?;
     Ok((toolchain, name))
 }
 
-fn dockerfile(folder: &LearnerFolder, options: Cluster<'_>) -> CourseResult<String> {
-    let main = folder.main(Language::English)?;
-    let (toolchain, name) = inspect(&main)?;
+fn dockerfile(
+    folder: &LearnerFolder,
+    toolchain: &Toolchain,
+    name: &str,
+    options: Cluster<'_>,
+) -> String {
+    let language = options.language.choose(["", r#""--lang", "fr", "#]);
     let base = options.base_image.unwrap_or(toolchain.image);
     let mut command = vec![toolchain.command.to_owned(), format!("/app/{name}")];
     command.extend(options.arguments.iter().cloned());
@@ -173,29 +242,33 @@ fn dockerfile(folder: &LearnerFolder, options: Cluster<'_>) -> CourseResult<Stri
     };
     let packages = toolchain.image_packages.filter(|(list, _)| folder.file(list).is_file());
     let packages = packages.map_or("", |(_, lines)| lines);
-    Ok(format!(
-        r#"# One node of the cluster in compose.yaml.
+    format!(
+        r#"#en: One node of the cluster in compose.yaml.
+#fr: Un nœud du cluster que décrit compose.yaml.
 
 FROM {base}
 COPY {archipel} /usr/local/bin/archipel
-# If archipel does not run here, it was built for a newer C library than the image has. Use a newer image, or the static
-# program: see `archipel docs lab-serve`. A new volume takes its owner from /data.
+#en: If archipel does not run here, it was built for a newer C library than the image has. Use a newer image, or the
+#en: static program: see `archipel docs lab-serve`. A new volume takes its owner from /data.
+#fr: Si archipel ne démarre pas ici, la bibliothèque C de l'image est trop ancienne. Prenez une image plus récente, ou
+#fr: le programme statique : voir `archipel docs lab-serve`. Un nouveau volume a le même propriétaire que /data.
 RUN chmod 755 /usr/local/bin/archipel && archipel --version && mkdir /data && chown 65532:65532 /data
 {packages}COPY --chown=65532:65532 . /app
 USER 65532:65532
 WORKDIR /app
 EXPOSE 3000 4000
 VOLUME /data
-# A node is ready when its program has answered `init`.
+#en: A node is ready when its program has answered `init`.
+#fr: Un nœud est prêt quand son programme a répondu à `init`.
 HEALTHCHECK --interval=2s --timeout=4s --start-period=30s --retries=2 \
     CMD ["archipel", "status", "--ready", "--cluster", "127.0.0.1:3000"]
-ENTRYPOINT ["archipel", "lab", "serve", "--dir", "/data/node", "--listen", "0.0.0.0", "--port", "3000", "--"]
+ENTRYPOINT ["archipel", "lab", "serve", {language}"--dir", "/data/node", "--listen", "0.0.0.0", "--port", "3000", "--"]
 CMD {command}
 "#
-    ))
+    )
 }
 
-fn compose_file(options: Cluster<'_>) -> String {
+fn compose_file(toolchain: &Toolchain, options: Cluster<'_>) -> String {
     let nodes = || 0..options.node_count;
     let peers = nodes().map(|node| format!("n{node}:3000")).collect::<Vec<_>>().join(",");
     let service = |node| {
@@ -210,25 +283,39 @@ fn compose_file(options: Cluster<'_>) -> String {
             options.port + node
         )
     };
-    let services: String = nodes().map(service).collect();
+    let mut services: String = nodes().map(service).collect();
+    let ports = nodes().map(|node| (options.port + node).to_string()).collect::<Vec<_>>().join(",");
+    let mut clients = "";
+    if options.worker_count > 0 {
+        clients = queue_clients::SHARED_SETTINGS;
+        services += &queue_clients::services(toolchain, options.worker_count);
+    }
     let volumes: String = nodes().map(|node| format!("  n{node}:\n")).collect();
     format!(
-        r#"# A cluster of the program in this folder. Each node has a volume, and a port that only this machine reaches.
+        r#"#en: A cluster of the program in this folder.
+#en: Each node has a volume, and a port that only this machine reaches.
+#fr: Un cluster qui exécute le programme de ce dossier.
+#fr: Chaque nœud a un volume, et un port accessible depuis cette machine seulement.
 #
 #   docker compose up --build --detach --wait
 #
-# The older docker-compose has no option --wait: leave it out.
+#en: The older docker-compose has no option --wait: leave it out.
+#fr: L'ancien docker-compose n'a pas l'option --wait : omettez-la.
 
 x-node: &node
   build: .
   restart: unless-stopped
 
 x-peers: &peers
-  # Every client that reaches the ports may send any request to the program.
+  #en: Every client that reaches the ports may send any request to the program.
+  #fr: Tout client qui atteint les ports peut envoyer n'importe quelle requête au programme.
   ARCHIPEL_TRUST_NETWORK: "true"
   ARCHIPEL_PEERS: {peers}
+  #en: If its node dies, the page in your browser tries these ports.
+  #fr: Si son nœud meurt, la page ouverte dans votre navigateur essaie ces ports.
+  ARCHIPEL_PAGE_PORTS: "{ports}"
 
-services:
+{clients}services:
 {services}volumes:
 {volumes}"#
     )

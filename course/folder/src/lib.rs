@@ -19,6 +19,7 @@ mod error;
 mod lab_file;
 mod learner;
 mod modules;
+mod queue_clients;
 mod readme;
 mod sources;
 mod staging;

@@ -28,9 +28,9 @@ impl fmt::Debug for Witness {
 impl Witness {
     /// The witness in a cluster with these nodes; `None` if the lab fixes no protocol between different programs.
     #[must_use]
-    pub fn of(lab: &Lab, names: &[String]) -> Option<Self> {
+    pub fn of(lab: &Lab, names: &[String], language: Language) -> Option<Self> {
         let create = rulebook_of(&lab.name).filter(|it| it.mixes_programs)?.invariants()?;
-        let at = Moment::new("", names, Setting::Served, Language::English);
+        let at = Moment::new("", names, Setting::Served, language);
         let at = Moment { is_real_time: true, ..at };
         Some(Self { invariants: create(&at)?, at })
     }
@@ -50,12 +50,12 @@ impl Witness {
 mod tests {
     use serde_json::{Value, json};
 
-    use super::{Lab, Message, Witness};
+    use super::{Lab, Language, Message, Witness};
 
     /// The rule that the last message breaks. The others must be legal.
     fn rule(lab: &str, messages: &[(&str, &str, Value)]) -> Option<&'static str> {
         let names = ["n0", "n1", "n2"].map(String::from);
-        let mut witness = Witness::of(Lab::named(lab).unwrap(), &names).unwrap();
+        let mut witness = Witness::of(Lab::named(lab).unwrap(), &names, Language::English).unwrap();
         let observe = |(from, to, body): &(&str, &str, Value)| {
             witness.observe(from, &Message::new(from, to, body.clone()))
         };

@@ -1,46 +1,76 @@
-// A user of the lab `room`. After a lost connection it joins again behind the last message, and repeats its posts.
+// A user of the lab `room`. After a lost connection it joins again behind the last message, at whichever node the page
+// has moved to, and repeats its posts.
 
+import { currentNode } from "./connection.js";
 import { element } from "./elements.js";
-import { askQuietly, form, newId, noteExchange, say, toText } from "./parts.js";
+import { askQuietly, form, nameTag, newId, noteExchange, say, showChildren, toText } from "./parts.js";
 
-const RETRY_MS = 1000;
+const RETRY_MS = 500;
 const MESSAGES_MAX = 1000;
+
+/**
+ * A message in the list. The lab's messages have no author, so this page begins each text with a name and a colon.
+ * @type {(number: unknown, text: string, user: string) => HTMLElement}
+ */
+function bubble(number, text, user) {
+  const [, author, words = text] = /^(.{1,40}?): (.*)$/s.exec(text) ?? [];
+  const head = element("div", {}, element("small", {}, `#${toText(number)}`), author ? nameTag(author) : null);
+  return element("li", { class: author === user ? "bubble own" : "bubble" }, head,
+    element("div", { dir: "auto" }, words));
+}
 
 /** @returns {import("./parts.js").Client} */
 export function chat() {
   const messages = element("ol", { id: "messages", role: "log", tabindex: 0, "aria-label": "Messages" });
-  const [people, unsent] = [element("p", { id: "people", class: "soft" }), element("p", { class: "soft" })];
+  const [people, unsent] = [element("p", { id: "people", class: "row" }), element("p", { id: "unsent" })];
   /** The posts without a number yet, in order. @type {{ id: string, text: string }[]} */
   const outbox = [];
-  let [user, after] = ["", 0];
+  let [user, after, hasJoined] = ["", 0, false];
+
+  /** @param {HTMLElement} item */
+  function append(item) {
+    messages.append(item);
+    if (messages.children.length > MESSAGES_MAX) messages.firstChild?.remove();
+    messages.scrollTop = messages.scrollHeight;
+  }
 
   function connect() {
-    const socket = new WebSocket(`${location.origin.replace("http", "ws")}/`);
+    const { origin, signal } = currentNode();
+    const socket = new WebSocket(`${origin.replace("http", "ws")}/`);
     const join = { type: "join", user, after };
-    const leave = () => socket.send(JSON.stringify({ type: "leave", user }));
+    // A frozen node never closes its socket, so the page does not wait for that when it moves.
+    const reconnect = () => {
+      signal.removeEventListener("abort", reconnect);
+      socket.onclose = socket.onmessage = null;
+      socket.close();
+      setTimeout(connect, RETRY_MS);
+    };
+    signal.addEventListener("abort", reconnect);
+    socket.onclose = reconnect;
     socket.onopen = () => {
       socket.send(JSON.stringify(join));
-      addEventListener("pagehide", leave);
-    };
-    socket.onclose = () => {
-      removeEventListener("pagehide", leave);
-      setTimeout(connect, RETRY_MS);
+      const text = say(`Reconnected: continuing after message ${after}`,
+        `Connexion rétablie : reprise après le message ${after}`);
+      if (hasJoined) append(element("li", { class: "notice" }, text));
+      hasJoined = true;
     };
     socket.onmessage = ({ data }) => {
       const body = JSON.parse(data);
       if (body.type !== "message") return noteExchange(join, body);
       // Copies and gaps are shown as they arrive: they are the program's to prevent.
       if (Number.isInteger(body.number)) after = body.number;
-      const text = element("span", { dir: "auto" }, String(body.text));
-      messages.append(element("li", {}, element("small", {}, toText(body.number)), text));
-      if (messages.children.length > MESSAGES_MAX) messages.firstChild?.remove();
-      messages.scrollTop = messages.scrollHeight;
+      append(bubble(body.number, String(body.text), user));
     };
+  }
+
+  function showOutbox() {
+    const texts = outbox.map(({ text }) => text.slice(`${user}: `.length)).join(" · ");
+    unsent.textContent = texts && say(`Not confirmed yet: ${texts}`, `Pas encore confirmé : ${texts}`);
   }
 
   async function sendNext() {
     const [post] = outbox;
-    unsent.textContent = post ? say(`Not confirmed yet: ${outbox.length}`, `Non confirmés : ${outbox.length}`) : "";
+    showOutbox();
     if (!post) return;
     const reply = await askQuietly("post", post);
     noteExchange({ type: "post", ...post }, reply);
@@ -53,8 +83,9 @@ export function chat() {
   const post = form("post", [["text", "Message"]], say("Send", "Envoyer"), ([text]) => {
     post.reset();
     if (outbox.push({ id: newId(), text: `${user}: ${text}` }) === 1) sendNext();
+    else showOutbox();
   });
-  const room = element("div", { hidden: true }, messages, post, unsent, people);
+  const room = element("div", { hidden: true }, messages, post, unsent);
   const join = form("join", [["user", say("Your name", "Votre nom")]], say("Join", "Entrer"), ([name]) => {
     user = name;
     [join.hidden, room.hidden] = [true, false];
@@ -65,8 +96,8 @@ export function chat() {
   async function refresh() {
     if (room.hidden) return;
     const { users, error } = await askQuietly("who");
-    const names = Array.isArray(users) ? users.map(toText).sort().join(", ") : toText(error);
-    people.textContent = say(`In the room: ${names}`, `Dans le salon : ${names}`);
+    const names = Array.isArray(users) ? users.map(toText).sort().map(nameTag) : [new Text(toText(error))];
+    showChildren(people, [element("span", { class: "soft" }, say("In the room:", "Dans le salon :")), ...names]);
   }
-  return { content: [element("h2", {}, "Chat"), join, room], refresh };
+  return { content: [element("h2", {}, say("Chat room", "Salon de discussion")), people, join, room], refresh };
 }

@@ -1,11 +1,14 @@
 // What the clients of this page share: the language, forms, tables, and requests to the program.
 
+import { currentNode, settings } from "./connection.js";
 import { element } from "./elements.js";
 
 /** @typedef {Record<string, unknown>} Body */
-/** @typedef {{ content: Node[], refresh?: () => Promise<void> }} Client Its `refresh` is called every second. */
+/** @typedef {{ content: Node[], refresh?: () => Promise<void> }} Client Its `refresh` is called again and again. */
 
-export const isFrench = (new URLSearchParams(location.search).get("lang") ?? navigator.language).startsWith("fr");
+// English is also what a node has by default, so in that case the browser decides.
+const preferred = settings.language === "fr" ? "fr" : navigator.language;
+export const isFrench = (new URLSearchParams(location.search).get("lang") ?? preferred).startsWith("fr");
 
 /** @type {(english: string, french: string) => string} */
 export const say = (english, french) => (isFrench ? french : english);
@@ -41,7 +44,9 @@ export function noteExchange(request, reply) {
  */
 export async function askQuietly(type, fields = {}) {
   try {
-    const response = await fetch(`/${encodeURIComponent(type)}`, { method: "POST", body: JSON.stringify(fields) });
+    const { origin, signal } = currentNode();
+    const body = JSON.stringify(fields);
+    const response = await fetch(`${origin}/${encodeURIComponent(type)}`, { method: "POST", body, signal });
     return await response.json();
   } catch {
     return { error: say("The node does not respond. The outcome is unknown.",
@@ -71,7 +76,36 @@ export function form(id, fields, action, submit) {
     event.preventDefault();
     submit(inputs.map((input) => input.value.trim()));
   };
-  return element("form", { id, onsubmit, autocomplete: "off" }, ...labels, element("button", {}, action));
+  const send = element("button", { class: "main" }, action);
+  return element("form", { id, onsubmit, autocomplete: "off" }, ...labels, send);
+}
+
+/**
+ * Replaces the children, unless they are the same: they would lose the focus and the selection.
+ * @type {(parent: Element, next: Node[]) => void}
+ */
+export function showChildren(parent, next) {
+  const old = parent.childNodes;
+  const isSame = next.length === old.length && next.every((child, index) => child.isEqualNode(old[index]));
+  if (!isSame) parent.replaceChildren(...next);
+}
+
+/**
+ * Gives an element the colour of a number. Consecutive numbers get distant hues, and none gets the red of errors.
+ * @type {(target: HTMLElement, number: number) => HTMLElement}
+ */
+export function tint(target, number) {
+  target.style.setProperty("--hue", `${30 + ((number * 97) % 280)}`);
+  return target;
+}
+
+/**
+ * The name of a user or a worker, in the same colour in every window.
+ * @type {(name: string) => HTMLElement}
+ */
+export function nameTag(name) {
+  const sum = [...name].reduce((sum, letter) => sum + letter.charCodeAt(0), 0);
+  return tint(element("bdi", { class: "tag person" }, name), sum);
 }
 
 /**
@@ -84,10 +118,7 @@ export function table(id, titles) {
   const whole = element("table", { id, hidden: true }, head, body);
   /** @param {(Node | string)[][]} rows */
   const show = (rows) => {
-    const next = rows.map((cells) => element("tr", {}, ...cells.map((cell) => element("td", {}, cell))));
-    // A row that is replaced would lose the focus and the selection.
-    const isSame = next.length === body.rows.length && next.every((row, index) => row.isEqualNode(body.rows[index]));
-    if (!isSame) body.replaceChildren(...next);
+    showChildren(body, rows.map((cells) => element("tr", {}, ...cells.map((cell) => element("td", {}, cell)))));
     whole.hidden = rows.length === 0;
   };
   return { element: whole, show };

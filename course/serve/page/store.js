@@ -1,18 +1,71 @@
 // A client for the labs whose programs answer `read`, `write` and `cas`. Keys and values are strings.
 
-import { element } from "./elements.js";
-import { ask, form, say } from "./parts.js";
+import { settings } from "./connection.js";
+import { button, element } from "./elements.js";
+import { ask, askQuietly, form, say, toText } from "./parts.js";
+
+const WRITE_INTERVAL_MS = 250;
+const BARS_MAX = 120;
+
+/** A client that writes 1, 2, 3 and so on to one key, and draws the outcome of each write. */
+function steadyWriter() {
+  const bars = element("div", { id: "writes", "aria-hidden": "true" });
+  const [confirmed, failed] = ["good", "bad"].map((kind) => element("b", { class: kind }, "0"));
+  const labels = [say("Keep writing", "Écrire en continu"), say("Stop writing", "Arrêter d'écrire")];
+  let [isOn, isRunning, value] = [false, false, 0];
+
+  async function run() {
+    isRunning = true;
+    while (isOn) {
+      value += 1;
+      const bar = bars.appendChild(element("i"));
+      if (bars.children.length > BARS_MAX) bars.firstChild?.remove();
+      const count = "error" in (await askQuietly("write", { key: "counter", value: `${value}` })) ? failed : confirmed;
+      bar.className = count.className;
+      count.textContent = `${Number(count.textContent) + 1}`;
+      await new Promise((resolve) => setTimeout(resolve, WRITE_INTERVAL_MS));
+    }
+    isRunning = false;
+  }
+
+  const toggle = button(labels[0], () => {
+    isOn = !isOn;
+    toggle.textContent = labels[Number(isOn)];
+    if (!isRunning) run();
+  }, { id: "keep-writing" });
+  const counts = element("div", { id: "write-counts", class: "row" },
+    element("span", {}, confirmed, say("confirmed", "confirmées")),
+    element("span", {}, failed, say("not confirmed", "non confirmées")), toggle);
+  const advice = say("Each bar is a write to the key “counter”. Kill a node while they go on.",
+    "Chaque barre est une écriture de la clé « counter ». Tuez un nœud pendant ce temps.");
+  return element("div", { class: "panel" }, counts, bars, element("small", {}, advice));
+}
 
 /** @returns {import("./parts.js").Client} */
 export function store() {
+  const result = element("p", { id: "result", role: "status" });
+
+  /** @type {(type: string, fields: Record<string, string>) => Promise<void>} */
+  async function send(type, fields) {
+    [result.className, result.textContent] = ["soft", "…"];
+    const { error, value = fields.value ?? fields.to } = await ask(type, fields);
+    result.className = error ? "bad" : "good";
+    result.textContent = error ? toText(error) : `${fields.key} = ${toText(value)}`;
+  }
+
   const key = ["key", say("Key", "Clé"), say("colour", "couleur")];
   const value = ["value", say("Value", "Valeur"), say("blue", "bleu")];
   const change = [["from", say("Expected", "Attendue")], ["to", say("New value", "Nouvelle valeur")]];
+  const cas = form("cas", [key, ...change], "Compare-and-set", ([key, from, to]) => send("cas", { key, from, to }));
+  cas.hidden = settings.lab === "failover";
+  const isRaft = settings.lab?.startsWith("raft-");
   const content = [
-    element("h2", {}, say("Key/value store", "Base clé-valeur")),
-    form("write", [key, value], say("Write", "Écrire"), ([key, value]) => ask("write", { key, value })),
-    form("read", [key], say("Read", "Lire"), ([key]) => ask("read", { key })),
-    form("cas", [key, ...change], "Compare-and-set", ([key, from, to]) => ask("cas", { key, from, to })),
+    element("h2", {}, isRaft ? say("Raft database", "Base Raft") : say("Key/value store", "Base clé-valeur")),
+    steadyWriter(),
+    form("write", [key, value], say("Write", "Écrire"), ([key, value]) => send("write", { key, value })),
+    form("read", [key], say("Read", "Lire"), ([key]) => send("read", { key })),
+    cas,
+    result,
   ];
   return { content };
 }

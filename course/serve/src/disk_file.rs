@@ -16,6 +16,7 @@ use std::{
 
 use host_io::FileExt;
 use kernel::checksum::crc32c_of;
+use tester::{language::Language, translate};
 
 use crate::ServeError;
 
@@ -37,7 +38,7 @@ pub(crate) struct DiskFile {
 
 impl DiskFile {
     /// Opens the disk of `node` in `folder`, or creates it. Discards a torn tail.
-    pub(crate) fn open(folder: &Path, node: &str) -> Result<Self, ServeError> {
+    pub(crate) fn open(folder: &Path, node: &str, language: Language) -> Result<Self, ServeError> {
         let path = folder.join("disk");
         let failed = |error| ServeError::Folder { path: folder.to_owned(), error };
         host_io::create_private_folder(folder).map_err(failed)?;
@@ -60,10 +61,14 @@ impl DiskFile {
         }
         if end < bytes.len() {
             let (count, discarded) = (records.len(), bytes.len() - end);
-            tracing::warn!(
-                "The disk ends with {discarded} bytes of a write that was not finished. They are discarded; \
-                 {count} records remain."
+            let sentence = translate!(
+                language,
+                "The disk ends with {discarded} bytes of a write that was not finished. \
+                 They are discarded; {count} records remain.",
+                "Le disque se termine par {discarded} octets d'une écriture inachevée. Ils \
+                 sont écartés ; il reste {count} enregistrements."
             );
+            tracing::warn!("{sentence}");
         }
         let file = File::options().read(true).write(true).open(&path).map_err(failed)?;
         file.set_len(end as u64).map_err(failed)?;
@@ -164,13 +169,13 @@ mod tests {
 
     use harness::Folder;
 
-    use super::{DiskFile, FRAME_HEAD_BYTES, ServeError};
+    use super::{DiskFile, FRAME_HEAD_BYTES, Language, ServeError};
 
     const RECORDS: [&str; 4] = [r#"{"a":1}"#, "2", r#""é""#, "[4]"];
 
     /// The bytes of a disk whose first two records are flushed, the end of its header, and the end of each record.
     fn example(folder: &Path) -> (Vec<u8>, usize, [usize; 4]) {
-        let mut disk = DiskFile::open(folder, "n0").unwrap();
+        let mut disk = DiskFile::open(folder, "n0", Language::English).unwrap();
         let ends = RECORDS.map(|record| {
             disk.append(record.as_bytes()).unwrap();
             let end = disk.end;
@@ -184,7 +189,7 @@ mod tests {
 
     fn open_with(folder: &Path, bytes: &[u8]) -> Result<DiskFile, ServeError> {
         fs::write(folder.join("disk"), bytes).unwrap();
-        DiskFile::open(folder, "n0")
+        DiskFile::open(folder, "n0", Language::English)
     }
 
     fn assert_holds(disk: &DiskFile, records: &[&str]) {
@@ -202,7 +207,10 @@ mod tests {
             assert_holds(&disk, kept);
             disk.append(b"5").unwrap();
             drop(disk);
-            assert_holds(&DiskFile::open(folder.path(), "n0").unwrap(), &[kept, &["5"]].concat());
+            assert_holds(
+                &DiskFile::open(folder.path(), "n0", Language::English).unwrap(),
+                &[kept, &["5"]].concat(),
+            );
         }
     }
 
@@ -241,7 +249,7 @@ mod tests {
     #[test]
     fn a_folder_serves_one_process_and_one_node() {
         let folder = Folder::new("lab-lock");
-        let open = |node| DiskFile::open(folder.path(), node);
+        let open = |node| DiskFile::open(folder.path(), node, Language::English);
         let disk = open("n0").unwrap();
         assert!(matches!(open("n0"), Err(ServeError::FolderInUse(_))));
         drop(disk);

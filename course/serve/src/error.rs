@@ -1,8 +1,12 @@
 //! [`ServeError`]: why a node could not start, or has stopped.
 
-use std::{fmt, io, net::SocketAddr, path::PathBuf};
+use std::{
+    fmt, io,
+    net::SocketAddr,
+    path::{Path, PathBuf},
+};
 
-use tester::{language::Language, turn::Misbehaviour};
+use tester::{language::Language, translate, turn::Misbehaviour};
 
 /// Why a node could not start, or has stopped. It is displayed as sentences, which are not escaped.
 #[derive(Debug)]
@@ -50,60 +54,106 @@ pub enum ServeError {
     Program(Misbehaviour),
 }
 
-impl fmt::Display for ServeError {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let text = match self {
+impl ServeError {
+    /// What has happened and what to do next, in sentences that are not escaped.
+    #[must_use]
+    pub fn explain(&self, language: Language) -> String {
+        match self {
             Self::Names(sentence) => sentence.clone(),
             Self::Listen { address, error } => {
-                format!(
-                    "The node cannot listen on {address}: {error}. {}",
-                    host_io::listen_advice(error)
+                let advice = language.choose([
+                    host_io::listen_advice(error),
+                    "Vérifiez l'adresse. Si le port est pris ou réservé, choisissez-en un \
+                     autre.",
+                ]);
+                translate!(
+                    language,
+                    "The node cannot listen on {address}: {error}. {advice}",
+                    "Le nœud ne peut pas écouter sur {address} : {error}. {advice}"
                 )
             }
             Self::Folder { path, error } => {
-                format!("The data folder {} cannot be used: {error}.", path.display())
+                let path = path.display();
+                translate!(
+                    language,
+                    "The data folder {path} cannot be used: {error}.",
+                    "Le dossier de données {path} est inutilisable : {error}."
+                )
             }
-            Self::FolderInUse(path) => format!(
-                "Another process uses the data folder {}. Give each node its own --dir.",
-                path.display()
-            ),
+            Self::FolderInUse(path) => {
+                let path = path.display();
+                translate!(
+                    language,
+                    "Another process uses the data folder {path}. Give each node its own --dir.",
+                    "Un autre processus utilise le dossier de données {path}. Donnez à chaque \
+                     nœud son propre --dir."
+                )
+            }
             Self::OtherDisk { path, owner: Some(owner) } => {
-                format!(
-                    "{} belongs to the node {owner}. Give each node its own --dir.",
-                    path.display()
+                let path = path.display();
+                translate!(
+                    language,
+                    "{path} belongs to the node {owner}. Give each node its own --dir.",
+                    "{path} appartient au nœud {owner}. Donnez à chaque nœud son propre --dir."
                 )
             }
             Self::OtherDisk { path, owner: None } => {
-                format!(
-                    "{} is not a disk of `archipel lab serve`. Choose another --dir.",
-                    path.display()
+                let path = path.display();
+                translate!(
+                    language,
+                    "{path} is not a disk of `archipel lab serve`. Choose another --dir.",
+                    "{path} n'est pas un disque d'`archipel lab serve`. Changez de --dir."
                 )
             }
-            Self::Damaged { path, offset } => format!(
-                "{} is damaged: the record at byte {offset} was flushed, but its checksum is wrong. Do not remove \
-                 the file or replace it with an older copy: the node would forget its votes and the writes that it \
-                 acknowledged, and the cluster could lose these writes. Leave this node stopped and read the data from \
-                 the others. Then start all nodes again with empty folders.",
-                path.display()
-            ),
             Self::Disk { path, error } => {
-                format!(
-                    "The node has stopped, because its disk {} has failed: {error}.",
-                    path.display()
+                let path = path.display();
+                translate!(
+                    language,
+                    "The node has stopped, because its disk {path} has failed: {error}.",
+                    "Le nœud s'est arrêté, car son disque {path} est en panne : {error}."
                 )
             }
-            Self::Program(crash @ Misbehaviour { traceback: Some(_), .. }) => {
-                crash.explain(Language::English)
-            }
-            Self::Program(Misbehaviour { sentence, last_input, log_end, .. }) => {
-                let mut lines = vec![sentence.clone()];
-                lines.extend(last_input.iter().map(|input| format!("Its last input was: {input}")));
-                lines.extend(log_end.first().map(|_| "Its log ends with:".to_owned()));
-                lines.extend(log_end.iter().map(|line| format!("  {line}")));
-                lines.join("\n")
-            }
-        };
-        formatter.write_str(&text)
+            Self::Damaged { path, offset } => explain_damage(path, *offset, language),
+            Self::Program(misbehaviour) => explain_misbehaviour(misbehaviour, language),
+        }
+    }
+}
+
+fn explain_damage(path: &Path, offset: usize, language: Language) -> String {
+    let path = path.display();
+    translate!(
+        language,
+        "{path} is damaged: the record at byte {offset} was flushed, but its \
+         checksum is wrong. Do not remove the file or replace it with an older \
+         copy: the node would forget its votes and the writes that it acknowledged, \
+         and the cluster could lose these writes. Leave this node stopped and read \
+         the data from the others. Then start all nodes again with empty folders.",
+        "{path} est endommagé : l'enregistrement à l'octet {offset} a bien été \
+         écrit, mais sa somme de contrôle est fausse. Ne supprimez pas ce fichier, \
+         et ne le remplacez pas par une ancienne copie : le nœud oublierait ses \
+         votes et les écritures qu'il a confirmées, et le cluster pourrait les \
+         perdre. Laissez ce nœud arrêté, et lisez les données sur les autres. \
+         Relancez ensuite tous les nœuds avec des dossiers vides."
+    )
+}
+
+fn explain_misbehaviour(misbehaviour: &Misbehaviour, language: Language) -> String {
+    let Misbehaviour { sentence, last_input, log_end, traceback: None, .. } = misbehaviour else {
+        return misbehaviour.explain(language);
+    };
+    let mut lines = vec![sentence.clone()];
+    lines.extend(last_input.iter().map(|input| {
+        translate!(language, "Its last input was: {input}", "Sa dernière entrée : {input}")
+    }));
+    let heading = language.choose(["Its log ends with:", "Son log se termine par :"]);
+    lines.extend(log_end.first().map(|_| heading.to_owned()));
+    lines.extend(log_end.iter().map(|line| format!("  {line}")));
+    lines.join("\n")
+}
+
+impl fmt::Display for ServeError {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&self.explain(Language::English))
     }
 }
 

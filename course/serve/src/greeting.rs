@@ -15,7 +15,10 @@ use std::{fmt, io};
 use hmac::{Hmac, KeyInit, Mac};
 use serde_json::{Value, json};
 use sha2::Sha256;
-use tester::message::{Message, abbreviate, code};
+use tester::{
+    message::{Message, abbreviate, code},
+    translate,
+};
 use tokio::{
     io::{AsyncWriteExt, BufReader},
     net::TcpStream,
@@ -27,8 +30,12 @@ use crate::{
 };
 
 const LINE_BYTES_MAX: usize = 16 << 10;
-const NO_NODE: &str = "it does not answer like a node of `archipel lab serve`";
-const SAME_SECRET: &str = "Give all nodes the same --secret.";
+const NO_NODE: [&str; 2] = [
+    "it does not answer like a node of `archipel lab serve`",
+    "il ne répond pas comme un nœud d'`archipel lab serve`",
+];
+const SAME_SECRET: [&str; 2] =
+    ["Give all nodes the same --secret.", "Donnez le même --secret à tous les nœuds."];
 
 /// What the nodes of a cluster share, and others do not have.
 #[derive(Clone)]
@@ -82,23 +89,35 @@ pub(crate) async fn greet(
     peer: &str,
     router: &Router,
 ) -> io::Result<()> {
+    let (language, advice) = (router.language, router.language.choose(SAME_SECRET));
     let hello = json!({ "type": "hello", "node_ids": router.names, "nonce": nonce() });
     let hello = Message::new(&router.name, peer, hello);
     let mut reply = exchange(stream, &hello, router).await?;
     let challenge = reply.body["nonce"].take();
     if reply.kind() == "challenge" {
-        let lacks_secret = || io::Error::other(format!("it asks for a secret. {SAME_SECRET}"));
+        let lacks_secret = || {
+            io::Error::other(translate!(
+                language,
+                "it asks for a secret. {advice}",
+                "il demande un secret. {advice}"
+            ))
+        };
         let proof =
             router.secret.as_ref().ok_or_else(lacks_secret)?.prove("caller", &hello, &challenge);
         let proof = Message::new(&router.name, peer, json!({ "type": "proof", "proof": proof }));
         reply = exchange(stream, &proof, router).await?;
     }
     if reply.kind() != "hello_ok" {
-        return Err(io::Error::other(format!("it says {}", abbreviate(&reply.body["text"], 300))));
+        let text = abbreviate(&reply.body["text"], 300);
+        return Err(io::Error::other(translate!(language, "it says {text}", "il répond {text}")));
     }
     match &router.secret {
         Some(secret) if !secret.accepts("listener", &hello, &challenge, &reply.body["proof"]) => {
-            Err(io::Error::other(format!("it does not have the secret. {SAME_SECRET}")))
+            Err(io::Error::other(translate!(
+                language,
+                "it does not have the secret. {advice}",
+                "il n'a pas le secret. {advice}"
+            )))
         }
         _ => Ok(()),
     }
@@ -106,15 +125,19 @@ pub(crate) async fn greet(
 
 /// Answers the greeting on a connection that another has opened. Returns the peer's name if it belongs to this cluster.
 pub(crate) async fn answer(stream: &mut BufReader<TcpStream>, router: &Router) -> Option<String> {
+    let (language, advice) = (router.language, router.language.choose(SAME_SECRET));
     let hello = read(stream).await.filter(|it| it.kind() == "hello")?;
     let (name, names) = (&router.name, router.names.join(", "));
     let is_member = hello.dest == *name
         && router.links.contains_key(&hello.src)
         && hello.body["node_ids"] == json!(router.names);
     let verdict = match &router.secret {
-        _ if !is_member => {
-            Err(format!("This is {name} of the nodes {names}. Give all nodes the same --peers."))
-        }
+        _ if !is_member => Err(translate!(
+            language,
+            "This is {name} of the nodes {names}. Give all nodes the same --peers.",
+            "Ici {name}, parmi les nœuds {names}. Donnez les mêmes --peers à tous les \
+             nœuds."
+        )),
         None => Ok(Value::Null),
         Some(secret) => {
             let nonce = nonce();
@@ -122,7 +145,13 @@ pub(crate) async fn answer(stream: &mut BufReader<TcpStream>, router: &Router) -
             let proof = exchange(stream, &challenge, router).await.ok()?;
             let is_proven = secret.accepts("caller", &hello, &nonce, &proof.body["proof"]);
             let proof = is_proven.then(|| secret.prove("listener", &hello, &nonce));
-            proof.ok_or_else(|| format!("{name} has another secret. {SAME_SECRET}"))
+            proof.ok_or_else(|| {
+                translate!(
+                    language,
+                    "{name} has another secret. {advice}",
+                    "{name} a un autre secret. {advice}"
+                )
+            })
         }
     };
     let reply = match &verdict {
@@ -139,7 +168,7 @@ async fn exchange(
     router: &Router,
 ) -> io::Result<Message> {
     stream.write_all(&router.line_of(message)).await?;
-    read(stream).await.ok_or_else(|| io::Error::other(NO_NODE))
+    read(stream).await.ok_or_else(|| io::Error::other(router.language.choose(NO_NODE)))
 }
 
 async fn read(stream: &mut BufReader<TcpStream>) -> Option<Message> {

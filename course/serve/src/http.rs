@@ -7,6 +7,7 @@
 //!   DELETE /key/NAME, DELETE /kv/NAME    delete {key}
 //!   POST /kv {key, value, expect}        write {key, value}, or with `expect` cas {key, from, to}
 //!   GET /, /status, /ready, /health      answered by the server; a browser gets the page at /
+//!   GET /leader, /tasks                  answered by the server
 //! ```
 
 use std::{sync::Arc, time::Duration};
@@ -18,34 +19,57 @@ use framework::{
 };
 use hyper::{Method, StatusCode, http::request::Parts};
 use serde_json::{Value, json};
-use tester::message::abbreviate;
-use tokio::time::timeout;
+use tester::{language::Language, message::abbreviate, translate};
+use tokio::{task::spawn_blocking, time::timeout};
 
-use crate::{request, router::Router, websocket};
+use crate::{
+    request,
+    router::{Router, lock},
+    task_board::{event_of, now_ms, queue_fields},
+    websocket,
+};
 
 /// Responds to a request.
 pub(crate) async fn respond(
     router: Arc<Router>,
     (head, body, client): (Parts, Bytes, Arc<ClientInfo>),
-    (request_timeout, memory): (Duration, Arc<MemoryPool>),
+    ([request_timeout, client_timeout], memory): ([Duration; 2], Arc<MemoryPool>),
 ) -> Result<ApiResponse, ApiError> {
-    let path = head.uri.path();
+    let (path, language) = (head.uri.path(), router.language);
     if head.uri.query().is_some_and(|query| !query.is_empty()) {
         return Err(ApiError::bad_request(
             "bad_query",
-            "Send the fields as JSON in the body, not in the query.",
+            language.choose([
+                "Send the fields as JSON in the body, not in the query.",
+                "Envoyez les champs en JSON dans le corps, et non dans l'adresse.",
+            ]),
         ));
     }
     if head.method == Method::GET && matches!(path, "/" | "/status" | "/ready" | "/health") {
         return if framework::websocket::is_requested(&head.headers) {
-            websocket::accept(&head.headers, router, client)
+            websocket::accept(&head.headers, router, client, client_timeout)
         } else {
             Ok(ApiResponse::ok(&router.status()))
         };
     }
-    let (request, mut fields) = translate(&head.method, path, &body)?;
-    request::check(&request, &router.request_types)?;
-    let reply = call(&router, request, request_timeout).await?;
+    if head.method == Method::GET && path == "/leader" {
+        return name_leader(&router);
+    }
+    if head.method == Method::GET && path == "/tasks" {
+        let tasks = spawn_blocking(move || lock(&router.task_board).describe(now_ms())).await;
+        return Ok(ApiResponse::ok(&tasks.unwrap_or_default()));
+    }
+    let (request, mut fields) = parse_route(&head.method, path, &body, language)?;
+    request::check(&request, &router.request_types, language)?;
+    let reply = match queue_fields(&request) {
+        Some(asked) => {
+            // In a task of its own, the reply reaches the board even if the worker is killed while it waits.
+            let reply =
+                tokio::spawn(call_queue(Arc::clone(&router), request, asked, request_timeout));
+            reply.await.map_err(|_| unknown_outcome(&router))??
+        }
+        None => call(&router, request, request_timeout).await?,
+    };
     let Value::Object(reply) = reply else { return Err(unknown_outcome(&router)) };
     for (name, value) in reply {
         if name != "in_reply_to" && name != "msg_id" {
@@ -59,10 +83,27 @@ pub(crate) async fn respond(
     Ok(response.holding(permit))
 }
 
+/// The name of the leader as a line of text, which a shell can pass to another command.
+fn name_leader(router: &Router) -> Result<ApiResponse, ApiError> {
+    let Some(name) = router.leader() else {
+        let message = router.language.choose([
+            "No reachable node shows the role `leader`. Try again soon.",
+            "Aucun nœud joignable n'affiche le rôle `leader`. Réessayez dans un instant.",
+        ]);
+        return Err(ApiError::unavailable("no_leader", message).retry_after(1));
+    };
+    Ok(ApiResponse::text(StatusCode::OK, name + "\n"))
+}
+
 /// The body of the message for a request, and the fields that the response has in addition to those of the reply.
-fn translate(method: &Method, path: &str, body: &[u8]) -> Result<(Value, Value), ApiError> {
+fn parse_route(
+    method: &Method,
+    path: &str,
+    body: &[u8],
+    language: Language,
+) -> Result<(Value, Value), ApiError> {
     let (first, name) = match path.get(1..).unwrap_or_default().split_once('/') {
-        Some((first, name)) => (first, Some(decode(name)?)),
+        Some((first, name)) => (first, Some(decode(name, language)?)),
         None => (path.get(1..).unwrap_or_default(), None),
     };
     match (method.as_str(), first, name) {
@@ -70,7 +111,7 @@ fn translate(method: &Method, path: &str, body: &[u8]) -> Result<(Value, Value),
             Ok((json!({ "type": "read", "key": key }), json!({ "key": key })))
         }
         ("PUT", "key", Some(key)) => {
-            let value = request::parse(body)?;
+            let value = request::parse(body, language)?;
             let fields = json!({ "success": true, "key": key, "value": value });
             Ok((json!({ "type": "write", "key": key, "value": value }), fields))
         }
@@ -80,28 +121,35 @@ fn translate(method: &Method, path: &str, body: &[u8]) -> Result<(Value, Value),
         (_, "key", Some(_)) => Err(ApiError::method_not_allowed("GET, PUT, DELETE".to_owned())),
         (_, "kv", Some(_)) => Err(ApiError::method_not_allowed("GET, DELETE".to_owned())),
         (_, "", _) | (_, _, Some(_)) => {
-            let message =
-                "There is no such route. POST /TYPE sends a request of that type to the program.";
+            let message = language.choose([
+                "There is no such route. POST /TYPE sends a request of that type to the \
+                 program.",
+                "Cette route n'existe pas. POST /TYPE envoie au programme une requête de ce \
+                 type.",
+            ]);
             Err(ApiError::new(StatusCode::NOT_FOUND, "no_such_route", message))
         }
-        ("POST", "kv", None) => write_or_cas(&object(body)?),
+        ("POST", "kv", None) => write_or_cas(&object(body, language)?, language),
         ("POST", kind, None) => {
-            let mut request = object(body)?;
-            request["type"] = decode(kind)?.into();
+            let mut request = object(body, language)?;
+            request["type"] = decode(kind, language)?.into();
             Ok((request, json!({})))
         }
         _ => Err(ApiError::method_not_allowed("POST".to_owned())),
     }
 }
 
-fn write_or_cas(fields: &Value) -> Result<(Value, Value), ApiError> {
+fn write_or_cas(fields: &Value, language: Language) -> Result<(Value, Value), ApiError> {
     let is_known = |name: &String| matches!(name.as_str(), "key" | "value" | "expect");
     let are_all_known = fields.as_object().is_some_and(|fields| fields.keys().all(is_known));
     let (Some(key), Some(value), true) = (fields.get("key"), fields.get("value"), are_all_known)
     else {
         return Err(ApiError::bad_request(
             "bad_field",
-            "Send `key`, `value`, and perhaps `expect`.",
+            language.choose([
+                "Send `key`, `value`, and perhaps `expect`.",
+                "Envoyez `key`, `value`, et éventuellement `expect`.",
+            ]),
         ));
     };
     let request = match fields.get("expect") {
@@ -111,25 +159,37 @@ fn write_or_cas(fields: &Value) -> Result<(Value, Value), ApiError> {
     Ok((request, json!({ "key": key, "value": value })))
 }
 
-fn decode(part: &str) -> Result<String, ApiError> {
+fn decode(part: &str, language: Language) -> Result<String, ApiError> {
     match percent::decode(part) {
         Some(name) if name.len() > NAME_BYTES_MAX => Err(ApiError::too_large(
             "key_too_large",
-            format!("A name may have {NAME_BYTES_MAX} bytes."),
+            translate!(
+                language,
+                "A name may have {NAME_BYTES_MAX} bytes.",
+                "Un nom compte au plus {NAME_BYTES_MAX} octets."
+            ),
         )),
         Some(name) if !name.is_empty() => Ok(name.into_owned()),
         _ => Err(ApiError::bad_request(
             "bad_path",
-            "A name in the path is empty, or is not percent-encoded UTF-8.",
+            language.choose([
+                "A name in the path is empty, or is not percent-encoded UTF-8.",
+                "Un nom du chemin est vide, ou n'est pas de l'UTF-8 encodé pour une URL.",
+            ]),
         )),
     }
 }
 
 /// The fields in a body. An empty body has none.
-fn object(body: &[u8]) -> Result<Value, ApiError> {
-    let value = if body.trim_ascii().is_empty() { json!({}) } else { request::parse(body)? };
+fn object(body: &[u8], language: Language) -> Result<Value, ApiError> {
+    let value =
+        if body.trim_ascii().is_empty() { json!({}) } else { request::parse(body, language)? };
     if !value.is_object() {
-        return Err(ApiError::bad_request("not_json", "The body must be a JSON object."));
+        return Err(ApiError::bad_request(
+            "not_json",
+            language
+                .choose(["The body must be a JSON object.", "Le corps doit être un objet JSON."]),
+        ));
     }
     Ok(value)
 }
@@ -143,53 +203,116 @@ async fn call(
     request["msg_id"] = 1.into();
     let mut client = router.connect(true);
     if !client.send(request) {
-        return Err(request::busy());
+        return Err(request::busy(router.language));
     }
     let reply = timeout(limit, client.bodies.next()).await.ok().flatten();
     let reply: Value = reply
         .and_then(|text| serde_json::from_slice(&text).ok())
         .ok_or_else(|| unknown_outcome(router))?;
-    if reply["type"] == "error" { Err(error_of(&reply)) } else { Ok(reply) }
+    if reply["type"] == "error" { Err(error_of(&reply, router.language)) } else { Ok(reply) }
+}
+
+/// Like [`call`], and records on the task board what the reply confirms.
+async fn call_queue(
+    router: Arc<Router>,
+    request: Value,
+    asked: Value,
+    limit: Duration,
+) -> Result<Value, ApiError> {
+    let reply = call(&router, request, limit).await?;
+    let Some(event) = event_of(&asked, &reply, now_ms()) else { return Ok(reply) };
+    let shared = Arc::clone(&router);
+    if let Ok(Err(error)) = spawn_blocking(move || lock(&shared.task_board).record(&event)).await {
+        router.warn(translate!(
+            router.language,
+            "The page's list of tasks cannot be saved: {error}.",
+            "Impossible d'enregistrer la liste des tâches de la page : {error}."
+        ));
+    }
+    Ok(reply)
 }
 
 fn unknown_outcome(router: &Router) -> ApiError {
     let message = match router.failure() {
-        Some(failure) => format!(
-            "{failure} The node stops, and its log has the details. The outcome is unknown: the request may have been \
-             carried out."
+        Some(failure) => translate!(
+            router.language,
+            "{failure} The node stops, and its log has the details. The outcome is \
+             unknown: the request may have been carried out.",
+            "{failure} Le nœud s'arrête, et son log donne les détails. Le résultat est \
+             inconnu : la requête a peut-être été exécutée."
         ),
-        None => "The program has not replied in time. The outcome is unknown: the request may have been carried out, \
-                 or may still be."
-            .to_owned(),
+        None => translate!(
+            router.language,
+            "The program has not replied in time. The outcome is unknown: the request \
+             may have been carried out, or may still be.",
+            "Le programme n'a pas répondu à temps. Le résultat est inconnu : la requête \
+             a peut-être été exécutée, ou le sera plus tard."
+        ),
     };
     ApiError::new(StatusCode::GATEWAY_TIMEOUT, "unknown", message)
 }
 
 /// The response for an error reply, by Maelstrom's code.
-fn error_of(reply: &Value) -> ApiError {
+fn error_of(reply: &Value, language: Language) -> ApiError {
     let (status, code, meaning) = match reply["code"].as_i64() {
         Some(0) => (
             StatusCode::GATEWAY_TIMEOUT,
             "unknown",
-            "The request has timed out, and its outcome is unknown",
+            [
+                "The request has timed out, and its outcome is unknown",
+                "Le délai a expiré, et le résultat de la requête est inconnu",
+            ],
         ),
-        Some(1 | 11) => {
-            (StatusCode::SERVICE_UNAVAILABLE, "unavailable", "The request cannot be served now")
+        Some(1 | 11) => (
+            StatusCode::SERVICE_UNAVAILABLE,
+            "unavailable",
+            [
+                "The request cannot be served now",
+                "La requête ne peut pas être traitée pour l'instant",
+            ],
+        ),
+        Some(10) => (
+            StatusCode::NOT_IMPLEMENTED,
+            "not_supported",
+            ["The request is not supported", "La requête n'est pas prise en charge"],
+        ),
+        Some(12) => (
+            StatusCode::BAD_REQUEST,
+            "bad_field",
+            ["The request is malformed", "La requête est mal formée"],
+        ),
+        Some(20) => {
+            (StatusCode::NOT_FOUND, "not_found", ["The key does not exist", "La clé n'existe pas"])
         }
-        Some(10) => (StatusCode::NOT_IMPLEMENTED, "not_supported", "The request is not supported"),
-        Some(12) => (StatusCode::BAD_REQUEST, "bad_field", "The request is malformed"),
-        Some(20) => (StatusCode::NOT_FOUND, "not_found", "The key does not exist"),
-        Some(21) => (StatusCode::CONFLICT, "exists", "The key exists already"),
-        Some(22) => (StatusCode::CONFLICT, "mismatch", "The value is not the expected one"),
-        Some(14 | 30) => (StatusCode::CONFLICT, "aborted", "The request was aborted"),
+        Some(21) => {
+            (StatusCode::CONFLICT, "exists", ["The key exists already", "La clé existe déjà"])
+        }
+        Some(22) => (
+            StatusCode::CONFLICT,
+            "mismatch",
+            ["The value is not the expected one", "La valeur n'est pas celle attendue"],
+        ),
+        Some(14 | 30) => (
+            StatusCode::CONFLICT,
+            "aborted",
+            ["The request was aborted", "La requête a été annulée"],
+        ),
         _ => (
             StatusCode::INTERNAL_SERVER_ERROR,
             "fault",
-            "The request has failed, and its outcome is unknown",
+            [
+                "The request has failed, and its outcome is unknown",
+                "La requête a échoué, et son résultat est inconnu",
+            ],
         ),
     };
-    let message = match reply.get("text") {
-        Some(text) => format!("{meaning}. The program says {}.", abbreviate(text, 500)),
+    let meaning = language.choose(meaning);
+    let message = match reply.get("text").map(|text| abbreviate(text, 500)) {
+        Some(text) => translate!(
+            language,
+            "{meaning}. The program says {text}.",
+            "{meaning}. Le programme dit {text}."
+        ),
         None => format!("{meaning}."),
     };
     let error = ApiError::new(status, code, message)

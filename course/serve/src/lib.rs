@@ -7,6 +7,7 @@
 //!                                    overview  └─ disk_thread ◀─▶ disk_file
 //! ```
 //! The program runs in real time, without a shim. Clients and peers are served once it has answered `init`.
+//! `presence` and `task_board` follow the requests of a chat and of a queue, whose programs see no sockets or pages.
 
 mod disk_file;
 mod disk_thread;
@@ -16,10 +17,12 @@ mod http;
 mod overview;
 mod page;
 mod peers;
+mod presence;
 mod process;
 mod queue;
 mod request;
 mod router;
+mod task_board;
 mod websocket;
 
 use std::{
@@ -37,7 +40,7 @@ pub use greeting::Secret;
 use labs::{Lab, Witness};
 pub use page::Page;
 use runner::Program;
-use tester::{disk, message::LAB};
+use tester::{disk, language::Language, message::LAB, translate};
 use tokio::{
     net::TcpListener,
     sync::{mpsc, oneshot, watch},
@@ -48,6 +51,7 @@ use disk_file::DiskFile;
 use overview::Overview;
 use queue::{LineReceiver, line_queue};
 use router::{Link, Router, SERVICES};
+use task_board::TaskBoard;
 
 /// The longest name of a node, in bytes.
 const NAME_BYTES_MAX: usize = 64;
@@ -64,7 +68,7 @@ pub struct Peer {
 /// What a node runs, and where.
 #[derive(Debug)]
 pub struct Config {
-    /// The program.
+    /// The program. Its `explains_in` is also the language of the log, of errors and of the page.
     pub program: Program,
     /// The name of this node.
     pub name: String,
@@ -97,11 +101,12 @@ pub struct Config {
 /// # Errors
 /// A [`ServeError`] if the node cannot start, if the program ends or breaks the protocol, or if the disk fails.
 pub async fn serve(config: Config, stop: impl Future<Output = ()>) -> Result<(), ServeError> {
-    check_names(&config.name, &config.peers).map_err(ServeError::Names)?;
+    let language = config.program.explains_in;
+    check_names(&config.name, &config.peers, language).map_err(ServeError::Names)?;
     let client_listener = listen(config.client_address)?;
     let peer_listener =
         (!config.peers.is_empty()).then(|| listen(config.peer_address)).transpose()?;
-    let file = DiskFile::open(&config.folder, &config.name)?;
+    let file = DiskFile::open(&config.folder, &config.name, language)?;
 
     let (input, lines) = line_queue();
     let (links, outgoing): (_, Vec<_>) = config.peers.iter().map(link_to).unzip();
@@ -109,8 +114,10 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()>) -> Result<(),
     let types = config.request_types.clone();
     let mut router = Router::new(&config.name, links, types, input, Arc::clone(&memory));
     router.secret.clone_from(&config.secret);
-    let witness = config.rules_of.and_then(|lab| Witness::of(lab, &router.names));
-    router.overview = Overview::new(witness).into();
+    let witness = config.rules_of.and_then(|lab| Witness::of(lab, &router.names, language));
+    router.overview = Overview::new(witness, language).into();
+    router.language = language;
+    router.task_board = TaskBoard::load(&config.folder).into();
     let router = Arc::new(router);
     let (disk_requests, requests) = mpsc::channel(disk_thread::REQUESTS_MAX);
     let disk_router = Arc::clone(&router);
@@ -129,7 +136,13 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()>) -> Result<(),
             }
             let server = http_server(&config, &router, memory);
             http_task = Some(tokio::spawn(server.serve(client_listener, clients_stop)));
-            tracing::info!("{} is ready at http://{}.", config.name, config.client_address);
+            let (name, address) = (&config.name, config.client_address);
+            let sentence = translate!(
+                language,
+                "{name} is ready at http://{address}.",
+                "{name} est prêt sur http://{address}."
+            );
+            tracing::info!("{sentence}");
         }
         std::future::pending().await
     };
@@ -160,38 +173,53 @@ fn link_to(peer: &Peer) -> ((String, Link), (Peer, LineReceiver)) {
 }
 
 fn http_server(config: &Config, router: &Arc<Router>, memory: Arc<MemoryPool>) -> StandaloneServer {
-    let (router, timeout) = (Arc::clone(router), config.limits.request_timeout);
+    let router = Arc::clone(router);
+    let timeouts = [config.limits.request_timeout, config.limits.client_timeout];
     let page = config.page.clone();
     let handler: Handler = Box::new(move |head, body, client| {
-        if let Some(response) = page.respond(&head) {
+        if let Some(response) = page.respond(&head, router.language) {
             return Box::pin(std::future::ready(Ok(response)));
         }
-        let limits = (timeout, Arc::clone(&memory));
+        let limits = (timeouts, Arc::clone(&memory));
         Box::pin(http::respond(Arc::clone(&router), (head, body, client), limits))
     });
     StandaloneServer::new(config.limits.clone(), config.origins.clone(), handler)
 }
 
-fn check_names(own: &str, peers: &[Peer]) -> Result<(), String> {
+fn check_names(own: &str, peers: &[Peer], language: Language) -> Result<(), String> {
     let mut seen = BTreeSet::new();
     for name in peers.iter().map(|peer| peer.name.as_str()).chain([own]) {
         let is_plain =
             name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
         let problem = if !is_plain || name.len() > NAME_BYTES_MAX {
-            "a name has up to 64 letters, digits, dots, hyphens and underscores"
+            [
+                "a name has up to 64 letters, digits, dots, hyphens and underscores",
+                "un nom compte au plus 64 lettres, chiffres, points, tirets et tirets bas",
+            ]
         } else if !name.starts_with(|first: char| first.is_ascii_alphanumeric()) {
-            "a name begins with a letter or a digit"
+            [
+                "a name begins with a letter or a digit",
+                "un nom commence par une lettre ou un chiffre",
+            ]
         } else if name.starts_with('c') {
-            "names that begin with c belong to clients"
+            [
+                "names that begin with c belong to clients",
+                "les noms qui commencent par c sont réservés aux clients",
+            ]
         } else if name == LAB || name == disk::NAME || SERVICES.contains(&name) {
-            "that is the name of a service"
+            ["that is the name of a service", "c'est le nom d'un service"]
         } else if !seen.insert(name) {
-            "another node has this name"
+            ["another node has this name", "un autre nœud porte ce nom"]
         } else {
             continue;
         };
-        return Err(format!(
-            "A node cannot be called {name:?}: {problem}. Use names such as n0, n1 and n2."
+        let problem = language.choose(problem);
+        return Err(translate!(
+            language,
+            "A node cannot be called {name:?}: {problem}. Use names such as n0, n1 and \
+             n2.",
+            "Un nœud ne peut pas s'appeler {name:?} : {problem}. Prenez des noms comme \
+             n0, n1 et n2."
         ));
     }
     Ok(())

@@ -7,6 +7,8 @@ use hyper::{
     header::{ACCEPT, CACHE_CONTROL, CONTENT_SECURITY_POLICY, LOCATION, X_CONTENT_TYPE_OPTIONS},
     http::{HeaderValue, request::Parts},
 };
+use serde_json::json;
+use tester::language::Language;
 
 const PATH: &str = "/page/";
 /// No other page may embed this one, because a visitor could then be led to click on something that sends a request.
@@ -26,6 +28,8 @@ const FILES: &[PageFile] = files! {
     "index.html": "html";
     "served.css": "css";
     "main.js": "javascript";
+    "connection.js": "javascript";
+    "events.js": "javascript";
     "nodes.js": "javascript";
     "parts.js": "javascript";
     "chat.js": "javascript";
@@ -40,13 +44,22 @@ const FILES: &[PageFile] = files! {
 pub struct Page {
     /// The lab that the program solves, if that is known. It chooses the client that the page opens with.
     pub lab: Option<String>,
+    /// The ports at which a browser on this machine reaches the nodes. The page moves there if its node dies.
+    pub ports: Vec<u16>,
     /// The files of the page of a running cluster.
     pub shared_files: &'static [PageFile],
 }
 
 impl Page {
+    /// The origins of the nodes at [`Self::ports`], with the scheme `http` or `ws`.
+    pub fn origins(&self, scheme: &str) -> impl Iterator<Item = String> {
+        self.ports.iter().flat_map(move |port| {
+            ["localhost", "127.0.0.1"].map(|host| format!("{scheme}://{host}:{port}"))
+        })
+    }
+
     /// The response to a request; `None` if it is not for the page.
-    pub(crate) fn respond(&self, head: &Parts) -> Option<ApiResponse> {
+    pub(crate) fn respond(&self, head: &Parts, language: Language) -> Option<ApiResponse> {
         if head.method != Method::GET || framework::websocket::is_requested(&head.headers) {
             return None;
         }
@@ -57,19 +70,22 @@ impl Page {
             return Some(redirect.header(LOCATION, HeaderValue::from_static(PATH)));
         }
         let name = match path.strip_prefix(PATH)? {
-            "lab" => return Some(ApiResponse::ok(&self.lab)),
+            "settings" => {
+                let settings =
+                    json!({ "lab": self.lab, "language": language.tag(), "ports": self.ports });
+                return Some(ApiResponse::ok(&settings));
+            }
             "" => "index.html",
             name => name,
         };
         let file = FILES.iter().chain(self.shared_files).find(|file| file.name == name)?;
-        let headers = [
-            (CACHE_CONTROL, "no-cache"),
-            (CONTENT_SECURITY_POLICY, POLICY),
-            (X_CONTENT_TYPE_OPTIONS, "nosniff"),
-        ];
-        let add = |response: ApiResponse, (name, value)| {
-            response.header(name, HeaderValue::from_static(value))
-        };
-        Some(headers.into_iter().fold(ApiResponse::file(file.content_type, file.bytes), add))
+        let nodes: Vec<String> = self.origins("http").chain(self.origins("ws")).collect();
+        let policy = format!("{POLICY}; connect-src 'self' {}", nodes.join(" "));
+        let policy = HeaderValue::from_str(policy.trim_end()).expect("origins are ASCII");
+        let response = ApiResponse::file(file.content_type, file.bytes)
+            .header(CACHE_CONTROL, HeaderValue::from_static("no-cache"))
+            .header(CONTENT_SECURITY_POLICY, policy)
+            .header(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+        Some(response)
     }
 }

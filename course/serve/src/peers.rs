@@ -9,7 +9,7 @@ use std::{
 };
 
 use framework::connection::set_idle_timeouts;
-use tester::message::Message;
+use tester::{message::Message, translate};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt, BufReader, BufWriter},
     net::{TcpListener, TcpStream},
@@ -37,12 +37,18 @@ const PEER_LINE_BYTES_MAX: usize = LINE_BYTES_MAX + 1024;
 pub(crate) async fn send_to(peer: Peer, mut queue: LineReceiver, router: Arc<Router>) {
     let Peer { name, address } = &peer;
     let is_connected = &router.links[name].is_connected;
+    let language = router.language;
     let mut reported = String::new();
     loop {
         let connected = timeout(PEER_TIMEOUT, connect(&peer, &router)).await;
         let error = match connected.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
             Ok(stream) => {
-                tracing::info!("Connected to {name} at {address}.");
+                let sentence = translate!(
+                    language,
+                    "Connected to {name} at {address}.",
+                    "Connecté à {name} sur {address}."
+                );
+                tracing::info!("{sentence}");
                 reported.clear();
                 is_connected.store(true, Ordering::Relaxed);
                 let error = send_lines(stream, &mut queue, &router).await;
@@ -51,11 +57,17 @@ pub(crate) async fn send_to(peer: Peer, mut queue: LineReceiver, router: Arc<Rou
             }
             Err(error) => error,
         };
-        let reason = format!("{}.{}", error.to_string().trim_end_matches('.'), advice(&error));
+        let advice = language.choose(advice(&error));
+        let reason = format!("{}.{advice}", error.to_string().trim_end_matches('.'));
         if reason != reported {
-            tracing::warn!(
-                "{name} at {address} is unreachable, so messages to it are dropped: {reason}"
+            let sentence = translate!(
+                language,
+                "{name} at {address} is unreachable, so messages to it are dropped: \
+                 {reason}",
+                "{name} est injoignable sur {address}, et les messages pour lui sont perdus \
+                 : {reason}"
             );
+            tracing::warn!("{sentence}");
             reported = reason;
         }
         queue.clear();
@@ -63,18 +75,22 @@ pub(crate) async fn send_to(peer: Peer, mut queue: LineReceiver, router: Arc<Rou
     }
 }
 
-/// The likely cause of an error, as a sentence after a space.
-fn advice(error: &io::Error) -> &'static str {
+/// The likely cause of an error, as a sentence after a space, in English and French.
+fn advice(error: &io::Error) -> [&'static str; 2] {
     match error.kind() {
-        io::ErrorKind::ConnectionRefused => {
-            " No node runs there yet, or it listens on another port."
-        }
+        io::ErrorKind::ConnectionRefused => [
+            " No node runs there yet, or it listens on another port.",
+            " Aucun nœud n'y tourne encore, ou il écoute sur un autre port.",
+        ],
         io::ErrorKind::TimedOut
         | io::ErrorKind::HostUnreachable
-        | io::ErrorKind::NetworkUnreachable => {
-            " The address is wrong, that machine is off the network, or a firewall blocks the port."
-        }
-        _ => "",
+        | io::ErrorKind::NetworkUnreachable => [
+            " The address is wrong, that machine is off the network, or a firewall \
+             blocks the port.",
+            " L'adresse est fausse, cette machine est hors réseau, ou un pare-feu \
+             bloque le port.",
+        ],
+        _ => ["", ""],
     }
 }
 
@@ -112,7 +128,11 @@ async fn send_lines(mut stream: TcpStream, queue: &mut LineReceiver, router: &Ro
         written = write => written,
         read = reader.read(&mut byte) => read.map(drop),
     };
-    ended.err().unwrap_or_else(|| io::Error::other("the connection has ended"))
+    ended.err().unwrap_or_else(|| {
+        io::Error::other(
+            router.language.choose(["the connection has ended", "la connexion a pris fin"]),
+        )
+    })
 }
 
 /// Accepts the connections of peers, and routes their messages.
@@ -146,7 +166,7 @@ pub(crate) async fn receive_from_all(listener: TcpListener, router: Arc<Router>)
                 }
             };
             tokio::select! {
-                () = receive => {}
+                () = receive => lock(&router.overview).record_disconnection(&peer),
                 _ = replaced => {}
             }
         });

@@ -14,6 +14,7 @@ use tester::{
     language::Language,
     message::{Message, init_body},
     traceback::Activity,
+    translate,
     turn::Misbehaviour,
 };
 use tokio::{
@@ -48,16 +49,28 @@ pub(crate) async fn run(
     ready: oneshot::Sender<()>,
 ) -> Result<(), ServeError> {
     let (last_input, log_end) = (Mutex::new(None::<Bytes>), Mutex::new(RecentLog::default()));
+    let language = router.language;
     let blame = |(kind, predicate): Fault| {
         let log = lock(&log_end);
         let traceback =
             log.traceback(&config.program, Activity::Unknown).filter(|_| kind == "exit");
-        let predicate = if traceback.is_some() { "has crashed.".to_owned() } else { predicate };
+        let crashed = language.choose(["has crashed.", "a planté."]);
+        let predicate = if traceback.is_some() { crashed.to_owned() } else { predicate };
         // Clients get the error, but not the program's output, which may hold the data of others.
-        let error = traceback.as_ref().map(|traceback| format!(": {}", traceback.summary()));
+        let colon = language.choose([":", " :"]);
+        let error =
+            traceback.as_ref().map(|it| format!("{colon} {}", it.summary())).unwrap_or_default();
         router.set_failure(match kind {
-            "exit" => format!("The program has crashed{}.", error.unwrap_or_default()),
-            _ => format!("The program was stopped for breaking the rule `{kind}`."),
+            "exit" => translate!(
+                language,
+                "The program has crashed{error}.",
+                "Le programme a planté{error}."
+            ),
+            _ => translate!(
+                language,
+                "The program was stopped for breaking the rule `{kind}`.",
+                "Le programme a été arrêté pour avoir violé la règle `{kind}`."
+            ),
         });
         ServeError::Program(Misbehaviour {
             node: router.names.iter().position(|name| *name == router.name).unwrap_or_default(),
@@ -69,8 +82,12 @@ pub(crate) async fn run(
         })
     };
     // The program is killed before its pipes are closed, or it would log errors about them.
-    let ((mut stdin, mut stdout, stderr), mut process) =
-        start(config).map_err(|error| blame(("exit", format!("cannot be started: {error}."))))?;
+    let ((mut stdin, mut stdout, stderr), mut process) = start(config).map_err(|error| {
+        blame((
+            "exit",
+            translate!(language, "cannot be started: {error}.", "ne peut pas démarrer : {error}."),
+        ))
+    })?;
     let mut log = pin!(copy_log(stderr, &router.name, &log_end));
     let mut has_log_ended = false;
     let keep_logging = async {
@@ -81,8 +98,8 @@ pub(crate) async fn run(
     let fault = tokio::select! {
         () = disk.closed() => return Ok(()),
         fault = read_output(&mut stdout, router, &disk, config.program_timeout) => fault,
-        fault = write_input(&mut stdin, input, &last_input, config.program_timeout) => fault,
-        fault = watch(&mut process, &config.program.limits) => fault,
+        fault = write_input(&mut stdin, input, &last_input, config.program_timeout, language) => fault,
+        fault = watch(&mut process, &config.program.limits, language) => fault,
         fault = initialize(router, ready, config.program_timeout) => fault,
         fault = keep_logging => fault,
     };
@@ -106,15 +123,31 @@ async fn initialize(router: &Arc<Router>, ready: oneshot::Sender<()>, limit: Dur
     init["msg_id"] = 1.into();
     client.send(init);
     let Ok(Some(reply)) = timeout(limit, client.bodies.next()).await else {
-        let advice =
-            "Reply with `init_ok` and `in_reply_to`, and flush standard output after each message.";
-        return ("no-flush", format!("has not answered `init` within {limit:?}. {advice}"));
+        let advice = router.language.choose([
+            "Reply with `init_ok` and `in_reply_to`, and flush standard output after \
+             each message.",
+            "Répondez par `init_ok` avec `in_reply_to`, et videz le tampon de la sortie \
+             standard après chaque message.",
+        ]);
+        return (
+            "no-flush",
+            translate!(
+                router.language,
+                "has not answered `init` within {limit:?}. {advice}",
+                "n'a pas répondu à `init` en {limit:?}. {advice}"
+            ),
+        );
     };
     let body: serde_json::Value = serde_json::from_slice(&reply).unwrap_or_default();
     if body["type"] != "init_ok" {
+        let reply = quote(&reply);
         return (
             "bad-line",
-            format!("has answered `init` with `{}`, not with `init_ok`.", quote(&reply)),
+            translate!(
+                router.language,
+                "has answered `init` with `{reply}`, not with `init_ok`.",
+                "a répondu à `init` par `{reply}`, et non par `init_ok`."
+            ),
         );
     }
     let _ = ready.send(());
@@ -135,13 +168,18 @@ async fn read_output(
                 let size = LINE_BYTES_MAX >> 20;
                 return (
                     "flood",
-                    format!("has written more than {size} MiB without a line break."),
+                    translate!(
+                        router.language,
+                        "has written more than {size} MiB without a line break.",
+                        "a écrit plus de {size} Mio sans saut de ligne."
+                    ),
                 );
             }
             Ok(Line::End(_)) | Err(_) => {
                 // Most likely the program is exiting, and `watch` will report its exit code first.
                 sleep(limit).await;
-                return ("exit", "has closed its standard output.".to_owned());
+                let predicate = ["has closed its standard output.", "a fermé sa sortie standard."];
+                return ("exit", router.language.choose(predicate).to_owned());
             }
         };
         match Message::parse(&line) {
@@ -150,15 +188,7 @@ async fn read_output(
                 let _ = disk.send(message).await;
             }
             Ok(message) => router.route_from_program(message),
-            Err(error) => {
-                let advice =
-                    "Write one message to a line there, and everything else to standard error.";
-                let line = quote(&line);
-                return (
-                    "bad-line",
-                    format!("has written `{line}` to standard output, but {error}. {advice}"),
-                );
-            }
+            Err(error) => return ("bad-line", error.blame(&quote(&line), router.language)),
         }
     }
 }
@@ -168,6 +198,7 @@ async fn write_input(
     mut input: LineReceiver,
     last_input: &Mutex<Option<Bytes>>,
     limit: Duration,
+    language: Language,
 ) -> Fault {
     loop {
         let line = input.next().await.expect("the router keeps the sender");
@@ -177,12 +208,18 @@ async fn write_input(
                 Ok(Ok(count)) => rest = &rest[count..],
                 Ok(Err(_)) => {
                     sleep(limit).await;
-                    return ("exit", "has closed its standard input.".to_owned());
+                    let predicate =
+                        ["has closed its standard input.", "a fermé son entrée standard."];
+                    return ("exit", language.choose(predicate).to_owned());
                 }
                 Err(_) => {
                     return (
                         "hang",
-                        format!("has not read its input for {limit:?}. Does a handler block?"),
+                        translate!(
+                            language,
+                            "has not read its input for {limit:?}. Does a handler block?",
+                            "ne lit plus son entrée depuis {limit:?}. Un gestionnaire bloque-t-il ?"
+                        ),
                     );
                 }
             }
@@ -192,12 +229,12 @@ async fn write_input(
 }
 
 /// Waits until the program has exited, or uses too much.
-async fn watch(process: &mut Process, limits: &Limits) -> Fault {
+async fn watch(process: &mut Process, limits: &Limits, language: Language) -> Fault {
     loop {
         sleep(CHECK_INTERVAL).await;
         if let Some(status) = process.exit_status() {
-            let how = describe_exit(status, Language::English);
-            return ("exit", tester::blame::ended(&how, Language::English));
+            let how = describe_exit(status, language);
+            return ("exit", tester::blame::ended(&how, language));
         }
         if let Some(fault) = process.excess(limits) {
             return fault;
@@ -229,15 +266,21 @@ fn quote(line: &[u8]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{Duration, Mutex, write_input};
+    use super::{Duration, Language, Mutex, write_input};
     use crate::queue::line_queue;
 
     #[tokio::test]
     async fn a_program_that_leaves_its_full_input_unread_hangs() {
         let ((mut stdin, _unread), (sender, input)) = (tokio::io::duplex(64 << 10), line_queue());
         assert!(sender.offer(vec![b'x'; 2 << 20].into(), 1));
-        let fault =
-            write_input(&mut stdin, input, &Mutex::default(), Duration::from_millis(1)).await;
+        let fault = write_input(
+            &mut stdin,
+            input,
+            &Mutex::default(),
+            Duration::from_millis(1),
+            Language::English,
+        )
+        .await;
         assert_eq!(fault.0, "hang");
     }
 }

@@ -14,12 +14,18 @@ use std::{
 use bytes::Bytes;
 use framework::memory::MemoryPool;
 use serde_json::{Map, Value, json};
-use tester::message::{LAB, Message, abbreviate};
+use tester::{
+    language::Language,
+    message::{LAB, Message, abbreviate},
+    translate,
+};
 
 use crate::{
     Secret,
     overview::{Overview, STATE_BYTES_MAX},
+    presence::Presence,
     queue::{LineReceiver, LineSender, line_queue},
+    task_board::TaskBoard,
 };
 
 /// If this many bytes wait for the program, requests are refused and peers' messages are dropped.
@@ -56,6 +62,10 @@ pub(crate) struct Router {
     pub(crate) request_types: Vec<String>,
     pub(crate) secret: Option<Secret>,
     pub(crate) overview: Mutex<Overview>,
+    /// It writes a file, so only threads that may block lock it.
+    pub(crate) task_board: Mutex<TaskBoard>,
+    pub(crate) language: Language,
+    presence: Mutex<Presence>,
     input: LineSender,
     clients: Mutex<BTreeMap<String, ClientQueue>>,
     response_memory: Arc<MemoryPool>,
@@ -80,6 +90,7 @@ struct ClientQueue {
 #[derive(Debug)]
 pub(crate) struct Client {
     name: String,
+    is_socket: bool,
     pub(crate) router: Arc<Router>,
     /// The bodies of the messages for it. The queue ends if the client is too slow, or the node stops.
     pub(crate) bodies: LineReceiver,
@@ -104,6 +115,9 @@ impl Router {
             request_types,
             secret: None,
             overview: Mutex::default(),
+            task_board: Mutex::default(),
+            language: Language::default(),
+            presence: Mutex::default(),
             input,
             clients: Mutex::default(),
             response_memory,
@@ -122,7 +136,7 @@ impl Router {
         let name = format!("c{number}-{:016x}-{}", self.start, self.name);
         let (queue, bodies) = line_queue();
         lock(&self.clients).insert(name.clone(), ClientQueue { queue, wants_one_reply });
-        Client { name, router: Arc::clone(self), bodies }
+        Client { name, is_socket: !wants_one_reply, router: Arc::clone(self), bodies }
     }
 
     /// Records why the program has ended, for the clients that still wait.
@@ -158,7 +172,11 @@ impl Router {
             }
         } else if self.node_of(&message.src).is_none() {
             let src = abbreviate(&json!(message.src), 80);
-            self.warn(format!("Messages from {src} are dropped: no node or client has this name."));
+            self.warn(translate!(
+                self.language,
+                "Messages from {src} are dropped: no node or client has this name.",
+                "Les messages de {src} sont écartés : aucun nœud ni client n'a ce nom."
+            ));
         } else {
             match self.node_of(&message.dest).map(|node| self.links.get(node)) {
                 Some(Some(link)) => {
@@ -215,6 +233,11 @@ impl Router {
         status
     }
 
+    /// What `GET /leader` shows.
+    pub(crate) fn leader(&self) -> Option<String> {
+        lock(&self.overview).leader(&self.name, &lock(&self.shown))
+    }
+
     /// Logs a warning, unless it has been logged before.
     pub(crate) fn warn(&self, sentence: String) {
         let mut warnings = lock(&self.warnings);
@@ -239,9 +262,11 @@ impl Router {
     fn deliver(&self, message: &Message) {
         if message.dest == self.name {
             if !self.give(message) {
-                self.warn(
-                    "The program reads too slowly, so messages to it are dropped.".to_owned(),
-                );
+                self.warn(translate!(
+                    self.language,
+                    "The program reads too slowly, so messages to it are dropped.",
+                    "Le programme lit trop lentement : des messages pour lui sont perdus."
+                ));
             }
             return;
         }
@@ -264,13 +289,25 @@ impl Router {
     fn refuse(&self, message: &Message) {
         let dest = abbreviate(&json!(message.dest), 80);
         let reason = if SERVICES.contains(&message.dest.as_str()) {
-            format!(
-                "{dest} exists only in `archipel lab test`; a served program has its peers and `disk`"
+            translate!(
+                self.language,
+                "{dest} exists only in `archipel lab test`; a served program has its peers \
+                 and `disk`",
+                "{dest} n'existe que dans `archipel lab test` ; un programme déployé a ses \
+                 pairs et `disk`"
             )
         } else {
-            format!("no node, client or service has the name {dest}")
+            translate!(
+                self.language,
+                "no node, client or service has the name {dest}",
+                "aucun nœud, client ou service ne s'appelle {dest}"
+            )
         };
-        self.warn(format!("The program's message cannot be delivered: {reason}."));
+        self.warn(translate!(
+            self.language,
+            "The program's message cannot be delivered: {reason}.",
+            "Le message du programme ne peut pas être livré : {reason}."
+        ));
         if message.body.get("msg_id").is_some() && message.body.get("in_reply_to").is_none() {
             self.route_from_service(&message.error(NODE_NOT_FOUND, &reason));
         }
@@ -291,7 +328,31 @@ impl Router {
 impl Client {
     /// Sends a message to the program; false if too much is waiting for it.
     pub(crate) fn send(&self, body: Value) -> bool {
-        self.router.give(&Message::new(&self.name, &self.router.name, body))
+        let message = Message::new(&self.name, &self.router.name, body);
+        // Under this lock, the `leave` for an old socket cannot come after the `join` of a new one.
+        let mut presence = lock(&self.router.presence);
+        let is_queued = self.router.give(&message);
+        if is_queued {
+            presence.observe(&message.body, self.is_socket.then_some(self.name.as_str()));
+        }
+        is_queued
+    }
+
+    /// True if a user is in the chat through this client.
+    pub(crate) fn has_joined(&self) -> bool {
+        lock(&self.router.presence).has_joined(&self.name)
+    }
+
+    /// Sends `leave` for the users who have joined through this client, with ids that follow `last_id`.
+    pub(crate) fn leave(self, mut last_id: u64) {
+        let mut presence = lock(&self.router.presence);
+        for user in presence.remove_client(&self.name) {
+            last_id = last_id.saturating_add(1);
+            let body = json!({ "type": "leave", "user": user, "msg_id": last_id });
+            let line = self.router.line_of(&Message::new(&self.name, &self.router.name, body));
+            // Nobody would send it again, so it is queued even while requests are refused.
+            self.router.input.offer(line.into(), usize::MAX);
+        }
     }
 }
 

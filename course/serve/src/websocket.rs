@@ -1,7 +1,8 @@
 //! A client that stays. Each text frame is the body of one message, in both directions.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
+use bytes::Bytes;
 use framework::{
     ClientInfo,
     error::ApiError,
@@ -13,7 +14,10 @@ use futures_util::{SinkExt, StreamExt};
 use hyper::{HeaderMap, StatusCode};
 use serde_json::{Value, json};
 use tester::message::code;
-use tokio::sync::watch;
+use tokio::{
+    sync::watch,
+    time::{MissedTickBehavior, interval, timeout},
+};
 use tokio_tungstenite::tungstenite::{
     Message, Utf8Bytes,
     protocol::{CloseFrame, frame::coding::CloseCode},
@@ -26,16 +30,25 @@ use crate::{
 
 /// The longest message of a client, in bytes.
 const MESSAGE_BYTES_MAX: usize = 64 << 10;
+/// Heartbeats: a user of the chat gets so many pings in one client timeout, which by default is one in five seconds.
+const PINGS_PER_TIMEOUT: u32 = 6;
+/// After so many pings without any frame in return, the client counts as dead. Pings are counted instead of seconds,
+/// so a node that was paused does not drop its clients.
+const UNANSWERED_PINGS_MAX: u32 = 2;
 
 /// The response that opens a WebSocket.
 pub(crate) fn accept(
     headers: &HeaderMap,
     router: Arc<Router>,
     info: Arc<ClientInfo>,
+    client_timeout: Duration,
 ) -> Result<ApiResponse, ApiError> {
     framework::websocket::accept(headers, MESSAGE_BYTES_MAX, move |mut socket, stop| {
         Box::pin(async move {
-            let frame = converse(&mut socket, router.connect(false), &info, stop).await;
+            let (mut client, mut last_id) = (router.connect(false), 0);
+            let frame =
+                converse(&mut socket, &mut client, &mut last_id, &info, client_timeout, stop).await;
+            client.leave(last_id);
             close(&mut socket, frame).await;
         })
     })
@@ -44,24 +57,39 @@ pub(crate) fn accept(
 /// Passes messages in both directions. Returns the frame that tells the client why the connection ends.
 async fn converse(
     socket: &mut WebSocket,
-    mut client: Client,
+    client: &mut Client,
+    last_id: &mut u64,
     info: &ClientInfo,
+    client_timeout: Duration,
     mut stop: watch::Receiver<bool>,
 ) -> Option<CloseFrame> {
     let closing = |code, reason: &'static str| Some(CloseFrame { code, reason: reason.into() });
-    let mut last_id = 0;
+    let (mut pings, mut unanswered) = (interval(client_timeout / PINGS_PER_TIMEOUT), 0);
+    pings.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    pings.reset();
     loop {
-        let text = tokio::select! {
+        let frame = tokio::select! {
             () = wait_for_stop(&mut stop) => break,
             body = client.bodies.next() => match body {
-                Some(body) => Utf8Bytes::try_from(body).expect("JSON text is UTF-8"),
+                Some(body) => Message::Text(Utf8Bytes::try_from(body).expect("JSON text is UTF-8")),
                 None if *stop.borrow() => break,
                 None => return closing(CloseCode::Policy, "the client reads too slowly"),
             },
+            _ = pings.tick() => {
+                if !client.has_joined() {
+                    continue;
+                }
+                if unanswered == UNANSWERED_PINGS_MAX {
+                    return closing(CloseCode::Policy, "the client does not answer pings");
+                }
+                unanswered += 1;
+                Message::Ping(Bytes::new())
+            }
             received = socket.next() => {
+                unanswered = 0;
                 info.throttle().await;
                 match received? {
-                    Ok(Message::Text(text)) => match forward(&client, &text, &mut last_id) {
+                    Ok(Message::Text(text)) => match forward(client, &text, last_id) {
                         Ok(()) => continue,
                         Err(reply) => reply.to_string().into(),
                     },
@@ -72,7 +100,7 @@ async fn converse(
                 }
             }
         };
-        socket.send(Message::Text(text)).await.ok()?;
+        timeout(client_timeout, socket.send(frame)).await.ok()?.ok()?;
     }
     closing(CloseCode::Away, "the node is stopping")
 }
@@ -80,14 +108,16 @@ async fn converse(
 /// Sends a client's message to the program, or returns the error reply. A message without `msg_id` gets the number
 /// after the highest one so far.
 fn forward(client: &Client, text: &str, last_id: &mut u64) -> Result<(), Value> {
-    let mut body = request::parse(text.as_bytes()).map_err(|error| error_reply(&error, None))?;
+    let language = client.router.language;
+    let mut body =
+        request::parse(text.as_bytes(), language).map_err(|error| error_reply(&error, None))?;
     let given_id = body["msg_id"].as_u64();
-    request::check(&body, &client.router.request_types)
+    request::check(&body, &client.router.request_types, language)
         .map_err(|error| error_reply(&error, given_id))?;
     let id = given_id.unwrap_or_else(|| last_id.saturating_add(1));
     *last_id = id.max(*last_id);
     body["msg_id"] = id.into();
-    if client.send(body) { Ok(()) } else { Err(error_reply(&request::busy(), Some(id))) }
+    if client.send(body) { Ok(()) } else { Err(error_reply(&request::busy(language), Some(id))) }
 }
 
 fn error_reply(error: &ApiError, in_reply_to: Option<u64>) -> Value {

@@ -45,7 +45,7 @@ export class Picture {
    * Shows a scene: its `nodes`, and `link(one, other)` for two of their positions. `selection` has the chosen names.
    * The shapes are changed in place, so they keep the focus.
    */
-  show({ nodes, link }, selection) {
+  show({ nodes, link, nameLink = (one, other) => `Link between ${one} and ${other}` }, selection) {
     const layout = JSON.stringify(nodes.map(({ name, canBeChosen }) => [name, canBeChosen]));
     if (layout !== this.#layout) this.#place(nodes);
     this.#layout = layout;
@@ -55,16 +55,16 @@ export class Picture {
       if (group.dataset.names) group.setAttribute("aria-pressed", String(group.dataset.names === selection.join(" ")));
       title.textContent = text;
     };
-    nodes.forEach(({ name, kind, role, term, text }, index) => {
+    nodes.forEach(({ name, kind, role, term, termName = "term", text }, index) => {
       const shapes = this.#nodes[index];
       describe(shapes, `node ${kind}`, `${name}: ${text}`);
-      shapes.term.textContent = term === undefined ? "" : `term ${term}`;
+      shapes.term.textContent = term === undefined ? "" : `${termName} ${term}`;
       shapes.role.textContent = role;
     });
     for (const shapes of this.#links) {
       const { one, other, degrees } = shapes;
       const { kind, text, sign = "", isReversed } = link(one, other);
-      describe(shapes, `connection ${kind}`, `Link between ${nodes[one].name} and ${nodes[other].name}: ${text}`);
+      describe(shapes, `connection ${kind}`, `${nameLink(nodes[one].name, nodes[other].name)}: ${text}`);
       // An arrow points in the direction that still works.
       shapes.sign.textContent = sign;
       shapes.sign.setAttribute("transform", `rotate(${sign === "→" ? degrees + (isReversed ? 180 : 0) : 0})`);

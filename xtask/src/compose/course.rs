@@ -10,7 +10,10 @@ use std::{
 
 use harness::{Folder, Process, TIMEOUT, command, run, run_within};
 
-use super::engine::{Engine, run_program};
+use super::{
+    deployed_labs::{self, DEPLOYMENTS},
+    engine::{Engine, run_program},
+};
 use crate::{conda, debian, foreign, python};
 
 /// The book needs Compose 2, which Debian 12 lacks.
@@ -74,31 +77,13 @@ pub(crate) fn check(root: &Path, program: &Path) -> Result<(), String> {
     }
     assert_eq!(learner.run("linux", &progress).trim(), r#"{"solved":["echo"]}"#);
     println!("compose: the course's container serves the book, and checks labs in both languages");
-    let page = |name| learner.run(".", &format!("curl.exe -sf 127.0.0.1:7500/en/{name}.html"));
-    deploy_lab(&learner, &page("queue-labs/deploy"));
+    let page =
+        |name: &str| learner.run(".", &format!("curl.exe -sf 127.0.0.1:7500/en/{name}.html"));
+    for deployment in DEPLOYMENTS {
+        deployed_labs::follow(&learner, &page(&format!("{}/deploy", deployment[0])), deployment);
+    }
     start_cluster(&learner, &page("distributed-systems/one-of-many"));
     Ok(())
-}
-
-/// Follows the page that deploys the queue.
-fn deploy_lab(learner: &Learner, page: &str) {
-    learner.run(".", "archipel lab solution durable-queue --python --write queue");
-    learner.run("queue", "archipel lab compose main.py --node-count 1");
-    let commands = blocks(page, "powershell").concat();
-    let transcript = blocks(page, "shell").concat();
-    let replies: Vec<&str> =
-        transcript.lines().filter(|line| line.starts_with("{\"type\"")).collect();
-    assert!(replies.len() > 3, "{transcript}");
-    // The first mode passes arguments as Windows PowerShell 5.1 does.
-    for mode in ["Legacy", "Standard"] {
-        let output = learner
-            .run("queue", &format!("$PSNativeCommandArgumentPassing = '{mode}'\n{commands}"));
-        let mut rest = output.as_str();
-        for reply in &replies {
-            rest = rest.split_once(reply).unwrap_or_else(|| panic!("{reply} is not in {output}")).1;
-        }
-    }
-    println!("compose: a lab is deployed with the book's commands for PowerShell");
 }
 
 /// Starts a lesson's cluster, reaches it from outside, and enters its container.
@@ -116,7 +101,7 @@ fn start_cluster(learner: &Learner, page: &str) {
 }
 
 /// The texts of a page's code blocks of one kind.
-fn blocks(page: &str, kind: &str) -> Vec<String> {
+pub(super) fn blocks(page: &str, kind: &str) -> Vec<String> {
     let text = |rest: &str| {
         let html = rest.split("</code>").next().unwrap_or_default();
         html.replace("&quot;", "\"").replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&")
@@ -125,7 +110,7 @@ fn blocks(page: &str, kind: &str) -> Vec<String> {
 }
 
 /// A home folder with archipel and Compose. Its containers and volumes are removed when this is dropped.
-struct Learner {
+pub(super) struct Learner {
     home: Folder,
     powershell: PathBuf,
 }
@@ -161,7 +146,7 @@ impl Learner {
         powershell
     }
 
-    fn run(&self, folder: &str, script: &str) -> String {
+    pub(super) fn run(&self, folder: &str, script: &str) -> String {
         run_within(10 * TIMEOUT, &mut self.command(folder, script)).success()
     }
 }
@@ -169,7 +154,9 @@ impl Learner {
 impl Drop for Learner {
     fn drop(&mut self) {
         let down = "docker compose --profile terminal down --volumes --remove-orphans --rmi all";
-        for folder in ["linux", "queue"].into_iter().filter(|it| self.home.join(it).exists()) {
+        let labs = DEPLOYMENTS.map(|[_, lab, language, _]| format!("{lab}-{language}"));
+        let folders = labs.iter().map(String::as_str).chain(["linux"]);
+        for folder in folders.filter(|it| self.home.join(it).exists()) {
             run(&mut self.command(folder, down));
         }
     }

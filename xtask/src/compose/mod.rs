@@ -8,6 +8,7 @@
 mod chat;
 mod cluster;
 pub(crate) mod course;
+mod deployed_labs;
 mod dht;
 mod dynamo;
 mod engine;

@@ -31,14 +31,14 @@ use crate::learn;
 
 /// The language of comments and explanations.
 #[derive(Args, Clone, Debug)]
-struct LanguageOption {
+pub(super) struct LanguageOption {
     /// The language: en or fr. Without it, that of this terminal.
     #[arg(long, value_parser = ["en", "fr"], value_name = "LANGUAGE")]
     lang: Option<String>,
 }
 
 impl LanguageOption {
-    fn get(&self) -> Language {
+    pub(super) fn get(&self) -> Language {
         learn::language(self.lang.as_deref())
     }
 }

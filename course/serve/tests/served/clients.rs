@@ -11,7 +11,7 @@ use tokio_tungstenite::tungstenite::{
 use crate::{Served, exchange};
 
 /// Opens a WebSocket, or returns the status of the refusal.
-fn open(node: &Served, origin: Option<&str>) -> Result<WebSocket<TcpStream>, u16> {
+pub(crate) fn open(node: &Served, origin: Option<&str>) -> Result<WebSocket<TcpStream>, u16> {
     let mut request = format!("ws://localhost:{}/", node.port).into_client_request().unwrap();
     request.headers_mut().extend(origin.map(|it| (hyper::header::ORIGIN, it.parse().unwrap())));
     match tungstenite::client(request, node.connect()) {
@@ -27,7 +27,7 @@ fn receive(socket: &mut WebSocket<TcpStream>) -> Value {
     serde_json::from_str(socket.read().unwrap().to_text().unwrap()).unwrap()
 }
 
-fn ask(socket: &mut WebSocket<TcpStream>, text: &str) -> Value {
+pub(crate) fn ask(socket: &mut WebSocket<TcpStream>, text: &str) -> Value {
     socket.send(text.into()).unwrap();
     receive(socket)
 }

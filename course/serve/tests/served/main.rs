@@ -4,6 +4,7 @@
 mod clients;
 mod cluster;
 mod misbehaviour;
+mod presence;
 
 use std::{
     io::{Read, Write},

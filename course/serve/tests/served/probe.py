@@ -11,6 +11,7 @@ from typing import Any
 
 message_ids = itertools.count(1)
 askers: dict[int, dict[str, Any]] = {}
+left: list[str] = []
 
 
 def send(src: str, dest: str, body: dict[str, Any]) -> None:
@@ -52,6 +53,11 @@ def handle(message: dict[str, Any]) -> None:
         reply(message, {"type": "tell_ok"})
     elif body["type"] == "forward":
         send(message["src"], body["dest"], {**body, "type": "echo"})
+    elif body["type"] == "leave":
+        left.append(body["user"])
+        reply(message, {"type": "leave_ok"})
+    elif body["type"] == "who_left":
+        reply(message, {"type": "who_left_ok", "users": left})
     elif body["type"] == "fail":
         reply(message, {"type": "error", "code": body["code"], "text": "as you wish"})
     elif body["type"] == "misbehave":

@@ -1,0 +1,62 @@
+//! The producer and the workers that Compose starts beside a learner's queue. Their programs are in
+//! `course/folder/clients/`, and the learner gets a copy to read and change.
+
+use runner::Toolchain;
+use tester::language::CodeLanguage;
+
+/// The labs whose program is a queue.
+pub(crate) const LABS: [&str; 2] = ["work-queue", "durable-queue"];
+
+macro_rules! programs {
+    ($($name:literal),*) => {
+        [$((concat!("clients/", $name), include_str!(concat!("../clients/", $name)))),*]
+    };
+}
+
+/// The programs and their Dockerfile, with comments in both languages.
+pub(crate) fn files(toolchain: &Toolchain, base_image: &str) -> Vec<(&'static str, String)> {
+    let programs = match toolchain.language {
+        CodeLanguage::Python => programs!("client.py", "producer.py", "worker.py"),
+        CodeLanguage::TypeScript => programs!("client.ts", "producer.ts", "worker.ts"),
+    };
+    let dockerfile = format!(
+        "#en: The image of the producer and the workers.
+#fr: L'image du producteur et des workers.
+
+FROM {base_image}
+COPY --chown=65532:65532 . /app
+USER 65532:65532
+WORKDIR /app
+"
+    );
+    let programs = programs.into_iter().map(|(name, text)| (name, text.to_owned()));
+    programs.chain([("clients/Dockerfile", dockerfile)]).collect()
+}
+
+/// The block of the Compose file that their services share.
+pub(crate) const SHARED_SETTINGS: &str = "\
+#en: The producer and the workers. They start when the queue is ready.
+#fr: Le producteur et les workers. Ils démarrent quand la file est prête.
+x-client: &client
+  build: clients
+  init: true
+  depends_on: { n0: { condition: service_healthy } }
+
+";
+
+/// Their services in the Compose file.
+pub(crate) fn services(toolchain: &Toolchain, worker_count: u16) -> String {
+    let (command, extension) = (toolchain.command, toolchain.language.extension());
+    let service = |name: &str, program: &str| {
+        format!(
+            r#"  {name}:
+    <<: *client
+    command: [{command}, {program}.{extension}]
+    environment: {{ QUEUE: "n0:3000", NAME: {name} }}
+
+"#
+        )
+    };
+    let workers = (1..=worker_count).map(|number| service(&format!("worker-{number}"), "worker"));
+    service("producer", "producer") + &workers.collect::<String>()
+}

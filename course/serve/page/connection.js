@@ -1,0 +1,38 @@
+// Failover: the node that this page talks to. If it stops responding, the page moves to the next one that responds.
+
+const STATUS_TIMEOUT_MS = 4000;
+
+/** @type {{ lab: string | null, language: string, ports: number[] }} */
+export const settings = await (await fetch("settings")).json();
+
+// The ports are those of the nodes' own machine. Anywhere else, they may belong to other programs.
+const ownIndex = settings.ports.indexOf(Number(location.port));
+const isLocal = ["localhost", "127.0.0.1"].includes(location.hostname) && ownIndex >= 0;
+// In these labs, the nodes are different services, or do not share their data.
+const canMove = isLocal && !/^(shop|bank|one-node)$|queue$/.test(settings.lab ?? "");
+const origins = canMove ? settings.ports.map((port) => `http://${location.hostname}:${port}`) : [location.origin];
+let index = canMove ? ownIndex : 0;
+let departure = new AbortController();
+
+/** The address of the node, and a signal that fires when the page leaves it. */
+export const currentNode = () => ({ origin: origins[index], signal: departure.signal });
+
+/**
+ * The status of the current node, after a move if necessary; null if no node responds.
+ * @returns {Promise<import("./nodes.js").Status | null>}
+ */
+export async function fetchStatus() {
+  for (const step of origins.keys()) {
+    const next = (index + step) % origins.length;
+    const request = fetch(`${origins[next]}/status`, { signal: AbortSignal.timeout(STATUS_TIMEOUT_MS) });
+    const status = await request.then((response) => response.json()).catch(() => null);
+    if (!status?.peers) continue;
+    if (next !== index) {
+      const left = departure;
+      [index, departure] = [next, new AbortController()];
+      left.abort();
+    }
+    return status;
+  }
+  return null;
+}
