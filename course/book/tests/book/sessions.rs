@@ -61,8 +61,8 @@ fn ten_sessions_have_seven_parts_with_three_questions_a_figure_and_code_to_write
 #[test]
 fn ideas_come_before_their_labs_except_that_consensus_is_invented_first() {
     for (lesson, lab) in [
-        ("consistency/one-order", "store-labs/quorums"),
-        ("consistency/how-many", "store-labs/quorums"),
+        ("replication/confirmed-and-gone", "store-labs/failover"),
+        ("partition/last-television", "store-labs/failover"),
         ("connections/server-speaks", "chat-labs/room"),
         ("raft-in-pictures/who-leads", "consensus-labs/raft-vote"),
         ("log/two-logs", "consensus-labs/raft-log"),
@@ -95,6 +95,7 @@ fn each_of_the_four_parts_ends_under_compose_with_the_program_of_its_last_sessio
 fn a_solved_short_starter_is_the_program_that_its_part_deploys() {
     for (short, deployed) in [
         ("work-queue", "durable-queue"),
+        ("failover", "failover"),
         ("quorums", "quorums"),
         ("room", "room"),
         ("raft-log", "raft-clients"),

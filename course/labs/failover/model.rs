@@ -1,0 +1,352 @@
+//! The model of a node of the lab `failover`.
+//!
+//! A leader announces each change, so every state of the node is in a heartbeat that it has received or sent. Its
+//! state only advances, except at a power cut. The model therefore keeps these states, and three bounds among them:
+//!
+//! ```text
+//!   saved ──────────────▶ reached ─────────────────────────▶ highest
+//!   is on its disk        holds once it has read its input   may have survived a power cut
+//! ```
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+use tester::{
+    SECOND_NS,
+    explain::format_body,
+    message::{Message, code},
+    rulebook::{Model, Moment, RuleViolation},
+    translate, violation,
+    workloads::replies::{integer, show},
+};
+
+use super::{
+    FOLLOW, HEARTBEAT, KEEP, NEXT_EPOCH, WRITE,
+    state::State,
+    timers::{Timers, is_timed},
+};
+use crate::shared::{
+    requests::{Request, Requests, answers, error_code},
+    store::{FORMAT, SERVE},
+};
+
+/// A state, and the heartbeat that has shown it. The first state has none.
+struct Seen {
+    state: State,
+    event: Option<usize>,
+    at_ns: u64,
+}
+
+/// A write that the node has sent to a peer. Its reply is `null` until one comes.
+struct Forward {
+    event: usize,
+    message: Message,
+    reply: Value,
+}
+
+pub(super) struct Replica {
+    seen: Vec<Seen>,
+    /// The three bounds are indexes of `seen`.
+    saved: usize,
+    reached: usize,
+    highest: usize,
+    /// The states before this index are a second old, or older than the last power cut.
+    aged_count: usize,
+    requests: Requests,
+    /// For the id of each open request: `reached` when it arrived.
+    reached_at: BTreeMap<usize, usize>,
+    forwards: Vec<Forward>,
+    timers: Timers,
+}
+
+impl Replica {
+    pub(super) fn new(at: &Moment) -> Self {
+        Self {
+            seen: vec![Seen { state: State::first(), event: None, at_ns: at.now_ns }],
+            saved: 0,
+            reached: 0,
+            highest: 0,
+            aged_count: 0,
+            requests: Requests::default(),
+            reached_at: BTreeMap::new(),
+            forwards: Vec::new(),
+            timers: Timers::new(at),
+        }
+    }
+
+    fn state(&self, index: usize) -> &State {
+        &self.seen[index].state
+    }
+
+    /// The states that are not behind this one, the last seen first.
+    fn states_from(&self, bound: usize) -> impl Iterator<Item = &State> {
+        let states = self.seen.iter().rev().map(|seen| &seen.state);
+        states.filter(move |state| !state.is_behind(self.state(bound)))
+    }
+
+    fn raise(&self, bound: usize, index: usize) -> usize {
+        if self.state(index).is_behind(self.state(bound)) { bound } else { index }
+    }
+
+    fn note(&mut self, at: &Moment, state: State) {
+        if state != *self.state(self.reached) {
+            let index = self.seen.len();
+            self.seen.push(Seen { state, event: Some(at.event), at_ns: at.now_ns });
+            self.reached = self.raise(self.reached, index);
+            self.highest = self.raise(self.highest, index);
+        }
+    }
+
+    /// The violation of a node that does not act on this state. `detail` ends the sentence.
+    fn lacks(&self, at: &Moment, index: usize, detail: &str) -> RuleViolation {
+        let Seen { state, event, at_ns } = &self.seen[index];
+        let state = state.describe(at.language);
+        // Without a heartbeat since the power cut, only the disk can have given it another state.
+        let last_ns = self.seen.last().map_or(*at_ns, |seen| seen.at_ns);
+        let rule = if at.power_cut_since(last_ns).is_some() { KEEP } else { FOLLOW };
+        violation!(
+            at,
+            rule,
+            "But you should have had the state {state}{detail}.",
+            "Or vous auriez dû avoir l'état {state}{detail}."
+        )
+        .citing(*event)
+    }
+
+    /// True if `state` has the data of `base`, after at most one of the open writes.
+    fn has_data_of(&self, state: &State, base: &State) -> bool {
+        let is_same = |other: &State| state.number == other.number && state.values == other.values;
+        is_same(base) || self.requests.of_kind("write").any(|it| is_same(&base.after(&it.body)))
+    }
+
+    fn judge_heartbeat(&self, at: &Moment, state: &State) -> Result<(), RuleViolation> {
+        if state.leader != at.name {
+            return Err(violation!(
+                at,
+                HEARTBEAT,
+                "But the `leader` of this state is not you.",
+                "Or le `leader` de cet état, ce n'est pas vous."
+            ));
+        }
+        let is_continued = |base: &State| base.leader == at.name && base.epoch == state.epoch;
+        let is_taken_over = |base: &State| base.leader != at.name && base.epoch == state.epoch - 1;
+        let bases = || self.states_from(self.saved);
+        if bases().any(|base| is_continued(base) && self.has_data_of(state, base)) {
+            return Ok(());
+        }
+        if bases().any(|base| is_taken_over(base) && self.has_data_of(state, base)) {
+            return self.timers.check_takeover(at);
+        }
+        if self.seen.iter().any(|seen| seen.state == *state) {
+            return Err(self.lacks(at, self.reached, ""));
+        }
+        let Seen { state: before, event, .. } = &self.seen[self.reached];
+        let rule = if is_continued(before) { WRITE } else { NEXT_EPOCH };
+        let (values, before) = (show(&before.values.clone().into()), before.describe(at.language));
+        Err(violation!(
+            at,
+            rule,
+            "Before that, your state was to be {before}, with the values {values}. Neither a write nor a follower's \
+             takeover leads from there to this heartbeat.",
+            "Juste avant, votre état devait être {before}, avec les valeurs {values}. Ni une écriture ni la prise de \
+             relais d'un suiveur ne mène de là à ce battement de cœur."
+        )
+        .citing(*event))
+    }
+
+    fn send_heartbeat(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
+        let Some(state) = State::parse(&message.body) else {
+            return Err(violation!(
+                at,
+                FORMAT,
+                "A heartbeat needs a `state` with `epoch`, `leader`, `number` and `values`.",
+                "Un battement de cœur doit avoir un `state` avec `epoch`, `leader`, `number` et `values`."
+            ));
+        };
+        self.judge_heartbeat(at, &state)?;
+        self.timers.send(at, &message.dest, self.state(self.reached).leader == at.name);
+        self.note(at, state);
+        Ok(())
+    }
+
+    fn judge_write(
+        &mut self,
+        at: &Moment,
+        request: &Request,
+        reply: &Value,
+        bound: usize,
+    ) -> Result<(), RuleViolation> {
+        let (write, error) = (&request.body, error_code(reply));
+        let is_passed_on = self.forwards.iter().any(|forward| {
+            forward.event > request.id
+                && ["key", "value"].iter().all(|name| forward.message.body[name] == write[name])
+                && (error == Some(code::TIMEOUT)
+                    || forward.reply["type"] == reply["type"]
+                        && error_code(&forward.reply) == error)
+        });
+        let is_refused = error == Some(code::TEMPORARILY_UNAVAILABLE)
+            && at.names.contains(&request.src)
+            && self.states_from(bound).any(|state| state.leader != at.name);
+        if is_passed_on || is_refused {
+            return Ok(());
+        }
+        let applied = self.seen.iter().position(|Seen { state, event, .. }| {
+            *event > Some(request.id)
+                && state.leader == at.name
+                && self.state(bound).is_behind(state)
+                && state.value_for(write) == write.get("value")
+        });
+        if let Some(index) = applied {
+            self.saved = self.raise(self.saved, index);
+            return request.expect_ok(at, reply, WRITE);
+        }
+        let Seen { state: State { leader, .. }, event, .. } = &self.seen[bound];
+        if *leader != at.name {
+            return Err(violation!(
+                at,
+                WRITE,
+                "But {leader} was your leader, and had not given you this reply.",
+                "Or {leader} était votre leader, et ne vous avait pas donné cette réponse."
+            )
+            .citing(*event));
+        }
+        request.expect_ok(at, reply, WRITE)?;
+        Err(violation!(
+            at,
+            HEARTBEAT,
+            "But you had sent no heartbeat with this write.",
+            "Or vous n'aviez envoyé aucun battement de cœur contenant cette écriture."
+        ))
+    }
+
+    fn judge_read(
+        &self,
+        at: &Moment,
+        request: &Request,
+        reply: &Value,
+        bound: usize,
+    ) -> Result<(), RuleViolation> {
+        let found = match error_code(reply) {
+            Some(code::KEY_DOES_NOT_EXIST) => None,
+            _ => Some(request.field(at, (reply, "value"), FORMAT, Some)?),
+        };
+        if self.states_from(bound).any(|state| state.value_for(&request.body) == found) {
+            return Ok(());
+        }
+        let detail = self.state(bound).value_for(&request.body).map(show).map_or_else(
+            || translate!(at.language, ", which lacks this key", ", où cette clé n'existe pas"),
+            |value| {
+                translate!(
+                    at.language,
+                    ", in which this key is {value}",
+                    ", où cette clé vaut {value}"
+                )
+            },
+        );
+        Err(self.lacks(at, bound, &detail))
+    }
+
+    fn judge_reply(
+        &mut self,
+        at: &Moment,
+        request: &Request,
+        reply: &Value,
+    ) -> Result<(), RuleViolation> {
+        let bound = self.reached_at.remove(&request.id).unwrap_or_default();
+        match request.kind() {
+            "write" => self.judge_write(at, request, reply, bound),
+            "read" => self.judge_read(at, request, reply, bound),
+            _ => {
+                let epoch = request.field(at, (reply, "epoch"), FORMAT, integer)?;
+                let leader = request.field(at, (reply, "leader"), FORMAT, Value::as_str)?;
+                let is_right =
+                    self.states_from(bound).any(|it| it.epoch == epoch && it.leader == leader);
+                if is_right { Ok(()) } else { Err(self.lacks(at, bound, "")) }
+            }
+        }
+    }
+}
+
+impl Model for Replica {
+    fn receive(&mut self, at: &Moment, message: &Message) {
+        match message.kind() {
+            "heartbeat" => {
+                // A leader may send its heartbeats to itself too.
+                let Some(state) = State::parse(&message.body).filter(|_| message.src != at.name)
+                else {
+                    return;
+                };
+                if !state.is_behind(self.state(self.reached)) {
+                    self.timers.hear(at, !state.is_behind(self.state(self.highest)));
+                }
+                self.note(at, state);
+            }
+            "read" | "write" | "who_leads" => {
+                self.reached_at.insert(self.requests.receive(at, message).id, self.reached);
+            }
+            _ => {
+                let mut forwards = self.forwards.iter_mut();
+                if let Some(forward) =
+                    forwards.rfind(|it| answers(message, &at.name, &it.message.body))
+                {
+                    forward.reply = message.body.clone();
+                }
+            }
+        }
+    }
+
+    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
+        let Message { dest, body, .. } = message;
+        if let Some(request) = self.requests.close(message) {
+            return self.judge_reply(at, &request, body).map_err(|it| request.blame(at, body, it));
+        }
+        match message.kind() {
+            "heartbeat" => self.send_heartbeat(at, message).map_err(|violation| {
+                let (text, reason) = (format_body(body), &violation.sentence);
+                let sentence = translate!(
+                    at.language,
+                    "You sent {text} to {dest}. {reason}",
+                    "Vous avez envoyé {text} à {dest}. {reason}"
+                );
+                RuleViolation { sentence, ..violation }
+            }),
+            "write" => {
+                self.forwards.push(Forward {
+                    event: at.event,
+                    message: message.clone(),
+                    reply: Value::Null,
+                });
+                Ok(())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
+        self.requests.check_delays(at, SERVE, |_| true)?;
+        if !is_timed(at) {
+            return Ok(());
+        }
+        while self.seen.get(self.aged_count).is_some_and(|it| it.at_ns + SECOND_NS < at.now_ns) {
+            self.saved = self.raise(self.saved, self.aged_count);
+            self.aged_count += 1;
+        }
+        let Seen { state, event, .. } = &self.seen[self.reached];
+        let is_surely_leader =
+            state.leader == at.name && !state.is_behind(self.state(self.highest));
+        let result = if is_surely_leader {
+            self.timers.check_leader(at)
+        } else {
+            self.timers.check_follower(at)
+        };
+        result.map_err(|violation| violation.citing(*event))
+    }
+
+    fn restart(&mut self, at: &Moment) {
+        (self.reached, self.aged_count) = (self.saved, self.seen.len());
+        self.requests.open.clear();
+        self.reached_at.clear();
+        self.forwards.clear();
+        self.timers = Timers::new(at);
+    }
+}

@@ -1,0 +1,114 @@
+//! [`Timers`]: when a node of the lab `failover` must send heartbeats, and when it may and must take over.
+
+use tester::{
+    MILLISECOND_NS, SECOND_NS,
+    rulebook::{Moment, RuleViolation},
+    violation,
+};
+
+use super::{HEARTBEAT, TIMEOUT};
+use crate::shared::requests::{PROMPT_NS, SLACK_NS};
+
+const HEARTBEAT_INTERVAL_MAX_NS: u64 = SECOND_NS / 2 + SLACK_NS;
+const TIMEOUT_MIN_NS: u64 = SECOND_NS - PROMPT_NS;
+const TIMEOUT_MAX_NS: u64 = 3 * SECOND_NS + SLACK_NS;
+
+/// True if nothing delays the node, so that its timing can be judged.
+pub(super) fn is_timed(at: &Moment) -> bool {
+    at.is_scene() && !at.is_real_time
+}
+
+/// After a power cut, the model cannot tell which state the disk has kept, and so whether the node accepts a heartbeat.
+/// It therefore has an earliest and a latest time for the start of the election timer.
+pub(super) struct Timers {
+    earliest_start_ns: u64,
+    latest_start_ns: u64,
+    /// The last heartbeat that the node had to accept.
+    accepted: Option<usize>,
+    /// A heartbeat that ends a long silence may wait in the node's input while the timer runs out.
+    may_take_over_until_ns: u64,
+    /// For each node: since when a leader has sent it nothing.
+    sent_ns: Vec<u64>,
+}
+
+impl Timers {
+    pub(super) fn new(at: &Moment) -> Self {
+        Self {
+            earliest_start_ns: at.now_ns,
+            latest_start_ns: at.now_ns,
+            accepted: None,
+            may_take_over_until_ns: 0,
+            sent_ns: vec![at.now_ns; at.names.len()],
+        }
+    }
+
+    /// The node gets a heartbeat that it may have to accept.
+    pub(super) const fn hear(&mut self, at: &Moment, is_surely_accepted: bool) {
+        self.latest_start_ns = at.now_ns;
+        if is_surely_accepted {
+            if at.now_ns >= self.earliest_start_ns + TIMEOUT_MIN_NS {
+                self.may_take_over_until_ns = at.now_ns + SLACK_NS;
+            }
+            (self.earliest_start_ns, self.accepted) = (at.now_ns, Some(at.event));
+        }
+    }
+
+    /// The node sends a heartbeat.
+    pub(super) fn send(&mut self, at: &Moment, dest: &str, was_leader: bool) {
+        (self.earliest_start_ns, self.latest_start_ns) = (at.now_ns, at.now_ns);
+        for (name, sent_ns) in at.names.iter().zip(&mut self.sent_ns) {
+            if name == dest || !was_leader {
+                *sent_ns = at.now_ns;
+            }
+        }
+    }
+
+    pub(super) fn check_takeover(&self, at: &Moment) -> Result<(), RuleViolation> {
+        let waited_ns = at.now_ns - self.earliest_start_ns;
+        if !is_timed(at) || waited_ns >= TIMEOUT_MIN_NS || at.now_ns < self.may_take_over_until_ns {
+            return Ok(());
+        }
+        let ms = waited_ns / MILLISECOND_NS;
+        let since = at.language.choose(match self.accepted {
+            Some(_) => ["the leader's last heartbeat", "le dernier battement de cœur du leader"],
+            None => ["your start", "votre démarrage"],
+        });
+        Err(violation!(
+            at,
+            TIMEOUT,
+            "You took over only {ms} ms after {since}.",
+            "Vous avez pris le relais seulement {ms} ms après {since}."
+        )
+        .citing(self.accepted))
+    }
+
+    pub(super) fn check_leader(&self, at: &Moment) -> Result<(), RuleViolation> {
+        for (peer, sent_ns) in at.names.iter().zip(&self.sent_ns) {
+            if *peer != at.name && at.now_ns > sent_ns + HEARTBEAT_INTERVAL_MAX_NS {
+                return Err(violation!(
+                    at,
+                    HEARTBEAT,
+                    "You were the leader, but sent {peer} no heartbeat for more than half a second.",
+                    "Vous étiez le leader, mais n'avez envoyé aucun battement de cœur à {peer} pendant plus d'une \
+                     demi-seconde."
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn check_follower(&self, at: &Moment) -> Result<(), RuleViolation> {
+        if at.now_ns <= self.latest_start_ns + TIMEOUT_MAX_NS {
+            return Ok(());
+        }
+        Err(violation!(
+            at,
+            TIMEOUT,
+            "For more than 3 seconds, no heartbeat came that you could accept. You should have taken over, but you \
+             sent no heartbeat of your own.",
+            "Pendant plus de 3 secondes, aucun battement de cœur acceptable n'est arrivé. Vous auriez dû prendre le \
+             relais, mais vous n'en avez envoyé aucun vous-même."
+        )
+        .citing(self.accepted))
+    }
+}

@@ -1,0 +1,119 @@
+//! `failover`: clients read and write at every node. In the end, the nodes must agree and accept writes.
+//!
+//! A failover may lose confirmed writes, so nothing is demanded of the values on which the nodes agree.
+
+use kernel::Rng;
+use serde_json::{Value, json};
+use tester::{
+    action::{ActionKind, NodeAction},
+    explain::format_body,
+    history::Operation,
+    message::Message,
+    options::Options,
+    translate,
+    verdict::{Verdict, Violation},
+    workloads::{
+        CustomWorkload, Workload, WorkloadKind,
+        replies::{ReplyFields, reply},
+    },
+};
+
+use super::{DISAGREE, scenes::who_leads};
+use crate::shared::store::{
+    broken, check_final_requests,
+    cluster::{read, write},
+    timeout_ns,
+};
+
+pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
+    name: "failover",
+    create: |options| Ok(Box::new(Failover::new(options))),
+    invariants: None,
+    reply_fields: ReplyFields::Any,
+    has_refusals: true,
+});
+
+struct Failover {
+    options: Options,
+    /// For each node, the final requests of its first client, the next one last.
+    final_requests: Vec<Vec<Value>>,
+}
+
+/// True if the last action on this node has stopped it.
+fn stays_down(options: &Options, node: usize) -> bool {
+    let own = options
+        .actions
+        .iter()
+        .filter(|it| matches!(it.kind, ActionKind::Node(_, target) if target == node));
+    own.max_by_key(|action| action.at_ns).is_some_and(|last| {
+        matches!(last.kind, ActionKind::Node(NodeAction::Kill | NodeAction::Pause, _))
+    })
+}
+
+impl Failover {
+    fn new(options: &Options) -> Self {
+        let requests = |node| {
+            if stays_down(options, node) {
+                return Vec::new();
+            }
+            vec![write("last", json!(node)), read("b"), read("a"), who_leads()]
+        };
+        Self {
+            options: options.clone(),
+            final_requests: (0..options.node_count).map(requests).collect(),
+        }
+    }
+
+    fn find_disagreement(&self, history: &[Operation]) -> Option<Violation> {
+        let finals = || history.iter().enumerate().filter(|(_, it)| it.is_final);
+        let answer = |operation| {
+            reply(self.options.workload, operation)
+                .map(|it| [&it["epoch"], &it["leader"], &it["value"]])
+        };
+        finals().find_map(|(index, one)| {
+            let (other_index, other) =
+                finals().find(|(_, other)| other.request == one.request && answer(other) != answer(one))?;
+            let (request, one, other) = (format_body(&one.request), one.node, other.node);
+            let summary = translate!(
+                self.options.language,
+                "After ten quiet seconds, n{one} and n{other} give different answers to {request}.",
+                "Après dix secondes de calme, n{one} et n{other} répondent différemment à {request}."
+            );
+            Some(broken(&self.options, DISAGREE, summary, [index, other_index]))
+        })
+    }
+}
+
+impl Workload for Failover {
+    fn request(&mut self, number: u64, _client: usize, rng: &mut Rng) -> Value {
+        let key = if rng.ratio(1, 2) { "a" } else { "b" };
+        match rng.below(4) {
+            0 => who_leads(),
+            1 => read(key),
+            _ => write(key, json!(format!("v{number}"))),
+        }
+    }
+
+    /// A leader could not tell the copy of a forwarded write from a new one.
+    fn may_copy(&self, message: &Message) -> bool {
+        message.kind() != "write"
+    }
+
+    fn has_final_phase(&self) -> bool {
+        true
+    }
+
+    fn final_request(&mut self, client: usize) -> Option<Value> {
+        self.final_requests.get_mut(client)?.pop()
+    }
+
+    fn timeout_ns(&self) -> u64 {
+        timeout_ns(&self.options)
+    }
+
+    fn check(&self, history: &[Operation], _server_messages: u64) -> Verdict {
+        let violation = check_final_requests(&self.options, history)
+            .or_else(|| self.find_disagreement(history));
+        Verdict { violation, ..Verdict::default() }
+    }
+}
