@@ -140,18 +140,39 @@ impl Replica {
         if self.seen.iter().any(|seen| seen.state == *state) {
             return Err(self.lacks(at, self.reached, ""));
         }
+        Err(self.explain_change(at, state))
+    }
+
+    /// Says why a new state of the node does not follow from the one that it has reached.
+    fn explain_change(&self, at: &Moment, state: &State) -> RuleViolation {
         let Seen { state: before, event, .. } = &self.seen[self.reached];
-        let rule = if is_continued(before) { WRITE } else { NEXT_EPOCH };
-        let (values, before) = (show(&before.values.clone().into()), before.describe(at.language));
-        Err(violation!(
-            at,
-            rule,
-            "Before that, your state was to be {before}, with the values {values}. Neither a write nor a follower's \
-             takeover leads from there to this heartbeat.",
-            "Juste avant, votre état devait être {before}, avec les valeurs {values}. Ni une écriture ni la prise de \
-             relais d'un suiveur ne mène de là à ce battement de cœur."
-        )
-        .citing(*event))
+        let (State { epoch, leader, number, .. }, next) = (before, before.epoch + 1);
+        let (was_leader, values) = (*leader == at.name, show(&before.values.clone().into()));
+        let violation = if was_leader && state.epoch != *epoch {
+            violation!(
+                at,
+                NEXT_EPOCH,
+                "But you were already the leader of epoch {epoch}.",
+                "Or vous étiez déjà le leader de l'époque {epoch}."
+            )
+        } else if !was_leader && state.epoch != next {
+            violation!(
+                at,
+                NEXT_EPOCH,
+                "But {leader} led epoch {epoch}, so you could only take over with epoch {next}.",
+                "Or {leader} dirigeait l'époque {epoch} : vous ne pouviez prendre le relais qu'avec l'époque {next}."
+            )
+        } else {
+            violation!(
+                at,
+                if was_leader { WRITE } else { NEXT_EPOCH },
+                "Before that, `number` was {number} and `values` was {values}. Only a write changes them: it sets its \
+                 key, and adds 1 to `number`.",
+                "Juste avant, `number` valait {number} et `values` valait {values}. Seule une écriture les change : \
+                 elle modifie sa clé, et ajoute 1 à `number`."
+            )
+        };
+        violation.citing(*event)
     }
 
     fn send_heartbeat(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {

@@ -74,6 +74,7 @@ impl Cluster {
             self.wait(play, HEARTBEAT_MS)?;
             play.stage.send(leader, state.heartbeat());
         }
+        self.wait(play, 2)?;
         tell!(play, "Then {leader} fell silent.", "Puis {leader} s'est tu.");
         Ok(())
     }

@@ -47,7 +47,7 @@ impl Timers {
         self.latest_start_ns = at.now_ns;
         if is_surely_accepted {
             if at.now_ns >= self.earliest_start_ns + TIMEOUT_MIN_NS {
-                self.may_take_over_until_ns = at.now_ns + SLACK_NS;
+                self.may_take_over_until_ns = at.now_ns + SECOND_NS;
             }
             (self.earliest_start_ns, self.accepted) = (at.now_ns, Some(at.event));
         }
