@@ -120,7 +120,7 @@ fn clients(run: &Run<'_>) -> Step {
     expect_line(run, &mut ada, "Ada", &mixed)?;
 
     ada.reset();
-    run.sleep(GAP);
+    run.let_run(GAP)?;
     bo.expect("PING", "PONG")?;
     run.tcp("Cy", 0)?.expect("PING", "PONG")
 }
@@ -227,7 +227,7 @@ fn with_short_lease() -> Node {
 }
 
 fn send_in_pieces(run: &Run<'_>, client: &mut Tcp<'_>, pieces: &[&[u8]]) -> Step {
-    pieces.iter().try_for_each(|piece| client.send_bytes(piece).map(|()| run.sleep(GAP)))
+    pieces.iter().try_for_each(|piece| client.send_bytes(piece).and_then(|()| run.let_run(GAP)))
 }
 
 /// Fails for this reason if another line comes, or none.

@@ -1,4 +1,4 @@
-FROM node:24-slim-trixie
+FROM node:24-trixie-slim
 WORKDIR /app
 COPY package.json *.ts ./
 ENV HOST=0.0.0.0

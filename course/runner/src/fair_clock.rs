@@ -50,3 +50,18 @@ fn step(elapsed: Duration, computed: Duration, is_runnable: Option<bool>) -> Dur
         None => computed.clamp(elapsed / MARGIN, elapsed),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::{Duration, step};
+
+    #[test]
+    fn waiting_for_a_processor_does_not_count() {
+        let ms = Duration::from_millis;
+        assert_eq!(step(ms(100), ms(0), Some(false)), ms(100));
+        assert_eq!(step(ms(100), ms(10), Some(true)), ms(10));
+        assert_eq!(step(ms(100), ms(400), Some(true)), ms(100));
+        assert_eq!(step(ms(100), ms(0), None), ms(50));
+        assert_eq!(step(ms(60_000), ms(0), Some(false)), ms(300));
+    }
+}

@@ -363,7 +363,9 @@ impl<'a> Trial<'a> {
                 |it: &Operation| it.asked == node && it.ended.is_some() && it.result().is_none();
             (first..operations.len()).rfind(|index| has_failed(&operations[*index]))
         };
-        let evidence = (0..self.config.node_count()).filter_map(latest).collect();
+        // With the last success, the story also has the faults since then.
+        let success = operations[..first].iter().rposition(Operation::is_acknowledged_write);
+        let evidence = (0..self.config.node_count()).filter_map(latest).chain(success).collect();
         let summary = "The cluster does not serve, although nothing is broken.".to_owned();
         Stop::Violated(Violation { rule: "unavailable", summary, evidence, crash: None })
     }

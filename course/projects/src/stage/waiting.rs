@@ -64,6 +64,15 @@ impl Run<'_> {
         }
     }
 
+    /// Waits until the nodes have had this much time to run, which takes longer on a busy machine.
+    pub fn let_run(&self, time: Duration) -> Step {
+        let timeout = self.timeout_after(time);
+        while !self.has_expired(timeout)? {
+            thread::sleep(POLL_INTERVAL);
+        }
+        Ok(())
+    }
+
     /// The machine is too slow for a verdict.
     pub fn too_slow(&self) -> Stop {
         self.undecided(text!(
@@ -99,12 +108,9 @@ impl Run<'_> {
 
     /// A program that crashes closes its connections before it prints why.
     pub(super) fn wait_for_last_words(&self) {
-        if self.state().cluster.is_none() {
-            return;
-        }
-        let timeout = self.timeout_after(LAST_WORDS);
-        while matches!(self.has_expired(timeout), Ok(false)) {
-            thread::sleep(POLL_INTERVAL);
+        let has_cluster = self.state().cluster.is_some();
+        if has_cluster {
+            let _ = self.let_run(LAST_WORDS);
         }
     }
 

@@ -1,0 +1,124 @@
+//! What the check of any project tells about a beginner's slips, and about failures under load.
+
+use std::{fs, thread};
+
+use archipel_projects::{Check, Project, Server, StageResult, Verdict};
+use harness::Folder;
+use tester::language::{
+    CodeLanguage::{self, Python, TypeScript},
+    Language::{self, English, French},
+};
+
+const LISTEN: &str = "server = socket.create_server((HOST, PORT))";
+
+fn queue() -> &'static Project {
+    Project::named("queue-server").expect("the course has it")
+}
+
+/// The solution with one edit.
+fn edited(code: CodeLanguage, old: &str, new: &str) -> Server {
+    let mut files = queue().solution_files(code, English);
+    assert!(files[0].1.contains(old), "{old}");
+    files[0].1 = files[0].1.replace(old, new);
+    Server::from_files(&files, super::interpreter(code).as_deref()).expect("it is installed")
+}
+
+fn check(server: &Server, stage: &str, language: Language) -> StageResult {
+    let only = queue().stages.iter().position(|it| it.name == stage);
+    queue()
+        .check(&Check { server, partner: None, language, only, logs: None }, &mut |_| {})
+        .remove(0)
+}
+
+#[track_caller]
+fn assert_fails(result: &StageResult, texts: &[&str]) {
+    println!("{}\n", result.story);
+    assert_eq!(result.verdict, Verdict::Failed);
+    for text in texts {
+        assert!(result.story.contains(text), "{text}");
+    }
+}
+
+#[test]
+fn a_missing_package_is_named_and_the_log_cannot_control_the_terminal() {
+    let server = edited(Python, "import os", "print('\\x1b[2J')\nimport no_such_package");
+    let result = check(&server, "listen", French);
+    assert_fails(
+        &result,
+        &["Il importe `no_such_package`", "File \"main.py\", line 4", "\\u{1b}[2J"],
+    );
+    assert!(result.crash.unwrap().contains("ModuleNotFoundError"));
+}
+
+#[test]
+fn several_checks_run_at_once_in_a_folder_with_any_name() {
+    let parent = Folder::new("project");
+    let folder = parent.join("ma file {é} {old}");
+    fs::create_dir(&folder).unwrap();
+    fs::write(folder.join("main.py"), queue().file("solution.py").unwrap()).unwrap();
+    let server = Server::new(&["main.py".to_owned()], &folder).unwrap();
+    thread::scope(|scope| {
+        for _ in 0..3 {
+            scope.spawn(|| assert_eq!(check(&server, "tasks", English).story, ""));
+        }
+    });
+}
+
+#[test]
+#[cfg(unix)]
+fn a_kill_from_outside_is_no_verdict() {
+    let result = check(&edited(Python, LISTEN, "os.kill(os.getpid(), 9)"), "listen", English);
+    assert_eq!(result.verdict, Verdict::Undecided, "{}", result.story);
+}
+
+#[test]
+#[ignore = "waits for a timeout: the full level runs it"]
+fn a_server_that_never_answers_fails() {
+    let server = edited(Python, "return \"PONG\"", "time.sleep(3600)");
+    assert_fails(&check(&server, "listen", English), &["n1 has not answered", "Ada → n1  PING\\n"]);
+}
+
+#[test]
+#[ignore = "waits for a timeout, and needs the address ::1: the full level runs it"]
+fn listening_only_on_ipv6_is_explained() {
+    let server = edited(Python, "(HOST, PORT)", "('::1', PORT), family=socket.AF_INET6");
+    assert_fails(&check(&server, "listen", English), &["only on the IPv6 address"]);
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+#[ignore = "waits for a port: the full level runs it"]
+fn a_port_that_is_in_use_after_a_restart_is_explained() {
+    let server = edited(
+        Python,
+        LISTEN,
+        "server = socket.socket(); server.bind((HOST, PORT)); server.listen()",
+    );
+    assert_fails(&check(&server, "restart", English), &["set the option SO_REUSEADDR"]);
+}
+
+#[test]
+#[ignore = "needs Node: the full level runs it"]
+fn an_error_event_without_a_listener_is_explained() {
+    let server = edited(TypeScript, "on(\"error\"", "on(\"close\"");
+    assert_fails(
+        &check(&server, "clients", English),
+        &["listener for errors", "Ada crashes", "ECONNRESET"],
+    );
+}
+
+/// Only the trial has tasks whose texts begin with `task-`.
+#[test]
+#[ignore = "runs trials in real time: the full level runs it"]
+fn a_failure_under_load_is_told_in_french() {
+    for (after_restart, told) in [
+        ("apply('PUT task-0'); break", "prendre une tâche : a obtenu task-0"),
+        ("time.sleep(3600)", "n1 est relancé"),
+        ("raise ValueError", "n1 s'est arrêté tout seul"),
+    ] {
+        let new = format!(
+            "for task in tasks.values():\n    if 'task-' in task.text: {after_restart}\n{LISTEN}"
+        );
+        assert_fails(&check(&edited(Python, LISTEN, &new), "restart", French), &[told]);
+    }
+}
