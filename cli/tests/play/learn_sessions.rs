@@ -108,3 +108,19 @@ fn a_short_answer_may_be_a_sentence_that_says_nothing_wrong() {
         }
     }
 }
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn the_text_and_the_walkthrough_follow_the_chosen_language() {
+    let course = Course::start();
+    let mut browser = Browser::start();
+    let shown = "['save_vote', 'saveVote'].filter((name) => \
+                 [...document.querySelectorAll('.walk')].some((it) => it.innerText.includes(name))).join()";
+    course.open(&mut browser, "en/sessions/09.html#exercise");
+    wait_for_parts(&mut browser, "exercise");
+    assert_eq!(browser.evaluate(shown), "save_vote");
+    press(&mut browser, "TypeScript");
+    assert_eq!(browser.evaluate(shown), "saveVote");
+    course.open(&mut browser, "fr/consensus-labs/raft-vote.html");
+    browser.wait_for(&format!("{shown} === 'saveVote'"));
+}

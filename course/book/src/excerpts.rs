@@ -70,6 +70,9 @@ fn rules(names: &str, language: Language, pages: &BTreeMap<String, String>) -> O
         return Some(all);
     }
     let others = shown.iter().fold(all, |text, rule| text.replacen(*rule, "", 1));
+    // If all rules are shown, their heading has nothing below it.
+    let bare = others.trim_end().rsplit_once('\n').filter(|(_, last)| last.starts_with("#### "));
+    let others = bare.map_or(others.as_str(), |(rest, _)| rest);
     let [heading, summary] = [
         ["The rules for your lines", "Les règles que vos lignes doivent respecter"],
         [
@@ -79,7 +82,7 @@ fn rules(names: &str, language: Language, pages: &BTreeMap<String, String>) -> O
     ]
     .map(|text| language.choose(text));
     Some(format!(
-        "#### {heading}\n\n{}\n{FOLDED_RULES}<summary>{summary}</summary>\n\n{others}</details>\n",
+        "#### {heading}\n\n{}\n{FOLDED_RULES}<summary>{summary}</summary>\n\n{others}\n</details>\n",
         shown.concat()
     ))
 }
