@@ -12,6 +12,7 @@ const PAGES: &[(&str, &str)] = &[
     ("install", include_str!("../../docs/install.md")),
     ("learn", include_str!("../../docs/learn.md")),
     ("course-labs", include_str!("../../docs/course-labs.md")),
+    ("projects", include_str!("../../docs/projects.md")),
     ("labs-in-the-page", include_str!("../../docs/labs-in-the-page.md")),
     ("lab-debug", include_str!("../../docs/lab-debug.md")),
     ("lab", include_str!("../../docs/lab.md")),

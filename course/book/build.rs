@@ -18,8 +18,8 @@ const FOLDERS: [&str; 8] =
 /// The clients of the work queue. Those in Python and TypeScript become programs of the book.
 const QUEUE_EXAMPLES: &str = "../../examples/queue";
 
-/// Each lab has its pages in a folder of its own here.
-const LABS: &str = "../labs";
+/// Each lab and each project has its pages in a folder of its own in one of these.
+const LABS: [&str; 2] = ["../labs", "../projects"];
 const LAB_FILES: [&str; 3] = ["en.md", "fr.md", "walkthrough.toml"];
 
 /// The most lines of code that a page shows at once.
@@ -31,9 +31,11 @@ fn main() {
     println!("cargo::rerun-if-changed={QUEUE_EXAMPLES}");
     list(&root.join(QUEUE_EXAMPLES), &mut paths);
     paths.retain(|path| path.extension().is_some_and(|end| end == "py" || end == "ts"));
-    println!("cargo::rerun-if-changed={LABS}");
     let mut of_labs = Vec::new();
-    list(&root.join(LABS), &mut of_labs);
+    for folder in LABS {
+        println!("cargo::rerun-if-changed={folder}");
+        list(&root.join(folder), &mut of_labs);
+    }
     of_labs.retain(|path| LAB_FILES.iter().any(|name| path.ends_with(name)));
     paths.extend(of_labs);
     for folder in FOLDERS {

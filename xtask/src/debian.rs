@@ -91,6 +91,17 @@ pub(crate) fn unpack_newest(folder: &Path, package: &str) -> Result<(), String> 
     succeed(Command::new("dpkg-deb").arg("--extract").arg(file).arg(folder))
 }
 
+/// The same with the version of Debian 13.
+///
+/// # Errors
+/// If it cannot be downloaded.
+pub(crate) fn unpack_from_trixie(folder: &Path, package: &str) -> Result<(), String> {
+    // Without the suite, apt would choose a newer version that is installed.
+    let action = ["download", &format!("{package}/trixie")];
+    let file = download(folder, ("deb", "trixie"), &action, &format!("{package}_"))?;
+    succeed(Command::new("dpkg-deb").arg("--extract").arg(file).arg(folder))
+}
+
 /// Runs `apt-get` in `folder` with only one source, and returns the file whose name contains `name_part`.
 fn download(
     folder: &Path,

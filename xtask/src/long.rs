@@ -13,9 +13,10 @@ pub(crate) const FOREIGN: &str =
     "(test(/^(etcd|redis|beanstalkd|dht)::/) & package(archipel-tests) | package(archipel-bbolt))";
 pub(crate) const BROWSER: &str = "(test(/^play::/) & package(archipel))";
 pub(crate) const UPGRADE: &str = "test(a_new_version)";
+pub(crate) const PROJECTS: &str = "(package(archipel-projects) | test(/::lab_projects::/))";
 /// Tests that start no process.
 const MODELS: &str = "(test(/^(seeds|bugs|images|tables)::/) \
-                      | not package(/^archipel(-tests|-host-io|-bbolt|-book|-runner|-labs)?$/))";
+                      | not package(/^archipel(-tests|-host-io|-bbolt|-book|-runner|-labs|-projects)?$/))";
 const PAGES: &str = "test(/^deploy::/)";
 const COURSE: &str = "test(lab_check_accepts_every_solution)";
 const LAB_MUTANTS: &str = "test(each_mutant_is_rejected_or_listed)";
@@ -39,7 +40,8 @@ pub(crate) fn needs(root: &Path) -> Result<(), String> {
 /// If the tests cannot be built.
 pub(crate) fn real(root: &Path) -> Result<Command, String> {
     let filter = format!(
-        "not ({FOREIGN} | {BROWSER} | {UPGRADE} | {PAGES} | {COURSE} | {LAB_MUTANTS} | {MODELS} | {NOT_IN_CI})"
+        "not ({FOREIGN} | {BROWSER} | {UPGRADE} | {PAGES} | {COURSE} | {LAB_MUTANTS} | {PROJECTS} | {MODELS} \
+         | {NOT_IN_CI})"
     );
     let mut tests = nextest::command(root, Tests::Ignored, &filter, cores::waiting_tests())?;
     tests.env("ARCHIPEL_IRC_SEEDS", "3").env("ARCHIPEL_DISK_SEEDS", "1");

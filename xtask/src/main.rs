@@ -21,6 +21,7 @@ mod package;
 mod packages;
 mod picture;
 mod play;
+mod projects;
 mod protocol;
 mod python;
 mod release;

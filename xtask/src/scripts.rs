@@ -8,13 +8,13 @@ use std::{
     process::Command,
 };
 
-use crate::{conda, files, output_of, python, succeed::succeed};
+use crate::{conda, files, output_of, projects, python, succeed::succeed};
 
 const EXEMPT: &str = include_str!("../exempt-scripts.txt");
 /// Only files in this version of the list can be exempt. It has the scripts of 0e31c52c, in their present folders.
 const LONGEST_LIST: &str = "f955c01:xtask/exempt-scripts.txt";
 
-const FROM_PYPI: &[&str] = &["ruff==0.17.8", "mypy==2.5.0"];
+const FROM_PYPI: &[&str] = &["ruff==0.17.8", "mypy==2.5.0", projects::WEBSOCKETS];
 const FROM_CONDA_FORGE: &[&str] = &["biome=2.4.10", "typescript=5.9.3"];
 
 const PYTHON: &[&str] = &["py", "pyi"];
@@ -23,12 +23,13 @@ const JAVASCRIPT: &[&str] = &["js", "mjs", "cjs", "jsx", "ts", "mts", "cts", "ts
 const TSC_OPTIONS: &str = "--strict --noEmit --allowJs --checkJs --allowImportingTsExtensions --pretty false \
                            --target es2023 --module preserve --moduleDetection force";
 
-/// Installs the four programs if they are missing.
+/// Installs the four programs, and the types that the projects need, if they are missing.
 ///
 /// # Errors
 /// If one cannot be installed.
 pub(crate) fn needs(root: &Path) -> Result<(), String> {
     python::install(root, "python-checks", FROM_PYPI)?;
+    projects::unpack_node_modules(root)?;
     conda::install(root, "javascript-checks", FROM_CONDA_FORGE)
 }
 
@@ -75,11 +76,18 @@ fn check_files(root: &Path, folder: &Path, paths: &[&str]) -> Result<(), String>
     let (python, javascript) = (with_extension(PYTHON), with_extension(JAVASCRIPT));
     println!("{} files in Python, {} in TypeScript or JavaScript", python.len(), javascript.len());
     let checks = Checks { root, folder };
+    // Other scripts also run in browsers, where Node's types would be wrong.
+    let (servers, others): (Vec<&str>, Vec<&str>) = without_tests(&javascript)
+        .into_iter()
+        .partition(|path| path.starts_with("course/projects/"));
+    let types = projects::node_modules(root).join("@types");
+    let with_node = ["--skipLibCheck", "--types", "node", "--typeRoots", &types.to_string_lossy()];
     let results = [
         ("ruff", checks.ruff(&python)),
         ("mypy", checks.mypy(&without_tests(&python))),
         ("Biome", checks.biome(&javascript)),
-        ("tsc", checks.tsc(&without_tests(&javascript))),
+        ("tsc", checks.tsc(&others, &[])),
+        ("tsc with Node's types", checks.tsc(&servers, &with_node)),
     ];
     let failed: Vec<&str> =
         results.iter().filter(|(_, passed)| !passed).map(|(name, _)| *name).collect();
@@ -130,19 +138,20 @@ impl Checks<'_> {
     }
 
     /// tsc also checks what the files import, so its findings in exempt files are left out.
-    fn tsc(&self, paths: &[&str]) -> bool {
+    fn tsc(&self, paths: &[&str], options: &[&str]) -> bool {
         if paths.is_empty() {
             return true;
         }
         let mut tsc = self.command("javascript-checks", "tsc");
-        let output = match tsc.args(TSC_OPTIONS.split_whitespace()).args(paths).output() {
-            Ok(output) if output.status.success() => return true,
-            Ok(output) if !output.stdout.is_empty() => output.stdout,
-            failure => {
-                println!("tsc did not run: {failure:?}");
-                return false;
-            }
-        };
+        let output =
+            match tsc.args(TSC_OPTIONS.split_whitespace()).args(options).args(paths).output() {
+                Ok(output) if output.status.success() => return true,
+                Ok(output) if !output.stdout.is_empty() => output.stdout,
+                failure => {
+                    println!("tsc did not run: {failure:?}");
+                    return false;
+                }
+            };
         let is_exempt =
             |line: &str| EXEMPT.lines().any(|path| line.split('(').next() == Some(path));
         let output = String::from_utf8_lossy(&output);
@@ -205,6 +214,13 @@ mod tests {
         assert_eq!(check(&clean), Ok(()));
         let untyped = [("node.py", python), ("node.js", javascript)];
         assert_eq!(check(&untyped), Err("findings of mypy, tsc".to_owned()));
+        let server = |port| {
+            format!(
+                "import {{ WebSocketServer }} from \"ws\";\n\nnew WebSocketServer({{ port: {port} }});\n"
+            )
+        };
+        assert_eq!(check(&[("course/projects/a.ts", &server("Number(process.env.PORT)"))]), Ok(()));
+        assert!(check(&[("course/projects/a.ts", &server("process.env.PORT"))]).is_err());
         let careless = [("tests/node.py", "import os\n"), ("node.test.js", "debugger;\n")];
         assert_eq!(check(&careless), Err("findings of ruff, Biome".to_owned()));
     }

@@ -6,7 +6,7 @@ use harness::{CommandResult, Folder, Process, archipel, foreign, run, run_within
 use serde_json::{Value, json};
 
 /// Ends a whole check that hangs.
-const CHECK_TIMEOUT: Duration = Duration::from_secs(600);
+pub(super) const CHECK_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// A learner with a folder and a progress of their own.
 pub(super) struct Learner(pub(super) Folder);
@@ -16,7 +16,7 @@ impl Learner {
         Self(Folder::new("learner"))
     }
 
-    fn command(&self, folder: &str, line: &str) -> std::process::Command {
+    pub(super) fn command(&self, folder: &str, line: &str) -> std::process::Command {
         let mut command = archipel();
         command.current_dir(self.0.join(folder)).env("XDG_STATE_HOME", self.0.join("state"));
         command.env("LC_ALL", "C.UTF-8").args(line.split(' '));

@@ -40,7 +40,7 @@ print("exit", os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]), "cooked", is_coo
 "#;
 
 /// The output of `archipel` in a terminal. A step with `<` types a line without waiting for raw mode.
-fn in_terminal(learner: &Learner, folder: &str, line: &str, steps: &[&str]) -> String {
+pub(super) fn in_terminal(learner: &Learner, folder: &str, line: &str, steps: &[&str]) -> String {
     let mut terminal = command("python3");
     terminal.args(["-c", IN_TERMINAL]).args(steps).args(["--", env!("CARGO_BIN_EXE_archipel")]);
     terminal.args(line.split(' ')).current_dir(learner.0.join(folder));

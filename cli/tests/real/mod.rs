@@ -27,6 +27,7 @@ mod lab_grading;
 mod lab_loop;
 mod lab_machine;
 mod lab_maelstrom;
+mod lab_projects;
 mod lab_scenes;
 mod lab_serve;
 mod lab_setup;

@@ -8,7 +8,7 @@ use crate::{
     Answers, Choice, Exercise, Language, Question, Task, Translated, choices, code, diagrams,
     exercises, figures, file, glossary, lab_inserts, load,
     markdown::{escape, keep_punctuation, render_inline},
-    questions, sessions, walkthroughs, windows,
+    project_inserts, questions, sessions, walkthroughs, windows,
 };
 
 /// The controls of a cluster in which the reader causes faults.
@@ -32,6 +32,7 @@ pub fn expand(page: &str, language: Language, up: &str) -> Result<String, String
             }
             None => {
                 is_code ^= line.starts_with("```");
+                expanded.extend(project_inserts::stage_anchor(line, language));
                 let is_french_text = language == Language::French && !is_code;
                 let text = if is_french_text {
                     keep_punctuation(line).into()
@@ -70,6 +71,9 @@ fn expand_insert(insert: &str, language: Language, up: &str) -> Result<String, S
             })
         }
         "walkthrough" => expand(&walkthroughs::markdown(name, language)?, language, up),
+        "project" | "project-file" | "project-solution" => {
+            project_inserts::expand(kind, name, language)
+        }
         "program" => code::program(name, language, up),
         "question" | "review" => {
             let question = questions().iter().find(|question| question.id == name);

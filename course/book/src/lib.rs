@@ -24,6 +24,7 @@ mod load;
 mod markdown;
 mod navigation;
 mod pages;
+mod project_inserts;
 mod questions;
 mod run;
 #[cfg(test)]
@@ -54,6 +55,7 @@ pub use glossary::{Term, terms};
 pub use inserts::expand;
 pub use load::Load;
 pub use pages::labs_of_chapter;
+pub use project_inserts::{project_as_markdown, project_page, projects_of_chapter, stage_tick};
 pub use questions::{Answers, Choice, Question, questions};
 pub use run::{Leader, RunReading, SimulatedRun};
 pub use sessions::{Session, SessionPart, sessions};

@@ -13,7 +13,7 @@ use crate::{
     Chapter, Contents, Language, Part, Session, SessionPart,
     markdown::{escape, insert_of},
     pages::PAGES,
-    sessions,
+    project_inserts, sessions,
 };
 
 /// The links of one page.
@@ -38,7 +38,7 @@ fn questions_in(text: &str) -> String {
 /// The labs that a text asks the reader to pass. A first attempt, as in `{{#lab agree 9}}`, is meant to fail.
 fn labs_in(text: &str) -> Vec<&str> {
     let inserts = text.lines().filter_map(insert_of);
-    let labs = inserts.filter(|(kind, _)| ["lab", "solution"].contains(kind));
+    let labs = inserts.filter(|(kind, _)| ["lab", "solution", "project"].contains(kind));
     let names = labs.map(|(_, name)| name.trim_end_matches(" short"));
     names.filter(|name| !name.contains(' ')).collect::<BTreeSet<_>>().into_iter().collect()
 }
@@ -82,7 +82,7 @@ impl Navigation<'_> {
         escape(&format!("{}{}", self.home, page.html_path()))
     }
 
-    /// The table of contents. It has each page once: below its session, or else in its chapter.
+    /// The table of contents. It has each page once: below its session, or else in its chapter. A project ends its part.
     pub(crate) fn contents(&self) -> String {
         self.contents.parts.iter().map(|part| self.part_of_book(part)).collect()
     }
@@ -92,8 +92,14 @@ impl Navigation<'_> {
             Session::at(&chapter.path).or_else(|| Session::listing(&chapter.path)).is_none()
         };
         let chapters = part.chapters.iter().filter(is_unlisted).map(|it| self.chapter(it));
-        let items: String =
-            Session::of(part).map(|session| self.session(session)).chain(chapters).collect();
+        let pages = part.chapters.iter().flat_map(|chapter| &chapter.pages);
+        let projects =
+            pages.filter(|page| project_inserts::is_page(&page.path)).map(|page| self.item(page));
+        let items: String = Session::of(part)
+            .map(|session| self.session(session))
+            .chain(chapters)
+            .chain(projects)
+            .collect();
         match part.title.as_str() {
             "" => format!("<ol>{items}</ol>\n"),
             title => format!("<h2>{}</h2><ol>{items}</ol>\n", escape(title)),
@@ -104,7 +110,11 @@ impl Navigation<'_> {
         if chapter.pages.is_empty() {
             return self.item(chapter);
         }
-        let pages = || std::iter::once(chapter).chain(&chapter.pages);
+        let pages = || {
+            std::iter::once(chapter)
+                .chain(&chapter.pages)
+                .filter(|it| !project_inserts::is_page(&it.path))
+        };
         let items: String = pages().map(|page| self.item(page)).collect();
         let is_open = pages().any(|page| page.path == self.current.path);
         format!("<li>{}</li>", fold(&escape(&chapter.title), &format!("<ol>{items}</ol>"), is_open))

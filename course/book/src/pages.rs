@@ -3,17 +3,20 @@
 //! | source | page |
 //! |---|---|
 //! | `course/labs/NAME/en.md` | `en/CHAPTER/NAME.md`, with the lab's number in its title |
+//! | `course/projects/NAME/en.md` | `en/CHAPTER/NAME.md` |
 //! | a link to or from such a file | a link between the addresses |
 //! | `{{number NAME}}`, `{{count}}` | the number of that lab, and of all labs |
 //! | `{{#labs CHAPTER}}` | the rows of a chapter's table, and in `SUMMARY.md` its entries |
+//! | `{{#projects CHAPTER}}` | in `SUMMARY.md`, the entries of its projects |
 //! | `{{#lesson ...}}`, `{{#rules LAB}}` | sections of other pages: see `excerpts` |
 
 use std::{collections::BTreeMap, sync::LazyLock};
 
 use labs::{Lab, Listing, fill_numbers, labs};
+use projects::Project;
 use tester::translate;
 
-use crate::{Language, excerpts, files};
+use crate::{Language, excerpts, files, project_inserts, projects_of_chapter};
 
 /// The texts by their names, such as `en/queue-labs/echo.md`.
 pub(crate) static PAGES: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
@@ -44,6 +47,12 @@ impl<'a> Source<'a> {
     fn of(path: &'a str) -> Option<Self> {
         let stem = path.strip_suffix(".md")?;
         let language = |tag| Language::ALL.into_iter().find(|language| language.tag() == tag);
+        if let Some((name, tag)) =
+            stem.strip_prefix("../projects/").and_then(|it| it.split_once('/'))
+        {
+            let address = project_inserts::path(Project::named(name)?);
+            return Some(Self { path, language: language(tag)?, address, lab: None });
+        }
         let Some(in_labs) = stem.strip_prefix("../labs/") else {
             let (tag, address) = path.split_once('/')?;
             return Some(Self {
@@ -62,6 +71,15 @@ impl<'a> Source<'a> {
     fn complete(&self, text: &str) -> String {
         let mut page = String::with_capacity(text.len());
         for (index, line) in fill_numbers(text).lines().enumerate() {
+            if let Some((chapter, _)) =
+                line.split_once("{{#projects ").and_then(|(_, rest)| rest.split_once("}}"))
+            {
+                page.extend(
+                    projects_of_chapter(chapter, self.language)
+                        .map(|(path, title)| format!("  - [{title}]({path})\n")),
+                );
+                continue;
+            }
             let insert = line.split_once("{{#labs ").and_then(|(_, rest)| rest.split_once("}}"));
             match (insert, self.lab.filter(|_| index == 0)) {
                 (Some((chapter, _)), _) => page.extend(self.list_labs(chapter)),
@@ -91,7 +109,8 @@ impl<'a> Source<'a> {
         for part in parts {
             let (link, rest) = part.split_at(part.find([')', '#']).unwrap_or(0));
             let path = resolve(self.path, link);
-            let target = Source::of(&path).filter(|target| self.lab.or(target.lab).is_some());
+            let leaves_book = self.path.starts_with("../") || path.starts_with("../");
+            let target = Source::of(&path).filter(|_| leaves_book);
             let link =
                 target.map_or_else(|| link.to_owned(), |it| relative(&self.address, &it.address));
             changed += &format!("]({link}{rest}");

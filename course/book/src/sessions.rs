@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 use labs::{Lab, Version};
 use tester::translate;
 
-use crate::{Contents, Language, Part, file, files, markdown::insert_of};
+use crate::{Contents, Language, Part, file, files, markdown::insert_of, project_inserts};
 
 /// One of the seven parts that every session has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -148,7 +148,11 @@ fn further_of(source: &str) -> Vec<String> {
         names.iter().any(|name| *name == address || address.split('/').next() == Some(name))
     };
     let contents = Contents::of(Language::English);
-    contents.pages().map(|page| page.path.clone()).filter(is_named).collect()
+    contents
+        .pages()
+        .map(|page| page.path.clone())
+        .filter(|path| is_named(path) && !project_inserts::is_page(path))
+        .collect()
 }
 
 /// Reads the arguments of `{{#lab NAME}}` or `{{#lab NAME short}}`.

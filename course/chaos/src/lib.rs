@@ -35,6 +35,7 @@ pub use config::{ClusterConfig, Config, ConfigError, EXAMPLE, NodeConfig, node_n
 pub use recorder::{Operation, Outcome};
 pub use report::{Fault, FaultKind, ScenarioReport, StoryLine, Verdict, Violation};
 pub use scenarios::Scenario;
+pub use template::split_words;
 pub use workloads::CHECKER_LIMITS;
 
 use kernel::Rng;

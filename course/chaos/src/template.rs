@@ -35,7 +35,8 @@ pub(crate) fn fill(
 
 /// Divides a command at spaces outside quotes. A backslash is an ordinary character, as in the paths of Windows.
 /// Returns `None` if a quote is not closed.
-pub(crate) fn split_words(command: &str) -> Option<Vec<String>> {
+#[must_use]
+pub fn split_words(command: &str) -> Option<Vec<String>> {
     let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None);
     for character in command.replace("\\\n", " ").chars() {
         match (quote, character) {

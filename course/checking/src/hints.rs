@@ -1,15 +1,17 @@
-//! [`Hints`]: the next hint for the rule that the last check has found broken, or for the lab's task.
+//! [`Hints`]: the next hint for the rule that the last check has found broken, or for the lab's task. A project has
+//! hints for each stage.
 
 use std::num::NonZero;
 
 use folder::{LearnerFolder, definition::progress_key};
 use labs::Lab;
+use projects::Project;
 use tester::{
     language::{Language, Translated},
     translate,
 };
 
-use crate::ProgressFile;
+use crate::{ProgressFile, find_stage};
 
 /// The hints of a lab. Each function notes that its hint was shown.
 #[derive(Debug)]
@@ -63,13 +65,7 @@ impl Hints {
         number: Option<NonZero<usize>>,
         count: usize,
     ) -> Option<usize> {
-        let key = progress_key(self.lab);
-        let seen = self.progress.load().hints_seen(&key, rule);
-        let number = number.or_else(|| NonZero::new((seen + 1).min(count)))?.get();
-        if number == seen + 1 && number <= count {
-            self.progress.update(|progress| progress.set_hints_seen(&key, rule, number));
-        }
-        (number <= count).then_some(number)
+        self.progress.choose_hint(&progress_key(self.lab), rule, number, count)
     }
 
     /// The hint for a rule with this number, or the next one.
@@ -135,4 +131,52 @@ impl Hints {
             "{text}\n\nC'était le dernier indice. `archipel lab solution{argument}` montre notre solution."
         ))
     }
+}
+
+/// The hint with this number, or the next one, for a stage of a project. By default, that is the stage at which the
+/// last check has stopped.
+///
+/// # Errors
+/// If there is no such stage or hint.
+pub fn stage_hint(
+    project: &Project,
+    stage: Option<&str>,
+    number: Option<NonZero<usize>>,
+    language: Language,
+    progress: &ProgressFile,
+) -> Result<String, String> {
+    let name = &project.name;
+    let named = stage.map(|stage| find_stage(project, stage, language)).transpose()?;
+    let Some(index) = named.or_else(|| progress.load().current_stage(project)) else {
+        return Ok(translate!(
+            language,
+            "You have passed all stages. `archipel lab hint {name} --stage 1` shows a hint for the first one.",
+            "Vous avez réussi toutes les étapes. `archipel lab hint {name} --stage 1` donne un indice pour la première."
+        ));
+    };
+    let (stage, place) = (&project.stages[index], index + 1);
+    let count = stage.hints.len();
+    let number = progress.choose_hint(name, Some(&stage.name), number, count).ok_or_else(|| {
+        translate!(
+            language,
+            "Stage {place} has {count} hints.",
+            "L'étape {place} a {count} indices."
+        )
+    })?;
+    let hint = stage.hints[number - 1].get(language);
+    let text = translate!(
+        language,
+        "Hint {number} of {count} for stage {place}: {hint}",
+        "Indice {number} sur {count} pour l'étape {place} : {hint}"
+    );
+    if number < count {
+        return Ok(text);
+    }
+    Ok(translate!(
+        language,
+        "{text}\n\nThat was the last hint for this stage. `archipel lab solution {name}` shows our solution of all \
+         stages.",
+        "{text}\n\nC'était le dernier indice de cette étape. `archipel lab solution {name}` montre notre solution de \
+         toutes les étapes."
+    ))
 }

@@ -3,6 +3,7 @@
 //! ```text
 //!   LearnerFolder, Plan ─▶ Check ─▶ Grade ─▶ CheckResult      check, result
 //!                            └─▶ Search                       seeds side by side; a failure repeated and shrunk
+//!   LearnerFolder, Project ─▶ ProjectCheck ─▶ CheckResult     project_check: stages, with real sockets
 //!   Grade ─▶ ProgressFile ─▶ Hints                            progress, hints
 //!   a lab's own folder ─▶ verify                              its solutions, starters and wrong solutions
 //! ```
@@ -12,17 +13,19 @@ mod check;
 mod hints;
 mod machine_failure;
 mod progress;
+mod project_check;
 mod result;
 mod search;
 mod verification;
 
 pub use check::{Check, choose_part};
-pub use hints::Hints;
+pub use hints::{Hints, stage_hint};
 pub use machine_failure::check_scene;
 pub use progress::{CourseProgress, ProgressFile};
+pub use project_check::{ProjectCheck, ProjectOutcome, find_stage, package_advice};
 pub use result::{CheckResult, FirstFailure, RunCounts, SceneCounts};
 pub use search::{Outcome, Repetition, Runner, Search, Setup};
-pub use verification::{Finding, Verification};
+pub use verification::{Finding, ProjectVerification, Verification};
 
 /// What a check is doing, for a progress line.
 #[derive(Clone, Copy, Debug)]

@@ -1,15 +1,17 @@
-//! [`CourseProgress`]: the labs and exercises that this user has solved in a terminal, and the hints that were shown.
+//! [`CourseProgress`]: the labs, projects and exercises that this user has solved, and the hints that were shown.
 //!
 //! It is the file `archipel/course.json` below `XDG_STATE_HOME`, or else below `~/.local/state`, which on Windows is
 //! `%LOCALAPPDATA%`. Losing it loses no work.
 
-use std::{fs, io, path::PathBuf, process};
+use std::{fs, io, num::NonZero, path::PathBuf, process};
 
 use folder::definition::progress_key;
 use labs::Grade;
+use projects::Project;
 use serde_json::{Map, Value, json};
 
 /// For the name of each lab and exercise: `solved`, the broken `rule`, and the number of `hints` and `hints:RULE`.
+/// A project has its current stage as `rule`, the most `stages` that have passed, and what a folder has `reached`.
 #[derive(Debug, Default)]
 pub struct CourseProgress(Map<String, Value>);
 
@@ -55,6 +57,22 @@ impl ProgressFile {
         }
     }
 
+    /// The number of the hint to show, if there is such a hint among `count`. It notes that the hint was shown.
+    pub(crate) fn choose_hint(
+        &self,
+        key: &str,
+        rule: Option<&str>,
+        number: Option<NonZero<usize>>,
+        count: usize,
+    ) -> Option<usize> {
+        let seen = self.load().hints_seen(key, rule);
+        let number = number.or_else(|| NonZero::new((seen + 1).min(count)))?.get();
+        if number == seen + 1 && number <= count {
+            self.update(|progress| progress.set_hints_seen(key, rule, number));
+        }
+        (number <= count).then_some(number)
+    }
+
     /// Stores the rule that a check has found broken, and whether it has solved the lab.
     pub fn record(&self, grade: &Grade) {
         let (key, rule) = (progress_key(grade.plan.lab), grade.first_failure().map(|it| it.rule));
@@ -80,6 +98,65 @@ impl CourseProgress {
     #[must_use]
     pub fn broken_rule(&self, name: &str) -> Option<&str> {
         self.0.get(name)?["rule"].as_str()
+    }
+
+    /// The largest number of stages that a whole check of the project has passed.
+    #[must_use]
+    pub fn stages_passed(&self, project: &Project) -> usize {
+        let count = self.0.get(&project.name).and_then(|entry| entry["stages"].as_u64());
+        count.and_then(|count| usize::try_from(count).ok()).unwrap_or(0).min(project.stages.len())
+    }
+
+    /// The index of the stage that the learner works on; `None` after the last one.
+    #[must_use]
+    pub fn current_stage(&self, project: &Project) -> Option<usize> {
+        let failed = self.broken_rule(&project.name);
+        let failed = project.stages.iter().position(|stage| Some(stage.name.as_str()) == failed);
+        failed.or_else(|| {
+            Some(self.stages_passed(project)).filter(|next| *next < project.stages.len())
+        })
+    }
+
+    /// The names under which the book ticks the projects and their stages.
+    #[must_use]
+    pub fn project_ticks(&self) -> Vec<String> {
+        let of_project = |project: &'static Project| {
+            let stages = project.stages[..self.stages_passed(project)].iter();
+            let solved = self.is_solved(&project.name).then(|| project.name.clone());
+            stages.map(move |stage| book::stage_tick(project, stage)).chain(solved)
+        };
+        projects::projects().iter().flat_map(of_project).collect()
+    }
+
+    /// Notes that a whole check of a folder has passed so many stages. Returns true if the folder has never got
+    /// further, and its files have the `version` with which it first got so far.
+    pub(crate) fn reach(
+        &mut self,
+        project: &Project,
+        passed: usize,
+        folder: &str,
+        version: u64,
+    ) -> bool {
+        let name = &project.name;
+        self.set(name, "stages", passed.max(self.stages_passed(project)).into());
+        if passed == project.stages.len() {
+            self.set_solved(name);
+        }
+        let now = json!({ "folder": folder, "stages": passed, "version": version });
+        let before = &self.0[name]["reached"];
+        if before["folder"] != folder || before["stages"].as_u64() < now["stages"].as_u64() {
+            self.set(name, "reached", now.clone());
+        }
+        self.0[name]["reached"] == now
+    }
+
+    /// Notes the stage that the next hint is for.
+    pub(crate) fn set_current_stage(&mut self, project: &Project, index: usize) {
+        self.set(
+            &project.name,
+            "rule",
+            project.stages.get(index).map(|it| it.name.as_str()).into(),
+        );
     }
 
     /// The number of hints that were shown for a rule, or for the task.

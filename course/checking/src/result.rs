@@ -15,7 +15,7 @@ use tester::{
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct CheckResult {
-    /// The name of the lab.
+    /// The name of the lab or the project.
     pub lab: String,
     /// True if everything has passed.
     pub passed: bool,
@@ -23,6 +23,9 @@ pub struct CheckResult {
     pub scenes: SceneCounts,
     /// The random runs.
     pub runs: RunCounts,
+    /// The stages of a project, which has neither scenes nor runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stages: Option<SceneCounts>,
     /// Why the checker could not decide.
     pub undecided: Option<String>,
     /// The first failure.
@@ -31,7 +34,7 @@ pub struct CheckResult {
     pub environment_error: Option<String>,
 }
 
-/// The scenes of a check. Those that have neither passed nor failed were not played.
+/// The scenes or the stages of a check. Those that have neither passed nor failed were not played.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub struct SceneCounts {
     /// The number that have passed.
@@ -54,7 +57,7 @@ pub struct RunCounts {
 /// The first failure of a check.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub struct FirstFailure {
-    /// The name of the rule, or the kind of misbehaviour.
+    /// The name of the rule or of the stage, or the kind of misbehaviour.
     pub rule: String,
     /// Its scene, if it has happened in one.
     pub scene: Option<String>,
@@ -69,6 +72,12 @@ pub struct FirstFailure {
 }
 
 impl CheckResult {
+    /// The stages of a project, or the scenes of a lab.
+    #[must_use]
+    pub fn counts(&self) -> &SceneCounts {
+        self.stages.as_ref().unwrap_or(&self.scenes)
+    }
+
     /// The result of a check that has ended. `command` repeats its first failure.
     #[must_use]
     pub fn new(program: &Program, grade: &Grade, command: String) -> Self {
@@ -79,6 +88,7 @@ impl CheckResult {
             passed: grade.verdict() == Verdict::Passed,
             scenes: SceneCounts { passed: grade.scenes_passed(), total: plan.scenes.len(), failed },
             runs: RunCounts { passed: grade.seeds_passed, total: plan.seed_count() },
+            stages: None,
             undecided: grade.undecided().map(str::to_owned),
             failure: grade.first_failure().map(|failure| FirstFailure {
                 rule: failure.rule.to_owned(),

@@ -1,5 +1,5 @@
 //! [`Verification`]: the check of the folder that defines a lab. Its correct programs must pass, and its starters and
-//! wrong solutions must fail as the folder says.
+//! wrong solutions must fail as the folder says. [`ProjectVerification`] is the same for a project.
 
 use std::{num::NonZero, path::Path};
 
@@ -8,9 +8,10 @@ use labs::{
     CodeLanguage, Failure, Grade, Lab, MANIFEST, Mistake, Page, Plan, StarterFailure, Verdict,
     Version,
 };
+use projects::{Case, Project};
 use tester::{language::Language, translate};
 
-use crate::{Check, OnStatus};
+use crate::{Check, OnStatus, Status};
 
 /// The language of the solution to which the patches of a lab apply.
 const PATCHED: CodeLanguage = CodeLanguage::Python;
@@ -58,26 +59,13 @@ impl Verification {
         let plan = Plan::whole(lab, language)
             .with_seeds(seeds.map_or(lab.seeds, |count| count.get().into()));
         let plan = Plan { stops_at_first_failure: true, ..plan };
-        let mut all = Self { plan, notices: Vec::new(), programs: Vec::new() };
-        let (mut usable, mut first_error) = (Vec::new(), None);
-        for code_language in lab.code_languages() {
-            if let Err(error) = Sources::new(code_language, String::new()).load(language) {
-                let (name, reason) = (code_language.name(), &error.message);
-                all.notices.push(translate!(
-                    language,
-                    "{name} is not checked. {reason}",
-                    "{name} n'est pas vérifié. {reason}"
-                ));
-                first_error.get_or_insert(error);
-            } else {
-                all.add_solution_and_starter(code_language);
-                usable.push(code_language);
-            }
-        }
+        let (usable, notices) = usable_languages(lab.code_languages(), language)?;
+        let mut all = Self { plan, notices, programs: Vec::new() };
+        usable.iter().for_each(|code_language| all.add_solution_and_starter(*code_language));
         for (patch, expected) in wrong.chain(correct).filter(|_| usable.contains(&PATCHED)) {
             all.programs.push((patch.name, Sources::new(PATCHED, patch.program), expected));
         }
-        first_error.filter(|_| usable.is_empty()).map_or(Ok(all), Err)
+        Ok(all)
     }
 
     fn add_solution_and_starter(&mut self, code_language: CodeLanguage) {
@@ -116,6 +104,67 @@ impl Verification {
             })
         })
     }
+}
+
+/// The programs of a project's folder. Its stages are those that this program was built with.
+#[derive(Debug)]
+pub struct ProjectVerification {
+    /// The project, as its folder has it.
+    pub project: Project,
+    /// Which languages are not checked, because their interpreter is missing.
+    pub notices: Vec<String>,
+    cases: Vec<Case>,
+    language: Language,
+}
+
+impl ProjectVerification {
+    /// Reads the project in a folder.
+    ///
+    /// # Errors
+    /// If one of its files is wrong, or neither language can run.
+    pub fn new(path: &Path, language: Language) -> CourseResult<Self> {
+        let project = Project::read(path)?;
+        let (usable, notices) = usable_languages(CodeLanguage::ALL.into_iter(), language)?;
+        let cases =
+            project.cases()?.into_iter().filter(|case| usable.contains(&case.code)).collect();
+        Ok(Self { project, notices, cases, language })
+    }
+
+    /// Checks the programs, one for each item.
+    pub fn run(&self, on_status: OnStatus<'_>) -> impl Iterator<Item = CourseResult<Finding>> {
+        self.cases.iter().enumerate().map(move |(index, case)| {
+            on_status(Status::Count(
+                index,
+                self.cases.len(),
+                self.language.choose(["programs", "programmes"]),
+            ));
+            let fault = self.project.verify(case, None, self.language).err();
+            on_status(Status::Idle);
+            Ok(Finding { summary: case.name.clone(), fault })
+        })
+    }
+}
+
+/// The languages whose interpreter is installed, and a notice for each other one. Fails if there is none.
+fn usable_languages(
+    offered: impl Iterator<Item = CodeLanguage>,
+    language: Language,
+) -> CourseResult<(Vec<CodeLanguage>, Vec<String>)> {
+    let (mut usable, mut notices, mut first_error) = (Vec::new(), Vec::new(), None);
+    for code_language in offered {
+        if let Err(error) = Sources::new(code_language, String::new()).load(language) {
+            let (name, reason) = (code_language.name(), &error.message);
+            notices.push(translate!(
+                language,
+                "{name} is not checked. {reason}",
+                "{name} n'est pas vérifié. {reason}"
+            ));
+            first_error.get_or_insert(error);
+        } else {
+            usable.push(code_language);
+        }
+    }
+    first_error.filter(|_| usable.is_empty()).map_or(Ok((usable, notices)), Err)
 }
 
 fn check_pages(lab: &Lab, language: Language) -> Result<(), String> {

@@ -3,7 +3,7 @@
 //!
 //! | action | fields | response |
 //! |---|---|---|
-//! | `progress` | | the labs that are `solved` |
+//! | `progress` | | the labs, projects and stages that are `solved` |
 //! | `solved` | `lab`, whose check has passed in the page | |
 //! | `read` | `lab`, `language`, `lang`, and perhaps `short` | the program's `text`, `version` and `place` |
 //! | `modules` | the same | the text of each other file, by its path |
@@ -103,7 +103,8 @@ impl Machine {
             "progress" => {
                 let progress = self.progress.load();
                 let solved = labs().filter(|lab| progress.is_solved(&progress_key(lab)));
-                json!({ "solved": solved.map(|lab| lab.name.as_str()).collect::<Value>() })
+                let names = solved.map(|lab| lab.name.clone()).chain(progress.project_ticks());
+                json!({ "solved": names.collect::<Value>() })
             }
             "solved" => {
                 let lab = Lab::named(text("lab")?).ok_or("there is no such lab")?;

@@ -10,6 +10,16 @@ use tester::{language::Language, translate};
 
 use crate::{CourseError, CourseResult, LearnerFolder, Reader, Sources, text::decode};
 
+/// The learner's folders beside `target`, and the current folder if it is one.
+pub(crate) fn folders_near(target: &Path) -> impl Iterator<Item = LearnerFolder> {
+    let parent = target.parent().filter(|parent| !parent.as_os_str().is_empty());
+    let entries = folder_listing::read_dir(parent.unwrap_or_else(|| Path::new(".")));
+    let beside = entries.into_iter().flatten().flatten();
+    let paths =
+        beside.map(move |entry| target.with_file_name(entry.file_name())).chain([".".into()]);
+    paths.map(LearnerFolder::new).filter(LearnerFolder::has_lab_file)
+}
+
 /// A learner's program for an earlier lab.
 #[derive(Debug)]
 pub struct Earlier {
@@ -56,12 +66,7 @@ impl Earlier {
     /// several, it is the one that was saved last.
     #[must_use]
     pub fn near(target: &Path, lab: &Lab, code_language: CodeLanguage) -> Option<Self> {
-        let parent = target.parent().filter(|parent| !parent.as_os_str().is_empty());
-        let entries = folder_listing::read_dir(parent.unwrap_or_else(|| Path::new(".")));
-        let beside = entries.into_iter().flatten().flatten();
-        let paths =
-            beside.map(|entry| target.with_file_name(entry.file_name())).chain([".".into()]);
-        let folders = paths.map(LearnerFolder::new).filter(LearnerFolder::has_lab_file);
+        let folders = folders_near(target);
         let programs = folders.filter_map(|folder| Self::of(&folder, lab, Language::English).ok());
         let saved_at = |file: &Path| fs::metadata(file).and_then(|file| file.modified()).ok();
         programs

@@ -7,6 +7,7 @@ use std::{
 };
 
 use labs::{Lab, LabFolder, MANIFEST};
+use projects::Project;
 use tester::{language::Language, translate};
 
 use crate::{CourseError, CourseResult};
@@ -23,14 +24,46 @@ pub fn find(name: &str, start: &Path, language: Language) -> CourseResult<&'stat
     if name.contains(['/', '\\']) || is_lab(&path) || name == "." {
         return read(&read_files(&path, language)?);
     }
+    if let Some(project) = Project::named(name) {
+        return Err(only_for_labs(project, language));
+    }
+    let projects =
+        projects::projects().iter().map(|it| it.name.as_str()).collect::<Vec<_>>().join(", ");
     let names = labs::labs().map(|lab| lab.name.as_str()).collect::<Vec<_>>().join(", ");
     Err(CourseError::from(translate!(
         language,
-        "No lab is called `{name}`. The labs are {names}. A teacher's lab is named by the path of its folder, which \
-         has a {MANIFEST}.",
-        "Aucun TP ne s'appelle `{name}`. Les TP sont {names}. Le TP d'un enseignant se désigne par le chemin de son \
-         dossier, qui contient un {MANIFEST}."
+        "No lab is called `{name}`. The labs are {names}. The projects are {projects}. A teacher's lab is named by the \
+         path of its folder, which has a {MANIFEST}.",
+        "Aucun TP ne s'appelle `{name}`. Les TP sont {names}. Les projets sont {projects}. Le TP d'un enseignant se \
+         désigne par le chemin de son dossier, qui contient un {MANIFEST}."
     )))
+}
+
+/// The project with this name, unless the current folder has a teacher's lab that is called so.
+#[must_use]
+pub fn find_project(name: &str) -> Option<&'static Project> {
+    let path = Path::new(name);
+    Project::named(name).filter(|_| !is_lab(path) || defines_a_project(path))
+}
+
+/// True if this is a folder in `course/projects`, or a copy of one.
+#[must_use]
+pub fn defines_a_project(path: &Path) -> bool {
+    is_lab(path) && path.join("stages.rs").is_file()
+}
+
+/// The error of a command that runs a node of a lab, if it is given a project.
+pub(crate) fn only_for_labs(project: &Project, language: Language) -> CourseError {
+    let (name, page) = (&project.name, book::project_page(project).how_to_read());
+    CourseError::from(translate!(
+        language,
+        "This command is only for labs. The project {name} is an ordinary server: you start it and debug it like any \
+         program, and deploy it with a Dockerfile of your own. `{page}` shows how. `archipel lab check` tests it, and \
+         shows what it has printed.",
+        "Cette commande est réservée aux TP. Le projet {name} est un serveur ordinaire : vous le lancez et le \
+         déboguez comme tout programme, et le déployez avec votre propre Dockerfile. `{page}` montre comment. \
+         `archipel lab check` le teste, et montre ce qu'il a affiché."
+    ))
 }
 
 /// True if this is the manifest of a lab, or a folder that has one.

@@ -1,6 +1,8 @@
-//! `lab.toml`: the file in a learner's folder that names the lab, and the starter if the lab has two.
+//! `lab.toml`: the file in a learner's folder that names the lab, and the starter if the lab has two. For a project, it
+//! may have the `command` that starts the server.
 
 use labs::Version;
+use tester::{language::Language, translate};
 
 use crate::text::decode;
 
@@ -33,9 +35,63 @@ pub fn parse(bytes: &[u8]) -> Option<String> {
     value(bytes, "lab")
 }
 
-/// The line may have been copied from a web page or typed in a word processor, so spaces and double quotes of all kinds
-/// are accepted.
+/// The file for a project.
+pub(crate) fn project_text(name: &str, command: Option<&str>) -> String {
+    let line = command.map(|command| format!("command = {}\n", toml::Value::from(command)));
+    text(name, None) + &line.unwrap_or_default()
+}
+
+/// True if the file names the command that starts a server.
+#[must_use]
+pub fn has_command(bytes: &[u8]) -> bool {
+    table(bytes).is_some_and(|table| table.contains_key("command"))
+}
+
+/// The words of that command. The error is a sentence about the file.
+pub(crate) fn parse_command(
+    bytes: &[u8],
+    language: Language,
+) -> Result<Option<Vec<String>>, String> {
+    let malformed = || {
+        translate!(
+            language,
+            "Write the command in quotes, as in command = \"go run .\", with / in paths. Close each quote in it.",
+            "Écrivez la commande entre guillemets, comme command = \"go run .\", avec des / dans les chemins. \
+             Refermez chaque guillemet qu'elle contient."
+        )
+    };
+    let Some(table) = table(bytes) else {
+        return if decode(bytes).contains("command") { Err(malformed()) } else { Ok(None) };
+    };
+    if let Some(key) =
+        table.keys().find(|key| !["lab", "starter", "command"].contains(&key.as_str()))
+    {
+        return Err(translate!(
+            language,
+            "`{key}` is unknown. A project has the keys `lab` and `command`.",
+            "La clé `{key}` est inconnue. Un projet a les clés `lab` et `command`."
+        ));
+    }
+    let words: Option<Vec<String>> = match table.get("command") {
+        None => return Ok(None),
+        Some(toml::Value::Array(words)) => {
+            words.iter().map(|it| it.as_str().map(str::to_owned)).collect()
+        }
+        Some(line) => line.as_str().and_then(chaos::split_words),
+    };
+    // In double quotes, the backslash of `.\target` has become a tab.
+    let has_escape =
+        table["command"].as_str().is_some_and(|line| line.trim().contains(char::is_control));
+    words.filter(|words| !words.is_empty() && !has_escape).map(Some).ok_or_else(malformed)
+}
+
 fn value(bytes: &[u8], key: &str) -> Option<String> {
+    Some(table(bytes)?.get(key)?.as_str()?.trim().to_owned())
+}
+
+/// A line may have been copied from a web page or typed in a word processor, so spaces and double quotes of all kinds
+/// are accepted.
+fn table(bytes: &[u8]) -> Option<toml::Table> {
     let text = decode(bytes);
     let to_plain = |character| match character {
         '“' | '”' | '«' | '»' => '"',
@@ -44,9 +100,7 @@ fn value(bytes: &[u8], key: &str) -> Option<String> {
         _ => character,
     };
     let as_typed = text.parse::<toml::Table>();
-    let table =
-        as_typed.or_else(|_| text.chars().map(to_plain).collect::<String>().parse()).ok()?;
-    Some(table.get(key)?.as_str()?.trim().to_owned())
+    as_typed.or_else(|_| text.chars().map(to_plain).collect::<String>().parse()).ok()
 }
 
 #[cfg(test)]

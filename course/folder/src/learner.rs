@@ -157,6 +157,12 @@ impl LearnerFolder {
             return definition::read(&definition::read_files(&self.path, language)?);
         }
         let file = self.path.join(LAB_FILE);
+        // A wrong command makes the whole file unreadable.
+        if self.lab_name().is_none()
+            && fs::read(&file).is_ok_and(|it| crate::text::decode(&it).contains("command"))
+        {
+            self.command(language)?;
+        }
         let file = file.display();
         let message = match self.lab_name() {
             Some(name) if !name.contains('/') || self.path.join(&name).exists() => {
@@ -185,7 +191,7 @@ impl LearnerFolder {
     }
 
     /// Its files called `main`. A compiled one counts only if there is no other.
-    fn main_files(&self) -> Vec<PathBuf> {
+    pub(crate) fn main_files(&self) -> Vec<PathBuf> {
         let paths = main_extensions().map(|extension| self.file(format!("main.{extension}")));
         let mut files: Vec<PathBuf> = paths.filter(|path| path.is_file()).collect();
         if files.len() > 1 {
@@ -228,13 +234,14 @@ impl LearnerFolder {
         Some(Toolchain::of_file(&self.main(Language::English).ok()?)?.language)
     }
 
-    /// True if the program has the library and installed packages beside it.
+    /// True if the program has installed packages beside it, and in a lab also the library.
     #[must_use]
     pub fn has_packages(&self) -> bool {
         self.code_language().is_some_and(|code_language| {
             let packages = Toolchain::of(code_language).packages_folder;
             packages.is_some_and(|name| self.file(name).is_dir())
-                && self.file(code_language.companions()[0].0).is_file()
+                && (self.file(code_language.companions()[0].0).is_file()
+                    || self.project(None).is_some())
         })
     }
 
@@ -275,8 +282,13 @@ impl LearnerFolder {
     /// The state of the files whose change calls for another check.
     #[must_use]
     pub fn stamps(&self) -> Vec<Stamp> {
-        let is_program = |path: &Path| {
-            Toolchain::of_file(path).is_some() || path.extension().is_none_or(|end| end == COMPILED)
+        let command = self
+            .project(None)
+            .map(|_| self.command(Language::English).ok().flatten().unwrap_or_default());
+        let is_program = |path: &Path| match &command {
+            _ if Toolchain::of_file(path).is_some() => true,
+            Some(command) => crate::project::is_source(path, command),
+            None => path.extension().is_none_or(|end| end == COMPILED),
         };
         let stamp = |name: String| {
             let path = self.file(name);
@@ -317,21 +329,30 @@ impl LearnerFolder {
             )
             .into());
         }
-        let cannot_write = |error: io::Error| {
-            let message = translate!(
-                language,
-                "The folder {shown} cannot be written: {error}.",
-                "Impossible d'écrire dans le dossier {shown} : {error}."
-            );
-            CourseError::io(&error, message)
-        };
         let mut staging = Staging::default();
-        staging.add_folder(&self.path).map_err(cannot_write)?;
-        let name = definition::name_from(&self.path, lab).map_err(cannot_write)?;
+        let name =
+            staging.add_folder(&self.path).and_then(|()| definition::name_from(&self.path, lab));
+        let name = name.map_err(|error| self.cannot_write(&error, language))?;
         let mut files = sources.files();
         let lab_file = lab_file::text(&name, sources.starter_to_note(lab));
         files.push((LAB_FILE.to_owned(), lab_file.into_bytes()));
         let is_replaced = fs::read_to_string(&main).is_ok_and(|text| replaceable.contains(&text));
+        let settings = Toolchain::of(sources.code_language).editor_settings.iter();
+        let settings = settings.map(|(name, text)| (*name, (*text).to_owned()));
+        let readme = ("README.md", adapt(&readme::text(lab, sources.code_language, language)));
+        self.write_new(staging, files, settings.chain([readme]).collect(), is_replaced, language)
+    }
+
+    /// Writes the files, and those `extras` that are missing. Returns the path of the first file, which is the program.
+    pub(crate) fn write_new(
+        &self,
+        mut staging: Staging,
+        mut files: Vec<NamedFile>,
+        mut extras: Vec<(&str, String)>,
+        is_replaced: bool,
+        language: Language,
+    ) -> CourseResult<PathBuf> {
+        let main = self.file(&files[0].0);
         let is_in_the_way = |(name, content): &&NamedFile| match self.file(name) {
             path if !is_taken(&path) => false,
             path if path == main => !is_replaced,
@@ -348,13 +369,8 @@ impl LearnerFolder {
             )
             .into());
         }
-        let settings = Toolchain::of(sources.code_language).editor_settings.iter();
-        let settings = settings.map(|(name, text)| (*name, (*text).to_owned()));
-        let readme = ("README.md", adapt(&readme::text(lab, sources.code_language, language)));
-        let extras: Vec<_> = settings
-            .chain([readme])
-            .filter(|(name, _)| files.iter().all(|(own, _)| own != name))
-            .collect();
+        extras.retain(|(name, _)| files.iter().all(|(own, _)| own != name));
+        let cannot_write = |error| self.cannot_write(&error, language);
         files.extend(extras.into_iter().map(|(name, text)| (name.to_owned(), text.into_bytes())));
         // The program comes last, so a folder that has it is complete.
         for (name, content) in files.iter().rev() {
@@ -365,6 +381,16 @@ impl LearnerFolder {
         }
         staging.commit().map_err(cannot_write)?;
         Ok(main)
+    }
+
+    fn cannot_write(&self, error: &io::Error, language: Language) -> CourseError {
+        let shown = self.path.display();
+        let message = translate!(
+            language,
+            "The folder {shown} cannot be written: {error}.",
+            "Impossible d'écrire dans le dossier {shown} : {error}."
+        );
+        CourseError::io(error, message)
     }
 
     /// Replaces the text of the program and these modules, unless that text is no longer `old`. A full disk leaves all

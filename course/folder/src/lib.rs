@@ -10,8 +10,11 @@
 //!            Dockerfile   and compose.yaml                                                      compose
 //!            .archipel/   a recording for the debugger, and archipel for containers
 //! ```
+//! The folder of a project has no library, and its `lab.toml` may have a `command`: see `project`.
+//!
 //! Files are written through `staging`, so a full disk leaves a folder as it was.
 
+mod assignment;
 mod carry_over;
 pub mod compose;
 pub mod definition;
@@ -19,17 +22,20 @@ mod error;
 mod lab_file;
 mod learner;
 mod modules;
+mod project;
 mod queue_clients;
 mod readme;
 mod sources;
 mod staging;
 pub mod text;
 
+pub use assignment::Assignment;
 pub use carry_over::Earlier;
 pub use error::{Cause, CourseError, CourseResult};
-pub use lab_file::{LAB_FILE, parse as parse_lab_file};
+pub use lab_file::{LAB_FILE, has_command, parse as parse_lab_file};
 pub use learner::{
     LearnerFolder, Stamp, all_folder_names, folder_names, main_extensions, second_folder_names,
 };
+pub use project::ProjectStart;
 pub use readme::Reader;
 pub use sources::{NamedFile, Sources};

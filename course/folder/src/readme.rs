@@ -3,6 +3,7 @@
 use std::fs;
 
 use labs::{CodeLanguage, Lab, Page, choice::choose};
+use projects::Project;
 use tester::{language::Language, translate};
 
 /// For whom a README is written.
@@ -39,6 +40,17 @@ pub(crate) fn text(lab: &Lab, code_language: CodeLanguage, language: Language) -
          | `archipel lab hint` | donne l'indice suivant |\n\
          | `archipel lab debug` | rejoue l'échec dans un débogueur |\n"
     )
+}
+
+/// The page of a project. A learner with another language gets its examples in Python.
+pub(crate) fn of_project(
+    project: &Project,
+    code_language: Option<CodeLanguage>,
+    language: Language,
+) -> String {
+    let page =
+        book::project_as_markdown(project, code_language.unwrap_or(CodeLanguage::ALL[0]), language);
+    with_commands_for_links(&page, book::project_page(project).location())
 }
 
 /// A page without its inserts, up to the end of the section in which the lab begins. Later ones discuss the solution.

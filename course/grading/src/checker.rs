@@ -11,11 +11,11 @@ use std::{
 };
 
 use checking::CheckResult;
-use folder::LearnerFolder;
+use folder::{LAB_FILE, LearnerFolder};
 use runner::{FILE_TOO_LARGE, Process, ScratchFolder};
 use tester::{language::Language, translate};
 
-use crate::{class::Submission, files::Files, program::Choice};
+use crate::{Rubric, class::Submission, files::Files, program::Choice};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// What the programs of one check may write: together in their folders, and to each file elsewhere.
@@ -41,22 +41,30 @@ pub(crate) enum NoResult {
 }
 
 impl Checker {
-    /// Checks a copy of the files. Packages are too large to be copied, so a folder that has some is used itself.
+    /// Checks a copy of the files. Packages are too large to be copied, so a folder that has some is used itself. So
+    /// is one with a command, which may name a compiled program.
     pub(crate) fn check(
         &self,
         submission: &Submission,
         files: &Files,
         choice: &Choice,
-        language: Language,
+        rubric: &Rubric,
     ) -> Result<CheckResult, NoResult> {
+        let language = rubric.language();
+        let stays = |own: &LearnerFolder| own.has_packages() || own.given().ends_with(LAB_FILE);
         let check = || {
             let scratch = ScratchFolder::new()?;
             let original = submission.folder().map(|folder| folder.join(&choice.original));
-            let own =
-                original.map(|file| LearnerFolder::at(&file)).filter(LearnerFolder::has_packages);
+            let own = original.map(|file| LearnerFolder::at(&file)).filter(stays);
             let copy = scratch.path().join("submission");
             let main = copy.join(portable_name(&choice.path));
             write_files(&copy, files)?;
+            if let (Rubric::Project(project, _), Some(code_language)) =
+                (rubric, choice.origin.code_language)
+            {
+                // If the teacher lacks a package and the program imports it, its row says so.
+                let _ = project.provide_packages(code_language, &copy);
+            }
             self.run(own.as_ref().map_or(&main, |own| own.given()), scratch.path(), language)
         };
         check().unwrap_or_else(|error: io::Error| {

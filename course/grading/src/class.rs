@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, path::Path};
 
-use folder::{LAB_FILE, LearnerFolder, all_folder_names, text::decode};
+use folder::{Assignment, LAB_FILE, LearnerFolder, text::decode};
 use labs::CodeLanguage;
 use serde::Serialize;
 use tester::{language::Language, translate};
@@ -367,7 +367,7 @@ fn is_export(entries: &Entries) -> bool {
 
 /// True if all entries are folders of labs, such as `echo` and `echo-typescript`.
 fn has_only_lab_folders(entries: &Entries) -> bool {
-    let names = || labs::labs().flat_map(all_folder_names);
+    let names = || Assignment::all().flat_map(Assignment::folder_names);
     let labels = possible_submissions(entries);
     !labels.is_empty() && labels.iter().all(|label| names().any(|name| name == *label))
 }

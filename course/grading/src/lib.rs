@@ -16,6 +16,7 @@ mod platforms;
 mod program;
 mod reports;
 mod row;
+mod rubric;
 mod score;
 mod worksheet;
 
@@ -28,9 +29,9 @@ pub use checker::Checker;
 use checking::{CheckResult, OnStatus, Status};
 pub use class::{Class, Layout};
 use folder::LearnerFolder;
-use labs::Plan;
 pub use reports::{gradebook, junit};
 pub use row::Row;
+pub use rubric::Rubric;
 use tester::translate;
 pub use worksheet::{Filled, Worksheet};
 
@@ -53,7 +54,7 @@ pub struct TextRules {
     pub quote: fn(&str) -> String,
 }
 
-/// Checks programs by one plan, and gives them scores.
+/// Checks programs by one rubric, and gives them scores.
 #[derive(Debug)]
 pub struct Grader {
     scorer: Scorer,
@@ -62,25 +63,27 @@ pub struct Grader {
 }
 
 impl Grader {
-    /// The checker must follow the plan, and play every scene.
+    /// The checker must follow the rubric, and play every scene.
     #[must_use]
-    pub fn new(plan: Plan, checker: Checker, rules: TextRules) -> Self {
-        Self { scorer: Scorer::new(plan), checker, rules }
+    pub fn new(rubric: Rubric, checker: Checker, rules: TextRules) -> Self {
+        Self { scorer: Scorer::new(rubric), checker, rules }
     }
 
-    /// The scenes and seeds.
+    /// What gives points.
     #[must_use]
-    pub const fn plan(&self) -> &Plan {
-        &self.scorer.plan
+    pub const fn rubric(&self) -> &Rubric {
+        &self.scorer.rubric
     }
 
     /// The row for a program that has been checked in its own folder, with every scene.
     #[must_use]
     pub fn score(&self, result: CheckResult, folder: &LearnerFolder) -> Row {
-        let Plan { lab, language, .. } = *self.plan();
-        let origin = Origin::of(lab, folder.code_language(), &folder.text());
-        let row =
-            self.scorer.row(result, origin).unwrap_or_else(|error| Row::unchecked(lab, error));
+        let (assignment, language) = (self.rubric().assignment(), self.rubric().language());
+        let origin = Origin::of(assignment, folder.code_language(), &folder.text());
+        let row = self
+            .scorer
+            .row(result, origin)
+            .unwrap_or_else(|error| Row::unchecked(assignment, error));
         Row { program: folder.main(language).ok().map(|main| main.display().to_string()), ..row }
     }
 
@@ -94,7 +97,7 @@ impl Grader {
     ) -> Vec<Row> {
         let (submissions, mut rows) = (&class.submissions, Vec::new());
         let (mut results, mut told) = (vec![None; submissions.len()], 0);
-        let what = self.plan().language.choose(["submissions", "rendus"]);
+        let what = self.rubric().language().choose(["submissions", "rendus"]);
         let mut record = |index: usize, row: Row| {
             results[index] = Some(row);
             while let Some(Some(row)) = results.get(told) {
@@ -136,10 +139,10 @@ impl Grader {
 
     /// The row is an error if the machine may be why it has no score.
     fn check(&self, submission: &Submission) -> Result<Box<Row>, Box<Row>> {
-        let Plan { lab, language, .. } = *self.plan();
+        let (assignment, language) = (self.rubric().assignment(), self.rubric().language());
         let Reader { mut files, links, .. } = match Reader::read(&submission.items, language) {
             Ok(reader) => reader,
-            Err(error) => return Ok(Row::unchecked(lab, error).into()),
+            Err(error) => return Ok(Row::unchecked(assignment, error).into()),
         };
         let names = program::list(links.iter().map(String::as_str));
         let links = (!links.is_empty()).then(|| {
@@ -149,26 +152,33 @@ impl Grader {
                 "Les liens ne sont pas suivis : {names}."
             )
         });
-        let choice = match program::choose(&mut files, lab, language) {
+        let choice = match program::choose(&mut files, assignment, language) {
             Ok(choice) => choice,
             Err(error) => {
                 let error = links.iter().fold(error, |error, links| format!("{error} {links}"));
-                return Ok(Row::unchecked(lab, error).into());
+                return Ok(Row::unchecked(assignment, error).into());
             }
         };
-        let row = self.checker.check(submission, &files, &choice, language).and_then(|result| {
-            let result = self.with_file_in_command(result, &choice);
-            self.scorer.row(result, choice.origin).map_err(NoResult::Machine)
-        });
+        let row =
+            self.checker.check(submission, &files, &choice, self.rubric()).and_then(|result| {
+                let result = self.with_file_in_command(result, &choice);
+                self.scorer.row(result, choice.origin).map_err(NoResult::Machine)
+            });
         let complete = |mut row: Row| {
             row.program = Some(choice.original.clone());
             choice.notes.iter().chain(&links).for_each(|note| row.add_note(note));
             Box::new(row)
         };
         match row {
+            // A project runs in real time, so the other checks may have slowed it down.
+            Ok(row)
+                if row.result().is_some_and(|it| it.stages.is_some() && it.undecided.is_some()) =>
+            {
+                Err(complete(row))
+            }
             Ok(row) => Ok(complete(row)),
-            Err(NoResult::Limit(error)) => Ok(complete(Row::unchecked(lab, error))),
-            Err(NoResult::Machine(error)) => Err(complete(Row::unchecked(lab, error))),
+            Err(NoResult::Limit(error)) => Ok(complete(Row::unchecked(assignment, error))),
+            Err(NoResult::Machine(error)) => Err(complete(Row::unchecked(assignment, error))),
         }
     }
 

@@ -7,10 +7,10 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use folder::{
-    LAB_FILE, all_folder_names, definition, main_extensions, parse_lab_file,
+    Assignment, LAB_FILE, has_command, main_extensions, parse_lab_file,
     text::{decode, decode_utf16, imported_words},
 };
-use labs::{Lab, Version};
+use labs::{CodeLanguage, Version};
 use runner::Toolchain;
 use tester::{language::Language, translate};
 
@@ -95,8 +95,14 @@ impl<'a> Source<'a> {
         self.toolchain.is_some_and(|toolchain| toolchain.imports_library(&self.text))
     }
 
-    /// True if it runs a node, or may be meant to.
-    fn is_program(&self, is_imported: bool) -> bool {
+    /// True if it runs a node or a project's server, or may be meant to.
+    fn is_program(&self, assignment: Assignment, is_imported: bool) -> bool {
+        if matches!(assignment, Assignment::Project(_))
+            && !is_imported
+            && self.text.contains("PORT")
+        {
+            return true;
+        }
         let has = |calls: &[&str]| calls.iter().any(|call| self.text.contains(call));
         self.is_main()
             || (self.uses_library() && has(&[".run()"]))
@@ -106,27 +112,28 @@ impl<'a> Source<'a> {
                     || has(&[".run()", "stdin", "input()"])))
     }
 
-    fn origin(&self, lab: &Lab) -> Origin {
-        Origin::of(lab, self.toolchain.map(|toolchain| toolchain.language), &self.text)
+    fn origin(&self, assignment: Assignment) -> Origin {
+        Origin::of(assignment, self.toolchain.map(|toolchain| toolchain.language), &self.text)
     }
 
     /// True if the `lab.toml` beside it names another lab, or without one its path does.
-    fn is_for_another_lab(&self, lab: &Lab, files: &Files) -> bool {
+    fn is_for_another_lab(&self, assignment: Assignment, files: &Files) -> bool {
         let named =
             files.get(&format!("{}{LAB_FILE}", self.folder)).and_then(|it| parse_lab_file(it));
-        let is_named =
-            |lab: &Lab| self.folder.split('/').chain([self.stem]).any(|it| is_folder_of(lab, it));
+        let is_named = |assignment: Assignment| {
+            self.folder.split('/').chain([self.stem]).any(|it| is_folder_of(assignment, it))
+        };
         named.map_or_else(
-            || !is_named(lab) && labs::labs().any(is_named),
-            |name| !definition::is_named_by(lab, &name),
+            || !is_named(assignment) && Assignment::all().any(is_named),
+            |name| !assignment.is_named_by(&name),
         )
     }
 
     /// True for a `main` at the top or in the lab's folder, or a download of one such as `main (1).py`.
-    fn is_in_place(&self, lab: &Lab) -> bool {
+    fn is_in_place(&self, assignment: Assignment) -> bool {
         let folder = self.folder.rsplit('/').nth(1);
         self.stem.to_lowercase().starts_with("main")
-            && folder.is_none_or(|name| is_folder_of(lab, name) || extension(name) == "zip")
+            && folder.is_none_or(|name| is_folder_of(assignment, name) || extension(name) == "zip")
     }
 
     /// True if it is compiled from another file, or is WebAssembly beside one.
@@ -138,8 +145,8 @@ impl<'a> Source<'a> {
     }
 }
 
-fn is_folder_of(lab: &Lab, name: &str) -> bool {
-    all_folder_names(lab).any(|known| known.eq_ignore_ascii_case(name))
+fn is_folder_of(assignment: Assignment, name: &str) -> bool {
+    assignment.folder_names().iter().any(|known| known.eq_ignore_ascii_case(name))
 }
 
 pub(crate) fn is_program_ending(ending: &str) -> bool {
@@ -150,33 +157,72 @@ pub(crate) fn is_main_name(name: &str) -> bool {
     name.to_lowercase().strip_prefix("main.").is_some_and(is_program_ending)
 }
 
+/// The files that the starter of a project has beside `main`.
+fn given_files(assignment: Assignment, code_language: CodeLanguage) -> Vec<(String, String)> {
+    match assignment {
+        Assignment::Lab(_) => Vec::new(),
+        Assignment::Project(project) => {
+            project.starter_files(code_language, Language::English).split_off(1)
+        }
+    }
+}
+
+/// The `lab.toml` whose command starts the student's server. It comes before the programs in its folder.
+fn choose_command(
+    files: &Files,
+    judged: &[(&Source<'_>, Option<Reason>)],
+    assignment: Assignment,
+    language: Language,
+) -> Option<Result<Choice, String>> {
+    let starts_server = |(path, bytes): &(&String, &Bytes)| {
+        matches!(assignment, Assignment::Project(_))
+            && path.rsplit('/').next() == Some(LAB_FILE)
+            && has_command(bytes)
+            && parse_lab_file(bytes).is_some_and(|name| assignment.is_named_by(&name))
+    };
+    let mut paths: Vec<&str> =
+        files.iter().filter(starts_server).map(|(path, _)| path.as_str()).collect();
+    let folder = paths.first()?.strip_suffix(LAB_FILE)?;
+    let rivals =
+        judged.iter().filter(|(it, reason)| reason.is_none() && !it.folder.starts_with(folder));
+    paths.extend(rivals.map(|(it, _)| it.path));
+    let [path] = paths[..] else { return Some(Err(explain(&paths.join(", "), files, language))) };
+    let (original, path, origin) =
+        (path.to_owned(), path.to_owned(), Origin::of(assignment, None, ""));
+    Some(Ok(Choice { original, path, origin, is_beside_main: false, notes: Vec::new() }))
+}
+
 /// The programs among the sources, the most likely first, and why each is not the one to grade.
 fn judge<'a>(
     sources: &'a [Source<'a>],
     files: &Files,
-    lab: &Lab,
+    assignment: Assignment,
 ) -> Vec<(&'a Source<'a>, Option<Reason>)> {
-    let own = || sources.iter().filter(|it| !it.is_library());
+    let given = CodeLanguage::ALL.map(|it| given_files(assignment, it)).concat();
+    let is_given =
+        |it: &Source<'_>| given.iter().any(|(name, _)| it.path[it.folder.len()..] == **name);
+    let own = || sources.iter().filter(|it| !it.is_library() && !is_given(it));
     let imports =
         own().flat_map(|it| imported_words(&it.text).into_iter().filter(|word| *word != it.stem));
     let imports: BTreeSet<&str> = imports.collect();
     let mut programs: Vec<_> =
-        own().filter(|it| it.is_program(imports.contains(it.stem))).collect();
+        own().filter(|it| it.is_program(assignment, imports.contains(it.stem))).collect();
     if programs.is_empty() {
         programs.extend(own());
     }
     programs.sort_by_key(|it| (!it.is_main(), it.path.len()));
-    let starters: Vec<_> = programs.iter().filter(|it| it.origin(lab).is_unchanged).collect();
+    let starters: Vec<_> =
+        programs.iter().filter(|it| it.origin(assignment).is_unchanged).collect();
     let reason = |it: &Source<'_>| {
         let replaces_starter =
             it.stem.starts_with("main") && starters.iter().any(|other| other.folder == it.folder);
         let is_ours = it
             .toolchain
-            .is_some_and(|own| lab.has_code_of(&it.text, own.language, Version::Solution));
+            .is_some_and(|own| assignment.has_code_of(&it.text, own.language, Version::Solution));
         [
-            (it.is_for_another_lab(lab, files), Reason::OtherLab),
+            (it.is_for_another_lab(assignment, files), Reason::OtherLab),
             (starters.iter().any(|starter| starter.path == it.path), Reason::Starter),
-            (is_ours && !it.is_in_place(lab) && !replaces_starter, Reason::Solution),
+            (is_ours && !it.is_in_place(assignment) && !replaces_starter, Reason::Solution),
         ]
         .into_iter()
         .find_map(|(applies, reason)| applies.then_some(reason))
@@ -210,7 +256,7 @@ fn judge<'a>(
 /// The program to grade, unless a person has to choose.
 fn decide<'a>(
     judged: &[(&'a Source<'a>, Option<Reason>)],
-    lab: &Lab,
+    assignment: Assignment,
 ) -> Option<(&'a Source<'a>, Option<Reason>)> {
     let least = judged.iter().map(|(_, reason)| *reason).min()?;
     let mut best = judged.iter().filter(|(_, reason)| *reason == least);
@@ -218,7 +264,7 @@ fn decide<'a>(
     let has = |reason| judged.iter().any(|(_, other)| *other == Some(reason));
     // A short solution may be the student's own although it has our code.
     let is_certain = match least {
-        None => is_alone && (first.0.is_in_place(lab) || !has(Reason::Solution)),
+        None => is_alone && (first.0.is_in_place(assignment) || !has(Reason::Solution)),
         Some(Reason::Solution) => is_alone && !has(Reason::Starter),
         Some(Reason::Starter) => true,
         Some(_) => is_alone,
@@ -227,11 +273,18 @@ fn decide<'a>(
 }
 
 /// Chooses the program, renames it to `main`, and adds the library if that is missing.
-pub(crate) fn choose(files: &mut Files, lab: &Lab, language: Language) -> Result<Choice, String> {
+pub(crate) fn choose(
+    files: &mut Files,
+    assignment: Assignment,
+    language: Language,
+) -> Result<Choice, String> {
     let all = files.clone();
     let sources: Vec<Source<'_>> =
         all.iter().filter_map(|(path, bytes)| Source::new(path, bytes)).collect();
-    let judged = judge(&sources, &all, lab);
+    let judged = judge(&sources, &all, assignment);
+    if let Some(choice) = choose_command(&all, &judged, assignment, language) {
+        return choice;
+    }
     let have_one_reason = judged.iter().all(|(_, reason)| *reason == judged[0].1);
     let names = |except: &str| {
         let name = |(source, reason): &(&Source<'_>, Option<Reason>)| match reason
@@ -243,7 +296,7 @@ pub(crate) fn choose(files: &mut Files, lab: &Lab, language: Language) -> Result
         judged.iter().filter(|(it, _)| it.path != except).map(name).collect::<Vec<_>>().join(", ")
     };
     let (chosen, reason) =
-        decide(&judged, lab).ok_or_else(|| explain(&names(""), &all, language))?;
+        decide(&judged, assignment).ok_or_else(|| explain(&names(""), &all, language))?;
     let (original, others, mut notes) = (chosen.path, names(chosen.path), Vec::new());
     if reason == Some(Reason::OtherLab) {
         notes.push(translate!(
@@ -261,12 +314,17 @@ pub(crate) fn choose(files: &mut Files, lab: &Lab, language: Language) -> Result
     }
     let is_beside_main =
         sources.iter().any(|it| it.is_main() && it.folder == chosen.folder && it.path != original);
-    let (path, origin) = (arrange(files, &sources, chosen), chosen.origin(lab));
+    let (path, origin) = (arrange(files, &sources, chosen, assignment), chosen.origin(assignment));
     Ok(Choice { original: original.to_owned(), path, origin, is_beside_main, notes })
 }
 
 /// Returns the new path of the program.
-fn arrange(files: &mut Files, sources: &[Source<'_>], chosen: &Source<'_>) -> String {
+fn arrange(
+    files: &mut Files,
+    sources: &[Source<'_>],
+    chosen: &Source<'_>,
+    assignment: Assignment,
+) -> String {
     for source in sources.iter().filter(|it| it.toolchain.is_some()) {
         if decode_utf16(&files[source.path]).is_some() {
             files.insert(source.path.to_owned(), source.text.clone().into());
@@ -277,7 +335,16 @@ fn arrange(files: &mut Files, sources: &[Source<'_>], chosen: &Source<'_>) -> St
     files.retain(|name, _| !name.eq_ignore_ascii_case(&path) || name == chosen.path);
     let program = files.remove(chosen.path).unwrap_or_default();
     files.insert(path.clone(), program);
-    if let Some(toolchain) = chosen.toolchain.filter(|_| sources.iter().any(Source::uses_library)) {
+    if let (Assignment::Project(_), Some(toolchain)) = (assignment, chosen.toolchain) {
+        // In a project, a library is the student's work, so ours must not take its place.
+        let library = toolchain.language.companions()[0].0;
+        let given = given_files(assignment, toolchain.language).into_iter();
+        for (name, text) in given.filter(|(name, _)| name != library) {
+            files.entry(format!("{}{name}", chosen.folder)).or_insert_with(|| text.into());
+        }
+    } else if let Some(toolchain) =
+        chosen.toolchain.filter(|_| sources.iter().any(Source::uses_library))
+    {
         for (name, text) in toolchain.language.companions() {
             let companion = files.entry(format!("{}{name}", chosen.folder));
             companion.or_insert_with(|| Bytes::from_static(text.as_bytes()));
@@ -326,9 +393,9 @@ pub(crate) fn list<'a>(mut names: impl Iterator<Item = &'a str>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use labs::CodeLanguage;
+    use labs::{CodeLanguage, Lab};
 
-    use super::{Files, Lab, Language, Version, choose};
+    use super::{Assignment, Files, Language, Version, choose};
 
     const PROGRAM: &str = "from node import Node\nNode().run()\n";
     const OTHER: &str = "from node import Node\nnode = Node()\nnode.run()\n";
@@ -342,7 +409,8 @@ mod tests {
     fn outcome(files: &[(&str, &str)]) -> (String, String) {
         let file = |(name, text): &(&str, &str)| ((*name).to_owned(), (*text).to_owned().into());
         let mut files: Files = files.iter().map(file).collect();
-        let choice = choose(&mut files, Lab::named("pay-once").unwrap(), Language::English);
+        let choice =
+            choose(&mut files, Assignment::Lab(Lab::named("pay-once").unwrap()), Language::English);
         let text =
             choice.map(|it| if it.notes.is_empty() { it.original } else { it.notes.join(" ") });
         (text.unwrap_or_else(|error| error), Vec::from_iter(files.into_keys()).join(" "))

@@ -1,9 +1,11 @@
 //! Writes the results of checks as a gradebook (`--csv`) and as a JUnit report (`--junit`).
 
-use labs::Plan;
-use tester::language::Language;
+use std::iter;
 
-use crate::{Row, TextRules, csv, row::Outcome};
+use checking::CheckResult;
+use projects::Project;
+
+use crate::{Row, Rubric, TextRules, csv, row::Outcome};
 
 /// The title of a column of the gradebook, and its cell in a row.
 type Column = (&'static str, fn(&Row) -> Option<Cell>);
@@ -18,8 +20,8 @@ const COLUMNS: [Column; 13] = [
     }),
     ("score", |row| number(row.score?)),
     ("passed", |row| flag(row.has_passed())),
-    ("scenes passed", |row| number(row.result()?.scenes.passed)),
-    ("scenes", |row| number(row.result()?.scenes.total)),
+    ("scenes passed", |row| number(row.result()?.counts().passed)),
+    ("scenes", |row| number(row.result()?.counts().total)),
     ("first failure", |row| text(&row.failure()?.rule)),
     ("command", |row| text(&row.failure()?.command)),
     ("note", |row| text(&row.remarks()?)),
@@ -56,8 +58,9 @@ fn flag(is_set: bool) -> Option<Cell> {
 /// The rows as CSV. Excel needs the byte order mark to recognize UTF-8, and expects semicolons where a comma is the
 /// decimal sign.
 #[must_use]
-pub fn gradebook(rows: &[Row], language: Language, rules: TextRules) -> String {
-    let separator = language.choose([",", ";"]);
+pub fn gradebook(rows: &[Row], rubric: &Rubric, rules: TextRules) -> String {
+    let counted = if matches!(rubric, Rubric::Project(..)) { "stages" } else { "scenes" };
+    let separator = rubric.language().choose([",", ";"]);
     let cells = |row: &Row| {
         COLUMNS.map(|(_, cell)| match cell(row) {
             Some(Cell::Text(text)) => text_cell(&(rules.escape)(&text)),
@@ -65,8 +68,9 @@ pub fn gradebook(rows: &[Row], language: Language, rules: TextRules) -> String {
             None => String::new(),
         })
     };
-    let lines =
-        [COLUMNS.map(|(title, _)| title.to_owned())].into_iter().chain(rows.iter().map(cells));
+    let lines = [COLUMNS.map(|(title, _)| title.replace("scenes", counted))]
+        .into_iter()
+        .chain(rows.iter().map(cells));
     lines.fold("\u{feff}".to_owned(), |text, line| text + &line.join(separator) + "\r\n")
 }
 
@@ -92,7 +96,11 @@ fn text_cell(text: &str) -> String {
 type Ending<'a> = Option<(&'static str, &'a str, String)>;
 
 /// A test case for each written scene, and one for all that follows them.
-fn test_cases<'a>(row: &'a Row, plan: &Plan, rules: TextRules) -> Vec<(&'static str, Ending<'a>)> {
+fn test_cases<'a>(
+    row: &'a Row,
+    rubric: &Rubric,
+    rules: TextRules,
+) -> Vec<(&'static str, Ending<'a>)> {
     let result = match &row.outcome {
         Outcome::Checked(result) => result,
         Outcome::Unchecked { error, .. } => {
@@ -101,6 +109,10 @@ fn test_cases<'a>(row: &'a Row, plan: &Plan, rules: TextRules) -> Vec<(&'static 
     };
     let first =
         row.failure().map(|it| ("failure", &*it.rule, format!("{}\n\n{}", it.story, it.command)));
+    let plan = match rubric {
+        Rubric::Lab(plan) => plan,
+        Rubric::Project(project, _) => return stage_cases(project, result, first),
+    };
     let skipped = Some(("skipped", "an earlier scene has failed", String::new()));
     let (mut passed, failed) = (result.scenes.passed, &result.scenes.failed);
     let scene = |name: &'static str| match failed.iter().position(|failed| failed == name) {
@@ -128,16 +140,30 @@ fn test_cases<'a>(row: &'a Row, plan: &Plan, rules: TextRules) -> Vec<(&'static 
     cases
 }
 
+/// A test case for each stage of a project.
+fn stage_cases<'a>(
+    project: &'static Project,
+    result: &'a CheckResult,
+    failure: Ending<'a>,
+) -> Vec<(&'static str, Ending<'a>)> {
+    let stop = failure.or_else(|| Some(("error", result.undecided.as_deref()?, String::new())));
+    let skipped = Some(("skipped", "an earlier stage has not passed", String::new()));
+    let endings =
+        iter::repeat_n(None, result.counts().passed).chain([stop]).chain(iter::repeat(skipped));
+    project.stages.iter().map(|stage| stage.name.as_str()).zip(endings).collect()
+}
+
 /// The rows as a JUnit report, with a suite for each.
 #[must_use]
-pub fn junit(rows: &[Row], plan: &Plan, rules: TextRules) -> String {
+pub fn junit(rows: &[Row], rubric: &Rubric, rules: TextRules) -> String {
+    let title = rubric.assignment().name();
     let escape_xml = |text: &str| escape_xml(&(rules.escape)(text));
     let mut lines = vec![r#"<?xml version="1.0" encoding="UTF-8"?>"#.to_owned()];
-    lines.push(format!(r#"<testsuites name="{}">"#, escape_xml(&plan.lab.name)));
+    lines.push(format!(r#"<testsuites name="{}">"#, escape_xml(title)));
     for row in rows {
-        let name = if row.author.name.is_empty() { &plan.lab.name } else { &row.author.name };
+        let name = if row.author.name.is_empty() { title } else { &row.author.name };
         let id = row.author.id.as_ref().map(|id| format!(" {id}")).unwrap_or_default();
-        let (suite, cases) = (escape_xml(&format!("{name}{id}")), test_cases(row, plan, rules));
+        let (suite, cases) = (escape_xml(&format!("{name}{id}")), test_cases(row, rubric, rules));
         let endings = || cases.iter().filter_map(|(_, ending)| ending.as_ref());
         let [failures, errors, skipped] = ["failure", "error", "skipped"]
             .map(|kind| endings().filter(|(element, ..)| *element == kind).count());
@@ -169,8 +195,10 @@ fn escape_xml(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use checking::{CheckResult, FirstFailure, SceneCounts};
+    use labs::Plan;
+    use tester::language::Language;
 
-    use super::{Language, Plan, Row, TextRules, test_cases, text_cell};
+    use super::{Row, TextRules, test_cases, text_cell};
 
     fn failed(passed: usize, total: usize) -> CheckResult {
         let scenes = SceneCounts { passed, total, failed: vec!["random-4:2".to_owned()] };
@@ -183,7 +211,7 @@ mod tests {
         let row = Row::checked(failed(plan.scenes.len() - 1, plan.scenes.len()));
         let cases = test_cases(
             &row,
-            &plan,
+            &plan.into(),
             TextRules { escape: str::to_owned, adapt: str::to_owned, quote: str::to_owned },
         );
         let ended = cases.iter().filter_map(|(name, ending)| Some((*name, ending.as_ref()?.0)));

@@ -1,7 +1,7 @@
 //! [`Row`]: the result for one submission. The JSON, the gradebook and the JUnit report are all made from it.
 
 use checking::{CheckResult, FirstFailure};
-use labs::Lab;
+use folder::Assignment;
 use serde::Serialize;
 
 use crate::Layout;
@@ -60,8 +60,8 @@ impl Row {
         Self::new(Outcome::Checked(Box::new(result)))
     }
 
-    pub(crate) fn unchecked(lab: &Lab, error: String) -> Self {
-        Self::new(Outcome::Unchecked { lab: lab.name.clone(), passed: false, error })
+    pub(crate) fn unchecked(assignment: Assignment, error: String) -> Self {
+        Self::new(Outcome::Unchecked { lab: assignment.name().to_owned(), passed: false, error })
     }
 
     fn new(outcome: Outcome) -> Self {

@@ -3,11 +3,11 @@
 use std::sync::{Mutex, PoisonError};
 
 use checking::{Check, CheckResult};
-use folder::Sources;
-use labs::{CodeLanguage, Lab, Plan, Version};
+use folder::{Assignment, Sources};
+use labs::{CodeLanguage, Plan, Version};
 use tester::{language::Language, scenes::Scene, translate};
 
-use crate::Row;
+use crate::{Row, Rubric};
 
 /// The points for the scenes, with all generated ones as one. The rest of 100 is given if the whole check passes.
 const SCENE_POINTS: usize = 70;
@@ -22,29 +22,37 @@ pub(crate) struct Origin {
 }
 
 impl Origin {
-    pub(crate) fn of(lab: &Lab, code_language: Option<CodeLanguage>, program: &str) -> Self {
-        let is = |version| code_language.is_some_and(|it| lab.has_code_of(program, it, version));
+    pub(crate) fn of(
+        assignment: Assignment,
+        code_language: Option<CodeLanguage>,
+        program: &str,
+    ) -> Self {
+        let is =
+            |version| code_language.is_some_and(|it| assignment.has_code_of(program, it, version));
         let unchanged = [Version::Starter, Version::ShortStarter].into_iter().find(|it| is(*it));
-        let version = unchanged.unwrap_or_else(|| lab.starter_of(program));
+        let version = unchanged.unwrap_or_else(|| match assignment {
+            Assignment::Lab(lab) => lab.starter_of(program),
+            Assignment::Project(_) => Version::Starter,
+        });
         Self { code_language, version, is_unchanged: unchanged.is_some() }
     }
 }
 
-/// A plan, and the scenes of it that each starter passes. A starter is checked when it is first needed.
+/// A rubric, and the scenes of it that each starter passes. A starter is checked when it is first needed.
 #[derive(Debug)]
 pub(crate) struct Scorer {
-    pub(crate) plan: Plan,
+    pub(crate) rubric: Rubric,
     starters: Mutex<Vec<(Origin, Vec<&'static str>)>>,
 }
 
 impl Scorer {
-    pub(crate) fn new(plan: Plan) -> Self {
-        Self { plan, starters: Mutex::default() }
+    pub(crate) fn new(rubric: Rubric) -> Self {
+        Self { rubric, starters: Mutex::default() }
     }
 
     /// The row of a program that has played every scene. The error says why its starter cannot be checked.
     pub(crate) fn row(&self, result: CheckResult, origin: Origin) -> Result<Row, String> {
-        let language = self.plan.language;
+        let language = self.rubric.language();
         let note = |texts| Some(language.choose(texts).to_owned());
         let (score, note) = if origin.is_unchanged {
             (Some(0), note(["It is the unchanged starter.", "C'est le code de départ, inchangé."]))
@@ -52,7 +60,7 @@ impl Scorer {
             (Some(100), None)
         } else if result.failure.is_none() || result.environment_error.is_some() {
             (None, result.environment_error.clone())
-        } else if let Some(points) = points(&result, &self.plan, &self.passed_by_starter(origin)?) {
+        } else if let Some(points) = self.points(&result, origin)? {
             (Some(points), None)
         } else {
             let only_whole = [
@@ -71,13 +79,23 @@ impl Scorer {
         Ok(row)
     }
 
-    fn passed_by_starter(&self, origin: Origin) -> Result<Vec<&'static str>, String> {
+    /// The points of a program that has failed. Each stage of a project is worth the same.
+    fn points(&self, result: &CheckResult, origin: Origin) -> Result<Option<usize>, String> {
+        Ok(match &self.rubric {
+            Rubric::Lab(plan) => points(result, plan, &self.passed_by_starter(plan, origin)?),
+            Rubric::Project(project, _) => {
+                Some(100 * result.counts().passed / project.stages.len())
+            }
+        })
+    }
+
+    fn passed_by_starter(&self, plan: &Plan, origin: Origin) -> Result<Vec<&'static str>, String> {
         let mut starters = self.starters.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, passed)) = starters.iter().find(|(known, _)| *known == origin) {
             return Ok(passed.clone());
         }
-        let language = self.plan.language;
-        let passed = check_starter(&self.plan, origin, language).map_err(|reason| {
+        let language = plan.language;
+        let passed = check_starter(plan, origin, language).map_err(|reason| {
             translate!(
                 language,
                 "A score needs the result of the starter, which cannot be checked. {reason}",
@@ -130,8 +148,11 @@ fn points(result: &CheckResult, plan: &Plan, passed_by_starter: &[&str]) -> Opti
 #[cfg(test)]
 mod tests {
     use checking::{FirstFailure, SceneCounts};
+    use labs::Lab;
 
-    use super::{CheckResult, CodeLanguage, Lab, Language, Origin, Plan, Scorer, Version, points};
+    use super::{
+        Assignment, CheckResult, CodeLanguage, Language, Origin, Plan, Scorer, Version, points,
+    };
 
     fn plan() -> Plan {
         Plan::whole(Lab::named("raft-clients").unwrap(), Language::English)
@@ -166,14 +187,15 @@ mod tests {
             {
                 let starter = lab.program(code_language, version, Language::French).unwrap();
                 let signed = format!("{} Ann Lee\n\n{starter}", code_language.comment());
-                let origin = Origin::of(lab, Some(code_language), &signed);
+                let origin = Origin::of(Assignment::Lab(lab), Some(code_language), &signed);
                 let passed = CheckResult { passed: true, ..CheckResult::default() };
-                let row = Scorer::new(plan()).row(passed, origin).unwrap();
+                let row = Scorer::new(plan().into()).row(passed, origin).unwrap();
                 assert_eq!(row.score, Some(0), "{}", lab.name);
                 assert!(row.note.unwrap().contains("unchanged starter"));
             }
             let solution = lab.program(CodeLanguage::Python, Version::Solution, Language::English);
-            let origin = Origin::of(lab, Some(CodeLanguage::Python), &solution.unwrap());
+            let origin =
+                Origin::of(Assignment::Lab(lab), Some(CodeLanguage::Python), &solution.unwrap());
             assert_eq!(origin.is_unchanged, lab.starter_failure.is_none(), "{}", lab.name);
         }
     }
@@ -188,7 +210,7 @@ mod tests {
         for result in
             [undecided, CheckResult { failure, environment_error, ..CheckResult::default() }]
         {
-            let row = Scorer::new(plan()).row(result, origin).unwrap();
+            let row = Scorer::new(plan().into()).row(result, origin).unwrap();
             assert!(row.score.is_none() && row.remarks().is_some());
         }
     }

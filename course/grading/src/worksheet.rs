@@ -6,8 +6,7 @@
 //! ```
 //! Both find the header in the first line, and a student by the number that is also in the name of the submission.
 
-use folder::text::decode;
-use labs::Lab;
+use folder::{Assignment, text::decode};
 use tester::{language::Language, translate};
 
 use crate::{
@@ -66,7 +65,7 @@ impl Worksheet {
     pub fn read(
         bytes: &[u8],
         column: Option<&str>,
-        lab: &Lab,
+        assignment: Assignment,
         language: Language,
     ) -> Result<Self, String> {
         let (platform, mut records) = find_table(bytes, language)?;
@@ -87,7 +86,7 @@ impl Worksheet {
         }
         let mut worksheet =
             Self { platform, records, grade_column: 0, students: Vec::new(), language };
-        worksheet.grade_column = worksheet.choose_column(column, lab)?;
+        worksheet.grade_column = worksheet.choose_column(column, assignment.name())?;
         worksheet.students = worksheet.read_students()?;
         Ok(worksheet)
     }
@@ -102,7 +101,7 @@ impl Worksheet {
         self.records[0].1.iter().position(|title| names.contains(&&*words(title)))
     }
 
-    fn choose_column(&self, wanted: Option<&str>, lab: &Lab) -> Result<usize, String> {
+    fn choose_column(&self, wanted: Option<&str>, graded: &str) -> Result<usize, String> {
         let titles = || self.records[0].1.iter().map(|title| title.trim()).enumerate();
         let assignments =
             || titles().filter_map(|(index, title)| Some((index, words(assignment(title)?))));
@@ -115,8 +114,7 @@ impl Worksheet {
                 titles().filter(|(_, title)| is_wanted(title)).map(|(index, _)| index).collect()
             }
             (None, Layout::Canvas) => {
-                let (name, is_alone) =
-                    (format!(" {} ", words(&lab.name)), assignments().count() == 1);
+                let (name, is_alone) = (format!(" {} ", words(graded)), assignments().count() == 1);
                 let named = assignments()
                     .filter(|(_, title)| is_alone || format!(" {title} ").contains(&name));
                 named.map(|(index, _)| index).collect()
@@ -230,7 +228,7 @@ impl Worksheet {
 
     /// Enters the scores, scaled to the highest grade. The cell of a student without a score stays as it is.
     #[must_use]
-    pub fn fill(&self, rows: &[Row], lab: &Lab) -> Filled {
+    pub fn fill(&self, rows: &[Row], assignment: Assignment) -> Filled {
         let (mut records, language) = (self.records.clone(), self.language);
         let owners: Vec<_> = rows.iter().map(|row| self.find(&row.author, row.layout)).collect();
         let (mut absent, mut warnings) = (Vec::new(), Vec::new());
@@ -249,7 +247,7 @@ impl Worksheet {
                 let error = language.choose(["There is no submission.", "Il n'y a pas de rendu."]);
                 absent.push(Row {
                     author: student.author.clone(),
-                    ..Row::unchecked(lab, error.to_owned())
+                    ..Row::unchecked(assignment, error.to_owned())
                 });
             } else {
                 let cell = &mut records[student.record].1[self.grade_column];
@@ -404,7 +402,7 @@ fn hundredths(text: &str) -> Option<(usize, char)> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Author, Filled, Lab, Language, Layout, Row, Worksheet};
+    use super::{Assignment, Author, Filled, Language, Layout, Row, Worksheet};
 
     const MOODLE: &str = "\u{feff}Identifier,Full name,Email address,Status,Grade,Maximum Grade,\
                           Last modified (grade)\r\n\
@@ -415,11 +413,16 @@ mod tests {
                           \"Lee, Ann\",7,s1,A,9.00,,90\r\n\"Roe, Bo\",8,s2,A,,EX,\r\n=1+1,9,s3,A,,2.00,\r\n";
 
     fn read(bytes: &[u8], column: Option<&str>) -> Result<Worksheet, String> {
-        Worksheet::read(bytes, column, Lab::named("pay-once").unwrap(), Language::English)
+        Worksheet::read(
+            bytes,
+            column,
+            Assignment::Lab(labs::Lab::named("pay-once").unwrap()),
+            Language::English,
+        )
     }
 
     fn fill(bytes: &[u8], rows: &[(Layout, &str, Option<&str>, Option<usize>)]) -> Filled {
-        let lab = Lab::named("pay-once").unwrap();
+        let lab = Assignment::Lab(labs::Lab::named("pay-once").unwrap());
         let row = |&(layout, name, id, score): &(Layout, &str, Option<&str>, Option<usize>)| Row {
             author: Author::new(name, id),
             layout: Some(layout),

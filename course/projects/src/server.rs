@@ -7,12 +7,8 @@ use std::{
     sync::Arc,
 };
 
-use runner::{Program, ScratchFolder};
+use runner::{Program, ScratchFolder, Toolchain};
 use tester::language::CodeLanguage;
-
-/// The interpreter of the virtual environment in a learner's folder.
-const OWN_PYTHON: &str =
-    if cfg!(windows) { r".venv\Scripts\python.exe" } else { ".venv/bin/python" };
 
 /// A program that can be started as a node, in any language.
 #[derive(Clone, Debug)]
@@ -40,8 +36,9 @@ impl Server {
             };
             if is_path { path.into() } else { word.into() }
         };
-        let is_python = command.first().is_some_and(|word| word.ends_with(".py"));
-        let python = Some(folder.join(OWN_PYTHON)).filter(|python| is_python && python.is_file());
+        let local =
+            command.first().and_then(|word| Toolchain::of_file(Path::new(word))?.local_interpreter);
+        let python = local.map(|path| folder.join(path)).filter(|path| path.is_file());
         let words =
             python.map(OsString::from).into_iter().chain(command.iter().enumerate().map(locate));
         Ok(Self::of(&Program::new(words.collect())?, &folder))

@@ -10,7 +10,7 @@ const SHARDS: [(&str, &[&str]); 6] = [
     ("tests", &["test", "chores", "models", "next", "upgrade"]),
     ("real", &["real"]),
     ("clients", &["clients", "foreign", "protocol"]),
-    ("course", &["course", "lab-mutants", "runtimes", "pages", "book"]),
+    ("course", &["course", "projects", "lab-mutants", "runtimes", "pages", "book"]),
     ("release", &["wasm", "release", "play", "compose", "package", "seeds"]),
     ("platforms", &["macos", "arm", "windows"]),
 ];

@@ -5,7 +5,7 @@ use std::{path::Path, process::Command};
 use super::{samples, workspace};
 use crate::{
     bom, book, compose, cross, foreign, kubernetes, long, next_version, nextest, package, packages,
-    play, protocol, release, runtimes, scripts, simulate, tidy, windows, workflows,
+    play, projects, protocol, release, runtimes, scripts, simulate, tidy, windows, workflows,
 };
 
 /// The step that runs the README's test command.
@@ -151,6 +151,8 @@ pub(super) const STEPS: &[Step] = &[
         levels: FULL, lane: Clusters, after: &["next", TOOLS], needs: nextest::needs, work: Tests(long::upgrade) },
     Step { name: "course", holds: "`archipel lab check` accepts the solution of every lab, in both languages",
         levels: FULL, lane: Clusters, after: &[TEST, TOOLS], needs: samples::needs_node, work: Tests(long::course) },
+    Step { name: "projects", holds: "the solutions of every project pass, and each wrong program fails at its stage",
+        levels: FULL, lane: Clusters, after: &[TEST, TOOLS], needs: projects::needs, work: Tests(projects::tests) },
     Step { name: "runtimes", holds: "the labs work with the oldest and the newest supported Python and Node",
         levels: FULL, lane: Clusters, after: &[TEST, TOOLS], needs: runtimes::needs, work: Tests(runtimes::tests) },
     Step { name: "package", holds: "wheel, npm packages, archive, .deb and `cargo install` give a program that works",

@@ -14,13 +14,16 @@ pub(super) fn test(root: &Path) -> Result<Command, String> {
 }
 
 pub(super) fn format(root: &Path) -> Result<(), String> {
-    // A build script declares the modules of the labs, so `cargo fmt` does not find them.
-    let labs = root.join("course/labs");
-    let folders = folder_listing::read_dir(&labs).map_err(|error| format!("{labs:?}: {error}"))?;
-    let rulebooks = folders.flatten().map(|folder| folder.path().join("rulebook.rs"));
     succeed(cargo(root).args(["fmt", "--all", "--check"]))?;
-    succeed(Command::new("rustfmt").arg("--check").args(rulebooks.filter(|file| file.exists())))
-        .map_err(|error| format!("{error}\nRun `rustfmt course/labs/*/rulebook.rs`."))
+    // Build scripts declare the modules of the labs and the projects, so `cargo fmt` does not find them.
+    for (parent, name) in [("course/labs", "rulebook.rs"), ("course/projects", "stages.rs")] {
+        let folders = folder_listing::read_dir(root.join(parent))
+            .map_err(|error| format!("{parent}: {error}"))?;
+        let modules = folders.flatten().map(|folder| folder.path().join(name));
+        succeed(Command::new("rustfmt").arg("--check").args(modules.filter(|file| file.exists())))
+            .map_err(|error| format!("{error}\nRun `rustfmt {parent}/*/{name}`."))?;
+    }
+    Ok(())
 }
 
 pub(super) fn lints(root: &Path) -> Result<(), String> {

@@ -8,21 +8,25 @@ use command::{
     invocation::adapt,
     shell::quote,
 };
-use grading::Class;
+use folder::Assignment;
+use grading::{Class, Rubric};
 use labs::Verdict;
+use projects::Project;
 use tester::{language::Language, translate};
 
 use super::{
     grade::{ClassOptions, Grading},
     once::CheckOnce,
-    show, verify, watch,
+    project_check, show, verify, watch,
 };
 use crate::lab::{
     play::PageOptions,
     terminal::{command_error, warn},
 };
 
-/// Check your solution of a lab: scripted scenes first, then random runs with faults.
+/// Check your solution of a lab or a project.
+///
+/// A lab has scripted scenes first, then random runs with faults. A project has stages, which are checked in order.
 ///
 /// A failure is told as a story. A program runs with your rights: see `archipel docs course-labs` before you check
 /// somebody else's. For a folder or zip file of submissions this is `archipel lab grade`, and for the folder that
@@ -40,9 +44,12 @@ Show the failure in the browser, or list what n1 got and did before it:
   archipel lab check --play
   archipel lab check --verbose --of n1
 
+In the folder of a project, check one stage alone:
+  archipel lab check --stage 2
+
 Exit codes:
   0  everything has passed
-  1  a scene or a run has failed
+  1  a scene or a run has failed, or a stage does not pass yet
   2  the command is wrong, or the interpreter is missing
   4  the checker could not decide, or the machine could not run the program")]
 pub(crate) struct CheckOptions {
@@ -63,6 +70,9 @@ pub(crate) struct CheckOptions {
 pub(in crate::lab) fn run(options: &CheckOptions) -> CommandResult {
     let CheckOptions { once, class, page, .. } = options;
     let (folder, language) = (once.folder(), once.language.get());
+    if let Some(project) = folder.project(once.lab.as_deref()) {
+        return check_project(options, project);
+    }
     let shows_more = options.watch || options.play || once.trace.verbose;
     if once.lab.is_none() && folder.defines_a_lab() {
         if shows_more || once.json || class.has_reports() || !once.part.has_only_seeds() {
@@ -75,9 +85,11 @@ pub(in crate::lab) fn run(options: &CheckOptions) -> CommandResult {
                  vérifiez le dossier créé par `archipel lab solution {path} --write DOSSIER`."
             )));
         }
+        once.stages.refuse(language)?;
         return verify::verify(&once.path, once.part.seeds, language);
     }
     let lab = folder.lab(once.lab.as_deref(), language).map_err(command_error)?;
+    once.stages.refuse(language)?;
     if folder.holds_submissions() && shows_more {
         return Err(command_error(translate!(
             language,
@@ -87,9 +99,9 @@ pub(in crate::lab) fn run(options: &CheckOptions) -> CommandResult {
         )));
     }
     if options.watch {
-        return watch::run(once.clone(), page, lab);
+        return watch::run(once.clone(), page, Assignment::Lab(lab));
     }
-    let grading = Grading::new(class, &once.part, once.plan(lab)?, once.json)?;
+    let grading = Grading::new(class, &once.part, once.plan(lab)?.into(), once.json)?;
     if folder.holds_submissions() {
         return grading
             .grade_class(&Class::read(&once.path, None, language).map_err(command_error)?, None);
@@ -111,6 +123,38 @@ pub(in crate::lab) fn run(options: &CheckOptions) -> CommandResult {
         Verdict::Failed => Exit::CHECK_FAILED,
         Verdict::Undecided => Exit::Unknown,
     })
+}
+
+fn check_project(options: &CheckOptions, project: &'static Project) -> CommandResult {
+    let CheckOptions { once, class, page, .. } = options;
+    let (folder, language) = (once.folder(), once.language.get());
+    if options.play || once.trace.verbose {
+        return Err(command_error(translate!(
+            language,
+            "--play and --verbose are for labs. In a project, print what you want to see, and check the stage alone, \
+             as in `archipel lab check --stage 2`. A failure shows the last messages and what your program has printed.",
+            "--play et --verbose sont réservés aux TP. Dans un projet, affichez ce que vous voulez voir, puis \
+             vérifiez l'étape seule, comme avec `archipel lab check --stage 2`. Un échec montre les derniers messages \
+             et ce que votre programme a affiché."
+        )));
+    }
+    let grading = Grading::new(class, &once.part, Rubric::Project(project, language), once.json)?;
+    if options.watch {
+        return watch::run(once.clone(), page, Assignment::Project(project));
+    }
+    if folder.holds_submissions() {
+        once.stages.refuse(language)?;
+        return grading
+            .grade_class(&Class::read(&once.path, None, language).map_err(command_error)?, None);
+    }
+    let result = project_check::run(once, project)?;
+    let exit = match result.failure {
+        _ if result.passed => Exit::Success,
+        Some(_) => Exit::CHECK_FAILED,
+        None => Exit::Unknown,
+    };
+    grading.report_one(result, &folder)?;
+    Ok(exit)
 }
 
 /// A folder with a `main` is a learner's, but the submissions of a class may lie beside that file.

@@ -1,6 +1,6 @@
-//! `archipel lab doctor`: what this machine has and lacks for the labs and for Compose.
+//! `archipel lab doctor`: what this machine has and lacks for the labs, the projects and Compose.
 
-use std::{env, fs, process::Stdio, time::Duration};
+use std::{collections::BTreeSet, env, fs, path::Path, process::Stdio, time::Duration};
 
 use clap::Args;
 use command::{
@@ -8,7 +8,7 @@ use command::{
     invocation::adapt,
     table::{escape_line, print_json},
 };
-use folder::{Sources, compose::linux_program};
+use folder::{LearnerFolder, Sources, compose::linux_program};
 use labs::CodeLanguage;
 use runner::Toolchain;
 use serde_json::{Value, json};
@@ -19,7 +19,7 @@ use super::LanguageOption;
 /// While Docker Desktop starts, its commands do not return.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Check what this machine has for the labs and for Docker Compose, and say how to install the rest.
+/// Check what this machine has for the labs, the projects and Docker Compose, and say how to install the rest.
 ///
 /// The exit code is 1 if the labs run in neither Python nor TypeScript. Nothing is installed or changed.
 #[derive(Args, Debug)]
@@ -44,15 +44,22 @@ pub(in crate::lab) fn run(options: &DoctorOptions) -> CommandResult {
     let release = fs::read_to_string("/etc/os-release").unwrap_or_default();
     let system = System::of(env::consts::OS, &release);
     let compose = command::block_on(async { Ok(for_compose(system, language).await) })?;
+    let packages = command::block_on(async { Ok(packages(language).await) })?;
     let runs_labs = labs.iter().any(|(_, result)| result.is_ok());
     if options.json {
-        print_json(&json!({ "labs": to_json(&labs), "compose": to_json(&compose) }));
+        print_json(
+            &json!({ "labs": to_json(&labs), "projects": to_json(&packages), "compose": to_json(&compose) }),
+        );
     } else {
         let titles = [
             ["For the labs, one of these is enough:", "Pour les TP, l'un des deux suffit :"],
             ["\nTo deploy a lab with Compose:", "\nPour déployer un TP avec Compose :"],
+            [
+                "\nFor the project of the chat, the package of your language:",
+                "\nPour le projet du chat, le paquet de votre langage :",
+            ],
         ];
-        for (title, findings) in titles.into_iter().zip([&labs[..], &compose]) {
+        for (title, findings) in titles.into_iter().zip([&labs[..], &compose, &packages]) {
             println!("{}", language.choose(title));
             findings.iter().for_each(|finding| print(finding, language));
         }
@@ -102,6 +109,33 @@ fn interpreter(code_language: CodeLanguage, language: Language) -> Finding {
         None => Err(runner::installation_advice(toolchain, language)),
     });
     (code_language.name(), found)
+}
+
+/// The packages that the projects use, as a program in the current folder would find them.
+async fn packages(language: Language) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for toolchain in Toolchain::all() {
+        let interpreter = LearnerFolder::new(".").local_interpreter(toolchain);
+        let interpreter = interpreter
+            .or_else(|| runner::find_on_path(Path::new(toolchain.command)))
+            .unwrap_or_default();
+        let used =
+            projects::projects().iter().flat_map(|project| project.packages(toolchain.language));
+        for package in used.collect::<BTreeSet<_>>() {
+            let [option, code] = toolchain.package_probe;
+            let result = match first_line(
+                &interpreter.to_string_lossy(),
+                &[option, &code.replace("{}", package)],
+            )
+            .await
+            {
+                Ok(_) => Ok(toolchain.language.name().to_owned()),
+                Err(_) => Err(checking::package_advice(package, toolchain.language, language)),
+            };
+            findings.push((package.as_str(), result));
+        }
+    }
+    findings
 }
 
 async fn for_compose(system: System, language: Language) -> Vec<Finding> {

@@ -22,9 +22,8 @@ use command::{
     shell::quote,
     table::{escape_line, escape_lines, print_json},
 };
-use folder::{CourseError, LearnerFolder, definition};
-use grading::{Checker, Class, Filled, Grader, Layout, Row, TextRules, Worksheet};
-use labs::{Lab, Plan};
+use folder::{Assignment, CourseError, LearnerFolder};
+use grading::{Checker, Class, Filled, Grader, Layout, Row, Rubric, TextRules, Worksheet};
 use tester::{language::Language, translate};
 
 use super::{LanguageOption, part::PartOptions, text};
@@ -36,8 +35,8 @@ const TEXT_RULES: TextRules = TextRules { escape: escape_lines, adapt, quote };
 /// Grade the submissions of a class.
 ///
 /// Each student's one changed program for the lab is checked. It gets points for the scenes that the starter fails, and
-/// 100 if it passes the whole check. A submission runs with your rights: `archipel learn teachers` shows how to use a
-/// container. `archipel docs grading` has the details.
+/// 100 if it passes the whole check. In a project, each stage is worth the same. A submission runs with your rights:
+/// `archipel learn teachers` shows how to use a container. `archipel docs grading` has the details.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -55,7 +54,7 @@ pub(crate) struct GradeOptions {
     /// A folder or a zip file with the submissions, or one program.
     #[arg(value_name = "PATH")]
     path: PathBuf,
-    /// The name, number or folder of the lab.
+    /// The name, number or folder of the lab, or the name of the project.
     #[arg(long, value_name = "LAB")]
     lab: String,
     /// How the names of the files say who has handed them in. By default, it is recognized.
@@ -107,13 +106,15 @@ impl ClassOptions {
 
 pub(in crate::lab) fn run(options: &GradeOptions) -> CommandResult {
     let language = options.language.get();
-    let plan = definition::find(&options.lab, Path::new("."), language)
-        .and_then(|lab| options.part.plan(lab, language))
-        .map_err(command_error)?;
-    let lab = plan.lab;
+    let assignment = Assignment::find(&options.lab, language).map_err(command_error)?;
+    let rubric = match assignment {
+        Assignment::Lab(lab) => options.part.plan(lab, language).map_err(command_error)?.into(),
+        Assignment::Project(project) => Rubric::Project(project, language),
+    };
     let class = Class::read(&options.path, options.layout, language).map_err(command_error)?;
-    let worksheet = options.read_worksheet(&class, lab, language)?;
-    Grading::new(&options.class, &options.part, plan, options.json)?.grade_class(&class, worksheet)
+    let worksheet = options.read_worksheet(&class, assignment, language)?;
+    Grading::new(&options.class, &options.part, rubric, options.json)?
+        .grade_class(&class, worksheet)
 }
 
 fn layout_parser() -> impl TypedValueParser<Value = Layout> {
@@ -127,14 +128,14 @@ impl GradeOptions {
     fn read_worksheet(
         &self,
         class: &Class,
-        lab: &Lab,
+        assignment: Assignment,
         language: Language,
     ) -> CommandResult<Option<(Worksheet, PathBuf)>> {
         let Some(path) = &self.worksheet else { return Ok(None) };
         let bytes =
             fs::read(path).map_err(|error| command_error(CourseError::of_file(&error, path)))?;
         let refuse = |error: &str| command_error(format!("{}: {error}", path.display()));
-        let worksheet = Worksheet::read(&bytes, self.column.as_deref(), lab, language);
+        let worksheet = Worksheet::read(&bytes, self.column.as_deref(), assignment, language);
         let worksheet = worksheet
             .and_then(|it| it.check_class(class).map(|()| it))
             .map_err(|it| refuse(&it))?;
@@ -163,24 +164,28 @@ pub(super) struct Grading<'a> {
 }
 
 impl<'a> Grading<'a> {
-    /// Fails if a report could not be written afterwards.
+    /// Fails if a report could not be written afterwards, or an option does not fit the rubric.
     pub(super) fn new(
         options: &'a ClassOptions,
         part: &PartOptions,
-        plan: Plan,
+        rubric: Rubric,
         wants_json: bool,
     ) -> CommandResult<Self> {
         options.csv.iter().chain(&options.junit).try_for_each(|path| check_writable(path))?;
+        let (assignment, language) = (rubric.assignment(), rubric.language());
         let start =
-            ["lab", "check", "--json", "--lang", plan.language.tag(), "--lab", &plan.lab.argument];
+            ["lab", "check", "--json", "--lang", language.tag(), "--lab", assignment.argument()];
         let mut part = part.clone();
-        part.every_scene = true;
+        match assignment {
+            Assignment::Lab(_) => part.every_scene = true,
+            Assignment::Project(_) => part.refuse_for_project(language).map_err(command_error)?,
+        }
         let checker = Checker {
             program: env::current_exe().unwrap_or_else(|_| "archipel".into()),
             arguments: start.map(str::to_owned).into_iter().chain(part.arguments()).collect(),
             timeout: (options.timeout, duration::format(options.timeout)),
         };
-        let grader = Grader::new(plan, checker, TEXT_RULES);
+        let grader = Grader::new(rubric, checker, TEXT_RULES);
         Ok(Self { options, grader, first_seed: part.first_seed, wants_json })
     }
 
@@ -190,7 +195,8 @@ impl<'a> Grading<'a> {
         class: &Class,
         worksheet: Option<(Worksheet, PathBuf)>,
     ) -> CommandResult {
-        let Plan { lab, language, .. } = *self.grader.plan();
+        let (assignment, language) =
+            (self.grader.rubric().assignment(), self.grader.rubric().language());
         self.describe(class, language);
         let status = status_line(false);
         let print = |row: &Row| {
@@ -208,7 +214,7 @@ impl<'a> Grading<'a> {
             "{passed} of {total} submissions passed. Without a score: {unscored}.",
             "Rendus réussis : {passed} sur {total}. Sans note : {unscored}."
         );
-        let filled = worksheet.map(|(sheet, path)| (sheet.fill(&rows, lab), sheet, path));
+        let filled = worksheet.map(|(sheet, path)| (sheet.fill(&rows, assignment), sheet, path));
         if let Some((Filled { absent, .. }, ..)) = &filled {
             let count = absent.len();
             summary +=
@@ -267,12 +273,12 @@ impl<'a> Grading<'a> {
     }
 
     fn write_reports(&self, rows: &[Row]) -> CommandResult<()> {
-        let plan = self.grader.plan();
+        let rubric = self.grader.rubric();
         if let Some(path) = &self.options.csv {
-            write(path, &grading::gradebook(rows, plan.language, TEXT_RULES))?;
+            write(path, &grading::gradebook(rows, rubric, TEXT_RULES))?;
         }
         if let Some(path) = &self.options.junit {
-            write(path, &grading::junit(rows, plan, TEXT_RULES))?;
+            write(path, &grading::junit(rows, rubric, TEXT_RULES))?;
         }
         Ok(())
     }
@@ -302,8 +308,16 @@ fn line(row: &Row, language: Language) -> String {
         Some(score) => format!("{:<6} {score:>3}", text::verdict(row.has_passed(), language)),
         None => format!("{:<10}", "?"),
     };
-    let failure = row.result().and_then(|CheckResult { scenes, failure, .. }| {
-        let (passed, total, rule) = (scenes.passed, scenes.total, &failure.as_ref()?.rule);
+    let failure = row.result().and_then(|result| {
+        let (passed, total, rule) =
+            (result.counts().passed, result.counts().total, &result.failure.as_ref()?.rule);
+        if result.stages.is_some() {
+            return Some(translate!(
+                language,
+                "{passed} of {total} stages passed; fails `{rule}`.",
+                "Étapes réussies : {passed} sur {total} ; échoue à `{rule}`."
+            ));
+        }
         Some(translate!(
             language,
             "{passed} of {total} scenes passed; breaks `{rule}`.",

@@ -2,7 +2,7 @@
 
 use std::num::NonZero;
 
-use checking::Hints;
+use checking::{Hints, stage_hint};
 use clap::Args;
 use command::{
     exit::{CommandResult, Exit},
@@ -13,9 +13,10 @@ use folder::LearnerFolder;
 use super::LanguageOption;
 use crate::lab::terminal::{command_error, progress_file, say};
 
-/// Show the next hint for a lab.
+/// Show the next hint for a lab or a project.
 ///
-/// After a failed check, the hints for the rule that was broken come first.
+/// After a failed check, the hints for the rule that was broken come first. In a project, the hints are for the stage
+/// at which the last check has stopped.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -25,7 +26,7 @@ Examples:
 In the folder of a lab:
   archipel lab hint")]
 pub(crate) struct HintOptions {
-    /// The lab. By default, it is that of the current folder.
+    /// The lab or the project. By default, it is that of the current folder.
     #[arg(value_name = "LAB", id = "lab")]
     name: Option<String>,
     /// The same, as in `archipel lab check`.
@@ -34,7 +35,10 @@ pub(crate) struct HintOptions {
     /// Show a hint for this rule.
     #[arg(long, value_name = "RULE")]
     rule: Option<String>,
-    /// Show this hint for the task, or for --rule, instead of the next one.
+    /// In a project: show a hint for the stage with this number or name.
+    #[arg(long, value_name = "STAGE", conflicts_with = "rule")]
+    stage: Option<String>,
+    /// Show this hint for the task, the rule or the stage, instead of the next one.
     #[arg(long, value_name = "N")]
     number: Option<NonZero<usize>>,
     #[command(flatten)]
@@ -45,7 +49,18 @@ pub(in crate::lab) fn run(options: &HintOptions) -> CommandResult {
     let (language, named) =
         (options.language.get(), options.name.as_ref().or(options.named.as_ref()));
     let folder = LearnerFolder::new(".");
+    if let Some(project) = folder.project(named.map(String::as_str)) {
+        let stage = options.stage.as_deref().or(options.rule.as_deref());
+        say(&stage_hint(project, stage, options.number, language, &progress_file())
+            .map_err(command_error)?);
+        return Ok(Exit::Success);
+    }
     let lab = folder.lab(named.map(String::as_str), language).map_err(command_error)?;
+    if options.stage.is_some() {
+        let text =
+            ["A lab has no stages. Leave out --stage.", "Un TP n'a pas d'étapes. Retirez --stage."];
+        return Err(command_error(language.choose(text).to_owned()));
+    }
     let argument = named.map(|name| format!(" {}", quote(name))).unwrap_or_default();
     let hints = Hints::new(lab, &folder, argument, language, progress_file());
     let text = match (&options.rule, options.number) {

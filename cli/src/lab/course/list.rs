@@ -1,5 +1,6 @@
-//! `archipel lab list`: the labs of the course, and how far the learner is with each.
+//! `archipel lab list`: the labs and projects of the course, and how far the learner is with each.
 
+use checking::CourseProgress;
 use clap::Args;
 use command::{
     exit::{CommandResult, Exit},
@@ -7,20 +8,24 @@ use command::{
     table::{Table, print_json},
 };
 use labs::{Lab, labs};
+use projects::{Project, projects};
 use serde_json::json;
-use tester::translate;
+use tester::{language::Language, translate};
 
 use super::LanguageOption;
 use crate::lab::progress_file;
 
-/// List the labs of the course, with your progress.
+/// List the labs and projects of the course, with your progress.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
   archipel lab list
   archipel lab list --json")]
 pub(crate) struct ListOptions {
-    /// Print JSON.
+    /// List only the projects.
+    #[arg(long)]
+    projects: bool,
+    /// Print the labs as JSON, or with --projects the projects.
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -29,6 +34,10 @@ pub(crate) struct ListOptions {
 
 pub(in crate::lab) fn run(options: &ListOptions) -> CommandResult {
     let (language, progress) = (options.language.get(), progress_file().load());
+    if options.projects {
+        print_projects(&progress, options.json, language);
+        return Ok(Exit::Success);
+    }
     if options.json {
         let to_json = |lab: &Lab| {
             json!({
@@ -55,6 +64,8 @@ pub(in crate::lab) fn run(options: &ListOptions) -> CommandResult {
         ]);
     }
     table.print();
+    println!();
+    print_projects(&progress, false, language);
     let (count, solved) =
         (labs().count(), labs().filter(|lab| progress.is_solved(&lab.name)).count());
     println!(
@@ -76,4 +87,27 @@ pub(in crate::lab) fn run(options: &ListOptions) -> CommandResult {
         println!("{}", adapt(&next));
     }
     Ok(Exit::Success)
+}
+
+fn print_projects(progress: &CourseProgress, wants_json: bool, language: Language) {
+    if wants_json {
+        let to_json = |project: &Project| {
+            let stages: Vec<&str> =
+                project.stages.iter().map(|stage| stage.name.as_str()).collect();
+            json!({
+                "name": project.name, "title": project.title.get(language), "solved": progress.is_solved(&project.name),
+                "stages": stages, "stagesPassed": progress.stages_passed(project),
+            })
+        };
+        print_json(&projects().iter().map(to_json).collect::<Vec<_>>());
+        return;
+    }
+    let head = [["project", "projet"], ["stages passed", "étapes réussies"], ["title", "titre"]];
+    let mut table = Table::new(&head.map(|name| language.choose(name)));
+    for project in projects() {
+        let (passed, count) = (progress.stages_passed(project), project.stages.len());
+        let state = translate!(language, "{passed} of {count}", "{passed} sur {count}");
+        table.add_row(vec![project.name.clone(), state, project.title.get(language).to_owned()]);
+    }
+    table.print();
 }

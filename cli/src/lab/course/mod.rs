@@ -1,5 +1,5 @@
-//! The commands for the labs of the course. They parse and print; the crates in `course/` do the work.
-//! `docs/course-labs.md` is the manual.
+//! The commands for the labs and projects of the course. They parse and print; the crates in `course/` do the work.
+//! `docs/course-labs.md` and `docs/projects.md` are the manuals.
 //!
 //! ```text
 //!   check ─┬─▶ watch ─▶ once ─▶ show      again after each save; one check; its trace and its player
@@ -7,6 +7,7 @@
 //!          └─▶ verify                     the folder that defines a lab
 //!   debug                                 replays the node that has failed in a debugger
 //!   starter, hint, list, doctor           `new` and `solution`; the next hint; the progress; what is installed
+//!   project_starter, project_check        `new`, `solution` and one check for a project
 //!   part, text                            what they share: the options that choose a part, and sentences
 //! ```
 
@@ -18,6 +19,8 @@ pub(super) mod hint;
 pub(super) mod list;
 mod once;
 mod part;
+mod project_check;
+mod project_starter;
 mod show;
 pub(super) mod starter;
 mod text;

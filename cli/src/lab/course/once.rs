@@ -17,6 +17,7 @@ use tester::translate;
 use super::{
     LanguageOption,
     part::{PartOptions, place_options},
+    project_check::StageOptions,
     show::TraceOptions,
     text,
 };
@@ -24,10 +25,10 @@ use crate::lab::terminal::{command_error, progress_file, say, status_line, warn}
 
 #[derive(Args, Clone, Debug)]
 pub(super) struct CheckOnce {
-    /// Your folder of a lab, or a program.
+    /// Your folder of a lab or a project, or a program.
     #[arg(value_name = "PATH", default_value = ".")]
     pub(super) path: PathBuf,
-    /// The name, number or folder of the lab. By default, it is the one in the folder's lab.toml.
+    /// The name, number or folder of the lab, or the name of the project. By default, it is the one in the folder's lab.toml.
     #[arg(long, value_name = "LAB")]
     pub(super) lab: Option<String>,
     #[command(flatten)]
@@ -39,6 +40,8 @@ pub(super) struct CheckOnce {
     pub(super) language: LanguageOption,
     #[command(flatten)]
     pub(super) part: PartOptions,
+    #[command(flatten)]
+    pub(super) stages: StageOptions,
 }
 
 impl CheckOnce {

@@ -65,6 +65,21 @@ impl PartOptions {
         Check::of_folder(plan, folder, &nodes, wish)
     }
 
+    /// Fails if one of these options is given for a project.
+    pub(super) fn refuse_for_project(&self, language: Language) -> Result<(), String> {
+        let arguments = self.arguments();
+        let Some(option) = arguments.first().and_then(|it| it.split('=').next()) else {
+            return Ok(());
+        };
+        Err(translate!(
+            language,
+            "Leave out {option}, which is for labs. A project always runs in real time, and has stages instead of \
+             scenes and seeds: `archipel lab check --stage 2` checks one.",
+            "Retirez {option}, qui est réservé aux TP. Un projet tourne toujours en temps réel, et a des étapes au \
+             lieu de scènes et de graines : `archipel lab check --stage 2` en vérifie une."
+        ))
+    }
+
     /// True if no option but `--seeds` is given.
     pub(super) fn has_only_seeds(&self) -> bool {
         self.arguments().len() == usize::from(self.seeds.is_some())

@@ -17,7 +17,10 @@ use labs::{Addition, CarriedOver, CodeLanguage, Lab, Version};
 use runner::Toolchain;
 use tester::{language::Language, translate};
 
-use super::LanguageOption;
+use super::{
+    LanguageOption,
+    project_starter::{self, NewProject},
+};
 use crate::lab::terminal::{command_error, say, warn};
 
 /// A flag for each programming language, such as `--python`.
@@ -49,10 +52,10 @@ impl FromArgMatches for CodeLanguageOption {
     }
 }
 
-/// Begin a lab of the course: write its starter code into a new folder.
+/// Begin a lab or a project of the course: write its starter code into a new folder.
 ///
-/// The starter runs, and needs no package and no network. If the lab continues another one, the starter has our
-/// solution of that, or yours. `archipel lab list` lists the labs.
+/// A lab's starter runs, and needs no package and no network. If the lab continues another one, the starter has our
+/// solution of that, or yours. `archipel lab list` lists the labs and the projects.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -60,14 +63,21 @@ Examples:
   archipel lab new raft-vote --typescript --dir my-raft
   archipel lab new durable-queue --from work-queue
 
+Begin a project, also in another language:
+  archipel lab new queue-server --python
+  archipel lab new store-server --command \"go run .\"
+
 Begin a teacher's lab:
   archipel lab new ./extra-lab --python")]
 pub(crate) struct NewOptions {
-    /// The name or the number of the lab, or the folder of a teacher's lab.
+    /// The name or the number of the lab, the folder of a teacher's lab, or the name of a project.
     #[arg(value_name = "LAB")]
     name: String,
     #[command(flatten)]
     code_language: CodeLanguageOption,
+    /// For a project in any other language: the command that starts your server in its folder.
+    #[arg(long, value_name = "COMMAND", conflicts_with_all = ["code-language", "from"])]
+    command: Option<String>,
     /// The folder. By default, it is named like the lab.
     #[arg(long, value_name = "FOLDER")]
     dir: Option<PathBuf>,
@@ -84,7 +94,7 @@ pub(crate) struct NewOptions {
     language: LanguageOption,
 }
 
-/// Show our solution of a lab.
+/// Show our solution of a lab or a project.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -94,7 +104,7 @@ Examples:
 In the folder of a lab, for its language:
   archipel lab solution")]
 pub(crate) struct SolutionOptions {
-    /// The lab. By default, it is that of the current folder.
+    /// The lab or the project. By default, it is that of the current folder.
     #[arg(value_name = "LAB", id = "lab")]
     name: Option<String>,
     /// The same, as in `archipel lab check`.
@@ -102,7 +112,7 @@ pub(crate) struct SolutionOptions {
     named: Option<String>,
     #[command(flatten)]
     code_language: CodeLanguageOption,
-    /// Write it into a new folder, with the library, instead of printing it.
+    /// Write it into a new folder, with all that it needs to run, instead of printing it.
     #[arg(long, value_name = "FOLDER")]
     write: Option<PathBuf>,
     #[command(flatten)]
@@ -110,7 +120,33 @@ pub(crate) struct SolutionOptions {
 }
 
 pub(in crate::lab) fn new(options: &NewOptions) -> CommandResult {
-    options.run(options.language.get()).map_err(command_error)
+    let language = options.language.get();
+    let refuse = |text| Err(command_error(language.choose(text).to_owned()));
+    match definition::find_project(&options.name) {
+        Some(_) if options.short => refuse([
+            "A project has only one starter. Leave out --short.",
+            "Un projet n'a qu'un code de départ. Retirez --short.",
+        ]),
+        Some(project) => {
+            let new = NewProject {
+                project,
+                code_language: options.code_language.0,
+                command: options.command.as_deref(),
+                dir: options.dir.as_deref(),
+                from: options.from.as_deref(),
+                is_fresh: options.fresh,
+                language,
+            };
+            new.run().map(|()| Exit::Success).map_err(command_error)
+        }
+        None if options.command.is_some() => refuse([
+            "--command is for the projects, which `archipel lab list` names. For a lab, choose --python or \
+             --typescript.",
+            "--command est réservé aux projets, dont `archipel lab list` donne les noms. Pour un TP, choisissez \
+             --python ou --typescript.",
+        ]),
+        None => options.run(language).map_err(command_error),
+    }
 }
 
 impl NewOptions {
@@ -266,12 +302,15 @@ fn describe(main: &Path, carried: &CarriedOver, language: Language) -> String {
 pub(in crate::lab) fn solution(options: &SolutionOptions) -> CommandResult {
     let (here, language) = (LearnerFolder::new("."), options.language.get());
     let name = options.name.as_deref().or(options.named.as_deref());
+    let chosen = options.code_language.0.or_else(|| here.code_language());
+    if let Some(project) = here.project(name) {
+        let code_language = chosen.unwrap_or(CodeLanguage::ALL[0]);
+        project_starter::solution(project, code_language, options.write.as_deref(), language)
+            .map_err(command_error)?;
+        return Ok(Exit::Success);
+    }
     let lab = here.lab(name, language).map_err(command_error)?;
-    let code_language = options
-        .code_language
-        .0
-        .or_else(|| here.code_language())
-        .or_else(|| lab.code_languages().next());
+    let code_language = chosen.or_else(|| lab.code_languages().next());
     let code_language = code_language.expect("a lab has a solution");
     let solution =
         Sources::of_lab(lab, code_language, Version::Solution, language).map_err(command_error)?;

@@ -13,18 +13,18 @@ use std::{
     time::Duration,
 };
 
-use checking::{Check, Hints};
+use checking::{Check, Hints, stage_hint};
 use command::{
     exit::{CommandResult, Exit},
     shell::quote,
     stop_signals::StopSignal,
 };
 use console::{Key, Term};
-use folder::{CourseResult, Earlier, LearnerFolder, Stamp};
+use folder::{Assignment, CourseResult, Earlier, LearnerFolder, Stamp};
 use labs::{CodeLanguage, Grade, Lab, Version};
 use tester::{language::Language, translate};
 
-use super::{once::CheckOnce, part::place_options, show, starter};
+use super::{once::CheckOnce, part::place_options, project_check, show, starter};
 use crate::lab::{
     play::PageOptions,
     terminal::{progress_file, say},
@@ -38,17 +38,17 @@ static IS_DEBUGGING: AtomicBool = AtomicBool::new(false);
 struct Watch {
     options: CheckOnce,
     page: PageOptions,
-    lab: &'static Lab,
+    assignment: Assignment,
     language: Language,
     keyboard: Option<Keyboard>,
-    /// The last check, unless it could not run.
+    /// The last check of a lab, unless it could not run.
     checked: Option<(Check, Grade)>,
 }
 
-pub(super) fn run(options: CheckOnce, page: &PageOptions, lab: &'static Lab) -> CommandResult {
+pub(super) fn run(options: CheckOnce, page: &PageOptions, assignment: Assignment) -> CommandResult {
     let (page, language) = (page.on_a_free_port(), options.language.get());
     let keyboard = (stdin().is_terminal() && stdout().is_terminal()).then(Keyboard::new);
-    let mut watch = Watch { options, page, lab, language, keyboard, checked: None };
+    let mut watch = Watch { options, page, assignment, language, keyboard, checked: None };
     let mut saved = watch.check(true);
     loop {
         match watch.next_key() {
@@ -78,8 +78,15 @@ impl Watch {
         if clears_screen && stdout().is_terminal() {
             print!("\u{1b}[H\u{1b}[2J");
         }
-        let checked = self.options.plan(self.lab).and_then(|plan| self.options.run(plan));
-        self.checked = checked.inspect_err(|error| say(&error.message)).ok();
+        let checked = match self.assignment {
+            Assignment::Lab(lab) => {
+                self.options.plan(lab).and_then(|plan| self.options.run(plan)).map(Some)
+            }
+            Assignment::Project(project) => {
+                project_check::run(&self.options, project).map(|_| None)
+            }
+        };
+        self.checked = checked.inspect_err(|error| say(&error.message)).ok().flatten();
         self.print_keys();
         saved
     }
@@ -122,10 +129,17 @@ impl Watch {
     fn help(&self, key: char) -> Result<(), String> {
         match (key, &self.checked) {
             ('h', _) => {
-                let (folder, argument) =
-                    (self.options.folder(), format!(" {}", quote(&self.lab.argument)));
-                let hints = Hints::new(self.lab, &folder, argument, self.language, progress_file());
-                say(&format!("\n{}", hints.next()?));
+                let (folder, progress) = (self.options.folder(), progress_file());
+                let argument = format!(" {}", quote(self.assignment.argument()));
+                let hint = match self.assignment {
+                    Assignment::Lab(lab) => {
+                        Hints::new(lab, &folder, argument, self.language, progress).next()
+                    }
+                    Assignment::Project(project) => {
+                        stage_hint(project, None, None, self.language, &progress)
+                    }
+                };
+                say(&format!("\n{}", hint?));
             }
             ('p', Some(checked)) => {
                 let ((check, grade), command) = (checked.clone(), self.options.command());
@@ -161,8 +175,8 @@ impl Watch {
     }
 
     fn next_lab(&self) -> Option<&'static Lab> {
-        self.checked.as_ref().filter(|(_, grade)| grade.is_solved())?;
-        Lab::numbered(self.lab.number()? + 1)
+        let (_, grade) = self.checked.as_ref().filter(|(_, grade)| grade.is_solved())?;
+        Lab::numbered(grade.plan.lab.number()? + 1)
     }
 
     /// Watches the folder of the next lab, beside this one. It is written first, unless it exists.
@@ -191,7 +205,7 @@ impl Watch {
         println!();
         (self.options.path, self.options.lab) = (path, None);
         self.options.part = self.options.part.for_another_lab();
-        self.lab = lab;
+        self.assignment = Assignment::Lab(lab);
         Ok(())
     }
 }

@@ -1,9 +1,9 @@
-//! The preprocessor of mdBook: adds the labs, and replaces the inserts of all pages.
+//! The preprocessor of mdBook: adds the labs and projects, and replaces the inserts of all pages.
 //! `course/book/README.md` describes them.
 
 use std::{io, process::ExitCode};
 
-use book::{Language, expand, file, labs_of_chapter};
+use book::{Language, expand, file, labs_of_chapter, projects_of_chapter};
 use serde_json::Value;
 
 fn main() -> ExitCode {
@@ -54,20 +54,25 @@ fn expand_items(items: &mut Value, language: Language) -> Result<(), String> {
     Ok(())
 }
 
-/// Replaces the entry `{{#labs CHAPTER}}`, which is a draft to mdBook, by the labs, and numbers the pages again.
+/// Replaces `{{#labs CHAPTER}}` and `{{#projects CHAPTER}}`, which are drafts to mdBook, and numbers the pages again.
 fn add_labs(chapter: &mut Value, language: Language) {
     let mut pages = Vec::new();
     for page in chapter["sub_items"].as_array().into_iter().flatten() {
         let name = page["Chapter"]["name"].as_str().unwrap_or_default();
-        let Some(name) = name.strip_prefix("{{#labs ").and_then(|rest| rest.strip_suffix("}}"))
-        else {
-            pages.push(page.clone());
-            continue;
+        let listed: Vec<_> = match name.trim_end_matches("}}").split_once(' ') {
+            Some(("{{#labs", name)) => labs_of_chapter(name, language)
+                .map(|(lab, title)| (format!("{}.md", lab.page(language).location()), title))
+                .collect(),
+            Some(("{{#projects", name)) => projects_of_chapter(name, language).collect(),
+            _ => {
+                pages.push(page.clone());
+                continue;
+            }
         };
-        pages.extend(labs_of_chapter(name, language).map(|(lab, title)| {
+        pages.extend(listed.into_iter().map(|(path, title)| {
             let mut page = page.clone();
             page["Chapter"]["name"] = title.into();
-            page["Chapter"]["path"] = format!("{}.md", lab.page(language).location()).into();
+            page["Chapter"]["path"] = path.into();
             page
         }));
     }

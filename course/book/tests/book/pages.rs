@@ -183,6 +183,34 @@ fn each_lab_is_in_the_contents_and_in_its_table_and_names_pages_that_exist() {
 }
 
 #[test]
+fn each_project_ends_its_part_and_has_a_section_for_each_stage() {
+    for (project, language) in
+        projects::projects().iter().flat_map(|it| Language::ALL.map(|language| (it, language)))
+    {
+        let (page, parts) = (book::project_page(project), Contents::of(language).parts);
+        let mut last_pages = parts.iter().filter_map(|part| part.chapters.last()?.pages.last());
+        assert!(last_pages.any(|last| last.path == format!("{}.md", page.location())), "{page:?}");
+        let html = site_file(&format!("{}/{}.html", language.tag(), page.location()))
+            .expect("it is listed")
+            .text;
+        for number in 1..=project.stages.len() {
+            for part in [format!("id=\"stage-{number}\""), format!("href=\"#stage-{number}\"")] {
+                assert_eq!(html.matches(&part).count(), 1, "{page:?}: {part}");
+            }
+        }
+        assert!(html.contains(&format!(".html\" data-tasks=\"{}\"", project.name)), "{page:?}");
+        assert!(html.contains("<details class=\"solution\">"), "{page:?}");
+        let readme = book::project_as_markdown(project, labs::CodeLanguage::TypeScript, language);
+        assert!(
+            readme.contains("FROM node:")
+                && !readme.contains("{{#")
+                && !readme.contains("```python"),
+            "{readme}"
+        );
+    }
+}
+
+#[test]
 fn mdbook_loads_every_widget() {
     let settings = include_str!("../../book.toml");
     for name in site_files().iter().filter(|name| name.starts_with("page/widgets/")) {

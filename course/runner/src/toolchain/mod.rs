@@ -28,6 +28,12 @@ pub struct Toolchain {
     pub library_imports: &'static [&'static str],
     /// The folder beside a program from which it imports installed packages.
     pub packages_folder: Option<&'static str>,
+    /// The interpreter of a virtual environment, from the folder of the program.
+    pub local_interpreter: Option<&'static str>,
+    /// The commands that install the package `{}` for the program in the current folder.
+    pub package_installation: &'static str,
+    /// The arguments with which the interpreter fails unless it can import the package `{}`.
+    pub package_probe: [&'static str; 2],
     /// The names and texts of the files that configure an editor.
     pub editor_settings: &'static [(&'static str, &'static str)],
     /// The name of its interpreter for people.

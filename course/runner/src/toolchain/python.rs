@@ -27,6 +27,17 @@ pub(super) static TOOLCHAIN: Toolchain = Toolchain {
     main_extensions: &["py"],
     library_imports: &["from node import", "import node"],
     packages_folder: None,
+    local_interpreter: Some(if cfg!(windows) {
+        ".venv\\Scripts\\python.exe"
+    } else {
+        ".venv/bin/python"
+    }),
+    package_installation: if cfg!(windows) {
+        "py -m venv .venv; .venv\\Scripts\\pip install {}"
+    } else {
+        "python3 -m venv .venv; .venv/bin/pip install {}"
+    },
+    package_probe: ["-c", "import {}"],
     editor_settings: &[("pyrightconfig.json", PYRIGHT_CONFIG)],
     interpreter_name: "Python",
     command: "python3",

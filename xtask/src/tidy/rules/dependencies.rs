@@ -78,9 +78,10 @@ fn layer(folder: &str) -> u8 {
         "core/log" | "host/io" | "servers/framework" | "course/runner" | "tests/harness" => 1,
         "servers/system-access" | "host/event-loop" | "simulator/engine" | "simulator/mutants" => 2,
         "course/labs" | "course/chaos" | "cli/session-thread" => 2,
-        "simulator/player" | "course/folder" | "cli/supervisor" => 4,
-        "course/checking" | "cli/shop-demo" => 5,
-        "course/grading" | "course/editor-server" | "cli" => 6,
+        "simulator/player" | "course/book" | "cli/supervisor" => 4,
+        "course/folder" | "cli/shop-demo" => 5,
+        "course/checking" => 6,
+        "course/grading" | "course/editor-server" | "cli" => 7,
         _ => 3,
     }
 }

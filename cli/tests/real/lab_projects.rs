@@ -1,0 +1,200 @@
+//! The commands of `archipel lab` for projects. The stages themselves are tested in `course/projects`.
+
+use std::fs;
+
+use harness::{CommandResult, Process, command, run, run_within, wait_for, wait_until};
+use serde_json::{Value, json};
+
+use super::{
+    lab_course::{CHECK_TIMEOUT, Learner},
+    lab_loop::in_terminal,
+};
+
+/// Passes only the first stage of the queue.
+const FIRST_STAGE: &str = r#"import os, socket
+server = socket.create_server((os.environ["HOST"], int(os.environ["PORT"])))
+while True:
+    connection, _ = server.accept()
+    while connection.recv(4096):
+        connection.sendall(b"PONG\n")
+    connection.close()
+"#;
+
+fn write(learner: &Learner, path: &str, text: &str) {
+    fs::create_dir_all(learner.0.join(path).with_file_name("")).unwrap();
+    fs::write(learner.0.join(path), text).unwrap();
+}
+
+fn read(learner: &Learner, path: &str) -> String {
+    fs::read_to_string(learner.0.join(path)).unwrap()
+}
+
+/// Runs a command, which must end with this code and print these texts.
+#[track_caller]
+fn expect(learner: &Learner, folder: &str, line: &str, code: i32, texts: &[&str]) -> String {
+    let result: CommandResult = run_within(CHECK_TIMEOUT, &mut learner.command(folder, line));
+    let has_all = texts.iter().all(|text| result.stdout.contains(text));
+    assert!(result.code == Some(code) && has_all, "{result:?}");
+    result.stdout
+}
+
+fn with_queue() -> Learner {
+    let learner = Learner::new();
+    learner.run(".", "lab new queue-server --python").success();
+    learner
+}
+
+#[test]
+fn what_does_not_apply_to_a_project_says_what_to_do_instead() {
+    let learner = with_queue();
+    for (line, advice) in [
+        ("debug", "archipel learn queue-labs/queue-server"),
+        ("compose main.py", "a Dockerfile of your own"),
+        ("serve --node n0 main.py", "an ordinary server"),
+        ("verify", "run `archipel lab check`"),
+        ("check --play --lang fr", "réservés aux TP"),
+        ("check --seed 3", "Leave out --seed,"),
+        ("check --stage 0", "1 (listen), 2 (lines)"),
+        ("check --partner ..", "Leave out --partner"),
+        ("check --lab echo --stage 1", "A lab has --scene"),
+        ("new queue-server", "--command"),
+        ("new queue-server --from .", "continues no lab"),
+        ("new queue-server --python --dir .", "Nothing was written"),
+    ] {
+        learner.run("queue-server", &format!("lab {line}")).expect(2, advice);
+    }
+    for (line, advice) in [
+        ("command = go run .", "in quotes"),
+        (r#"command = ".\target\release""#, "with / in paths"),
+        ("commande = 'go run .'", "`commande` is unknown"),
+        ("command = './absent'", "absent does not exist"),
+    ] {
+        write(&learner, "queue-server/lab.toml", &format!("lab = 'queue-server'\n{line}"));
+        learner.run("queue-server", "lab check").expect(2, advice);
+    }
+}
+
+#[test]
+fn the_database_begins_with_the_learners_raft_once_that_is_solved_and_complete() {
+    let learner = Learner::new();
+    learner.run(".", "lab new raft-log --python --short").success();
+    let own = format!("import mine\n{}", read(&learner, "raft-log/main.py"));
+    write(&learner, "raft-log/main.py", &own);
+    write(&learner, "raft-log/mine.py", "MINE = 1\n");
+    expect(&learner, ".", "lab new raft-database --python --dir a", 0, &["our solution"]);
+    write(&learner, "state/archipel/course.json", r#"{"raft-log": {"solved": true}}"#);
+    expect(&learner, ".", "lab new raft-database --python --dir b", 0, &["your raft-log/main.py"]);
+    assert_eq!(read(&learner, "b/main.py"), own);
+    assert_eq!(read(&learner, "b/mine.py"), "MINE = 1\n");
+    assert_eq!(read(&learner, "b/node.py"), read(&learner, "a/node.py"));
+    write(&learner, "raft-log/lab.toml", "lab = 'raft-log'\nstarter = 'full'");
+    learner.run(".", "lab new raft-database --from raft-log").expect(2, "lacks code");
+}
+
+#[test]
+#[ignore = "runs servers in real time: `cargo xtask ci --only projects` runs it"]
+fn a_stage_is_next_until_it_is_begun_and_hints_and_progress_follow() {
+    let learner = with_queue();
+    let lab = |line: &str, code, texts: &[&str]| {
+        expect(&learner, "queue-server", &format!("lab {line}"), code, texts)
+    };
+    lab("check", 1, &["next      1.", "archipel learn queue-labs/queue-server"]);
+    write(&learner, "queue-server/main.py", FIRST_STAGE);
+    lab("check", 1, &["ok        1.", "next      2.", "-         3."]);
+    write(&learner, "queue-server/data/log", "what a server has stored");
+    lab("check --lang fr", 1, &["à faire   2."]);
+    lab("hint", 0, &["Hint 1 of", "for stage 2"]);
+    lab("hint", 0, &["Hint 2 of", "for stage 2"]);
+    write(&learner, "queue-server/main.py", &format!("print('begun')\n{FIRST_STAGE}"));
+    lab("check", 1, &["FAILED    2.", "begun"]);
+    let result: Value = serde_json::from_str(&lab("check --json", 1, &[])).unwrap();
+    assert_eq!(result["stages"], json!({ "passed": 1, "total": 6, "failed": ["lines"] }));
+
+    write(&learner, "queue-server/main.py", &lab("solution", 0, &[]));
+    lab("check --stage restart", 0, &["ok        6."]);
+    lab("list", 0, &["1 of 6"]);
+    lab("check", 0, &["You have passed all stages"]);
+    let list: Value = serde_json::from_str(&lab("list --projects --json", 0, &[])).unwrap();
+    assert!(list[0]["solved"] == true && list[0]["stagesPassed"] == 6, "{list}");
+}
+
+#[test]
+#[ignore = "runs servers in real time: `cargo xtask ci --only projects` runs it"]
+fn watching_checks_each_save_and_an_interrupt_leaves_no_server() {
+    let learner = with_queue();
+    let steps = ["q quit", ">h", "for stage 1", ">q"];
+    assert!(in_terminal(&learner, "queue-server", "lab check --watch", &steps).contains("exit 0"));
+    let mut watch = Process::watch(&mut learner.command("queue-server", "lab check --watch"));
+    watch.wait_for_line("Waiting for the next save");
+    let hangs = "import os, time\nwith open('pid', 'w') as it: it.write(str(os.getpid()))\ntime.sleep(3600)";
+    write(&learner, "queue-server/main.py", hangs);
+    let pid = wait_for("the server runs", || {
+        fs::read_to_string(learner.0.join("queue-server/pid")).ok().filter(|it| !it.is_empty())
+    });
+    run(command("kill").args(["-INT", &watch.id().to_string()])).success();
+    watch.wait();
+    wait_until("the server has ended", || {
+        let state = run(command("ps").args(["-o", "stat=", "-p", &pid])).stdout;
+        state.trim().is_empty() || state.contains('Z')
+    });
+}
+
+#[test]
+#[ignore = "runs servers in real time: `cargo xtask ci --only projects` runs it"]
+fn a_class_gets_points_for_stages_from_a_folder_and_from_an_archive() {
+    let learner = Learner::new();
+    learner.run(".", "lab solution queue-server --python --write class/ada").success();
+    learner.run(".", "lab new queue-server --python --lang fr --dir class/ben").success();
+    learner.run(".", "lab new queue-server --python --dir class/cy").success();
+    write(&learner, "class/cy/server.py", FIRST_STAGE);
+    let mut new = learner.command(".", "lab new queue-server --dir class/di --command");
+    run(new.arg("sh 'start it.sh'")).success();
+    write(&learner, "class/di/start it.sh", &format!("python3 -c '{FIRST_STAGE}'"));
+    write(&learner, "class/ed.py", "import a_package_of_his_own");
+    run(command("python3")
+        .args(["-m", "zipfile", "-c", "class.zip", "class"])
+        .current_dir(learner.0.path()))
+    .success();
+    for class in ["class", "class.zip"] {
+        let line = format!("lab grade --lab queue-server --json --csv a.csv --junit a.xml {class}");
+        let rows: Vec<Value> =
+            serde_json::from_str(&expect(&learner, ".", &line, 1, &["unchanged starter"])).unwrap();
+        let scores: Value = rows.iter().map(|row| row["score"].clone()).collect();
+        assert_eq!(scores, json!([100, 0, 16, 16, null]), "{rows:#?}");
+    }
+    assert!(read(&learner, "a.csv").contains("stages passed,stages,"));
+    assert!(
+        read(&learner, "a.xml")
+            .contains(r#"name="di" tests="6" failures="1" errors="0" skipped="4""#)
+    );
+    expect(&learner, ".", "lab list --projects", 0, &["queue-server   0 of 6"]);
+}
+
+#[test]
+#[ignore = "needs Node and `ws`: `cargo xtask ci --only projects` runs it"]
+fn a_missing_package_is_explained_and_a_grader_lends_its_own() {
+    let learner = Learner::new();
+    learner.run(".", "lab solution chat-server --typescript --write ada").success();
+    expect(&learner, "ada", "lab check", 1, &["FAILED", "`npm install ws`"]);
+    expect(&learner, ".", "lab grade --lab chat-server ada", 0, &["100"]);
+    // The Python on the path has the package, but the folder's own environment comes first.
+    learner.run(".", "lab solution chat-server --python --write ben").success();
+    expect(&learner, "ben", "lab check --stage 1", 0, &[]);
+    run(command("python3").args(["-m", "venv", "--without-pip"]).arg(learner.0.join("ben/.venv")))
+        .success();
+    expect(&learner, "ben", "lab check", 1, &["pip install websockets"]);
+    expect(&learner, "ben", "lab doctor", 0, &["missing  websockets"]);
+}
+
+#[test]
+#[ignore = "needs Node: `cargo xtask ci --only projects` runs it"]
+fn a_shop_pays_at_a_classmates_bank_and_is_not_blamed_for_it() {
+    let learner = Learner::new();
+    learner.run(".", "lab solution pet-shop --python --write ada").success();
+    learner.run(".", "lab solution pet-shop --typescript --write ben").success();
+    let last = projects::Project::named("pet-shop").unwrap().stages.len();
+    let line = format!("lab check --stage {last} --partner ../ben");
+    expect(&learner, "ada", &line, 0, &[]);
+    write(&learner, "ben/main.ts", "throw new Error('not written yet');");
+    expect(&learner, "ada", &line, 4, &["not written yet"]);
+}

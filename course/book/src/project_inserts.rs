@@ -1,0 +1,195 @@
+//! The page of a project: its address, and the inserts that begin it, show its files and fold our solution.
+
+use labs::{CodeLanguage, Page, choice::choose};
+use projects::{Project, Stage, projects};
+use tester::translate;
+
+use crate::{
+    Language,
+    code::tabs,
+    file,
+    markdown::{insert_of, keep_punctuation, render_inline},
+};
+
+/// How the heading of a stage begins, in English and in French.
+const STAGE_HEADINGS: [&str; 2] = ["## Stage ", "## Étape "];
+
+/// The page that describes the stages of a project.
+#[must_use]
+pub fn project_page(project: &Project) -> Page {
+    Page::Book(format!("{}/{}", project.chapter, project.name))
+}
+
+/// The name under which a browser stores that a stage has passed.
+#[must_use]
+pub fn stage_tick(project: &Project, stage: &Stage) -> String {
+    format!("{}/{}", project.name, stage.name)
+}
+
+/// The path of a project's page in the folder of a language.
+pub(crate) fn path(project: &Project) -> String {
+    format!("{}.md", project_page(project).location())
+}
+
+/// True if the page with this path is that of a project.
+pub(crate) fn is_page(page: &str) -> bool {
+    projects().iter().any(|project| path(project) == page)
+}
+
+/// The paths and titles of the projects' pages in a chapter.
+pub fn projects_of_chapter(
+    chapter: &str,
+    language: Language,
+) -> impl Iterator<Item = (String, String)> {
+    projects().iter().filter(move |project| project.chapter == chapter).map(move |project| {
+        let title =
+            project.file(&format!("{}.md", language.tag())).and_then(|text| text.lines().next());
+        (path(project), title.unwrap_or(&project.name).trim_start_matches("# ").to_owned())
+    })
+}
+
+/// The target for links to a stage, if this line is its heading. mdBook would derive another id from the words.
+pub(crate) fn stage_anchor(line: &str, language: Language) -> Option<String> {
+    let number = line
+        .strip_prefix(language.choose(STAGE_HEADINGS))?
+        .split(|it: char| !it.is_ascii_digit())
+        .next();
+    Some(format!("<div id=\"stage-{}\"></div>\n\n", number.filter(|it| !it.is_empty())?))
+}
+
+/// The page for one programming language, without HTML and without our solution: the README of a learner's folder.
+#[must_use]
+pub fn project_as_markdown(
+    project: &Project,
+    code_language: CodeLanguage,
+    language: Language,
+) -> String {
+    let page = file(&format!("{}/{}", language.tag(), path(project))).unwrap_or_default();
+    let paragraph = |text: &str| match insert_of(text.trim()) {
+        None => Some(text.trim_matches('\n').to_owned()).filter(|text| !text.is_empty()),
+        Some(("project", _)) => Some(choose(help(language), code_language).trim().to_owned()),
+        Some(("project-file", arguments)) => {
+            listing(project, arguments.split_once(' ')?.1, code_language, language)
+        }
+        Some(("project-solution", _)) => Some(translate!(
+            language,
+            "`archipel lab solution` prints our solution.",
+            "`archipel lab solution` affiche notre solution."
+        )),
+        Some(_) => {
+            let page = project_page(project).how_to_read();
+            Some(translate!(
+                language,
+                "*(`{page}` shows more here.)*",
+                "*(`{page}` en montre plus ici.)*"
+            ))
+        }
+    };
+    choose(page, code_language).split("\n\n").filter_map(paragraph).collect::<Vec<_>>().join("\n\n")
+        + "\n"
+}
+
+/// Replaces `{{#project NAME}}`, `{{#project-file NAME FILE}}` or `{{#project-solution NAME}}`.
+pub(crate) fn expand(kind: &str, arguments: &str, language: Language) -> Result<String, String> {
+    let (name, file) = arguments.split_once(' ').unwrap_or((arguments, ""));
+    let project = Project::named(name).ok_or("there is no such project")?;
+    let listings =
+        |file: &str| match CodeLanguage::ALL.map(|it| listing(project, file, it, language)) {
+            [Some(one), Some(other)] if one == other => Ok(one),
+            [Some(one), Some(other)] => {
+                Ok(tabs(CodeLanguage::ALL.map(CodeLanguage::name).into_iter().zip([one, other])))
+            }
+            _ => Err("the project has no such file".to_owned()),
+        };
+    match kind {
+        "project" => Ok(start(project, language)),
+        "project-file" => listings(file),
+        _ => {
+            let title = language.choose(["Our solution", "Notre solution"]);
+            Ok(format!(
+                "<details class=\"solution\"><summary>{title}</summary>{}</details>",
+                listings("solution")?
+            ))
+        }
+    }
+}
+
+/// A file as a block of code. `starter`, `Dockerfile` and a name without its ending mean that of the language.
+fn listing(
+    project: &Project,
+    name: &str,
+    code_language: CodeLanguage,
+    language: Language,
+) -> Option<String> {
+    let (ending, tag) = (code_language.extension(), code_language.tag());
+    let files = match name {
+        "starter" => project.starter_files(code_language, language),
+        _ => project.solution_files(code_language, language),
+    };
+    let names = match name {
+        "starter" | "solution" => vec![project.own_file(code_language)],
+        _ => vec![name.to_owned(), format!("{name}.{ending}")],
+    };
+    let given =
+        files.iter().find(|(own, _)| names.contains(own)).map(|(name, text)| (name, text.as_str()));
+    let (name, text) =
+        given.or_else(|| names.iter().find_map(|name| Some((name, project.file(name)?))))?;
+    let kind = match name.rsplit('.').next().unwrap_or_default() {
+        own if own == ending => tag,
+        other => other.to_lowercase(),
+    };
+    Some(format!("```{kind}\n{}\n```", text.trim_end()))
+}
+
+/// The stages with their ticks, and the commands for a terminal.
+fn start(project: &Project, language: Language) -> String {
+    let name = &project.name;
+    let spaced = |text: &str| {
+        if language == Language::French { keep_punctuation(text) } else { text.to_owned() }
+    };
+    let item = |(number, stage): (usize, &Stage)| {
+        let (tick, title) =
+            (stage_tick(project, stage), render_inline(&spaced(stage.title.get(language))));
+        format!("<li data-tasks=\"{tick}\"><a href=\"#stage-{number}\">{title}</a></li>")
+    };
+    let items = (1..).zip(&project.stages).map(item).collect::<Vec<_>>().concat();
+    let commands = tabs(CodeLanguage::ALL.map(|it| {
+        let (flag, help) = (it.tag(), spaced(&choose(help(language), it)));
+        (it.name(), format!("```sh\narchipel lab new {name} --{flag}\ncd {name}\narchipel lab check\n```\n\n{help}"))
+    }));
+    let [title, begin] = [
+        ["The stages", "Les étapes"],
+        [
+            "Begin in a terminal. The first command makes a folder, which you then open in your editor.",
+            "Commencez dans un terminal. La première commande crée un dossier, à ouvrir ensuite dans votre éditeur.",
+        ],
+    ]
+    .map(|text| language.choose(text));
+    let other = spaced(&translate!(
+        language,
+        "To use another language, name the command that starts your server: \
+         `archipel lab new {name} --command \"go run .\"`.",
+        "Pour utiliser un autre langage, donnez la commande qui lance votre serveur : \
+         `archipel lab new {name} --command \"go run .\"`."
+    ));
+    format!(
+        "<section class=\"exercise stages\"><p class=\"title\" data-tasks=\"{name}\">{title}</p><ol>{items}</ol>\
+         </section>\n\n{begin}\n\n{commands}\n\n{other}"
+    )
+}
+
+/// The commands that a learner uses in the folder.
+fn help(language: Language) -> &'static str {
+    let text = [
+        "`archipel lab check` starts your server, tries the stages in order, and tells you which one is next. Add \
+         `--watch` to check again after every save, or `--stage 2` to check one stage alone. If you are stuck, \
+         `archipel lab hint` gives a hint.{{typescript}} If your editor underlines `process` or the imports, \
+         `npm install --save-dev @types/node` gives it Node's types. The program runs without them.{{end}}",
+        "`archipel lab check` lance votre serveur, essaie les étapes dans l'ordre, et vous indique la prochaine. \
+         Ajoutez `--watch` pour revérifier à chaque enregistrement, ou `--stage 2` pour vérifier une seule étape. Si \
+         vous bloquez, `archipel lab hint` donne un indice.{{typescript}} Si votre éditeur souligne `process` ou les \
+         imports, `npm install --save-dev @types/node` lui fournit les types de Node. Le programme tourne aussi sans \
+         eux.{{end}}",
+    ];
+    language.choose(text)
+}

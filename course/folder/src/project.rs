@@ -1,0 +1,248 @@
+//! The folder of a project: how it begins, and how its server is started.
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
+
+use labs::{CodeLanguage, Lab, Version};
+use projects::{Project, Server};
+use runner::{Program, Toolchain};
+use tester::{language::Language, translate};
+
+use crate::{
+    CourseResult, LAB_FILE, LearnerFolder, NamedFile, Reader, definition, lab_file, readme,
+    sources::require_interpreter, staging::Staging, text::decode,
+};
+
+/// The endings of source files in the languages that need a `command`.
+const OTHER_SOURCES: &str = "c cc clj cpp cs dart erl ex exs fs go h hpp hs java jl kt lua ml nim php pl rb rs scala \
+                             sh swift zig";
+
+/// What the new folder of a project gets.
+#[derive(Clone, Copy, Debug)]
+pub enum ProjectStart<'a> {
+    /// The nearly empty program. If the project runs the program of a lab, that may come from a learner's folder.
+    Starter(CodeLanguage, Option<&'a LearnerFolder>),
+    /// Our solution, with its files for Docker.
+    Solution(CodeLanguage),
+    /// The command that starts a server in another language. Our programs around it, such as workers, are in Python.
+    Command(&'a str),
+}
+
+/// True if a change of this file calls for another check. The data of a server and the output of a build do not.
+pub(crate) fn is_source(path: &Path, command: &[String]) -> bool {
+    path.ends_with(LAB_FILE)
+        || path.extension().is_some_and(|end| OTHER_SOURCES.split(' ').any(|known| end == known))
+        || command.iter().any(|word| Path::new(word).file_name() == path.file_name())
+}
+
+impl LearnerFolder {
+    /// The project that the user has named, or else that of the folder.
+    #[must_use]
+    pub fn project(&self, name: Option<&str>) -> Option<&'static Project> {
+        name.map_or_else(|| Project::named(&self.lab_name()?), definition::find_project)
+    }
+
+    /// Is called by the commands that only run nodes of labs.
+    ///
+    /// # Errors
+    /// What to do instead, if this is the folder of a project.
+    pub fn refuse_project(&self, language: Language) -> CourseResult<()> {
+        self.project(None)
+            .map_or(Ok(()), |project| Err(definition::only_for_labs(project, language)))
+    }
+
+    /// The command in its `lab.toml`, unless the user has named a program.
+    ///
+    /// # Errors
+    /// If that file is malformed.
+    pub fn command(&self, language: Language) -> CourseResult<Option<Vec<String>>> {
+        let file = self.file(LAB_FILE);
+        let applies = self.given() == self.path() || self.given().ends_with(LAB_FILE);
+        let Some(bytes) = fs::read(&file).ok().filter(|_| applies) else { return Ok(None) };
+        lab_file::parse_command(&bytes, language)
+            .map_err(|error| self.in_lab_file(&error, language).into())
+    }
+
+    fn in_lab_file(&self, error: &str, language: Language) -> String {
+        let file = self.file(LAB_FILE);
+        let file = file.display();
+        translate!(language, "{file}: {error}", "{file} : {error}")
+    }
+
+    /// The interpreter of the virtual environment in the folder, if it has one.
+    #[must_use]
+    pub fn local_interpreter(&self, toolchain: &Toolchain) -> Option<PathBuf> {
+        Some(self.file(toolchain.local_interpreter?)).filter(|path| path.is_file())
+    }
+
+    /// The server of a project, and its file or its command as messages show it.
+    ///
+    /// # Errors
+    /// If there is no program, or its interpreter is missing or too old.
+    pub fn load_server(&self, language: Language) -> CourseResult<(Server, String)> {
+        if let Some(command) = self.command(language)? {
+            let server = Server::new(&command, self.path());
+            return Ok((
+                server.map_err(|error| self.in_lab_file(&error, language))?,
+                command.join(" "),
+            ));
+        }
+        let main = self.main(language).map_err(|mut error| {
+            if self.given().is_dir() && self.main_files().is_empty() {
+                error.message += language.choose([
+                    " For another language, add a line such as command = \"go run .\" to lab.toml.",
+                    " Pour un autre langage, ajoutez à lab.toml une ligne comme command = \"go run .\".",
+                ]);
+            }
+            error
+        })?;
+        let (toolchain, shown) = (Toolchain::of_file(&main), main.display().to_string());
+        let interpreter = toolchain.and_then(|toolchain| self.local_interpreter(toolchain));
+        let program = Program::new(interpreter.into_iter().chain([main]).map(Into::into).collect());
+        let program = match toolchain {
+            Some(toolchain) => require_interpreter(program, toolchain, language)?,
+            None => program?,
+        };
+        Ok((Server::of(&program, self.path()), shown))
+    }
+
+    /// True if the file in which the learner writes a project is still the starter.
+    #[must_use]
+    pub fn has_unchanged_starter(&self, project: &Project) -> bool {
+        let Some(code_language) = self.code_language() else { return false };
+        let name = project.own_file(code_language);
+        let text = match project.library_of {
+            Some(_) => decode(&fs::read(self.file(&name)).unwrap_or_default()),
+            None => self.text(),
+        };
+        let own = (name, text);
+        Language::ALL
+            .into_iter()
+            .any(|language| project.starter_files(code_language, language).contains(&own))
+    }
+
+    /// True if its lab has all the code that the project runs. The last short starter of a series has that too.
+    fn has_lab_for(&self, project: &Project) -> bool {
+        let needed = project.library_of.as_deref().and_then(Lab::named);
+        let Some((needed, lab)) = needed.zip(self.lab(None, Language::English).ok()) else {
+            return false;
+        };
+        let name = lab.variant_of.as_ref().unwrap_or(&lab.name);
+        let last_short =
+            needed.continues.iter().find(|it| Lab::named(it).is_some_and(Lab::has_short_starter));
+        *name == needed.name
+            || lab.continues.contains(&needed.name)
+            || (last_short == Some(name) && self.starter(lab) == Version::ShortStarter)
+    }
+
+    /// Makes sure that a project can begin with a copy of this program, in the language that the learner has chosen.
+    ///
+    /// # Errors
+    /// Why it cannot.
+    pub fn check_as_start_of(
+        &self,
+        project: &Project,
+        chosen: Option<CodeLanguage>,
+        language: Language,
+    ) -> CourseResult<()> {
+        let (name, main) = (&project.name, self.main(language)?);
+        let (main, own) = (main.display(), self.code_language());
+        let message = match &project.library_of {
+            None => translate!(
+                language,
+                "The project {name} continues no lab. Leave out --from.",
+                "Le projet {name} ne fait suite à aucun TP. Retirez --from."
+            ),
+            Some(lab) if own.is_none() || (self.has_lab_file() && !self.has_lab_for(project)) => {
+                translate!(
+                    language,
+                    "{main} lacks code that {name} needs. Name your folder of the lab {lab} or of the last session, or \
+                 leave out --from to get our solution.",
+                    "Il manque à {main} du code dont {name} a besoin. Nommez votre dossier du TP {lab} ou de la dernière \
+                 séance, ou retirez --from pour obtenir notre solution."
+                )
+            }
+            Some(_) if chosen.is_some() && chosen != own => translate!(
+                language,
+                "{main} is in the other language. Leave out --python or --typescript.",
+                "{main} est dans l'autre langage. Retirez --python ou --typescript."
+            ),
+            Some(_) => return Ok(()),
+        };
+        Err(message.into())
+    }
+
+    /// The learner's program that the project can run: beside this folder, or in the current one. Of several whose
+    /// lab `is_solved`, it is the one that was saved last.
+    pub fn lab_nearby_for(
+        &self,
+        project: &Project,
+        code_language: CodeLanguage,
+        is_solved: impl Fn(&Lab) -> bool,
+    ) -> Option<Self> {
+        let is_finished = |folder: &Self| {
+            folder.lab(None, Language::English).is_ok_and(|lab| {
+                let is_starter =
+                    lab.has_code_of(&folder.text(), code_language, folder.starter(lab));
+                is_solved(lab) && !is_starter
+            })
+        };
+        let saved_at = |folder: &Self| {
+            fs::metadata(folder.main(Language::English).ok()?).ok()?.modified().ok()
+        };
+        crate::carry_over::folders_near(self.path())
+            .filter(|it| {
+                it.has_lab_for(project)
+                    && it.code_language() == Some(code_language)
+                    && is_finished(it)
+            })
+            .max_by_key(saved_at)
+    }
+
+    /// Writes the files of a project, with `lab.toml` and the README. Returns the file that the learner opens first.
+    ///
+    /// # Errors
+    /// If another file is in the way, or one cannot be written. The folder is then unchanged.
+    pub fn create_project(
+        &self,
+        project: &Project,
+        start: ProjectStart<'_>,
+        Reader { language, adapt }: Reader,
+    ) -> CourseResult<PathBuf> {
+        let (texts, code_language, command) = match start {
+            ProjectStart::Starter(code, _) => {
+                (project.starter_files(code, language), Some(code), None)
+            }
+            ProjectStart::Solution(code) => {
+                (project.solution_files(code, language), Some(code), None)
+            }
+            ProjectStart::Command(command) => {
+                let code = CodeLanguage::ALL[0];
+                let packages = Toolchain::of(code).image_packages.map(|(name, _)| name);
+                let mut given = project.starter_files(code, language).split_off(1);
+                given.retain(|(name, _)| {
+                    *name != project.own_file(code) && Some(name.as_str()) != packages
+                });
+                (given, None, Some(command))
+            }
+        };
+        let mut files: Vec<NamedFile> =
+            texts.into_iter().map(|(name, text)| (name, text.into_bytes())).collect();
+        if let ProjectStart::Starter(_, Some(own)) = start {
+            files[0].1 = own.text().into_bytes();
+            let mut modules = own.modules(language)?;
+            modules.retain(|(name, _)| {
+                !name.ends_with(".d.ts") && files.iter().all(|(ours, _)| ours != name)
+            });
+            files.extend(modules);
+        }
+        let lab_file = lab_file::project_text(&project.name, command).into_bytes();
+        lab_file::parse_command(&lab_file, language)?;
+        files.push((LAB_FILE.to_owned(), lab_file));
+        let readme = ("README.md", adapt(&readme::of_project(project, code_language, language)));
+        self.write_new(Staging::default(), files, vec![readme], false, language)?;
+        Ok(self.file(code_language.map_or_else(|| LAB_FILE.to_owned(), |it| project.own_file(it))))
+    }
+}
