@@ -13,7 +13,7 @@ from typing import Any
 from websockets.asyncio.client import connect
 from websockets.asyncio.connection import Connection
 from websockets.asyncio.server import broadcast, serve
-from websockets.exceptions import ConnectionClosed
+from websockets.exceptions import ConnectionClosed, WebSocketException
 
 HOST = os.environ.get("HOST", "127.0.0.1")
 PORT = int(os.environ.get("PORT", "4001"))
@@ -180,7 +180,7 @@ async def follow() -> None:
                 send(socket, {"type": "follow", "after": {name: len(room.messages) for name, room in rooms.items()}})
                 set_peer(socket)
                 await handle_connection(socket)
-        except Exception as error:
+        except (OSError, EOFError, asyncio.exceptions.TimeoutError, WebSocketException) as error:
             print(f"n1: {error}", flush=True)
         await asyncio.sleep(0.5)
 
