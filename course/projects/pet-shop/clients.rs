@@ -56,8 +56,8 @@ impl<'a> Client<'a> {
     fn body(&self, response: &Response) -> Step<Value> {
         let status = response.status;
         let failure = text!(
-            "This request should succeed with status 200, but its response has status {status}.",
-            "Cette requête devrait réussir avec le statut 200, mais sa réponse a le statut {status}."
+            "The last request should succeed with status 200, but its response has status {status}.",
+            "La dernière requête devrait réussir avec le statut 200, mais sa réponse a le statut {status}."
         );
         self.run.ensure(is_success(response), failure).map(|()| response.json())
     }
@@ -196,8 +196,8 @@ impl<'a> Client<'a> {
         self.run.ensure(
             status == expected,
             text!(
-                "The `status` of this payment should be \"{expected}\", but the bank says {status}.",
-                "Le champ `status` de ce paiement devrait valoir \"{expected}\", mais la banque répond {status}."
+                "The `status` of the last payment should be \"{expected}\", but the bank says {status}.",
+                "Le champ `status` du dernier paiement devrait valoir \"{expected}\", mais la banque répond {status}."
             ),
         )
     }

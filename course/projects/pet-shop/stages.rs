@@ -3,7 +3,12 @@
 mod clients;
 mod relay;
 
-use std::{panic, sync::mpsc, thread, time::Duration};
+use std::{
+    panic,
+    sync::{Arc, mpsc},
+    thread,
+    time::Duration,
+};
 
 use serde_json::json;
 
@@ -36,17 +41,19 @@ fn role(name: &str) -> Node {
     Node::new().env("ROLE", name)
 }
 
-fn open_relay(run: &Run<'_>, node: usize) -> Step<Relay> {
-    Relay::open(run.port(node)).map_err(|error| {
+fn open_relay(run: &Run<'_>, node: usize) -> Step<Arc<Relay>> {
+    let relay = Relay::open(run.port(node)).map(Arc::new).map_err(|error| {
         run.undecided(text!(
             "The check cannot open a port: {error}",
             "La vérification ne peut pas ouvrir de port : {error}"
         ))
-    })
+    })?;
+    run.keep(Arc::clone(&relay));
+    Ok(relay)
 }
 
 /// Starts a shop and its bank, with 1000 cents on the card. Returns Ada, a client of the bank, and the link to it.
-fn start_pair<'a>(run: &'a Run<'a>, bank: Node) -> Step<(Client<'a>, Client<'a>, Relay)> {
+fn start_pair<'a>(run: &'a Run<'a>, bank: Node) -> Step<(Client<'a>, Client<'a>, Arc<Relay>)> {
     run.start(&[role("shop").down(), bank])?;
     run.say(text!("n1 is the shop, and n2 is the bank.", "n1 est la boutique, et n2 la banque."));
     let relay = open_relay(run, BANK)?;
@@ -120,7 +127,7 @@ fn bank(run: &Run<'_>) -> Step {
 }
 
 fn purchase(run: &Run<'_>) -> Step {
-    let (ada, bank, _relay) = start_pair(run, role("bank"))?;
+    let (ada, bank, _) = start_pair(run, role("bank"))?;
     let bob = Client::new(run, SHOP).log_in("Bob")?;
     ada.add_animal("Tom II", 100)?;
     run.say(text!(
@@ -321,7 +328,7 @@ fn other_bank(run: &Run<'_>) -> Step {
         "n1 est votre banque, et la vérification joue la boutique de quelqu'un d'autre."
     ));
     keeps_protocol(run, &Client::new(run, 0))?;
-    let (ada, bank, _relay) = start_pair(run, Node::supplied("other_bank"))?;
+    let (ada, bank, _) = start_pair(run, Node::supplied("other_bank"))?;
     run.say(text!(
         "This bank is ours, and uses all the freedoms of the protocol.",
         "Cette banque est la nôtre, et prend toutes les libertés du protocole."

@@ -61,6 +61,8 @@ pub struct Run<'a> {
 /// What belongs to the latest cluster.
 struct State {
     cluster: Option<Cluster>,
+    /// What must be dropped after the cluster.
+    kept: Vec<Box<dyn Send>>,
     members: Vec<Member>,
     began: Instant,
     /// The folder with its logs, and the time up to which the story shows them.
@@ -73,7 +75,15 @@ struct State {
 impl State {
     fn new(members: Vec<Member>, logs: PathBuf) -> Self {
         let (began, logs) = (Instant::now(), (logs, Duration::MAX));
-        Self { cluster: None, members, began, logs, transcript: Vec::new(), crash: None }
+        Self {
+            cluster: None,
+            kept: Vec::new(),
+            members,
+            began,
+            logs,
+            transcript: Vec::new(),
+            crash: None,
+        }
     }
 
     const fn cluster(&mut self) -> &mut Cluster {
@@ -121,6 +131,11 @@ impl<'a> Run<'a> {
 
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Keeps something that the nodes use until they have ended, or their logs would end with misleading errors.
+    pub fn keep(&self, value: impl Send + 'static) {
+        self.state().kept.push(Box::new(value));
     }
 
     /// The program is wrong. The reason says what was expected; the transcript and the logs are added to it.
