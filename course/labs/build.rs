@@ -4,7 +4,7 @@
 use std::{env, fs, path::PathBuf};
 
 /// The files of a lab that the program needs. The book takes the pages, and only tests read the wrong solutions.
-const FILES: [&str; 3] = ["manifest.toml", "solution.py", "solution.ts"];
+const FILES: [&str; 4] = ["manifest.toml", "solution.py", "solution.ts", "comments.toml"];
 
 fn main() {
     println!("cargo::rerun-if-changed=.");

@@ -110,6 +110,35 @@ fn a_short_starter_gets_no_hint_about_its_ready_made_code() {
 }
 
 #[test]
+fn the_short_starter_of_a_session_continues_the_short_program_of_the_session_before() {
+    let learner = Learner::new();
+    learner.run(".", "lab new raft-vote --python --short --lang fr").success();
+    let read = |file: &str| fs::read_to_string(learner.0.join(file)).unwrap();
+    fs::write(learner.0.join("raft-vote/main.py"), read("raft-vote/main.py") + "# mine\n").unwrap();
+    let full = learner.run(".", "lab new raft-log --python --dir full").success();
+    assert!(!full.contains("--from"), "{full}");
+    let short = learner.run(".", "lab new raft-log --python --short").success();
+    assert!(short.contains("archipel learn sessions/10"), "{short}");
+    learner.run(".", short.trim_end().rsplit("archipel ").next().unwrap()).success();
+    let (own, carried) = (read("raft-vote/main.py"), read("raft-log/main.py"));
+    assert!(carried.starts_with("# Lab 15, ") && read("raft-log/lab.toml").contains("short"));
+    assert_eq!(carried.split_once("\n\n").unwrap().1, own.split_once("\n\n").unwrap().1);
+    learner.run(".", "lab new raft-vote --python --dir long").success();
+    learner.run(".", "lab new raft-log --short --from long").expect(2, "not begun with a short");
+}
+
+#[test]
+#[ignore = "runs a whole check: `cargo xtask ci` runs it"]
+fn a_solved_short_starter_leads_to_the_next_session_and_not_to_the_next_lab() {
+    let learner = Learner::new();
+    learner.run(".", "lab new work-queue --python --short").success();
+    fs::write(learner.0.join("work-queue/main.py"), learner.solution("work-queue")).unwrap();
+    let told = run_within(&mut learner.command("work-queue", "lab check"), CHECK_TIMEOUT).success();
+    assert!(told.ends_with("The next session:       archipel learn sessions/03\n"), "{told}");
+    assert!(!told.contains("lab new"), "{told}");
+}
+
+#[test]
 fn hints_come_one_at_a_time() {
     let learner = Learner::new();
     for number in [1, 2] {

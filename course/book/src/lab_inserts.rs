@@ -3,7 +3,7 @@
 use labs::{CodeLanguage, Lab, Version};
 use tester::translate;
 
-use crate::{Language, Translated, code::tabs, markdown::escape};
+use crate::{Language, Session, Translated, code::tabs, markdown::escape};
 
 /// The editor, and the commands for a terminal.
 pub(crate) fn start(lab: &Lab, version: Version, language: Language, up: &str) -> String {
@@ -57,11 +57,14 @@ fn editor(lab: &Lab, version: Version, language: Language, up: &str) -> String {
         ))
     };
     let short = if version == Version::ShortStarter { " data-short" } else { "" };
+    let next = Session::using(lab, version).and_then(Session::following);
+    let next = next.map(|next| format!(" data-next-session=\"{}\"", next.page().location()));
+    let next = next.unwrap_or_default();
     let starters: String = lab.code_languages().filter_map(panel).collect();
     let (name, page, continues) =
         (&lab.name, lab.page(language).location(), lab.continues.join(" "));
     format!(
-        "<section class=\"exercise lab\" data-lab=\"{name}\" data-up=\"{up}\" data-page=\"{page}\"{short} \
+        "<section class=\"exercise lab\" data-lab=\"{name}\" data-up=\"{up}\" data-page=\"{page}\"{short}{next} \
          data-continues=\"{continues}\"><p class=\"title\">{title}</p><p class=\"no-server\" hidden>{no_server}</p>\
          <div class=\"bench\"><div class=\"tabs\">{starters}</div></div>{hints}</section>\n\n"
     )

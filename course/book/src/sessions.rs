@@ -5,7 +5,7 @@
 
 use std::sync::LazyLock;
 
-use labs::{Lab, Version};
+use labs::{Lab, Page, Version};
 use tester::translate;
 
 use crate::{Contents, Language, Part, file, files, markdown::insert_of, project_inserts};
@@ -77,6 +77,29 @@ impl Session {
     /// The session that has this page in its core, or for going further.
     pub(crate) fn listing(path: &str) -> Option<&'static Self> {
         sessions().iter().find(|it| it.core.iter().chain(&it.further).any(|page| page == path))
+    }
+
+    /// The session whose last exercise is this starter of a lab.
+    #[must_use]
+    pub fn using(lab: &Lab, starter: Version) -> Option<&'static Self> {
+        sessions().iter().find(|session| {
+            let source = files::find(&format!("en/{}", session.path)).unwrap_or_default();
+            let last = source.lines().filter_map(insert_of).rfind(|(kind, _)| *kind == "lab");
+            last.and_then(|(_, arguments)| lab_and_version(arguments))
+                .is_some_and(|(own, version)| own.argument == lab.argument && version == starter)
+        })
+    }
+
+    /// The session after this one.
+    #[must_use]
+    pub fn following(&self) -> Option<&'static Self> {
+        sessions().get(self.number)
+    }
+
+    /// Its page, as a command names it.
+    #[must_use]
+    pub fn page(&self) -> Page {
+        Page::Book(self.path.trim_end_matches(".md").to_owned())
     }
 
     /// Its parts in their order, each with its Markdown. The lines before the first belong to it.

@@ -29,6 +29,8 @@ pub struct Earlier {
     pub code_language: CodeLanguage,
     /// The lab that it is for.
     pub lab: &'static Lab,
+    /// The starter with which it has begun.
+    pub starter: Version,
 }
 
 impl Earlier {
@@ -59,18 +61,22 @@ impl Earlier {
                 "Le TP {name} n'est pas proposé dans le langage de {shown}."
             )
         })?;
-        Ok(Self { main, code_language, lab: earlier })
+        Ok(Self { main, code_language, lab: earlier, starter: folder.starter(earlier) })
     }
 
     /// The learner's program for the latest lab that `lab` continues: in the current folder, or beside `target`. Of
-    /// several, it is the one that was saved last.
+    /// several, it is the one that was saved last. Only those that have begun with this kind of starter count.
     #[must_use]
-    pub fn near(target: &Path, lab: &Lab, code_language: CodeLanguage) -> Option<Self> {
+    pub fn near(
+        target: &Path,
+        lab: &Lab,
+        (code_language, starter): (CodeLanguage, Version),
+    ) -> Option<Self> {
         let folders = folders_near(target);
         let programs = folders.filter_map(|folder| Self::of(&folder, lab, Language::English).ok());
         let saved_at = |file: &Path| fs::metadata(file).and_then(|file| file.modified()).ok();
         programs
-            .filter(|earlier| earlier.code_language == code_language)
+            .filter(|earlier| earlier.code_language == code_language && earlier.starter == starter)
             .max_by_key(|earlier| (earlier.lab.number(), saved_at(&earlier.main)))
     }
 
@@ -94,9 +100,11 @@ impl Earlier {
                 "Rien n'a été écrit, car {main} ne peut pas être lu en UTF-8 : {error}."
             ))
         })?;
-        let carried = lab.carry_over(self.lab, &own, *code_language, language);
+        let starter = if lab.has_short_starter() { self.starter } else { Version::Starter };
+        let carried = lab.carry_over(self.lab, &own, (*code_language, starter), language);
         let carried = carried.expect("the lab continues the earlier one in this language");
         let mut sources = Sources::new(*code_language, carried.program.clone());
+        sources.starter = Some(starter).filter(|it| *it == Version::ShortStarter);
         let mut outdated = Vec::new();
         for (name, content) in LearnerFolder::at(main).modules(language)? {
             match code_language.companions().iter().find(|(known, _)| *known == name) {
@@ -106,8 +114,8 @@ impl Earlier {
             }
         }
         // A learner may take up the offer to continue after the starter has been written.
-        let starter = |language| lab.program(*code_language, Version::Starter, language);
-        let replaceable: Vec<String> = Language::ALL.into_iter().filter_map(starter).collect();
+        let replaceable =
+            [Version::Starter, starter].map(|it| lab.starter_texts(*code_language, it)).concat();
         Ok((target.create(lab, &sources, &replaceable, reader)?, carried, outdated))
     }
 }

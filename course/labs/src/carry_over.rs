@@ -41,31 +41,32 @@ pub struct Addition {
 
 impl Lab {
     /// A program for an `earlier` lab, with the heading of this lab and with what the labs since then add. `None`
-    /// unless this lab continues that one in this programming language.
+    /// unless this lab continues that one in this programming language. `starter` is the kind that the result replaces.
     #[must_use]
     pub fn carry_over(
         &self,
         earlier: &Self,
         program: &str,
-        code_language: CodeLanguage,
+        (code_language, starter): (CodeLanguage, Version),
         language: Language,
     ) -> Option<CarriedOver> {
         let source = self.source.get(code_language)?;
         let old_headers =
-            Language::ALL.map(|language| earlier.header(code_language, Version::Starter, language));
+            Language::ALL.map(|language| earlier.header(code_language, starter, language));
         let is_old = |line: &&str| old_headers.iter().any(|old| old.lines().any(|it| it == *line));
         let mut lines = program.trim_start_matches('\u{feff}').lines().peekable();
         let interpreter = lines.next_if(|line| line.starts_with("#!"));
-        let header = self.header(code_language, Version::Starter, language);
+        let header = self.header(code_language, starter, language);
         let own = lines.skip_while(is_old).skip_while(|line| line.is_empty());
         let lines = interpreter.into_iter().chain(header.lines()).chain([""]).chain(own).collect();
         let line_end = if program.contains("\r\n") { "\r\n" } else { "\n" };
-        Merge { code_language, language, line_end }.run([earlier, self], source, lines)
+        Merge { code_language, starter, language, line_end }.run([earlier, self], source, lines)
     }
 }
 
 struct Merge {
     code_language: CodeLanguage,
+    starter: Version,
     language: Language,
     line_end: &'static str,
 }
@@ -91,11 +92,14 @@ impl Merge {
         let derive = |lab: &Lab, version| {
             lab.derive_lines(source, self.code_language, version, self.language)
         };
-        let (base, starter) = (derive(earlier, Version::Solution), derive(lab, Version::Starter));
+        let is_short = self.starter == Version::ShortStarter;
+        let solution = if is_short { Version::ShortSolution } else { Version::Solution };
+        let (base, starter) = (derive(earlier, solution), derive(lab, self.starter));
         let changes = find_changes(&base, &starter);
         let comment = self.code_language.comment();
-        let base = outline(base.iter().map(|(_, text)| text.as_str()), comment);
-        let programs = Programs { base, own: outline(own.into_iter(), comment) };
+        let to_english = lab.comments.translator(Language::English);
+        let base = outline(base.iter().map(|(_, text)| text.as_str()), comment, &to_english);
+        let programs = Programs { base, own: outline(own.into_iter(), comment, &to_english) };
         let is_code = |change: &Change<'_>| {
             let is_code = |line: &&str| !line.is_empty() && !line.trim().starts_with(comment);
             !change.old.is_empty() || change.new.iter().any(is_code)
@@ -196,7 +200,7 @@ impl Change<'_> {
 struct Line<'a> {
     text: &'a str,
     indent: &'a str,
-    /// The text without what a formatter changes.
+    /// The text without what a formatter changes, and with our comments in English.
     key: String,
     /// The name of the outermost function that it belongs to, or nothing.
     function: &'a str,
@@ -215,10 +219,15 @@ impl Line<'_> {
     }
 }
 
-fn outline<'a>(texts: impl Iterator<Item = &'a str>, comment: &str) -> Vec<Line<'a>> {
+fn outline<'a>(
+    texts: impl Iterator<Item = &'a str>,
+    comment: &str,
+    to_english: impl Fn(&str) -> String,
+) -> Vec<Line<'a>> {
     let mut open: Option<(&str, usize)> = None;
     let read = |text: &'a str| {
-        let kept = text.chars().filter(|letter| !letter.is_whitespace() && *letter != ';');
+        let english = to_english(text);
+        let kept = english.chars().filter(|letter| !letter.is_whitespace() && *letter != ';');
         let key = kept.map(|letter| if letter == '\'' { '"' } else { letter }).collect();
         let (indent, is_comment) = (indent_of(text), text.trim().starts_with(comment));
         let mut line = Line { text, indent, key, function: "", is_head: false, is_comment };

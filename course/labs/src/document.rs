@@ -42,12 +42,13 @@ pub struct LabFolder {
 
 impl LabFolder {
     /// The files that a lab's folder can have, and that matter outside the build.
-    pub const FILES: [&str; 8] = [
+    pub const FILES: [&str; 9] = [
         crate::MANIFEST,
         "en.md",
         "fr.md",
         "solution.py",
         "solution.ts",
+        crate::Comments::FILE,
         "mistakes.toml",
         "alternatives.toml",
         "shapes.toml",

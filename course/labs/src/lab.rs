@@ -7,7 +7,7 @@ use tester::{
     translate,
 };
 
-use crate::{hints::RuleHint, labs, runs::Runs, source::Source};
+use crate::{Comments, hints::RuleHint, labs, runs::Runs, source::Source};
 
 /// A program that the learner completes, and how it is judged.
 #[derive(Clone, Debug)]
@@ -40,6 +40,8 @@ pub struct Lab {
     pub(crate) rule_hints: Vec<Vec<RuleHint>>,
     pub(crate) runs: Runs,
     pub(crate) source: Source,
+    /// The translations of the comments in its solutions: its own, then those of the lab that it builds on.
+    pub(crate) comments: Comments,
     /// Its task in English and in French.
     pub(crate) pages: [Page; 2],
     /// Rules, and the pages that explain them. The lab's own page explains all others.

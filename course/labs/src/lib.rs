@@ -4,6 +4,7 @@
 //! ```text
 //!   NAME/manifest.toml ─▶ document ─▶ manifest, runs ─▶ Lab      catalog has those of the course
 //!   NAME/solution.py, .ts ─▶ source, marks ─▶ a starter, or a solution
+//!   NAME/comments.toml ─▶ comments ─▶ the same in French
 //!   a learner's program ─▶ carry_over ─▶ the same, with what the next lab adds
 //!   NAME/mistakes.toml, alternatives.toml ─▶ patch ─▶ a wrong solution, or another correct one
 //!   NAME/rulebook.rs ─▶ registry ─▶ models                       which rulebook judges a scene or a run
@@ -18,6 +19,7 @@ mod scene_list;
 mod carry_over;
 mod catalog;
 pub mod choice;
+mod comments;
 mod document;
 mod grade;
 mod hints;
@@ -37,6 +39,7 @@ mod witness;
 
 pub use carry_over::{Addition, CarriedOver};
 pub use catalog::{fill_numbers, labs};
+pub use comments::Comments;
 pub use document::{FolderError, LabFolder};
 pub use grade::{Failure, Grade, Place, Plan, SCENE_SEED, Seeds, Step, Verdict};
 pub use lab::{Lab, Listing, Page, StarterFailure};

@@ -6,7 +6,7 @@ use tester::{
 };
 
 use crate::{
-    FolderError, Lab, LabFolder, Listing, Page, StarterFailure, catalog,
+    Comments, FolderError, Lab, LabFolder, Listing, Page, StarterFailure, catalog,
     document::{Document, Field, Table},
     hints::{self, RuleHint},
     models, registry,
@@ -121,6 +121,8 @@ impl Manifest<'_> {
         let explanations = keys.read("explanations", read_explanations)?;
         let inherited = original.or(*continued);
         let hints = self.or_original(keys.read_each("hints", Field::translated)?, |lab| &lab.hints);
+        let mut comments = Comments::read(folder)?;
+        comments.0.extend(inherited.into_iter().flat_map(|lab| lab.comments.0.clone()));
         Ok(Lab {
             name: folder.name.clone(),
             title,
@@ -140,6 +142,7 @@ impl Manifest<'_> {
             source: own_source.or_else(|| Some(inherited?.source.clone())).ok_or_else(|| {
                 folder.error("solution.py", "This file is missing. A lab needs it or solution.ts.")
             })?,
+            comments,
             explanations: explanations
                 .or_else(|| Some(inherited?.explanations.clone()))
                 .unwrap_or_default(),

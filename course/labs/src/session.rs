@@ -4,7 +4,7 @@
 //! | request | response |
 //! |---|---|
 //! | `check {lab, language, lang, program}` | [`Grade::progress`] after each step, and then [`Grade::result`] |
-//! | `carry-over {lab, language, lang, earlier, program}` | the `text` with which the learner begins |
+//! | `carry-over {lab, language, short, lang, earlier, program}` | the `text` with which the learner begins |
 //! | all others, after a check | those of the player, for the run that the result names |
 
 use std::sync::Arc;
@@ -54,7 +54,9 @@ impl PageLab {
         let carried = || {
             let earlier = Lab::named(request["earlier"].as_str()?)?;
             let program = request["program"].as_str()?;
-            self.lab.carry_over(earlier, program, self.code_language, self.language)
+            let is_short = request["short"] == true;
+            let starter = if is_short { Version::ShortStarter } else { Version::Starter };
+            self.lab.carry_over(earlier, program, (self.code_language, starter), self.language)
         };
         carried().map_or_else(|| json!({}), |carried| json!({ "text": carried.program }))
     }

@@ -102,7 +102,7 @@ impl Lab {
         }
     }
 
-    /// True if a program differs from this version only in comments and empty lines.
+    /// True if a program differs from this version only in comments, empty lines and the language of its docstrings.
     #[must_use]
     pub fn has_code_of(
         &self,
@@ -114,10 +114,11 @@ impl Lab {
             !line.is_empty() && !line.trim_start().starts_with(code_language.comment())
         };
         let ours = self.code(code_language, version, Language::English);
+        let program = self.comments.translate(program, Language::English);
         ours.filter(|_| version != Version::ShortStarter || self.has_short_starter()).is_some_and(
             |ours| {
                 let [own, ours] =
-                    [program, &ours].map(|text| text.lines().map(str::trim_end).filter(is_code));
+                    [&program, &ours].map(|text| text.lines().map(str::trim_end).filter(is_code));
                 own.eq(ours)
             },
         )
@@ -133,6 +134,14 @@ impl Lab {
     ) -> Option<String> {
         let code = self.code(code_language, version, language)?;
         Some(format!("{}\n\n{code}", self.header(code_language, version, language)))
+    }
+
+    /// Each text that an unchanged starter may have. Earlier releases wrote French tasks among English comments.
+    #[must_use]
+    pub fn starter_texts(&self, code_language: CodeLanguage, starter: Version) -> Vec<String> {
+        let [english, french] = Language::ALL.map(|it| self.program(code_language, starter, it));
+        let mixed = french.as_ref().map(|text| self.comments.translate(text, Language::English));
+        [english, french, mixed].into_iter().flatten().collect()
     }
 
     /// The comment at the top of a program.
@@ -216,7 +225,9 @@ impl Lab {
         };
         let comment = code_language.comment();
         let code = marks::render(without_introduction(source, comment), comment, language, state);
-        let complete = |line: &str| fill_numbers(line).replace(LIBRARY_IN_REPOSITORY, "./node.");
+        let translate = self.comments.translator(language);
+        let complete =
+            |line: &str| translate(&fill_numbers(line).replace(LIBRARY_IN_REPOSITORY, "./node."));
         code.into_iter().map(|(index, line)| (index, complete(&line))).collect()
     }
 }

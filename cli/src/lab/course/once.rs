@@ -93,7 +93,7 @@ impl CheckOnce {
         self.trace.print(&grade);
         say(&format!("\n{}", text::conclusion(&grade, &self.command())));
         if grade.is_solved() {
-            say(&text::next_steps(&grade, folder.code_language()));
+            say(&text::next_steps(&grade, &folder));
         }
         Ok((check, grade))
     }

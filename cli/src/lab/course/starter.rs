@@ -5,6 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use book::Session;
 use clap::{Arg, ArgAction, ArgGroup, ArgMatches, Args, Command, FromArgMatches};
 use command::{
     exit::{CommandResult, Exit},
@@ -88,7 +89,7 @@ pub(crate) struct NewOptions {
     #[arg(long, conflicts_with = "from")]
     fresh: bool,
     /// Write the short starter that a session of the book uses: more of its code is ready-made.
-    #[arg(long, conflicts_with = "from")]
+    #[arg(long)]
     short: bool,
     #[command(flatten)]
     language: LanguageOption,
@@ -163,18 +164,26 @@ impl NewOptions {
         let named =
             self.from.as_ref().map(|path| Earlier::of(&LearnerFolder::at(path), lab, language));
         let named = named.transpose()?;
+        if self.short && named.as_ref().is_some_and(|earlier| earlier.starter != version) {
+            let text = [
+                "The program of --from has not begun with a short starter. Leave out --short or --from.",
+                "Le programme de --from ne part pas d'un code de départ court. Retirez --short ou --from.",
+            ];
+            return Err(language.choose(text).to_owned().into());
+        }
         let code_language = self.code_language(named.as_ref(), language)?;
         let [usual, other] = folder_names(lab, code_language).map(PathBuf::from);
         let default = if definition::defines(&usual, lab) { other } else { usual };
         let path = self.dir.as_ref().unwrap_or(&default);
-        let looks_for_earlier = named.is_none() && !self.fresh && !self.short;
+        let looks_for_earlier = named.is_none() && !self.fresh;
         let mut offered =
-            looks_for_earlier.then(|| Earlier::near(path, lab, code_language)).flatten();
+            looks_for_earlier.then(|| Earlier::near(path, lab, (code_language, version))).flatten();
         let earlier = named.or_else(|| offered.take_if(|earlier| is_accepted(earlier, language)));
         let folder = LearnerFolder::new(path);
         let begun = begin(lab, (code_language, version), earlier.as_ref(), &folder, language)?;
-        let (path, page) =
-            (quote(&path.to_string_lossy()), adapt(&lab.page(language).how_to_read()));
+        let session = Session::using(lab, Version::ShortStarter).filter(|_| self.short);
+        let page = session.map_or_else(|| lab.page(language).clone(), Session::page);
+        let (path, page) = (quote(&path.to_string_lossy()), adapt(&page.how_to_read()));
         say(&translate!(
             language,
             "{begun}\n\nRead the task:    README.md, or {page}\n\

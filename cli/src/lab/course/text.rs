@@ -1,7 +1,9 @@
 //! The result of a check in sentences. The caller escapes the text.
 
+use book::Session;
 use command::shell::quote;
-use labs::{CodeLanguage, Grade, Lab, Page};
+use folder::LearnerFolder;
+use labs::{CodeLanguage, Grade, Lab, Page, Version};
 use tester::{
     language::Language,
     scenes::{Outcome, Scene},
@@ -60,9 +62,9 @@ pub(super) fn conclusion(grade: &Grade, command: &str) -> String {
 }
 
 /// What to do after a lab is solved.
-pub(super) fn next_steps(grade: &Grade, code_language: Option<CodeLanguage>) -> String {
+pub(super) fn next_steps(grade: &Grade, folder: &LearnerFolder) -> String {
     let (lab, name, language) = (grade.plan.lab, &grade.plan.lab.name, grade.plan.language);
-    let flag = format!("--{}", code_language.unwrap_or(CodeLanguage::ALL[0]).tag());
+    let flag = format!("--{}", folder.code_language().unwrap_or(CodeLanguage::ALL[0]).tag());
     let notice = [
         "In real time, the check has no generated scenes, so it finds fewer mistakes.\n",
         "En temps réel, la vérification n'a pas de scènes générées : elle trouve moins d'erreurs.\n",
@@ -77,6 +79,17 @@ pub(super) fn next_steps(grade: &Grade, code_language: Option<CodeLanguage>) -> 
         "{notice}You have solved the lab {name}.\nCompare with our code:  {page}",
         "{notice}Vous avez réussi le TP {name}.\nComparer avec notre code :  {page}"
     );
+    // The last session also checks its program against a later lab.
+    let own = folder.lab(None, language).unwrap_or(lab);
+    if folder.starter(own) == Version::ShortStarter {
+        let all = language.choose([
+            "\nThe sessions:           archipel learn sessions/index",
+            "\nLes séances :               archipel learn sessions/index",
+        ]);
+        return solved
+            + session_steps(own, Version::ShortStarter, language).as_deref().unwrap_or(all);
+    }
+    let solved = solved + &session_steps(lab, Version::Starter, language).unwrap_or_default();
     match lab.number().and_then(|number| Lab::numbered(number + 1)).map(|next| &next.name) {
         Some(next) => translate!(
             language,
@@ -85,4 +98,23 @@ pub(super) fn next_steps(grade: &Grade, code_language: Option<CodeLanguage>) -> 
         ),
         None => solved,
     }
+}
+
+/// The lines that lead back to the session which has this starter, if there is one, and on to the next.
+fn session_steps(lab: &Lab, starter: Version, language: Language) -> Option<String> {
+    let session = Session::using(lab, starter)?;
+    let page = session.page().how_to_read();
+    let finish = translate!(
+        language,
+        "\nFinish the session:     {page}",
+        "\nTerminer la séance :        {page}"
+    );
+    let Some(next) = session.following().map(|next| next.page().how_to_read()) else {
+        return Some(finish);
+    };
+    Some(translate!(
+        language,
+        "{finish}\nThe next session:       {next}",
+        "{finish}\nLa séance suivante :        {next}"
+    ))
 }

@@ -174,9 +174,11 @@ impl Watch {
             .then_some(arguments)
     }
 
+    /// There is none after a short starter: the learner goes on with the sessions.
     fn next_lab(&self) -> Option<&'static Lab> {
         let (_, grade) = self.checked.as_ref().filter(|(_, grade)| grade.is_solved())?;
         Lab::numbered(grade.plan.lab.number()? + 1)
+            .filter(|_| self.options.folder().starter(grade.plan.lab) == Version::Starter)
     }
 
     /// Watches the folder of the next lab, beside this one. It is written first, unless it exists.

@@ -6,6 +6,7 @@
 
 mod carry_over;
 mod chat;
+mod comments;
 mod correct;
 mod each_lab;
 mod folders;
