@@ -25,7 +25,6 @@ pub(crate) static EDITOR_FILES: LazyLock<Vec<PageFile>> = LazyLock::new(|| {
 fn file(name: &str, bytes: &'static [u8]) -> PageFile {
     let content_type = match name.rsplit('.').next() {
         Some("js") => "text/javascript; charset=utf-8",
-        Some("css") => "text/css; charset=utf-8",
         Some("json") => "application/json",
         Some("gz") => "application/gzip",
         _ => "text/plain; charset=utf-8",

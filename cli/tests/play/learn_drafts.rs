@@ -143,12 +143,10 @@ fn two_sites_have_their_own_drafts_and_one_file_takes_all_work_to_another_comput
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn the_changed_program_of_a_lesson_is_there_after_a_reload() {
     let (learn, mut browser) = (Learn::start(|_| {}), Browser::start());
-    let editor = "document.querySelector('.program .CodeMirror')?.CodeMirror";
     // The programs of a page get their buttons in any order.
     let all_started = "!document.querySelector('.program:not(.started)')";
-    let helpers = format!(
-        "{LEARNER}; learner.editor = () => {editor}; learner.area = () => document.querySelector('.plain textarea')"
-    );
+    let helpers =
+        format!("{LEARNER}; learner.area = () => document.querySelector('.sheet textarea')");
     browser.open(&address(&learn, "messages/replies"));
     browser.wait_for(all_started);
     click(&mut browser, ".program [data-language=Python] .edit");

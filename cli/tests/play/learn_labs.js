@@ -1,14 +1,31 @@
-// Uses the editors of a page as a learner does, with CodeMirror or with the text area.
+// Uses the editors of a page as a learner does.
 window.learner = {
   async until(find) {
     while (!find()) await new Promise((resolve) => setTimeout(resolve, 20));
     return find();
   },
-  editor: () => document.querySelector(".lab .CodeMirror")?.CodeMirror,
-  area: () => document.querySelector(".lab .plain textarea"),
-  read: () => learner.editor()?.getValue() ?? learner.area()?.value,
+  area: () => document.querySelector(".lab .sheet textarea"),
+  read: () => learner.area()?.value,
   isChecking: () => document.querySelector(".lab .run").disabled,
-  markedLine: () => document.querySelector(".error-line pre, .rows .error-line")?.textContent,
+  markedLine: () => document.querySelector(".rows .error-line")?.textContent,
+  drawn: () => [...document.querySelectorAll(".lab .rows > div")].map((row) => row.textContent).join("\n"),
+
+  /** The TODO above the cursor, if the editor has scrolled to it. */
+  shownTodo() {
+    const lines = learner.read().slice(0, learner.area().selectionStart).split("\n");
+    const row = document.querySelector(".lab .rows").children[lines.findLastIndex((line) => line.includes("TODO"))];
+    const [own, frame] = [row, learner.area().closest(".frame")].map((it) => it?.getBoundingClientRect());
+    return own?.top > frame.top && own.bottom < frame.bottom ? row.textContent : "";
+  },
+
+  /** True if the text area's lines are as high together as the rows that show them. */
+  wrapsAlike() {
+    const area = learner.area();
+    area.style.height = 0;
+    const { scrollHeight } = area;
+    area.style.height = "";
+    return scrollHeight === area.previousSibling.offsetHeight;
+  },
 
   async choose(language) {
     const frame = await learner.until(() => document.querySelector(".lab .frame:has(textarea)"));
@@ -19,7 +36,6 @@ window.learner = {
   },
 
   type(text) {
-    if (learner.editor()) return learner.editor().setValue(text);
     learner.area().value = text;
     learner.area().dispatchEvent(new Event("input"));
   },

@@ -6,7 +6,7 @@ use std::{
     time::Instant,
 };
 
-use harness::{Folder, Process, archipel, command, require_program};
+use harness::{Folder, Process, archipel, command};
 use labs::{CodeLanguage, Lab, LabFolder, Version, labs};
 use serde_json::{Value, json};
 use tester::language::Language;
@@ -14,6 +14,7 @@ use tester::language::Language;
 use crate::play::{
     browser::Browser,
     click,
+    learn_engines::open_firefox,
     learn_labs::{LEARNER, check, code, load, open_lab, result, text_of, type_program, watch_run},
     learn_machine::add_node,
 };
@@ -22,7 +23,7 @@ use CodeLanguage::{Python, TypeScript};
 
 /// The site in the folder `course` of a file server.
 pub(super) struct Site {
-    server: Process,
+    pub(super) server: Process,
     pub(super) address: String,
     pub(super) folder: Folder,
 }
@@ -150,7 +151,7 @@ const LOOPS: [&str; 5] = [
 fn on_the_site_correct_programs_of_other_shapes_pass() {
     let (site, mut browser) = (Site::start(), Browser::start());
     let shapes = SHAPES.map(|(name, code_language, file)| {
-        let program = fs::read_to_string(folder_of(name).join("shapes").join(file)).unwrap();
+        let program = fs::read_to_string(folder_of(name).join("alternatives").join(file)).unwrap();
         (name, code_language, program.replace("../../../library/", "./"))
     });
     let loops = LOOPS.map(|end| ("echo", Python, format!("{ANSWER}{end}\n")));
@@ -166,9 +167,7 @@ fn on_the_site_correct_programs_of_other_shapes_pass() {
 fn the_site_has_the_licences_of_its_modules() {
     let site = Site::start();
     let text = fs::read_to_string(site.folder.join("course/play/editor/licences.txt")).unwrap();
-    for owner in
-        ["Python Software Foundation", "Amaro contributors", "Marijn Haverbeke", "serde_json"]
-    {
+    for owner in ["Python Software Foundation", "Amaro contributors", "serde_json"] {
         assert!(text.contains(owner), "{owner}");
     }
 }
@@ -432,28 +431,11 @@ fn task_code_and_result_fit_a_laptop_and_a_phone() {
         }
         browser.save_screenshot(&format!("lab-{width}-{scheme}"));
     }
-    // Tab indents, except after Escape.
-    type_program(&mut browser, "");
-    browser.evaluate("learner.editor().focus()");
-    let press = |browser: &mut Browser, key: &str, code: u8| {
-        browser.call(
-            "Input.dispatchKeyEvent",
-            json!({ "type": "rawKeyDown", "key": key, "windowsVirtualKeyCode": code }),
-        );
-    };
-    for (key, code) in [("Tab", 9), ("Escape", 27), ("Tab", 9)] {
-        press(&mut browser, key, code);
-    }
-    assert_eq!(
-        browser.evaluate("[learner.read(), document.activeElement.textContent]"),
-        json!(["    ", "Check"])
-    );
 }
 
 #[test]
 #[ignore = "needs Firefox and the modules for browsers: `cargo xtask ci --only play` runs it"]
 fn firefox_runs_a_lab_in_each_language() {
-    require_program("firefox-esr");
     let (site, profile, lab) = (Site::start(), Folder::new("firefox"), named("pay-once"));
     let [python, typescript] = CodeLanguage::ALL.map(|it| code(lab, it, Version::Solution));
     let checks = [
@@ -480,16 +462,7 @@ fn firefox_runs_a_lab_in_each_language() {
         fs::read_to_string(&page).unwrap() + "<script type=module src=learner.js></script>",
     )
     .unwrap();
-    let preferences =
-        "user_pref('network.dns.disabled', true); user_pref('network.proxy.type', 0);";
-    fs::write(profile.join("user.js"), preferences).unwrap();
-    let mut firefox = command("firefox-esr");
-    firefox
-        .args(["--headless", "--no-remote", "--profile"])
-        .arg(profile.path())
-        .arg(site.page(lab));
-    let _firefox =
-        Process::watch(firefox.env("HOME", profile.path()).env("TMPDIR", profile.path()));
+    let _firefox = open_firefox(&site.page(lab), &profile);
     for (name, ..) in checks {
         let line = site.server.wait_for_line(&format!("?{name}="));
         // Only recent versions have JavaScript Promise Integration.

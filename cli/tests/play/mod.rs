@@ -14,6 +14,8 @@ mod figures;
 mod lab;
 mod learn;
 mod learn_drafts;
+mod learn_editor;
+mod learn_engines;
 mod learn_instructions;
 mod learn_labs;
 mod learn_machine;

@@ -128,12 +128,12 @@ fn the_short_starter_of_a_session_continues_the_short_program_of_the_session_bef
 }
 
 #[test]
-#[ignore = "runs a whole check: `cargo xtask ci` runs it"]
+#[ignore = "long: `cargo xtask ci --only long` runs it"]
 fn a_solved_short_starter_leads_to_the_next_session_and_not_to_the_next_lab() {
     let learner = Learner::new();
     learner.run(".", "lab new work-queue --python --short").success();
     fs::write(learner.0.join("work-queue/main.py"), learner.solution("work-queue")).unwrap();
-    let told = run_within(&mut learner.command("work-queue", "lab check"), CHECK_TIMEOUT).success();
+    let told = run_within(CHECK_TIMEOUT, &mut learner.command("work-queue", "lab check")).success();
     assert!(told.ends_with("The next session:       archipel learn sessions/03\n"), "{told}");
     assert!(!told.contains("lab new"), "{told}");
 }

@@ -5,7 +5,7 @@
 //   3. Whatever replaces it, other than a small edit, leaves it as an earlier version.
 
 import { Copies } from "./copies.js";
-import { createEditor } from "./editor.js";
+import { Editor } from "./editor.js";
 import { UnreachableError } from "./machine.js";
 import { FolderPlace } from "./places.js";
 import { button, create, messageOf, texts, withCode } from "./texts.js";
@@ -76,7 +76,7 @@ export class Draft {
     const begun = saved.text === null && !unsaved ? await options.begin?.() : undefined;
     const savedText = saved.text ?? begun?.text ?? starter;
     const text = unsaved?.text ?? savedText;
-    const editor = await createEditor(view.host, { text, language, onChange: () => draft.#noteChange(), onRun });
+    const editor = new Editor(view.host, { text, language, onChange: () => draft.#noteChange(), onRun });
     const draft = new Draft(options, editor, copies);
     [draft.#savedText, draft.#previous, draft.#newModules] = [savedText, text, (unsaved ?? begun)?.modules ?? {}];
     draft.#version = unsaved && text !== saved.text ? unsaved.base ?? null : saved.version;
@@ -89,7 +89,7 @@ export class Draft {
 
   /**
    * @param {DraftOptions} options
-   * @param {import("./editor.js").Editor} editor
+   * @param {Editor} editor
    * @param {Copies} copies
    */
   constructor({ place, starter, view }, editor, copies) {

@@ -1,160 +1,150 @@
-// The editor: CodeMirror if the site has it, and else a text area with line numbers and indentation.
+// The editor: a text area with invisible letters, over a copy of its lines with numbers and syntax colours. Both wrap
+// in the same places. So typing, undoing, searching and screen readers work as in any other text area.
 
-import { modules } from "./files.js";
+import { editFor } from "./keys.js";
+import { matchBrackets, tokenize } from "./syntax.js";
 import { create, texts } from "./texts.js";
 
-/**
- * @typedef {object} Editor
- * @property {() => string} read
- * @property {(text: string) => void} replace
- * @property {(line: number | null) => void} markError
- * @property {(line: number) => void} showLine
- * @typedef {{ text: string, language: string, onChange: () => void, onRun: () => void }} EditorOptions
- */
+/** @typedef {{ text: string, language: string, onChange: () => void, onRun: () => void }} EditorOptions */
 
-/** @type {Promise<any> | undefined} */
-let library;
+export class Editor {
+  #area = /** @type {HTMLTextAreaElement} */ (create("textarea", { spellcheck: false, autocapitalize: "off" }));
+  #rows = create("div", { className: "rows", inert: true, translate: false });
+  #frame = create("div", { className: "frame", tabIndex: -1 });
+  /** @type {import("./syntax.js").Token[]} */
+  #tokens = [];
+  /** @type {string[]} What each row shows, so that only those that change are drawn again. */
+  #drawn = [];
+  /** After Escape, Tab moves on as everywhere else. */
+  #isLeaving = false;
 
-/** Resolves to `CodeMirror`, or to nothing if it cannot be loaded. */
-async function loadLibrary() {
-  /** @type {(tag: string, attribute: string, name: string) => Promise<unknown>} */
-  const load = (tag, attribute, name) => new Promise((onload) => {
-    const url = new URL(modules[name] ?? "", import.meta.url).href;
-    document.head.prepend(create(tag, { rel: "stylesheet", [attribute]: url, onload, onerror: onload }));
-  });
-  if (!modules.codemirror) return undefined;
-  await Promise.all([load("link", "href", "codemirror-style"), load("script", "src", "codemirror")]);
-  return Reflect.get(window, "CodeMirror");
-}
+  /**
+   * Replaces the content of `host`.
+   * @param {HTMLElement} host
+   * @param {EditorOptions} options
+   */
+  constructor(host, options) {
+    const [area, frame] = [this.#area, this.#frame];
+    this.options = options;
+    Object.assign(area, { value: options.text, selectionStart: 0, selectionEnd: 0, ariaLabel: texts.program });
+    area.setAttribute("autocorrect", "off");
+    area.setAttribute("aria-description", texts.leaveEditor);
+    area.addEventListener("input", () => this.#noteChange());
+    area.addEventListener("keydown", (event) => this.#handleKey(event));
+    for (const name of ["keyup", "click"]) area.addEventListener(name, () => this.#draw());
+    this.#tokens = tokenize(area.value, options.language);
+    this.#draw();
+    frame.append(create("div", { className: "sheet" }, this.#rows, area));
+    host.replaceChildren(frame);
 
-const indentationOf = (/** @type {string} */ language) => (language === "Python" ? 4 : 2);
-
-/**
- * Replaces the content of `host` by an editor.
- * @param {HTMLElement} host
- * @param {EditorOptions} options
- */
-export async function createEditor(host, options) {
-  library ??= loadLibrary();
-  const CodeMirror = await library;
-  const frame = create("div", { className: "frame" });
-  host.replaceChildren(frame);
-  // After Escape, Tab moves on as everywhere else.
-  let isLeaving = false;
-  frame.addEventListener("keydown", (event) => {
-    const runs = event.key === "Enter" && (event.ctrlKey || event.metaKey);
-    if (runs || (isLeaving && event.key === "Tab")) event.stopPropagation();
-    if (runs) {
-      event.preventDefault();
-      options.onRun();
-    }
-    if (event.key !== "Shift") isLeaving = event.key === "Escape";
-  }, { capture: true });
-  return CodeMirror ? createCodeMirror(CodeMirror, frame, options) : createTextArea(frame, options);
-}
-
-/** @type {(CodeMirror: any, frame: HTMLElement, options: EditorOptions) => Editor} */
-function createCodeMirror(CodeMirror, frame, { text, language, onChange }) {
-  const editor = CodeMirror(frame, {
-    value: text,
-    mode: language === "Python" ? "python" : "text/typescript",
-    theme: "archipel",
-    indentUnit: indentationOf(language),
-    tabSize: indentationOf(language),
-    lineNumbers: true,
-    lineWrapping: true,
-    matchBrackets: true,
-    autoCloseBrackets: true,
-    screenReaderLabel: texts.program,
-    extraKeys: {
-      Tab: () => editor.execCommand(editor.somethingSelected() ? "indentMore" : "insertSoftTab"),
-      "Shift-Tab": "indentLess",
-      "Ctrl-/": "toggleComment",
-      "Cmd-/": "toggleComment",
-    },
-  });
-  /** @type {unknown} */
-  let marked = null;
-  /** @type {Editor["markError"]} */
-  function markError(line) {
-    if (marked) editor.removeLineClass(marked, "wrap", "error-line");
-    marked = line && editor.addLineClass(line - 1, "wrap", "error-line");
+    // A session hides all parts but one, and what is hidden cannot be scrolled.
+    let wasHidden = frame.clientHeight === 0;
+    new ResizeObserver(() => {
+      if (wasHidden) this.showLine(this.#lineAt(area.selectionStart));
+      wasHidden = frame.clientHeight === 0;
+    }).observe(frame);
   }
-  // A line that wraps continues to the right of its own indentation.
-  /** @type {(editor: unknown, line: { text: string }, row: HTMLElement) => void} */
-  function indentWrapped(_editor, line, row) {
-    const hang = Math.max(0, line.text.search(/[^ ]/)) + 2;
-    Object.assign(row.style, { textIndent: `-${hang}ch`, paddingLeft: `calc(${hang}ch + 4px)` });
+
+  read() {
+    return this.#area.value;
   }
-  editor.on("renderLine", indentWrapped);
-  editor.on("change", () => {
-    markError(null);
-    onChange();
-  });
-  editor.refresh();
-  new ResizeObserver(() => editor.refresh()).observe(frame);
-  return {
-    read: () => editor.getValue(),
-    replace(replacement) {
-      const [cursor, { top }] = [editor.getCursor(), editor.getScrollInfo()];
-      editor.setValue(replacement);
-      editor.setCursor(cursor, null, { scroll: false });
-      editor.scrollTo(null, top);
-    },
-    markError,
-    showLine: (line) => editor.scrollTo(null, editor.heightAtLine(line - 1, "local") - frame.clientHeight / 4),
-  };
-}
 
-/**
- * The text area lies over a copy of its lines, which has the numbers, and wraps in the same places.
- * @type {(frame: HTMLElement, options: EditorOptions) => Editor}
- */
-function createTextArea(frame, { text, language, onChange }) {
-  const properties = { value: text, spellcheck: false, autocapitalize: "off", ariaLabel: texts.program };
-  const area = /** @type {HTMLTextAreaElement} */ (create("textarea", properties));
-  const rows = create("div", { className: "rows", ariaHidden: "true" });
-  const drawRows = () => rows.replaceChildren(...area.value.split("\n").map((line) => create("div", {}, line || " ")));
-  const row = (/** @type {number} */ line) => /** @type {HTMLElement | undefined} */ (rows.children[line - 1]);
-  /** Unlike a change of the value, this command can be undone. */
-  const insert = (/** @type {string} */ typed) => document.execCommand("insertText", false, typed);
-  const step = " ".repeat(indentationOf(language));
+  /** @param {string} value */
+  replace(value) {
+    const [{ selectionStart }, { scrollTop }] = [this.#area, this.#frame];
+    Object.assign(this.#area, { value, selectionStart, selectionEnd: selectionStart });
+    this.#noteChange();
+    this.#frame.scrollTop = scrollTop;
+  }
 
-  area.addEventListener("input", () => {
-    drawRows();
-    onChange();
-  });
-  area.addEventListener("keydown", (event) => {
-    const { value, selectionStart: start, selectionEnd: end } = area;
-    const lineStart = value.slice(0, start).lastIndexOf("\n") + 1;
-    const before = value.slice(lineStart, start);
-    if (event.key === "Enter") {
-      insert(`\n${/^ */.exec(before)}${/[:{([]\s*$/.test(before) ? step : ""}`);
-    } else if (event.key === "Tab" && start === end && !event.shiftKey) {
-      insert(step);
-    } else if (event.key === "Tab") {
-      const lines = value.slice(lineStart, `${value}\n`.indexOf("\n", Math.max(start, end - 1)));
-      const shifted = event.shiftKey ? lines.replace(new RegExp(`^${step}`, "gm"), "") : lines.replace(/^/gm, step);
-      area.setSelectionRange(lineStart, lineStart + lines.length);
-      insert(shifted);
-      area.setSelectionRange(start === end ? lineStart + shifted.length : lineStart, lineStart + shifted.length);
-    } else {
-      return;
+  /** @param {number | null} line */
+  markError(line) {
+    this.#rows.querySelector(".error-line")?.classList.remove("error-line");
+    if (line) this.#row(line)?.classList.add("error-line");
+  }
+
+  /** @param {number} line */
+  showLine(line) {
+    this.#frame.scrollTo(0, (this.#row(line)?.offsetTop ?? 0) - this.#frame.clientHeight / 3);
+  }
+
+  /** Puts the cursor after so many characters, and scrolls there. @param {number} position */
+  moveCursor(position) {
+    this.#area.setSelectionRange(position, position);
+    this.showLine(this.#lineAt(position));
+  }
+
+  focus() {
+    this.#area.focus({ preventScroll: true });
+    this.#frame.scrollIntoView({ block: "nearest" });
+  }
+
+  /** @param {number} line */
+  #row(line) {
+    return /** @type {HTMLElement | undefined} */ (this.#rows.children[line - 1]);
+  }
+
+  /** @param {number} position */
+  #lineAt(position) {
+    return this.read().slice(0, position).split("\n").length;
+  }
+
+  #noteChange() {
+    this.options.onChange();
+    this.markError(null);
+    this.#tokens = tokenize(this.read(), this.options.language);
+    this.#draw();
+  }
+
+  #draw() {
+    const pair = matchBrackets(this.#tokens, this.#area.selectionStart);
+    /** @type {string[][][]} The kind and the text of each piece of each line. */
+    const lines = [[]];
+    for (const token of this.#tokens) {
+      for (const [index, text] of token.text.split("\n").entries()) {
+        if (index > 0) lines.push([]);
+        if (text) lines.at(-1)?.push([pair.includes(token) ? "matched" : token.kind, text]);
+      }
     }
+    const [old, drawn] = [this.#drawn, lines.map((line) => line.flat().join("\n"))];
+    // Rows are added or removed at the first difference, so that those below stay as they are.
+    let first = 0;
+    while (first < old.length && old[first] === drawn[first]) first += 1;
+    const rows = [...this.#rows.children];
+    const added = drawn.length - old.length;
+    for (const row of rows.slice(first, first + Math.max(0, -added))) row.remove();
+    const piece = (/** @type {string[]} */ [kind, text]) =>
+      ["", "bracket"].includes(kind) ? text : create("span", { className: `token-${kind}` }, text);
+    for (let index = first; index < lines.length; index += 1) {
+      if (index < first + added) this.#rows.insertBefore(create("div", {}, ...lines[index].map(piece)), rows[first]);
+      else if (old[index - added] !== drawn[index]) rows[index - added].replaceChildren(...lines[index].map(piece));
+    }
+    this.#drawn = drawn;
+  }
+
+  /** @param {KeyboardEvent} event */
+  #handleKey(event) {
+    const leaves = this.#isLeaving && event.key === "Tab";
+    if (event.key !== "Shift") this.#isLeaving = event.key === "Escape";
+    // Safari marks the key that ends a composition only by this code.
+    if (leaves || event.isComposing || event.keyCode === 229) return;
+    const edit = editFor(event, this.#area, this.options.language);
+    if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) this.options.onRun();
+    else if (edit) this.#apply(edit);
+    else return;
     event.preventDefault();
-  });
-  drawRows();
-  frame.append(create("div", { className: "plain" }, rows, area));
-  return {
-    read: () => area.value,
-    replace(replacement) {
-      area.value = replacement;
-      area.dispatchEvent(new Event("input"));
-    },
-    markError(line) {
-      rows.querySelector(".error-line")?.classList.remove("error-line");
-      if (line) row(line)?.classList.add("error-line");
-    },
-    showLine: (line) => frame.scrollTo(0, (row(line)?.offsetTop ?? 0) - frame.clientHeight / 4),
-  };
+  }
+
+  /** @param {import("./keys.js").Edit} edit */
+  #apply({ from, to, text, selection = [from + text.length, from + text.length] }) {
+    const area = this.#area;
+    area.setSelectionRange(from, to);
+    // Unlike a change of the value, these commands can be undone.
+    if (text !== area.value.slice(from, to) && !document.execCommand(text ? "insertText" : "delete", false, text)) {
+      area.setRangeText(text);
+      this.#noteChange();
+    }
+    area.setSelectionRange(...selection);
+    if (selection[0] === selection[1]) this.#row(this.#lineAt(selection[0]))?.scrollIntoView({ block: "nearest" });
+  }
 }

@@ -8,7 +8,7 @@ async function fetchFile(name) {
 }
 
 /**
- * The file names of the WebAssembly modules and of the editor. There are none if the program was built without them.
+ * The file names of the WebAssembly modules. There are none if the program was built without them.
  * @type {Record<string, string | undefined>}
  */
 export const modules = await (await fetchFile("modules.json")).json();

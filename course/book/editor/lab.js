@@ -10,6 +10,7 @@ import { drawProgress, drawResult } from "./result.js";
 import { hasSandbox, openSandbox } from "./sandbox.js";
 import { durable } from "./stored.js";
 import { button, create, messageOf, texts, withCode } from "./texts.js";
+import { listTodos } from "./todos.js";
 import { showVersions } from "./versions.js";
 
 /** How often the page tries again to open a program that it could not read. */
@@ -24,7 +25,7 @@ class Lab {
     this.name = lab;
     this.up = up;
     this.isShort = short !== undefined;
-    this.earlierLabs = continues.split(" ").filter((name) => name && !this.isShort);
+    this.earlierLabs = continues.split(" ").filter((name) => name);
     this.language = "";
     /** @type {Draft | null} */
     this.draft = null;
@@ -32,25 +33,34 @@ class Lab {
     this.session = null;
     /** Ends when the program in the reader's language is open. */
     this.opening = Promise.resolve();
+    /** The TODO that was shown last, and its place among all. */
+    this.todo = { title: "", index: 0 };
 
     this.tabs = /** @type {HTMLElement} */ (section.querySelector(".tabs"));
     this.notice = create("div", { className: "notice", role: "status" });
     this.host = create("div", { className: "editor" });
     this.place = create("small", { className: "place" });
     this.result = create("div", { className: "result", tabIndex: 0, ariaLive: "polite" });
-    this.result.append(create("small", {}, texts.keys));
+    this.result.append(create("small", {}, `${texts.keys} ${texts.leaveEditor}`));
     this.runButton = button(texts.check, "run main", () => this.check());
     this.stopButton = Object.assign(button(texts.stop, "stop", () => this.session?.stop()), { disabled: true });
+    this.todoButton = button(texts.nextTodo, "next-todo", () => this.goToTodo(1));
+    this.host.addEventListener("keydown", (event) => {
+      if (event.key !== "F8") return;
+      event.preventDefault();
+      this.goToTodo(event.shiftKey ? -1 : 1);
+    });
     this.dockButton = button(texts.dock, "dock", () => this.dock(!section.classList.contains("docked")));
     const chooser = /** @type {HTMLInputElement} */ (create("input", { type: "file", accept: ".py,.ts,.js,.zip" }));
     Object.assign(chooser, { hidden: true, onchange: () => this.report(this.load(chooser)) });
     const tools = create("div", { className: "tools" },
-      button(texts.reset, "reset", () => this.draft?.replace("reset", { text: this.draft.starter, modules: {} })),
+      button(texts.reset, "reset", () => this.reset()),
       button(texts.versions, "show-versions", () => this.showVersions()),
       button(texts.download, "download", () => this.report(this.download())),
       button(texts.load, "load", () => chooser.click()), chooser, this.dockButton);
     section.querySelector(".bench")?.append(tools, this.notice, this.host,
-      create("div", { className: "buttons" }, this.runButton, this.stopButton, this.place), this.result);
+      create("div", { className: "buttons" }, this.runButton, this.stopButton, this.todoButton, this.place),
+      this.result);
 
     // Other pages may have several labs, and mdBook's have another layout.
     const isOwnPage = location.pathname.replace(/\.html$/, "").endsWith(`/${page}`) && !!section.closest("article");
@@ -105,16 +115,43 @@ class Lab {
     const view = { host: this.host, notice: this.notice, status: this.place };
     const [onRun, begin] = [() => this.check(), () => this.carryOver()];
     this.draft = await Draft.open({ place: placeOfLab(this.program), language, starter, view, onRun, begin });
-    const { editor } = this.draft;
-    editor.showLine(editor.read().split("\n").findIndex((line) => /(#|\/\/) TODO/.test(line)) + 1 || 1);
+    this.showTodo(() => 0);
+  }
+
+  async reset() {
+    await this.draft?.replace("reset", { text: this.draft.starter, modules: {} });
+    this.showTodo(() => 0);
+  }
+
+  /** Puts the cursor at the end of a TODO. @param {(titles: string[]) => number} choose */
+  showTodo(choose) {
+    if (!this.draft) return;
+    const { editor, starter } = this.draft;
+    const todos = listTodos(editor.read(), starter, this.language);
+    if (todos.length === 0) return this.todoButton.replaceChildren(texts.noTodo);
+    const index = (choose(todos.map(({ title }) => title)) + todos.length) % todos.length;
+    this.todo = { title: todos[index].title, index };
+    this.todoButton.replaceChildren(`${texts.nextTodo} `, create("small", {}, `${index + 1}/${todos.length}`));
+    editor.moveCursor(todos[index].end);
+  }
+
+  /** @param {1 | -1} direction */
+  goToTodo(direction) {
+    const { title, index } = this.todo;
+    this.draft?.editor.focus();
+    this.showTodo((titles) => {
+      const current = titles[index] === title ? index : titles.indexOf(title);
+      // If the learner has deleted this TODO, the next one has taken its place.
+      return current < 0 ? index + Math.min(0, direction) : current + direction;
+    });
   }
 
   /** The learner's solution of an earlier lab, with what this one adds. */
   async carryOver() {
-    const { name: lab, language } = this;
+    const { lab, language, isShort } = this.program;
     if (language === "Python" && durable.read(`archipel-lab-${lab}`) !== null) this.tell(texts.oldProgram);
     for (const earlier of this.earlierLabs.filter((name) => listSolved().includes(name) && (machine || hasSandbox))) {
-      const place = placeOfLab({ lab: earlier, language, isShort: false });
+      const place = placeOfLab({ lab: earlier, language, isShort });
       const { text: program } = await place.read().catch(() => ({ text: null }));
       if (program === null) continue;
       let problem = "";
@@ -122,7 +159,7 @@ class Lab {
         problem = ` ${texts.modulesNotCarried} ${messageOf(error)}`;
         return {};
       });
-      const request = { ask: "carry-over", lab, earlier, program, language, lang: texts.lang };
+      const request = { ask: "carry-over", lab, earlier, program, language, short: isShort, lang: texts.lang };
       const session = machine ? openMachine() : openSandbox();
       const { text } = await session.ask(request).catch(() => ({})).finally(() => session.stop());
       if (text) this.tell(texts.carriedOver + problem);
@@ -155,6 +192,11 @@ class Lab {
       this.result.replaceChildren(create("p", { className: "verdict bad" }, ...withCode(messageOf(error))));
     }
     [this.runButton.disabled, this.stopButton.disabled, this.result.ariaBusy] = [false, true, "false"];
+    // Below a tall editor, the result may begin outside the window.
+    const { top, bottom } = this.host.getBoundingClientRect();
+    if (top < innerHeight / 2 && bottom > innerHeight * 0.6 && !this.section.matches(".docked")) {
+      scrollBy(0, bottom - innerHeight * 0.6);
+    }
   }
 
   /** @param {Draft} draft */
@@ -179,7 +221,8 @@ class Lab {
       if (result.isSolved) await askMachine("solved", { lab: this.name });
     }
     if (result.error) throw new Error(result.error);
-    drawResult(this.result, result, { up: this.up, session, showLine: editor.showLine });
+    const nextSession = this.section.closest(".step") ? this.section.dataset.nextSession : undefined;
+    drawResult(this.result, result, { up: this.up, session, nextSession, showLine: (line) => editor.showLine(line) });
     if (result.line && editor.read() === request.program) {
       editor.markError(result.line);
       editor.showLine(result.line);

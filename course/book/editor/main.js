@@ -1,12 +1,13 @@
 // The editors of a page of the book, which `page/lab.js` loads.
 //
-//   lab, program ─▶ draft ─▶ editor              CodeMirror, or a text area
+//   lab, program ─▶ draft ─▶ editor              a text area, with `syntax` and `keys`
 //                         ─▶ places              the saved program, in a folder or in the browser
 //                         ─▶ copies              unsaved texts and earlier versions, which `versions` shows
+//                ─▶ todos                        where the learner has something to write
 //                ─▶ backup ─▶ folder ─▶ archive  all work, or a lab's folder, as a ZIP file
 //                ─▶ machine                      `archipel learn` runs it with the reader's Python or Node
 //                ─▶ sandbox ─▶ worker ─▶ python  or the browser runs it, with driver.py and event_loop.py
-//                                     ─▶ node    with typescript, node-globals and digest
+//                                     ─▶ node    with typescript, node-globals, digest and errors
 
 import { startLab } from "./lab.js";
 import { machine } from "./machine.js";

@@ -9,12 +9,13 @@
  */
 
 /**
- * @param {ReturnType<typeof import("./typescript.js").loadCompiler>} compile
+ * @param {ReturnType<typeof import("./typescript.js").loadCompiler>} compiler
  * @param {(process: Process, seed: bigint) => Globals} createGlobals
+ * @param {typeof import("./errors.js").wordLikeNode} wordLikeNode
  * @param {{ isAsync: boolean, watchesLoops: boolean }} options A turn of an async program returns a promise.
  * @returns {import("./worker.js").Runtime}
  */
-export function startNode(compile, createGlobals, { isAsync, watchesLoops }) {
+export function startNode({ compile, stackOf }, createGlobals, wordLikeNode, { isAsync, watchesLoops }) {
   /** What one turn may write to a stream, and what a line costs beside its characters. */
   const [WRITTEN_MAX, LINE_COST] = [32 << 20, 300];
   /** The rounds that a turn which is known to hang may run, so that it is inside its endless loop. */
@@ -30,8 +31,8 @@ export function startNode(compile, createGlobals, { isAsync, watchesLoops }) {
   let response = { out: "", log: "" };
   let [costs, remainingRounds] = [{ out: 0, log: 0 }, Infinity];
 
-  const linesOf = (/** @type {Error} */ { stack = "" }) =>
-    Array.from(stack.matchAll(/\/main\.ts:(\d+)/g), ([, line]) => Number(line));
+  const linesOf = (/** @type {Error} */ error) =>
+    Array.from(stackOf(error).matchAll(/\/main\.ts:(\d+)/g), ([, line]) => Number(line));
 
   /** Ends the process, and unwinds its stack. @type {(end: End) => never} */
   function endProcess(end) {
@@ -45,9 +46,11 @@ export function startNode(compile, createGlobals, { isAsync, watchesLoops }) {
       response.end ??= { kind: "crash", error: [String(thrown)], lines: [] };
       return;
     }
-    const { name, code, message, line } = /** @type {Error & { code?: string, line?: number }} */ (thrown);
-    const error = `${name}${typeof code === "string" ? ` [${code}]` : ""}: ${message}`.split("\n");
-    response.end ??= { kind: "crash", error, lines: line ? [line] : linesOf(thrown) };
+    const { name, code, message, sourceLine } = /** @type {Error & { code?: string, sourceLine?: number }} */ (thrown);
+    const lines = sourceLine ? [sourceLine] : linesOf(thrown);
+    const error = `${name}${typeof code === "string" ? ` [${code}]` : ""}: ${message}`;
+    const failing = sources.programs[0].split("\n")[lines[0] - 1] ?? "";
+    response.end ??= { kind: "crash", error: wordLikeNode(error, failing).split("\n"), lines };
   }
 
   /** @type {Process["write"]} */
@@ -79,7 +82,7 @@ export function startNode(compile, createGlobals, { isAsync, watchesLoops }) {
       return loaded.get(file);
     }
     /** @type {(importer: string, ...rest: Parameters<import("./typescript.js").Importer>) => object} */
-    function importFrom(importer, specifier, names, line) {
+    function importFrom(importer, specifier, names, sourceLine) {
       const builtin = builtins[specifier.replace(/^node:/, "")];
       const path = () => decodeURI(new URL(specifier, `file:///${importer}`).pathname.slice(1));
       const found = specifier.startsWith(".") ? load(path()) : builtin && { ...builtin, default: builtin };
@@ -90,10 +93,10 @@ export function startNode(compile, createGlobals, { isAsync, watchesLoops }) {
       }
       if (found && !builtin) {
         const message = `The requested module '${specifier}' does not provide an export named '${missing}'`;
-        throw Object.assign(new SyntaxError(message), { line });
+        throw Object.assign(new SyntaxError(message), { sourceLine });
       }
       if (!specifier.startsWith(".")) endProcess({ kind: "unavailable", name: builtin ? missing : specifier });
-      throw Object.assign(new Error(`Cannot find module '${specifier}'`), { code: "ERR_MODULE_NOT_FOUND", line });
+      throw Object.assign(new Error(`Cannot find module '${specifier}'`), { code: "ERR_MODULE_NOT_FOUND", sourceLine });
     }
     /** @type {(source: string, file: string) => object} */
     function run(source, file) {

@@ -21,7 +21,11 @@ export function drawProgress(host, { scenes, counts, done, total }) {
 /**
  * @param {HTMLElement} host
  * @param {Verdict & Progress} result
- * @param {{ up: string, session: import("./sandbox.js").Session, showLine: (line: number) => void }} context
+ * @param {object} context
+ * @param {string} context.up
+ * @param {import("./sandbox.js").Session} context.session
+ * @param {string} [context.nextSession] The page of the course's next session, such as `sessions/03`.
+ * @param {(line: number) => void} context.showLine
  */
 export function drawResult(host, { isSolved, counts, story, hints, page, line, run, scenes }, context) {
   const actions = create("p", { className: "buttons" });
@@ -35,12 +39,20 @@ export function drawResult(host, { isSolved, counts, story, hints, page, line, r
     create("details", {}, create("summary", {}, title), content);
   host.replaceChildren(
     create("p", { className: `verdict ${isSolved ? "good" : "bad"}` }, heading, " ", counts),
+    isSolved && context.nextSession ? leadToSession(context.up, context.nextSession) : "",
     actions,
     story ? create("pre", { className: "story" }, story) : "",
     ...hints.map((hint) => folded(texts.hint, create("p", {}, ...withCode(hint)))),
     folded(texts.scenes, listScenes(scenes)),
   );
   host.scrollTo(0, 0);
+}
+
+/** @type {(up: string, page: string) => HTMLElement} */
+function leadToSession(up, page) {
+  const name = `${texts.session} ${Number(page.split("/").at(-1))}`;
+  const link = create("a", { href: `${up}${texts.lang}/${page}.html` }, name);
+  return create("p", { className: "next-session" }, `${texts.nextSession} `, link, ".");
 }
 
 /**

@@ -1,6 +1,7 @@
 // Runs programs in the browser: in a worker, inside a frame that has an origin of its own and may connect nowhere.
 
 import { createDigest } from "./digest.js";
+import { wordLikeNode } from "./errors.js";
 import { loadFile, modules } from "./files.js";
 import { createGlobals } from "./node-globals.js";
 import { startNode } from "./node.js";
@@ -57,7 +58,8 @@ async function startWorker(setup) {
   frame.setAttribute("sandbox", "allow-scripts");
   await new Promise((resolve) => document.body.append(Object.assign(frame, { onload: resolve })));
   const [requests, control] = [new MessageChannel(), new MessageChannel()];
-  const script = `(${runWorker})(${startPython}, ${startNode}, ${loadCompiler}, ${createGlobals}, ${createDigest})`;
+  const parts = [startPython, startNode, loadCompiler, createGlobals, createDigest, wordLikeNode];
+  const script = `(${runWorker})(${parts.join(", ")})`;
   frame.contentWindow?.postMessage({ script, setup }, "*", [requests.port2, control.port2]);
   control.port1.onmessage = () => frame.remove();
   return { port: requests.port1, stop: () => control.port1.postMessage(null) };

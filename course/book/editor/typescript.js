@@ -10,7 +10,6 @@
 /**
  * Loads Amaro, with which Node removes types.
  * @param {ArrayBuffer} script
- * @returns {(source: string, options: ModuleOptions) => Module} It throws a `SyntaxError` with a `line`.
  */
 export function loadCompiler(script) {
   /** @param {string} base64 */
@@ -24,8 +23,9 @@ export function loadCompiler(script) {
   const builtins = () => ({ Buffer: { from: decodeBase64 }, TextEncoder, TextDecoder });
   new Function("module", "exports", "require", new TextDecoder().decode(script))(amaro, amaro.exports, builtins);
 
-  /** @type {(message: string, line: number, code?: string) => Error} */
-  const syntaxError = (message, line, code) => Object.assign(new SyntaxError(message), { line, code });
+  // WebKit gives every error a `line`, which may be one of the library. So this field has another name.
+  /** @type {(message: string, sourceLine: number, code?: string) => Error} */
+  const syntaxError = (message, sourceLine, code) => Object.assign(new SyntaxError(message), { sourceLine, code });
   const blank = (/** @type {string} */ text) => text.replace(/[^\n]/g, " ");
 
   /** @param {string} source */
@@ -51,7 +51,37 @@ export function loadCompiler(script) {
     return namespace ? `${named}const ${namespace} = ${load};` : named;
   }
 
-  return (source, { file, globals, isAsync, watchesLoops }) => {
+  // Unlike `new Function`, an indirect `eval` puts no lines before the code.
+  /** @type {(code: string, file: string) => any} */
+  const evaluateAs = (code, file) =>
+    Reflect.get(self, "eval")(`"use strict"; ${code}\n//# sourceURL=file:///${file}`);
+
+  // WebKit's stack traces have lines only for scripts that were loaded from an address, and name them by it.
+  const tracesEval = evaluateAs("new Error().stack", "probe.ts").includes("probe.ts:1");
+  /** @type {Map<string, string>} */
+  const filesByAddress = new Map();
+  /** The stack trace of an error, with the names of the files. @param {Error} error */
+  const stackOf = ({ stack = "" }) => stack.replace(/blob:.*?(?=:\d+:\d+$)/gm, (it) => filesByAddress.get(it) ?? it);
+  /** The library reads a stack trace to say which line has caused a warning. */
+  const TracedError = new Proxy(Error, {
+    construct(...parameters) {
+      const error = Reflect.construct(...parameters);
+      return Object.assign(error, { stack: stackOf(error) });
+    },
+  });
+
+  /** @type {(code: string, file: string) => Module} */
+  function loadAsScript(code, file) {
+    const text = `"use strict"; self.$module = (Error) => ${code}`;
+    const address = URL.createObjectURL(new Blob([text], { type: "text/javascript" }));
+    filesByAddress.set(address, `file:///${file}`);
+    Reflect.get(self, "importScripts").call(self, address);
+    URL.revokeObjectURL(address);
+    return Reflect.get(self, "$module")(TracedError);
+  }
+
+  /** It throws a `SyntaxError` with a `sourceLine`. @type {(source: string, options: ModuleOptions) => Module} */
+  function compile(source, { file, globals, isAsync, watchesLoops }) {
     let imports = "";
     const stripped = removeTypes(source);
     const declared = stripped.matchAll(/^export\s+(?:const|let|class|(?:async\s+)?function\*?)\s+([\w$]+)/gm);
@@ -66,24 +96,24 @@ export function loadCompiler(script) {
       .replace(/^[ \t]*export\s+(?:\{[^}]*\}|default\b)?/gm, blank)
       .replace(/\bimport\.meta\b/g, "({ main: true })");
     if (watchesLoops) code = code.replace(/^\s*(?:while|for|do)\b.*?\{(?=\s*(?:\}|\/\/.*)?$)/gm, "$&$$loop();");
-    const evaluate = (/** @type {string} */ body) => {
-      const head = `"use strict"; (${isAsync ? "async " : ""}function ({ ${globals} }) { { ${imports}`;
-      // Unlike `new Function`, an indirect `eval` puts no lines before the code.
-      return Reflect.get(self, "eval")(`${head}${body}\nreturn { ${exported} }; } })\n//# sourceURL=file:///${file}`);
-    };
+    const wrap = (/** @type {string} */ body) =>
+      `(${isAsync ? "async " : ""}function ({ ${globals} }) { { ${imports}${body}\nreturn { ${exported} }; } })`;
     try {
-      return evaluate(code);
+      const module = evaluateAs(wrap(code), file);
+      return tracesEval ? module : loadAsScript(wrap(code), file);
     } catch (error) {
       // The browser does not say where a name is declared twice. The shortest beginning with that error ends there.
       const lines = code.split("\n");
       const failsAlike = (/** @type {string} */ _line, /** @type {number} */ index) => {
         try {
-          return !evaluate(lines.slice(0, index + 1).join("\n"));
+          return !evaluateAs(wrap(lines.slice(0, index + 1).join("\n")), file);
         } catch (other) {
           return `${other}` === `${error}`;
         }
       };
       throw syntaxError(/** @type {Error} */ (error).message, lines.findIndex(failsAlike) + 1);
     }
-  };
+  }
+
+  return { compile, stackOf };
 }

@@ -24,8 +24,9 @@
  * @param {typeof import("./typescript.js").loadCompiler} loadCompiler
  * @param {typeof import("./node-globals.js").createGlobals} createGlobals
  * @param {typeof import("./digest.js").createDigest} createDigest
+ * @param {typeof import("./errors.js").wordLikeNode} wordLikeNode
  */
-export function runWorker(startPython, startNode, loadCompiler, createGlobals, createDigest) {
+export function runWorker(startPython, startNode, loadCompiler, createGlobals, createDigest, wordLikeNode) {
   /** What a lesson's program may print, and the turns that it may take. */
   const [OUTPUT_MAX, TURNS_MAX] = [64 << 10, 10_000];
   const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
@@ -35,7 +36,8 @@ export function runWorker(startPython, startNode, loadCompiler, createGlobals, c
     if (files.python) return startPython(files);
     if (!files.amaro) return null;
     const [options, digest] = [{ isAsync, watchesLoops: Object.keys(hangs).length > 0 }, createDigest()];
-    return startNode(loadCompiler(files.amaro), (process, seed) => createGlobals(process, seed, digest), options);
+    const compiler = loadCompiler(files.amaro);
+    return startNode(compiler, (process, seed) => createGlobals(process, seed, digest), wordLikeNode, options);
   }
 
   /**

@@ -1,5 +1,5 @@
-//! Builds what the labs need in the book's page from other projects' packages: CPython as WebAssembly, Amaro, which
-//! removes TypeScript's types, and the editor CodeMirror. Each has a pinned version and a checked hash, and
+//! Builds what the labs need in the book's page from other projects' packages: CPython as WebAssembly, and Amaro,
+//! which removes TypeScript's types. Each has a pinned version and a checked hash, and
 //! `licences.txt` has their licences. The results are kept below `target/foreign`.
 
 mod cpython;
@@ -16,19 +16,6 @@ use crate::{bom, conda, debian, files, output_of, play::pack, python};
 
 /// A package of Debian 12 with its version, and the SHA-256 hash of its file.
 type Pinned = (&'static str, &'static str);
-
-const CODEMIRROR: Pinned = (
-    "libjs-codemirror=5.65.0+~cs5.83.9-2",
-    "3dfcf0aa3c790f6103d5460347a8e3ac6dd228f06a4078bac6503d8a0bb4d787",
-);
-const CODEMIRROR_SCRIPTS: [&str; 6] = [
-    "lib/codemirror.js",
-    "mode/python/python.js",
-    "mode/javascript/javascript.js",
-    "addon/edit/matchbrackets.js",
-    "addon/edit/closebrackets.js",
-    "addon/comment/comment.js",
-];
 
 /// Node contains Amaro as one script, and removes types with it. So the page accepts the same TypeScript.
 const NODE: &str = "nodejs=24.16.0";
@@ -50,7 +37,7 @@ pub(crate) struct Component {
 }
 
 /// All of them. Packages of Rust are not among them, since the program itself contains those too.
-pub(crate) const COMPONENTS: [Component; 5] = [
+pub(crate) const COMPONENTS: [Component; 4] = [
     Component {
         url: "pkg:generic/cpython@3.11.2",
         licence: "Python-2.0",
@@ -67,7 +54,6 @@ pub(crate) const COMPONENTS: [Component; 5] = [
         hash: cpython::LIBRARIES[1].1,
     },
     Component { url: "pkg:npm/amaro@1.1.9", licence: "MIT AND Apache-2.0", hash: AMARO_HASH },
-    Component { url: "pkg:npm/codemirror@5.65.0", licence: "MIT", hash: CODEMIRROR.1 },
 ];
 
 impl Component {
@@ -85,12 +71,6 @@ impl Component {
 pub(crate) fn build(root: &Path) -> Result<Vec<(&'static str, Vec<u8>)>, String> {
     let python = cpython::build(root)?;
     let (amaro, amaro_licences) = amaro(root)?;
-    let codemirror = python::folder(root, "codemirror");
-    python::create_once(&codemirror, &[CODEMIRROR.0], || unpack(&codemirror, CODEMIRROR))?;
-    let of_codemirror =
-        |path: &str| read(&codemirror.join("usr/share/javascript/codemirror").join(path));
-    let scripts: Result<Vec<String>, String> =
-        CODEMIRROR_SCRIPTS.into_iter().map(of_codemirror).collect();
     let licences = [
         ("CPython", read(&python.licence)?),
         ("wasi-libc", read(&python.folder.join("usr/share/doc/wasi-libc/copyright"))?),
@@ -99,7 +79,6 @@ pub(crate) fn build(root: &Path) -> Result<Vec<(&'static str, Vec<u8>)>, String>
             read(&python.folder.join("usr/share/doc/libclang-rt-14-dev-wasm32/copyright"))?,
         ),
         ("Amaro and SWC", amaro_licences),
-        ("CodeMirror", read(&codemirror.join("usr/share/doc/libjs-codemirror/copyright"))?),
     ];
     let licences =
         licences.map(|(name, text)| format!("\n{}\n\n{name}\n\n{}\n", "=".repeat(80), text.trim()));
@@ -108,8 +87,6 @@ pub(crate) fn build(root: &Path) -> Result<Vec<(&'static str, Vec<u8>)>, String>
         ("python.wasm.gz", pack(&python.module)?),
         ("python-library.bin.gz", pack(&python.library)?),
         ("amaro.js.gz", pack(&amaro)?),
-        ("codemirror.js", scripts?.join("\n").into()),
-        ("codemirror-style.css", of_codemirror("lib/codemirror.css")?.into()),
         (
             LICENCES,
             format!("The book's figures and labs use the programs below.\n{licences}{of_rust}")
@@ -183,17 +160,16 @@ fn read(path: &Path) -> Result<String, String> {
 mod tests {
     use harness::Folder;
 
-    use super::{CODEMIRROR, COMPONENTS, Component, check_hash, cpython};
+    use super::{COMPONENTS, Component, check_hash, cpython};
 
     #[test]
     fn the_bill_of_materials_has_the_pinned_versions() {
-        let [python, libc, compiler_rt, _, codemirror] =
+        let [python, libc, compiler_rt, _] =
             COMPONENTS.each_ref().map(Component::name_and_version).map(|(_, version)| version);
         for (pinned, version) in [
             (cpython::SOURCE_FOLDER, python),
             (cpython::LIBRARIES[0].0, libc),
             (cpython::LIBRARIES[1].0, compiler_rt),
-            (CODEMIRROR.0, codemirror),
         ] {
             assert!(pinned.contains(version), "{pinned} is not version {version}");
         }

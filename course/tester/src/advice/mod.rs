@@ -42,7 +42,8 @@ fn find(slips: &[Slip], text: &str, language: Language) -> Option<&'static str> 
 }
 
 /// What to change in a program that has crashed while it handled `input`.
-pub(crate) fn for_traceback(
+#[must_use]
+pub fn for_traceback(
     traceback: &Traceback,
     input: Option<&str>,
     language: Language,

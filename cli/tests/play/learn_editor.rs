@@ -1,0 +1,125 @@
+//! The editor itself: its colours, its keys, and the way from one TODO and one session to the next.
+
+use labs::{
+    CodeLanguage::{Python, TypeScript},
+    Lab, Version,
+};
+use serde_json::json;
+
+use crate::play::{
+    browser::Browser,
+    click,
+    learn_labs::{address, check, code, open_lab, text_of, type_program},
+    learn_machine::Learn,
+};
+
+/// Modifiers of a key, as Chromium numbers them.
+const ALT: u8 = 1;
+const CTRL: u8 = 2;
+const SHIFT: u8 = 8;
+
+fn press_with(browser: &mut Browser, modifiers: u8, key: &str) {
+    let code = match key {
+        "Tab" => 9,
+        "z" => b'Z',
+        _ => 0,
+    };
+    let event = json!({ "type": "rawKeyDown", "key": key, "modifiers": modifiers, "windowsVirtualKeyCode": code });
+    browser.call("Input.dispatchKeyEvent", event);
+}
+
+fn type_keys(browser: &mut Browser, text: &str) {
+    for letter in text.chars() {
+        browser.press(&letter.to_string().replace('\n', "Enter"));
+    }
+}
+
+/// The rows, which the learner sees, must have the same text as the text area.
+#[track_caller]
+fn assert_text(browser: &mut Browser, expected: &str) {
+    assert_eq!(browser.evaluate("[learner.read(), learner.drawn()]"), json!([expected, expected]));
+}
+
+fn wait_for_todo(browser: &mut Browser, step: &str) {
+    browser.wait_for(&format!("learner.shownTodo().includes({step:?})"));
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn the_keys_indent_close_brackets_comment_out_and_leave_the_editor() {
+    let (learn, browser) = (Learn::start(|_| {}), &mut Browser::start());
+    open_lab(browser, &address(&learn, "queue-labs/echo"), Python);
+    type_program(browser, "");
+    browser.evaluate("learner.area().focus()");
+    type_keys(browser, "if f(\"<b>#\"):\nreturn 1\nx");
+    let typed = "if f(\"<b>#\"):\n    return 1\nx";
+    assert_text(browser, typed);
+    assert_eq!(text_of(browser, ".token-string"), "\"<b>#\"");
+    let colours = "new Set([...document.querySelectorAll('.rows span')].map((it) => getComputedStyle(it).color)).size";
+    assert_eq!(browser.evaluate(colours), 4);
+    browser.evaluate("learner.area().select()");
+    press_with(browser, 0, "Tab");
+    press_with(browser, CTRL, "/");
+    assert_text(browser, "    # if f(\"<b>#\"):\n    #     return 1\n    # x");
+    press_with(browser, CTRL, "z");
+    press_with(browser, SHIFT, "Tab");
+    assert_text(browser, typed);
+
+    browser.evaluate("learner.choose('TypeScript')");
+    type_program(browser, "");
+    browser.evaluate("learner.area().focus()");
+    press_with(browser, CTRL | ALT, "{");
+    type_keys(browser, "\na(");
+    for key in ["Backspace", "Escape", "Tab"] {
+        press_with(browser, 0, key);
+    }
+    assert_text(browser, "{\n  a\n}");
+    assert_eq!(browser.evaluate("document.activeElement.textContent"), "Check");
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn a_session_opens_at_its_first_todo_and_goes_through_its_steps() {
+    let (learn, browser) = (Learn::start(|_| {}), &mut Browser::start());
+    browser.resize(1440, 800);
+    open_lab(browser, &address(&learn, "sessions/09").replace("/en/", "/fr/"), TypeScript);
+    browser.evaluate("location.hash = 'exercise'");
+    wait_for_todo(browser, "Séance 9, étape 1");
+    click(browser, ".lab .next-todo");
+    for step in [2, 3, 4, 1] {
+        wait_for_todo(browser, &format!("Séance 9, étape {step}"));
+        press_with(browser, 0, "F8");
+    }
+    browser.evaluate("learner.type(learner.read().replace('TODO: (Séance 9, étape 2)', ''))");
+    press_with(browser, 0, "F8");
+    wait_for_todo(browser, "étape 3");
+    browser.save_screenshot("editor-in-session");
+    press_with(browser, SHIFT, "F8");
+    wait_for_todo(browser, "étape 1");
+    for width in [1440, 1000, 375] {
+        browser.resize(width, 800);
+        assert_eq!(browser.evaluate("learner.wrapsAlike()"), true, "{width}");
+        assert_eq!(browser.evaluate("document.documentElement.scrollWidth <= innerWidth"), true);
+    }
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn session_10_continues_the_program_of_session_9_also_beside_a_full_starter() {
+    let (learn, browser) = (Learn::start(|_| {}), &mut Browser::start());
+    harness::run(learn.terminal().args(["lab", "new", "raft-log", "--python"])).success();
+    browser.resize(1280, 720);
+    open_lab(browser, &address(&learn, "sessions/09"), Python);
+    browser.evaluate("location.hash = 'exercise'");
+    wait_for_todo(browser, "Session 9, step 1");
+    click(browser, ".lab .next-todo");
+    let own = "# TODO: (Session 9, step 1) is done.\n";
+    let [vote, log] = ["raft-vote", "raft-log"].map(|name| Lab::named(name).unwrap());
+    let passed = check(browser, &(code(vote, Python, Version::ShortSolution) + own));
+    assert!(passed.contains("then go on to session 10."), "{passed}");
+    browser.save_screenshot("editor-solved");
+    let next = browser.evaluate("document.querySelector('.lab .next-session a').href");
+    open_lab(browser, &format!("{}#exercise", next.as_str().unwrap()), Python);
+    assert_text(browser, &(code(log, Python, Version::ShortStarter) + own));
+    wait_for_todo(browser, "Session 10, step 1");
+}
