@@ -9,6 +9,7 @@ use tester::{
     advice,
     language::Language,
     traceback::{Activity, Frame, Traceback},
+    turn::Misbehaviour,
 };
 
 use crate::play::{browser::Browser, learn_site::Site};
@@ -84,8 +85,15 @@ fn assert_each_slip_is_explained<T>(open: impl FnOnce(&str, &Folder) -> T) {
             activity: Activity::Starting,
             log: Vec::new(),
         };
-        let told = advice::for_traceback(&traceback, None, Language::English)
-            .unwrap_or_else(|| result["output"].to_string());
+        let crash = Misbehaviour {
+            node: 0,
+            kind: "exit",
+            sentence: result["output"].to_string(),
+            last_input: None,
+            log_end: Vec::new(),
+            traceback: Some(Box::new(traceback)),
+        };
+        let told = crash.explain(Language::English);
         assert!(told.contains(expected), "{source}\n{result}\n{told}");
     }
 }

@@ -99,7 +99,9 @@ fn begins_comment(before: &str) -> bool {
 fn skip_code(code: &str) -> &str {
     let mut letters = code.chars();
     if let Some(quote @ ('"' | '\'' | '`')) = letters.next() {
-        while let Some(letter) = letters.next().filter(|letter| *letter != quote) {
+        // A quote in a regular expression begins no string, and must not hide the lines below.
+        let is_inside = |letter: &char| *letter != quote && (*letter != '\n' || quote == '`');
+        while let Some(letter) = letters.next().filter(is_inside) {
             if letter == '\\' {
                 letters.next();
             }

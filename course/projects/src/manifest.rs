@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use labs::Lab;
+use labs::{Comments, Lab, LabFolder};
 use serde::Deserialize;
 use tester::language::Translated;
 
@@ -107,8 +107,18 @@ pub(crate) fn read(
         library_of: manifest.library_of,
         has_partner: manifest.partner,
         stages: stages.collect(),
+        comments: read_comments(name, &files)?,
         python,
         typescript,
         files,
     })
+}
+
+fn read_comments(name: &str, files: &BTreeMap<String, String>) -> Result<Comments, String> {
+    let file = files
+        .get(Comments::FILE)
+        .map(|text| (Comments::FILE.to_owned(), text.clone().into_bytes()));
+    let folder =
+        LabFolder { name: name.to_owned(), path: name.to_owned(), files: Vec::from_iter(file) };
+    Comments::read(&folder).map_err(|error| error.to_string())
 }

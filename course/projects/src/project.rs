@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use labs::{Lab, Version};
+use labs::{Comments, Lab, Version};
 use tester::language::{CodeLanguage, Language, Translated};
 
 use crate::stage::StageFn;
@@ -24,6 +24,8 @@ pub struct Project {
     pub has_partner: bool,
     /// Its stages, in their order.
     pub stages: Vec<Stage>,
+    /// The French text of the comments in its files.
+    pub comments: Comments,
     pub(crate) python: Needs,
     pub(crate) typescript: Needs,
     pub(crate) files: BTreeMap<String, String>,
@@ -93,10 +95,8 @@ impl Project {
         }
     }
 
-    /// In French, `starter.fr.py` takes the place of `starter.py`.
     fn translated_file(&self, name: &str, language: Language) -> Option<String> {
-        let translation = name.replacen('.', &format!(".{}.", language.tag()), 1);
-        self.file(&translation).or_else(|| self.file(name)).map(str::to_owned)
+        Some(self.comments.translate(self.file(name)?, language))
     }
 
     fn files_around(

@@ -83,12 +83,35 @@ fn assert_complete(name: &str) {
     }
 }
 
+fn assert_translated(name: &str) {
+    let (project, mut missing) = (read(name), Vec::new());
+    for code in CodeLanguage::ALL {
+        let [english, french] = Language::ALL.map(|it| project.starter_files(code, it));
+        assert_ne!(english, french);
+        for (file, text) in
+            english.into_iter().chain(project.solution_files(code, Language::English))
+        {
+            let is_of_lab = project.library_of.is_some() && file.starts_with("main.");
+            if file.ends_with(code.extension()) && !is_of_lab {
+                let comments = project.comments.untranslated(&text, code);
+                missing.extend(comments.iter().map(|comment| format!("{file}: {comment}")));
+            }
+        }
+    }
+    assert!(missing.is_empty(), "comments.toml lacks:\n{}", missing.join("\n"));
+}
+
 macro_rules! project_tests {
     ($module:ident, $name:literal) => {
         mod $module {
             #[test]
             fn folder_is_complete_and_has_a_mistake_for_each_stage() {
                 super::assert_complete($name);
+            }
+
+            #[test]
+            fn comments_are_translated() {
+                super::assert_translated($name);
             }
 
             project_tests!($name, python_solution_passes, "solution.py");

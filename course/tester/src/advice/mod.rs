@@ -42,8 +42,7 @@ fn find(slips: &[Slip], text: &str, language: Language) -> Option<&'static str> 
 }
 
 /// What to change in a program that has crashed while it handled `input`.
-#[must_use]
-pub fn for_traceback(
+pub(crate) fn for_traceback(
     traceback: &Traceback,
     input: Option<&str>,
     language: Language,
