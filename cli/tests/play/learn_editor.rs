@@ -108,18 +108,32 @@ fn a_session_opens_at_its_first_todo_and_goes_through_its_steps() {
 fn session_10_continues_the_program_of_session_9_also_beside_a_full_starter() {
     let (learn, browser) = (Learn::start(|_| {}), &mut Browser::start());
     harness::run(learn.terminal().args(["lab", "new", "raft-log", "--python"])).success();
-    browser.resize(1280, 720);
     open_lab(browser, &address(&learn, "sessions/09"), Python);
-    browser.evaluate("location.hash = 'exercise'");
-    wait_for_todo(browser, "Session 9, step 1");
-    click(browser, ".lab .next-todo");
     let own = "# TODO: (Session 9, step 1) is done.\n";
     let [vote, log] = ["raft-vote", "raft-log"].map(|name| Lab::named(name).unwrap());
-    let passed = check(browser, &(code(vote, Python, Version::ShortSolution) + own));
-    assert!(passed.contains("then go on to session 10."), "{passed}");
-    browser.save_screenshot("editor-solved");
-    let next = browser.evaluate("document.querySelector('.lab .next-session a').href");
-    open_lab(browser, &format!("{}#exercise", next.as_str().unwrap()), Python);
+    type_program(browser, &(code(vote, Python, Version::ShortSolution) + own));
+    browser.wait_for("document.querySelector('.lab .place').textContent.startsWith('Saved')");
+    learn.ask("solved", &json!({ "lab": "raft-vote" }));
+    open_lab(browser, &address(&learn, "sessions/10"), Python);
+    browser.evaluate("location.hash = 'exercise'");
     assert_text(browser, &(code(log, Python, Version::ShortStarter) + own));
     wait_for_todo(browser, "Session 10, step 1");
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn a_solved_short_starter_links_to_the_next_session() {
+    let (learn, browser) = (Learn::start(|_| {}), &mut Browser::start());
+    browser.resize(1280, 720);
+    open_lab(browser, &address(&learn, "sessions/02"), Python);
+    browser.evaluate("location.hash = 'exercise'");
+    wait_for_todo(browser, "TODO");
+    click(browser, ".lab .next-todo");
+    check(browser, &code(Lab::named("work-queue").unwrap(), Python, Version::ShortSolution));
+    assert_eq!(text_of(browser, ".next-session a[href$='en/sessions/03.html']"), "session 3");
+    browser.save_screenshot("editor-solved");
+    browser.prefer(&[("prefers-color-scheme", "dark")]);
+    open_lab(browser, &address(&learn, "queue-labs/work-queue"), Python);
+    wait_for_todo(browser, "TODO");
+    browser.save_screenshot("editor-docked");
 }

@@ -1,9 +1,12 @@
 //! A slip in TypeScript gets its line and its advice in each browser, although their engines word errors differently.
 
-use std::{env::consts::ARCH, fs};
+use std::{
+    env::{self, consts::ARCH},
+    fs,
+};
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use harness::{Folder, Process, command, require_program};
+use harness::{Folder, Process, command, foreign, require_program};
 use serde_json::{Value, json};
 use tester::{
     advice,
@@ -20,8 +23,11 @@ const BEGINNING: &str =
 
 /// Its second line, and a part of the advice or of the log.
 const SLIPS: [(&str, &str); 16] = [
-    ("const term = 0; term += 1;", "with `let` instead"),
-    ("votes.add(1); const votes = new Set();", "Move the declaration"),
+    ("const term = 0; function next() { term += 1; } next();", "with `let` instead"),
+    (
+        "function count() { votes.add(1); } count(); const votes = new Set();",
+        "Move the declaration",
+    ),
     ("const table = new Map(); table.get(1)!.add(2);", "`table.get(1)` is `undefined`"),
     ("const log = []; body.last = log[log.length - 1].term;", "nothing at this index"),
     ("(body.task as Task).done = body.done;", "is `undefined`"),
@@ -48,9 +54,27 @@ pub(super) fn open_firefox(address: &str, profile: &Folder) -> Process {
     Process::watch(firefox.env("HOME", profile.path()).env("TMPDIR", profile.path()))
 }
 
+/// A site with only the editor, and with Amaro out of Node, as `cargo xtask play` takes it.
+fn serve_editor() -> Site {
+    let node = env::var_os("ARCHIPEL_NODE").unwrap_or_else(|| foreign("node/bin/node").into());
+    let source = "process.binding('natives')['internal/deps/amaro/dist/index']";
+    let amaro = harness::run(command(node).args(["--print", source])).success();
+    let modules =
+        [("amaro.js".into(), &*amaro), ("modules.json".into(), r#"{"amaro":"amaro.js"}"#)];
+    let folder = Folder::new("site");
+    let write = |(name, text): (String, &str)| {
+        let path = folder.join("course/play/editor").join(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
+    };
+    book::editor_files().for_each(write);
+    modules.into_iter().for_each(write);
+    Site::serve(folder)
+}
+
 /// `open` shows an address in a browser, which runs until its result is dropped.
 fn assert_each_slip_is_explained<T>(open: impl FnOnce(&str, &Folder) -> T) {
-    let (site, profile) = (Site::start(), Folder::new("profile"));
+    let (site, profile) = (serve_editor(), Folder::new("profile"));
     let programs = SLIPS.map(|(line, _)| format!("{BEGINNING}\n{line}"));
     // The page reports to the log of the file server.
     let page = format!(
@@ -99,7 +123,7 @@ fn assert_each_slip_is_explained<T>(open: impl FnOnce(&str, &Folder) -> T) {
 }
 
 #[test]
-#[ignore = "needs Chromium and the modules for browsers: `cargo xtask ci --only play` runs it"]
+#[ignore = "needs Chromium and Node: `cargo xtask ci --only play` runs it"]
 fn slips_are_explained_in_chromium() {
     assert_each_slip_is_explained(|address, _| {
         let mut browser = Browser::start();
@@ -109,13 +133,13 @@ fn slips_are_explained_in_chromium() {
 }
 
 #[test]
-#[ignore = "needs Firefox and the modules for browsers: `cargo xtask ci --only play` runs it"]
+#[ignore = "needs Firefox and Node: `cargo xtask ci --only play` runs it"]
 fn slips_are_explained_in_firefox() {
     assert_each_slip_is_explained(open_firefox);
 }
 
 #[test]
-#[ignore = "needs WebKit and the modules for browsers: `cargo xtask ci --only play` runs it"]
+#[ignore = "needs WebKit and Node: `cargo xtask ci --only play` runs it"]
 fn slips_are_explained_in_webkit() {
     assert_each_slip_is_explained(|address, profile| {
         // This browser needs a screen. Xvfb chooses a free one, and prints its number.

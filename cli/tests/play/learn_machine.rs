@@ -70,7 +70,7 @@ impl Learn {
         self.send(&format!("POST /learn/{action}"), &headers, &fields.to_string())
     }
 
-    fn ask(&self, action: &str, fields: &Value) -> Value {
+    pub(super) fn ask(&self, action: &str, fields: &Value) -> Value {
         let (status, body) = self.post(action, fields);
         assert_eq!(status, 200, "{body}");
         serde_json::from_str(&body).unwrap()

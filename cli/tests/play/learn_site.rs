@@ -32,6 +32,10 @@ impl Site {
     pub(super) fn start() -> Self {
         let folder = Folder::new("site");
         harness::run(archipel().args(["learn", "--out"]).arg(folder.join("course"))).success();
+        Self::serve(folder)
+    }
+
+    pub(super) fn serve(folder: Folder) -> Self {
         let mut python = command("python3");
         python
             .args(["-u", "-m", "http.server", "--bind", "127.0.0.1", "0"])
