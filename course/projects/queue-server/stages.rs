@@ -40,7 +40,7 @@ fn listen(run: &Run<'_>) -> Step {
     run.start(&[Node::new()])?;
     for name in ["Ada", "Bo"] {
         let mut client = run.tcp(name, 0)?;
-        client.expect("PING", "PONG")?;
+        client.expect_answer("PING", "PONG")?;
         client.close();
     }
     Ok(())
@@ -49,9 +49,9 @@ fn listen(run: &Run<'_>) -> Step {
 fn lines(run: &Run<'_>) -> Step {
     run.start(&[Node::new()])?;
     let mut ada = run.tcp("Ada", 0)?;
-    ada.expect("ECHO hello world", "hello world")?;
+    ada.expect_answer("ECHO hello world", "hello world")?;
     expect_error(run, &mut ada, "DANCE")?;
-    ada.expect("PING\r", "PONG")?;
+    ada.expect_answer("PING\r", "PONG")?;
 
     ada.send("ECHO one\nECHO two\n")?;
     let joined = text!(
@@ -96,7 +96,7 @@ fn lines(run: &Run<'_>) -> Step {
 fn clients(run: &Run<'_>) -> Step {
     run.start(&[Node::new()])?;
     let mut ada = run.tcp("Ada", 0)?;
-    ada.expect("PING", "PONG")?;
+    ada.expect_answer("PING", "PONG")?;
     let mut bo = run.tcp("Bo", 0)?;
     bo.send("PING\n")?;
     let blocked = text!(
@@ -121,28 +121,28 @@ fn clients(run: &Run<'_>) -> Step {
 
     ada.reset();
     run.let_run(GAP)?;
-    bo.expect("PING", "PONG")?;
-    run.tcp("Cy", 0)?.expect("PING", "PONG")
+    bo.expect_answer("PING", "PONG")?;
+    run.tcp("Cy", 0)?.expect_answer("PING", "PONG")
 }
 
 fn tasks(run: &Run<'_>) -> Step {
     run.start(&[Node::new().env("LEASE", "3600")])?;
     let (mut ada, mut bo, mut cy) = (run.tcp("Ada", 0)?, run.tcp("Bo", 0)?, run.tcp("Cy", 0)?);
     expect_empty_queue(run, &mut bo)?;
-    ada.expect("PUT four cheeses", "OK 1")?;
-    ada.expect("PUT calzone", "OK 2")?;
-    ada.expect("PUT calzone", "OK 3")?;
-    bo.expect("TAKE", "TASK 1 four cheeses")?;
-    cy.expect("TAKE", "TASK 2 calzone")?;
-    ada.expect("STATS", "waiting=1 taken=2 done=0")?;
-    bo.expect("DONE 1", "OK")?;
-    bo.expect("DONE 1", "OK")?;
+    ada.expect_answer("PUT four cheeses", "OK 1")?;
+    ada.expect_answer("PUT calzone", "OK 2")?;
+    ada.expect_answer("PUT calzone", "OK 3")?;
+    bo.expect_answer("TAKE", "TASK 1 four cheeses")?;
+    cy.expect_answer("TAKE", "TASK 2 calzone")?;
+    ada.expect_answer("STATS", "waiting=1 taken=2 done=0")?;
+    bo.expect_answer("DONE 1", "OK")?;
+    bo.expect_answer("DONE 1", "OK")?;
     expect_error(run, &mut bo, "DONE 99")?;
     expect_error(run, &mut bo, "DONE pizza")?;
-    bo.expect("TAKE", "TASK 3 calzone")?;
-    cy.expect("TAKE", "EMPTY")?;
-    ada.expect("STATS", "waiting=0 taken=2 done=1")?;
-    ada.expect("PUT marinara", "OK 4")
+    bo.expect_answer("TAKE", "TASK 3 calzone")?;
+    cy.expect_answer("TAKE", "EMPTY")?;
+    ada.expect_answer("STATS", "waiting=0 taken=2 done=1")?;
+    ada.expect_answer("PUT marinara", "OK 4")
 }
 
 fn leases(run: &Run<'_>) -> Step {
@@ -150,9 +150,9 @@ fn leases(run: &Run<'_>) -> Step {
     run.say(text!("LEASE=1, so a lease lasts one second", "LEASE=1 : un bail dure une seconde"));
     let (mut ada, mut bo, mut cy) = (run.tcp("Ada", 0)?, run.tcp("Bo", 0)?, run.tcp("Cy", 0)?);
     expect_empty_queue(run, &mut bo)?;
-    ada.expect("PUT calzone", "OK 1")?;
+    ada.expect_answer("PUT calzone", "OK 1")?;
     let mut asked_at = Instant::now();
-    bo.expect("TAKE", "TASK 1 calzone")?;
+    bo.expect_answer("TAKE", "TASK 1 calzone")?;
     bo.reset();
     // Cy keeps the connection and stays silent, as a worker does whose machine has lost power.
     for worker in [&mut cy, &mut ada] {
@@ -173,7 +173,7 @@ fn leases(run: &Run<'_>) -> Step {
         run.ensure(asked_at.elapsed() >= LEASE / 2, early)?;
         asked_at = asked_again_at;
     }
-    ada.expect("DONE 1", "OK")?;
+    ada.expect_answer("DONE 1", "OK")?;
     run.sleep(LEASE + GAP);
     cy.send("TAKE\n")?;
     let finished = text!(
@@ -192,8 +192,8 @@ fn restart(run: &Run<'_>) -> Step {
     run.start(&[with_short_lease()])?;
     let mut ada = run.tcp("Ada", 0)?;
     expect_empty_queue(run, &mut ada)?;
-    ada.expect("PUT four cheeses", "OK 1")?;
-    ada.expect("PUT crème brûlée", "OK 2")?;
+    ada.expect_answer("PUT four cheeses", "OK 1")?;
+    ada.expect_answer("PUT crème brûlée", "OK 2")?;
 
     ada = reconnect()?;
     ada.send("TAKE\n")?;
@@ -205,8 +205,8 @@ fn restart(run: &Run<'_>) -> Step {
          répondre `OK`. Relisez ce fichier au démarrage."
     );
     expect_line(run, &mut ada, "TASK 1 four cheeses", &lost)?;
-    ada.expect("DONE 1", "OK")?;
-    ada.expect("TAKE", "TASK 2 crème brûlée")?;
+    ada.expect_answer("DONE 1", "OK")?;
+    ada.expect_answer("TAKE", "TASK 2 crème brûlée")?;
 
     ada = reconnect()?;
     let unfinished = text!(
@@ -216,9 +216,9 @@ fn restart(run: &Run<'_>) -> Step {
          renvoyer `TASK 2 crème brûlée`. Le fichier contient-il toujours chaque `PUT` et chaque `DONE` ?"
     );
     wait_for_task(run, &mut ada, "TASK 2 crème brûlée", unfinished)?;
-    ada.expect("DONE 2", "OK")?;
-    ada.expect("STATS", "waiting=0 taken=0 done=2")?;
-    ada.expect("PUT marinara", "OK 3")?;
+    ada.expect_answer("DONE 2", "OK")?;
+    ada.expect_answer("STATS", "waiting=0 taken=0 done=2")?;
+    ada.expect_answer("PUT marinara", "OK 3")?;
     run.trial(&[with_short_lease()], Scenario::RestartAll, WORKLOAD)
 }
 

@@ -31,15 +31,6 @@ impl Run<'_> {
         self.say(sentences::cut_off(nodes, &others, false));
     }
 
-    /// Cuts the link between two nodes, both ways.
-    pub fn cut_link(&self, one: usize, other: usize) {
-        self.with_network(|network| {
-            network.cut(one, other);
-            network.cut(other, one);
-        });
-        self.say(sentences::link_cut(one, other));
-    }
-
     /// Delays everything between a node and the others.
     pub fn slow_down(&self, node: usize, delay: Duration) {
         self.with_network(|network| network.slow_down(node, delay));

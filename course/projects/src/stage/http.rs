@@ -14,7 +14,6 @@ use super::{
 };
 
 const CLIENT: &str = "client";
-const REDIRECTS_MAX: usize = 3;
 /// The headers of a response that the transcript shows.
 const SHOWN_HEADERS: [&str; 3] = ["Location", "ETag", "Set-Cookie"];
 
@@ -32,22 +31,6 @@ impl Run<'_> {
             self.note(&text!("no response comes from {name}", "aucune réponse ne vient de {name}"));
         }
         response
-    }
-
-    /// Sends a request, and follows a few redirects with the status 307 or 308 to nodes that are up.
-    pub fn http_following(&self, mut node: usize, request: &Request) -> Step<Response> {
-        let (mut request, addresses) = (request.clone(), self.state().cluster().addresses());
-        for _ in 0..REDIRECTS_MAX {
-            let response = self.http(node, &request)?;
-            let location =
-                response.header("location").filter(|_| matches!(response.status, 307 | 308));
-            let next = location.and_then(|location| addresses.resolve(node, location));
-            let Some(next) = next.filter(|(node, _)| self.state().cluster().is_up(*node)) else {
-                return Ok(response);
-            };
-            (node, request.path) = next;
-        }
-        self.http(node, &request)
     }
 
     /// Sends a request, and fails unless the response has this status.
@@ -70,7 +53,7 @@ impl Run<'_> {
             node,
             show(&line, request.headers.iter(), &request.body).as_bytes(),
         );
-        let mut stream = Stream::open(self, CLIENT, node, limit, None)?;
+        let mut stream = Stream::open(self, CLIENT, node, limit)?;
         let sent = stream.write_all(request.encode(self.port(node)).as_bytes());
         let response = sent.and_then(|()| Response::read(&mut stream)).map_err(|error| {
             if !stream.head.is_empty() {

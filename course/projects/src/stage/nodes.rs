@@ -115,12 +115,6 @@ impl Run<'_> {
         self.state().cluster().data_folder(node)
     }
 
-    /// The node that a URL or an address leads to, directly or through a proxy.
-    pub fn node_at(&self, url: &str) -> Option<usize> {
-        let (node, _) = self.state().cluster().addresses().resolve(0, url)?;
-        (!url.starts_with('/')).then_some(node)
-    }
-
     /// Sets a variable for the next starts of a node.
     pub fn set_env(&self, node: usize, name: &str, value: &str) {
         self.state().cluster().set_env(node, name, value);

@@ -56,22 +56,12 @@ impl Limit {
 }
 
 impl<'a> Stream<'a> {
-    /// Connects, perhaps with a receive buffer of this size.
-    pub(super) fn open(
-        run: &'a Run<'a>,
-        client: &str,
-        node: usize,
-        limit: Limit,
-        buffer_bytes: Option<usize>,
-    ) -> Step<Self> {
+    pub(super) fn open(run: &'a Run<'a>, client: &str, node: usize, limit: Limit) -> Step<Self> {
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, run.port(node)));
         // The port of a node that is down may be anybody's.
         while run.state().cluster().is_up(node) {
             let socket = Socket::new(Domain::IPV4, Type::STREAM, None).map_err(broken)?;
             socket.set_tcp_nodelay(true).map_err(broken)?;
-            if let Some(bytes) = buffer_bytes {
-                socket.set_recv_buffer_size(bytes).map_err(broken)?;
-            }
             match socket.connect_timeout(&address.into(), CONNECT_TIMEOUT) {
                 Ok(()) => {
                     socket.set_nonblocking(true).map_err(broken)?;

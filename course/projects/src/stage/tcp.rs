@@ -18,7 +18,7 @@ pub struct Tcp<'a>(BufReader<Stream<'a>>);
 impl Run<'_> {
     /// Connects a client with this name.
     pub fn tcp(&self, client: &str, node: usize) -> Step<Tcp<'_>> {
-        let stream = Stream::open(self, client, node, Limit::for_response(self), None)?;
+        let stream = Stream::open(self, client, node, Limit::for_response(self))?;
         stream.note_opening("");
         Ok(Tcp(BufReader::new(stream)))
     }
@@ -84,7 +84,7 @@ impl Tcp<'_> {
     }
 
     /// Sends a line, and fails unless this one comes back.
-    pub fn expect(&mut self, request: &str, expected: &str) -> Step {
+    pub fn expect_answer(&mut self, request: &str, expected: &str) -> Step {
         let answer = self.ask(request)?;
         if answer == expected {
             return Ok(());

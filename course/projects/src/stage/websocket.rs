@@ -7,7 +7,7 @@ use std::{
 
 use chaos::node_name;
 use serde_json::Value;
-use tester::{blame::quote, language::Translated};
+use tester::language::Translated;
 use tokio_tungstenite::tungstenite::{
     self, Error, HandshakeError, Message,
     protocol::{CloseFrame, WebSocketConfig, frame::coding::CloseCode},
@@ -18,7 +18,6 @@ use super::{
     stream::{Limit, Stream},
 };
 
-const SMALL_BUFFER_BYTES: usize = 4096;
 /// How long a client that closes waits for the node to do the same.
 const CLOSE_WAIT_MAX: Duration = Duration::from_millis(500);
 
@@ -31,13 +30,7 @@ pub struct WebSocket<'a> {
 impl Run<'_> {
     /// Connects a client with this name.
     pub fn websocket(&self, client: &str, node: usize, path: &str) -> Step<WebSocket<'_>> {
-        WebSocket::open(Stream::open(self, client, node, Limit::for_response(self), None)?, path)
-    }
-
-    /// The same with a small receive buffer, which is soon full if the client stops reading.
-    pub fn slow_websocket(&self, client: &str, node: usize, path: &str) -> Step<WebSocket<'_>> {
-        let limit = Limit::for_response(self);
-        WebSocket::open(Stream::open(self, client, node, limit, Some(SMALL_BUFFER_BYTES))?, path)
+        WebSocket::open(Stream::open(self, client, node, Limit::for_response(self))?, path)
     }
 }
 
@@ -81,28 +74,6 @@ impl<'a> WebSocket<'a> {
     pub fn receive(&mut self, reason: Translated) -> Step<String> {
         self.socket.get_mut().renew_limit();
         self.read_text(&reason)
-    }
-
-    /// The next message that is wanted. Fails with this reason if none comes, and also if a message is not JSON.
-    pub fn receive_json(
-        &mut self,
-        reason: Translated,
-        mut is_wanted: impl FnMut(&Value) -> bool,
-    ) -> Step<Value> {
-        self.socket.get_mut().renew_limit();
-        loop {
-            let text = self.read_text(&reason)?;
-            let message = serde_json::from_str(&text).map_err(|_| {
-                let (client, text) = (&self.socket.get_ref().client, quote(text.as_bytes()));
-                self.socket.get_ref().fail(text!(
-                    "{client} has received `{text}`, which is not JSON.",
-                    "{client} a reçu `{text}`, qui n'est pas du JSON."
-                ))
-            })?;
-            if is_wanted(&message) {
-                return Ok(message);
-            }
-        }
     }
 
     /// The next message, if one comes within this much real time.
