@@ -4,6 +4,7 @@ x-node: &node
   build: .
   init: true
   dns: 127.0.0.1
+  dns_opt: ["timeout:1", "attempts:1"]
 
 services:
   n1:

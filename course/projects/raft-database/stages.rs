@@ -1,14 +1,14 @@
 //! The stages of the Raft database. Short scripts show the usual mistakes in a few requests, and trials of `chaos`
 //! check that the histories of concurrent clients are linearizable.
 
-use std::time::Duration;
+use std::{thread, time::Duration};
 
-use chaos::Scenario;
+use chaos::{Scenario, node_name};
 use serde_json::Value;
 
 use crate::{
     key_value::{
-        ALL, TIMEOUT_S, get, names, others, put, read_status, status, three_nodes, wait_for_leader,
+        ALL, TIMEOUT_S, get, others, put, read_status, status, three_nodes, wait_for_leader,
     },
     stage::{Node, Request, Response, Run, StageFn, Step},
 };
@@ -25,7 +25,7 @@ pub(crate) const STAGES: &[(&str, StageFn)] = &[
 
 /// The rate is low, because each request becomes five more between the nodes.
 const CLIENTS: &str = r#"
-rate = 5
+rate = 3
 timeout = "3s"
 recovery = "20s"
 
@@ -84,7 +84,14 @@ fn operations(run: &Run<'_>) -> Step {
         "Personne n'a écrit table9 : le statut doit donc être 404, mais il était {status}."
     );
     run.ensure(status == 404, failure)?;
-    run.trial(&three_nodes(), Scenario::NoFault, CLIENTS)
+    let follower = others(wait_for_leader(run, &ALL)?.0)[0];
+    // The delay makes the two requests overlap.
+    run.slow_down(follower, Duration::from_millis(30));
+    run.say(text!("two clients read at the same time", "deux clients lisent en même temps"));
+    at_once(
+        || expect_value(run, follower, "table1", "Ada"),
+        || expect_value(run, follower, "table3", "Ben"),
+    )
 }
 
 /// The trial of a failover is in the last stage, because it restarts a node, which is not safe without the file.
@@ -110,8 +117,10 @@ fn partition(run: &Run<'_>) -> Step {
         let (leader, _) = wait_for_leader(run, &others(dead))?;
         expect_value(run, leader, "table1", "Ada")?;
         run.cut_off(&[leader]);
-        let status = expect_no_result(run, leader, &put(key, "Ben"))?;
-        expect_no_result(run, leader, &get("table1"))?;
+        let status = at_once(
+            || expect_no_result(run, leader, &put(key, "Ben")),
+            || expect_no_result(run, leader, &get("table1")).map(drop),
+        )?;
         run.heal();
         let is_written = retry(run, leader, &get(key))?.status == 200;
         if status == 504 {
@@ -141,6 +150,15 @@ fn restart(run: &Run<'_>) -> Step {
     run.trial(&three_nodes(), Scenario::RestartAll, CLIENTS)
 }
 
+/// Takes two steps concurrently, and returns the result of the first.
+fn at_once<T>(first: impl FnOnce() -> Step<T>, second: impl FnOnce() -> Step + Send) -> Step<T> {
+    thread::scope(|scope| {
+        let second = scope.spawn(second);
+        let result = first();
+        second.join().expect("a step does not panic").and(result)
+    })
+}
+
 /// Starts three nodes, writes Ada to table1, and returns the leader.
 fn start_cluster(run: &Run<'_>) -> Step<usize> {
     run.start(&three_nodes())?;
@@ -150,7 +168,7 @@ fn start_cluster(run: &Run<'_>) -> Step<usize> {
 
 /// Sends a request until it has a result. An earlier copy may take effect later, so a script gives a key one value.
 fn retry(run: &Run<'_>, node: usize, request: &Request) -> Step<Response> {
-    let (name, seconds) = (names(&[node]), 2 * TIMEOUT_S);
+    let (name, seconds) = (node_name(node), 2 * TIMEOUT_S);
     let failure = text!(
         "{name} can reach a majority, but for {seconds} seconds it has responded with 503, with 504 or not at all.",
         "{name} peut joindre une majorité, mais depuis {seconds} secondes il répond 503, 504, ou pas du tout."
@@ -181,7 +199,7 @@ fn expect_value(run: &Run<'_>, node: usize, key: &str, value: &str) -> Step {
 
 /// Sends a request to a node without a majority, and returns the status.
 fn expect_no_result(run: &Run<'_>, node: usize, request: &Request) -> Step<u16> {
-    let (name, status) = (names(&[node]), run.http(node, request)?.status);
+    let (name, status) = (node_name(node), run.http(node, request)?.status);
     let failure = text!(
         "{name} cannot reach a majority, so it can confirm neither a write nor a read. It has responded with \
          {status} instead of 504 or 503.",

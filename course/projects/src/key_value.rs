@@ -1,5 +1,6 @@
 //! What the stages of the store and of the Raft database share: three nodes that serve `/status` and `/kv/KEY`.
 
+use chaos::node_name;
 use serde_json::Value;
 
 use crate::stage::{Node, Request, Run, Step};
@@ -41,10 +42,16 @@ pub(crate) fn wait_for_leader(run: &Run<'_>, nodes: &[usize]) -> Step<(usize, Va
         "La vérification a attendu {TIMEOUT_S} secondes qu'un nœud, et un seul, parmi {names} affiche \
          \"role\": \"leader\"."
     );
-    run.wait_for(TIMEOUT_S, failure, || {
+    let find = || {
         let mut leaders = leaders(run, nodes)?;
         Ok(leaders.pop().filter(|_| leaders.is_empty()))
-    })
+    };
+    // The statuses would crowd out the writes, so a story has them only if they are the failure.
+    let found = run.quietly(|| run.wait_for(TIMEOUT_S, failure, find));
+    let (leader, epoch) = found.or_else(|stop| find()?.ok_or(stop))?;
+    let name = node_name(leader);
+    run.say(text!("{name} is the leader", "{name} est le leader"));
+    Ok((leader, epoch))
 }
 
 pub(crate) fn get(key: &str) -> Request {
@@ -59,8 +66,8 @@ pub(crate) fn others(node: usize) -> Vec<usize> {
     ALL.into_iter().filter(|other| *other != node).collect()
 }
 
-pub(crate) fn names(nodes: &[usize]) -> String {
-    nodes.iter().map(|node| format!("n{}", node + 1)).collect::<Vec<_>>().join(", ")
+fn names(nodes: &[usize]) -> String {
+    nodes.iter().copied().map(node_name).collect::<Vec<_>>().join(", ")
 }
 
 pub(crate) fn read_status(run: &Run<'_>, node: usize) -> Step<Value> {

@@ -5,10 +5,10 @@
 
 use std::time::Duration;
 
+use chaos::node_name;
+
 use crate::{
-    key_value::{
-        ALL, TIMEOUT_S, get, leaders, names, others, put, status, three_nodes, wait_for_leader,
-    },
+    key_value::{ALL, TIMEOUT_S, get, leaders, others, put, status, three_nodes, wait_for_leader},
     stage::{Node, Run, StageFn, Step},
 };
 
@@ -108,9 +108,10 @@ fn partition(run: &Run<'_>) -> Step {
     wait_for_leader(run, &ALL)?;
     wait_for_value(run, &ALL, "table7", "Eve")?;
     let failure = text!(
-        "The nodes still disagree about table8. The old leader's write may be lost, but then on every node.",
-        "Les nœuds restent en désaccord sur table8. L'écriture de l'ancien leader peut être perdue, mais alors sur \
-         tous les nœuds."
+        "The nodes still disagree about table8, which was written at the old leader while it was cut off. That write \
+         may be lost, but then on every node.",
+        "Les nœuds restent en désaccord sur table8, écrite sur l'ancien leader pendant son isolement. Cette écriture \
+         peut être perdue, mais alors sur tous les nœuds."
     );
     run.wait_until(TIMEOUT_S, failure, || {
         let [one, two, three] = ALL.map(|node| read(run, node, "table8"));
@@ -164,7 +165,7 @@ fn with_leader(run: &Run<'_>, nodes: &[usize], step: impl Fn(usize) -> Step) -> 
 
 fn wait_for_value(run: &Run<'_>, nodes: &[usize], key: &str, value: &str) -> Step {
     nodes.iter().try_for_each(|&node| {
-        let name = names(&[node]);
+        let name = node_name(node);
         let failure = text!(
             "After {TIMEOUT_S} seconds, {name} still does not return \"{value}\" for {key}.",
             "Après {TIMEOUT_S} secondes, {name} ne renvoie toujours pas « {value} » pour {key}."
