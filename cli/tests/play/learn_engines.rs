@@ -84,7 +84,7 @@ fn assert_each_slip_is_explained<T>(open: impl FnOnce(&str, &Folder) -> T) {
         const session = openSandbox();
         for (const program of {}) {{
             const result = await session.ask({{ ask: 'run', language: 'TypeScript', program, modules }});
-            await fetch(`?result=${{btoa(JSON.stringify(result))}}`);
+            await fetch(`?result=${{btoa(JSON.stringify(result))}}`, {{ cache: 'no-store' }});
         }}
         </script>",
         json!(programs)

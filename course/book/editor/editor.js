@@ -65,7 +65,7 @@ export class Editor {
 
   /** @param {number} line */
   showLine(line) {
-    this.#frame.scrollTo(0, (this.#row(line)?.offsetTop ?? 0) - this.#frame.clientHeight / 3);
+    this.#frame.scrollTo(0, (this.#row(line)?.offsetTop ?? 0) - this.#frame.clientHeight * 0.4);
   }
 
   /** Puts the cursor after so many characters, and scrolls there. @param {number} position */
