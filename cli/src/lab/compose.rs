@@ -68,6 +68,7 @@ fn image_name(text: &str) -> Result<String, String> {
 pub(crate) fn run(options: &ComposeOptions) -> CommandResult {
     let (folder, language, port) =
         (LearnerFolder::at(&options.file), options.language.get(), options.port);
+    folder.refuse_project(language).map_err(command_error)?;
     let worker_count =
         options.workers.unwrap_or_else(|| if folder.holds_a_queue() { 3 } else { 0 });
     let written = folder.write_compose_files(Cluster {

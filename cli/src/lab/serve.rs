@@ -24,7 +24,7 @@ use runner::Program;
 use serve::{Config, Page, Secret, ServeError};
 use tester::{language::Language, translate};
 
-use super::course::LanguageOption;
+use super::{course::LanguageOption, terminal::command_error};
 use crate::play::CLUSTER_PAGE;
 
 /// The port for clients, unless an option names another one.
@@ -163,14 +163,16 @@ fn judged_lab(name: &str) -> Result<&'static Lab, String> {
     )
 }
 
-/// The lab in the `lab.toml` beside the program.
-fn lab_beside(command: &[OsString]) -> Option<String> {
-    let program = command.iter().map(Path::new).rfind(|word| word.is_file())?;
-    LearnerFolder::at(program).lab_name()
+/// The folder of the program, whose `lab.toml` names the lab.
+fn folder_of(command: &[OsString]) -> Option<LearnerFolder> {
+    command.iter().map(Path::new).rfind(|word| word.is_file()).map(LearnerFolder::at)
 }
 
 /// Serves the program until a signal arrives.
 pub(crate) async fn run(options: &ServeOptions) -> CommandResult {
+    if let Some(folder) = folder_of(&options.command) {
+        folder.refuse_project(options.language.get()).map_err(command_error)?;
+    }
     let config = configure(options)?;
     let language = config.program.explains_in;
     let mut signals = StopSignals::listen()?;
@@ -216,7 +218,8 @@ fn configure(options: &ServeOptions) -> CommandResult<Config> {
     let address = listen_address(options, own.as_ref())?;
     let is_private = options.secret.is_some() && !options.trust_network && !address.is_loopback();
     let client_address = if is_private { Ipv4Addr::LOCALHOST.into() } else { address };
-    let lab = options.lab.map(|lab| lab.name.clone()).or_else(|| lab_beside(&options.command));
+    let lab =
+        options.lab.map(|lab| lab.name.clone()).or_else(|| folder_of(&options.command)?.lab_name());
     let as_peer = |Peer { name, host, peer_port, .. }| serve::Peer {
         name,
         address: format!("{host}:{peer_port}"),

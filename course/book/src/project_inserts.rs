@@ -181,14 +181,14 @@ fn start(project: &Project, language: Language) -> String {
 /// The commands that a learner uses in the folder.
 fn help(language: Language) -> &'static str {
     let text = [
-        "`archipel lab check` starts your server, tries the stages in order, and tells you which one is next. Add \
-         `--watch` to check again after every save, or `--stage 2` to check one stage alone. If you are stuck, \
-         `archipel lab hint` gives a hint.{{typescript}} If your editor underlines `process` or the imports, \
+        "`archipel lab check` starts your server, tries the stages in order, and tells you which one is next. Add\n\
+         `--watch` to check again after every save, or `--stage 2` to check one stage alone. If you are stuck,\n\
+         `archipel lab hint` gives a hint.{{typescript}} If your editor underlines `process` or the imports,\n\
          `npm install --save-dev @types/node` gives it Node's types. The program runs without them.{{end}}",
-        "`archipel lab check` lance votre serveur, essaie les étapes dans l'ordre, et vous indique la prochaine. \
-         Ajoutez `--watch` pour revérifier à chaque enregistrement, ou `--stage 2` pour vérifier une seule étape. Si \
-         vous bloquez, `archipel lab hint` donne un indice.{{typescript}} Si votre éditeur souligne `process` ou les \
-         imports, `npm install --save-dev @types/node` lui fournit les types de Node. Le programme tourne aussi sans \
+        "`archipel lab check` lance votre serveur, essaie les étapes dans l'ordre, et vous indique la prochaine.\n\
+         Ajoutez `--watch` pour revérifier à chaque enregistrement, ou `--stage 2` pour vérifier une seule étape. Si\n\
+         vous bloquez, `archipel lab hint` donne un indice.{{typescript}} Si votre éditeur souligne `process` ou les\n\
+         imports, `npm install --save-dev @types/node` lui fournit les types de Node. Le programme tourne aussi sans\n\
          eux.{{end}}",
     ];
     language.choose(text)

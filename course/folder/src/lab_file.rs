@@ -61,7 +61,12 @@ pub(crate) fn parse_command(
         )
     };
     let Some(table) = table(bytes) else {
-        return if decode(bytes).contains("command") { Err(malformed()) } else { Ok(None) };
+        let cause = language.choose([
+            "A line does not have the form key = \"value\". ",
+            "Une ligne n'a pas la forme clé = \"valeur\". ",
+        ]);
+        let has_command = decode(bytes).contains("command");
+        return if has_command { Err(cause.to_owned() + &malformed()) } else { Ok(None) };
     };
     if let Some(key) =
         table.keys().find(|key| !["lab", "starter", "command"].contains(&key.as_str()))

@@ -13,20 +13,29 @@ use harness::{Folder, Process, TIMEOUT, command, run, run_within};
 use super::{
     deployed_labs::{self, DEPLOYMENTS},
     engine::{Engine, run_program},
+    projects,
 };
 use crate::{conda, debian, foreign, python};
 
 /// The book needs Compose 2, which Debian 12 lacks.
 const TOOLS: [&str; 2] = ["docker-compose=2.40.1", "powershell=7.6.6"];
-/// The base images, each with a script that builds a replacement from the folder of installed programs.
+/// The base images, each with a script that builds a replacement from the folder of installed programs. A replacement
+/// already has the package of the chat's project, so that pip and npm need no network.
 const BASE_IMAGES: [(&str, &str); 2] = [
-    ("python:3.13-slim-trixie", "tar -c -C trixie --exclude='*.deb' . | docker import - $0"),
+    (
+        "python:3.13-slim-trixie",
+        "tar -c -C trixie --exclude='*.deb' . | docker import --change 'ENV PIP_BREAK_SYSTEM_PACKAGES=1' - $0",
+    ),
     (
         "node:24-trixie-slim",
-        "printf 'FROM python:3.13-slim-trixie\\nCOPY node /usr/local/bin/' > node/Dockerfile && \
-         tar -ch -C node Dockerfile -C bin node | docker build --tag $0 -",
+        "printf '%s\\n' 'FROM python:3.13-slim-trixie' 'COPY node /usr/local/bin/' 'COPY npm /opt/npm' \
+         'RUN chmod +x /opt/npm/bin/npm-cli.js && ln -s /opt/npm/bin/npm-cli.js /usr/local/bin/npm' \
+         'COPY ws /app/node_modules/ws' 'ENV npm_config_offline=true' > node/Dockerfile && \
+         tar -ch -C node Dockerfile -C bin node -C \"$(dirname \"$(realpath node/bin/node)\")/../lib/node_modules\" \
+         npm -C \"$PWD/node-packages/usr/share/nodejs\" ws | docker build --tag $0 -",
     ),
 ];
+const PYTHON_PACKAGES: &str = "--include=python3,python-is-python3,python3-pip,python3-websockets";
 
 /// Installs Compose, PowerShell, and what replaces the base images.
 ///
@@ -35,12 +44,13 @@ const BASE_IMAGES: [(&str, &str); 2] = [
 pub(super) fn needs(root: &Path) -> Result<(), String> {
     conda::install(root, "course-containers", &TOOLS)?;
     foreign::install_environments(root, &["node"])?;
+    crate::projects::unpack_node_modules(root)?;
     debian::install(&["curl", "debootstrap"])?;
     let system = python::folder(root, "trixie");
-    python::create_once(&system, &["Debian 13 with Python"], || {
+    python::create_once(&system, &["Debian 13 with Python, pip and websockets"], || {
         let _ = fs::remove_dir_all(&system);
         let mut debootstrap = Command::new("debootstrap");
-        debootstrap.args(["--variant=minbase", "--include=python3", "trixie"]).arg(&system);
+        debootstrap.args(["--variant=minbase", PYTHON_PACKAGES, "trixie"]).arg(&system);
         crate::output_of(&mut debootstrap).map(drop)
     })
 }
@@ -83,6 +93,7 @@ pub(crate) fn check(root: &Path, program: &Path) -> Result<(), String> {
         deployed_labs::follow(&learner, &page(&format!("{}/deploy", deployment[0])), deployment);
     }
     start_cluster(&learner, &page("distributed-systems/one-of-many"));
+    projects::check(&learner, &learner.home);
     Ok(())
 }
 
@@ -154,10 +165,9 @@ impl Learner {
 impl Drop for Learner {
     fn drop(&mut self) {
         let down = "docker compose --profile terminal down --volumes --remove-orphans --rmi all";
-        let labs = DEPLOYMENTS.map(|[_, lab, language, _]| format!("{lab}-{language}"));
-        let folders = labs.iter().map(String::as_str).chain(["linux"]);
-        for folder in folders.filter(|it| self.home.join(it).exists()) {
-            run(&mut self.command(folder, down));
+        let folders = folder_listing::read_dir(self.home.path()).into_iter().flatten().flatten();
+        for folder in folders.filter(|it| it.path().join("compose.yaml").exists()) {
+            run(&mut self.command(&folder.file_name().to_string_lossy(), down));
         }
     }
 }

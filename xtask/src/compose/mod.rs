@@ -15,6 +15,7 @@ mod engine;
 mod exercises;
 mod image;
 mod load_balancer;
+mod projects;
 mod shop;
 mod store;
 mod tasks;
