@@ -50,7 +50,10 @@ fn every_link_on_the_site_leads_to_a_file() {
     let mut links = 0;
     for name in &names {
         let file = site_file(name).unwrap_or_else(|| panic!("{name} is missing"));
-        let pages = file.text.split(['"', '\'']).skip(1).step_by(2);
+        // A listing may name a file of the learner's folder.
+        let parts = file.text.split("</pre>").filter_map(|part| part.split("<pre>").next());
+        let text: String = parts.collect();
+        let pages = text.split(['"', '\'']).skip(1).step_by(2);
         for link in pages.filter(|_| name.ends_with(".html")) {
             let path = link.split('#').next().unwrap_or_default();
             let is_file = [".html", ".js", ".css"].iter().any(|end| path.ends_with(end));
