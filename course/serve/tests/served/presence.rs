@@ -1,7 +1,5 @@
 //! A user of the chat leaves with their WebSocket.
 
-use std::time::Duration;
-
 use harness::wait_for;
 use serde_json::{Value, json};
 
