@@ -12,11 +12,12 @@ import { shop } from "./shop.js";
 import { store } from "./store.js";
 
 const REFRESH_MS = 500;
+const STORE_LABS = /^(one-node|shards|failover|primary-|quorums|raft-)/;
 
 /** The clients, each with the labs for which the page opens with it. The last one is for all other programs. */
 const CLIENTS = [
   { name: "queue", title: say("Queue", "File"), labs: /queue$/, make: queue },
-  { name: "store", title: say("Store", "Base"), labs: /^(one-node|shards|failover|primary|quorums|raft-)/, make: store },
+  { name: "store", title: say("Store", "Base"), labs: STORE_LABS, make: store },
   { name: "chat", title: "Chat", labs: /^room$/, make: chat },
   { name: "shop", title: say("Shop and bank", "Boutique et banque"), labs: /^(shop|bank)$/, make: shop },
   { name: "requests", title: say("Any request", "Requête libre"), labs: /^/, make: requests },
