@@ -7,9 +7,10 @@ use serde_json::Value;
 use super::course::{Learner, blocks};
 
 /// The chapter of each page, its lab, a language, and how PowerShell passes arguments: `Legacy` is that of version 5.1.
-pub(super) const DEPLOYMENTS: [[&str; 4]; 5] = [
+pub(super) const DEPLOYMENTS: [[&str; 4]; 6] = [
     ["queue-labs", "durable-queue", "python", "Legacy"],
     ["queue-labs", "durable-queue", "typescript", "Standard"],
+    ["store-labs", "failover", "python", "Standard"],
     ["chat-labs", "room", "typescript", "Standard"],
     ["consensus-labs", "raft-clients", "python", "Legacy"],
     ["consensus-labs", "raft-clients", "typescript", "Standard"],
@@ -22,6 +23,8 @@ pub(super) fn follow(learner: &Learner, page: &str, [_, lab, language, mode]: [&
     let type_in = |commands: &str| {
         learner.run(&folder, &format!("$PSNativeCommandArgumentPassing = '{mode}'\n{commands}"))
     };
+    // The last section of the store's page is about another lab.
+    let page = page.split("id=\"lose-one-node-then-two\"").next().unwrap_or(page);
     let transcripts = blocks(page, "shell");
     assert!(transcripts.len() > 3, "{page}");
     for (transcript, below) in transcripts.iter().zip(page.split("\"language-shell\"").skip(1)) {
@@ -32,9 +35,15 @@ pub(super) fn follow(learner: &Learner, page: &str, [_, lab, language, mode]: [&
             kill_busy_worker(&commands, type_in);
             continue;
         }
+        if commands.contains("kill n0") && commands.contains("/who_leads") {
+            kill_leader_of_store(&commands, type_in);
+            continue;
+        }
         let output = type_in(&commands);
         let mut rest = output.as_str();
         let replies = transcript.lines().filter(|line| line.starts_with('{'));
+        // The page says that another node may lead.
+        let replies = replies.filter(|reply| !reply.contains("who_leads_ok"));
         for part in replies.flat_map(|reply| reply.split('…')) {
             rest = rest.split_once(part).unwrap_or_else(|| panic!("{part} is not in {output}")).1;
         }
@@ -64,6 +73,16 @@ fn kill_busy_worker(commands: &str, type_in: impl Fn(&str) -> String) {
         wait_until("its task is done", || !has_its_task(&["waiting", "leased"]));
         has_its_task(&["rescued"]).then_some(())
     });
+}
+
+/// Types commands that kill n0 and write through n1, changed as the page says if another node leads.
+fn kill_leader_of_store(commands: &str, type_in: impl Fn(&str) -> String) {
+    let reply = curl(&["-X", "POST", "localhost:3002/who_leads"]);
+    let leader = reply["leader"].as_str().unwrap_or_else(|| panic!("{reply} names no leader"));
+    let port = if leader == "n0" { "3002" } else { "3001" };
+    let output = type_in(&commands.replace("n0", leader).replace("3002", port));
+    assert!(output.contains("write_ok") && output.contains("who_leads_ok"), "{output}");
+    assert!(!output.contains(&format!("\"leader\":\"{leader}\"")), "{output}");
 }
 
 fn expect_writes_without_one_node() {
