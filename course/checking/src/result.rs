@@ -28,6 +28,9 @@ pub struct CheckResult {
     pub stages: Option<SceneCounts>,
     /// Why the checker could not decide.
     pub undecided: Option<String>,
+    /// What the program could do better, although no rule requires it.
+    #[serde(default)]
+    pub advice: Vec<String>,
     /// The first failure.
     pub failure: Option<FirstFailure>,
     /// The error of a program that does not start or lacks a package. It may run on its author's machine.
@@ -90,6 +93,7 @@ impl CheckResult {
             runs: RunCounts { passed: grade.seeds_passed, total: plan.seed_count() },
             stages: None,
             undecided: grade.undecided().map(str::to_owned),
+            advice: grade.advice.iter().map(|it| (*it).to_owned()).collect(),
             failure: grade.first_failure().map(|failure| FirstFailure {
                 rule: failure.rule.to_owned(),
                 scene: failure.place.scene().map(str::to_owned),

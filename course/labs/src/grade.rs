@@ -10,7 +10,7 @@
 //!                            ─▶ None  ─▶ verdict, first_failure
 //! ```
 
-use std::ops::RangeInclusive;
+use std::{collections::BTreeSet, ops::RangeInclusive};
 
 use tester::{
     language::Language,
@@ -172,6 +172,8 @@ pub struct Grade {
     pub report: Option<Report>,
     /// If a second run of the failed seed differed: the first message that differs, in each of the two.
     pub difference: Option<[String; 2]>,
+    /// What the program could do better, from the scenes that it has passed. It changes no verdict and no score.
+    pub advice: BTreeSet<&'static str>,
     /// The search through the generated scenes, until it has ended.
     search: Option<Search>,
 }
@@ -185,7 +187,15 @@ impl Grade {
         let count_min = if plan.seed_count() > plan.lab.seeds { plan.seed_count() } else { 0 };
         let search =
             plan.scenes.iter().find_map(|all| Search::new(all, first, count_min, plan.shrinks));
-        Self { plan, scenes: Vec::new(), seeds_passed: 0, report: None, difference: None, search }
+        Self {
+            plan,
+            scenes: Vec::new(),
+            seeds_passed: 0,
+            report: None,
+            difference: None,
+            advice: BTreeSet::new(),
+            search,
+        }
     }
 
     /// What must be done next; `None` if the check has ended.
@@ -265,6 +275,9 @@ impl Grade {
 
     /// Takes the result of [`Step::Scene`].
     pub fn record_scene(&mut self, scene: &'static Scene, outcome: Outcome) {
+        if outcome.stop.is_none() {
+            self.advice.extend(&outcome.advice);
+        }
         match self.search.as_mut().filter(|_| scene.is_generated()) {
             Some(search) => self.scenes.extend(search.record(outcome)),
             None => self.scenes.push((scene, outcome)),
@@ -395,6 +408,7 @@ mod tests {
             stop,
             story: Vec::new(),
             clues: Vec::new(),
+            advice: Vec::new(),
             transcript: Vec::new(),
             steps: Vec::new(),
         };

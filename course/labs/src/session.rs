@@ -87,7 +87,8 @@ impl Grade {
         let hints = rule.map(|rule| lab.hints_about(rule)).unwrap_or_default();
         result["isSolved"] = self.is_solved().into();
         result["counts"] = self.counts().into();
-        result["story"] = self.story().or_else(|| self.undecided().map(str::to_owned)).into();
+        let story = self.story().or_else(|| self.undecided().map(str::to_owned));
+        result["story"] = story.or_else(|| self.advice_text()).into();
         result["hints"] = hints.iter().map(|hint| hint.get(language)).collect();
         result["page"] = rule.map(|rule| lab.page_about(rule, language).location()).into();
         if let Some(report) = self.shown_report() {

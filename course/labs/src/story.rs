@@ -35,6 +35,14 @@ impl Grade {
         ))
     }
 
+    /// The advice for a program that has broken no rule, with a line for each piece.
+    #[must_use]
+    pub fn advice_text(&self) -> Option<String> {
+        let label = self.plan.language.choose(["Advice:", "Conseil :"]);
+        let lines: Vec<String> = self.advice.iter().map(|it| format!("{label} {it}")).collect();
+        (!lines.is_empty()).then(|| lines.join("\n"))
+    }
+
     /// The first hint for the rule that was broken, if it has any.
     #[must_use]
     pub fn hint(&self) -> Option<String> {

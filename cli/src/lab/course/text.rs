@@ -32,6 +32,7 @@ pub(super) fn conclusion(grade: &Grade, command: &str) -> String {
     let Some(failure) = grade.first_failure() else {
         let notes =
             grade.report.iter().flat_map(|report| report.undecided.iter().chain(&report.notes));
+        let notes = notes.cloned().chain(grade.advice_text());
         return notes.fold(counts, |text, note| format!("{text}\n{note}"));
     };
     let option = place_options(grade, failure.place).join(" ");

@@ -207,6 +207,7 @@ fn assert_plan_passes(
         "{}: {what}, {scene:?}, {seed:?}:\n{story}",
         lab.name
     );
+    assert_eq!(grade.advice_text(), None, "{}: {what}", lab.name);
 }
 
 /// Returns the failure in English. The French one must be the same, with other words in every line.

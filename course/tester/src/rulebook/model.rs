@@ -43,6 +43,11 @@ pub trait Model: Any + Send {
 
     /// The node starts again after the last of its [`Moment::power_cuts`].
     fn restart(&mut self, _at: &Moment) {}
+
+    /// What the node could do better, although it has broken no rule. It is asked for at the end of a scene.
+    fn advice(&self) -> Vec<&'static str> {
+        Vec::new()
+    }
 }
 
 /// The kind of test in which a node is judged.

@@ -64,6 +64,11 @@ impl Referee {
         self.found.as_ref()
     }
 
+    pub(crate) fn advice(&self) -> Vec<&'static str> {
+        let models = self.nodes.values().flat_map(|node| &node.models).chain(&self.invariants);
+        models.flat_map(|model| model.advice()).collect()
+    }
+
     /// The node's model, or the invariants, if one of them has this type.
     pub(crate) fn model<M: Model>(&self, node: usize) -> Option<&M> {
         let own = self.nodes.get(&node).into_iter().flat_map(|node| &node.models);

@@ -113,6 +113,8 @@ pub struct Outcome {
     pub story: Vec<String>,
     /// Paragraphs about what may have led to the failure, and the end of the node's log.
     pub clues: Vec<String>,
+    /// What the node could do better. It is no reason to fail.
+    pub advice: Vec<&'static str>,
     /// Everything that happened, with the virtual time in nanoseconds.
     pub transcript: Vec<(u64, Event)>,
     /// In a generated scene: the numbers of the steps that were taken.

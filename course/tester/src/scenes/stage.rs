@@ -443,7 +443,8 @@ impl<'a> Stage<'a> {
             language: self.language,
         };
         let story = if self.selection.is_some() { story.shortened() } else { story.whole() };
-        Outcome { stop, story, clues, transcript: self.transcript, steps: self.steps }
+        let advice = self.referee.advice();
+        Outcome { stop, story, clues, advice, transcript: self.transcript, steps: self.steps }
     }
 
     fn end_turn(&mut self) -> Result<(), Stop> {

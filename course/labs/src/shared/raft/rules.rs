@@ -24,10 +24,8 @@ rules! {
         "Les délais d'élection sont aléatoires. Sinon, les nœuds se présentent au même instant et se partagent les \
          voix à chaque fois.";
     GRANT = "grant":
-        "A node that has not voted in a term votes for a candidate whose log is up to date, and restarts its election \
-         timer.",
-        "Un nœud qui n'a pas voté dans un mandat vote pour un candidat dont le journal est à jour, et relance son \
-         minuteur d'élection.";
+        "A node that has not voted in a term votes for a candidate whose log is up to date.",
+        "Un nœud qui n'a pas voté dans un mandat vote pour un candidat dont le journal est à jour.";
     ONE_VOTE = "one-vote":
         "A node votes at most once in a term. Otherwise two candidates can both win it.",
         "Un nœud vote au plus une fois par mandat. Sinon, deux candidats peuvent gagner le même mandat.";

@@ -62,7 +62,7 @@ fn scenes_and_groups_have_names_of_their_own() {
 #[test]
 fn a_generated_failure_is_shrunk_and_its_name_plays_it_again() {
     let lab = Lab::named("raft-vote").unwrap();
-    let text = judge::mistake("raft-vote", "does not restart its timer when it grants a vote");
+    let text = judge::mistake("raft-vote", "follows a leader of an earlier term");
     let fail = |name: &str| {
         let plan =
             Plan::whole(lab, Language::English).only(Place::Scene(lab.scene_named(name).unwrap()));
@@ -71,7 +71,31 @@ fn a_generated_failure_is_shrunk_and_its_name_plays_it_again() {
     let found = fail("random");
     let name = found.place.scene().unwrap();
     assert!(name.contains(':') && name.split('.').count() <= 6, "{name}:\n{}", found.story);
-    assert_eq!((found.rule, &fail(name).story), ("grant", &found.story));
+    assert_eq!((found.rule, &fail(name).story), ("old-term", &found.story));
+}
+
+#[test]
+#[ignore = "takes long: `cargo xtask ci --only real` runs it"]
+fn a_harmless_departure_from_the_paper_passes_with_advice() {
+    let keeps_timer = ("candidate)\n            self.reset_election_timer()\n", "candidate)\n");
+    let skips_terms = ("self.term + 1, node.id", "self.term + 3, node.id");
+    let check = |lab, edits: &[(&str, &str)]| {
+        let plan = Plan::whole(judge::lab(lab), Language::English);
+        judge::grade_text(plan, CodeLanguage::Python, &judge::edited(lab, edits))
+    };
+    for (lab, edit, expected) in [
+        ("raft-vote", keeps_timer, "Restart your election timer"),
+        ("raft-vote", skips_terms, "skipped a term"),
+        ("raft-leaders", skips_terms, "skipped a term"),
+        ("raft-disk", keeps_timer, "Restart your election timer"),
+    ] {
+        let grade = check(lab, &[edit]);
+        assert!(grade.is_solved(), "{lab}: {}", grade.story().unwrap());
+        assert_eq!(grade.advice.len(), 1, "{lab}: {:?}", grade.advice);
+        assert!(grade.result()["story"].as_str().unwrap().contains(expected));
+    }
+    let story = check("raft-disk", &[skips_terms]).story().unwrap();
+    assert!(story.contains("Skipping terms is safe, but the check cannot allow it"), "{story}");
 }
 
 #[test]

@@ -50,8 +50,10 @@ impl State {
         (to, term, end): (usize, u64, LogEnd),
         facts: &Facts,
     ) -> Judged {
-        if term == self.term + 1 && self.may_campaign(0, facts) {
-            self.campaign(facts);
+        // A flush or a power cut can hide a campaign, whose term the model must then be able to guess.
+        let is_new = if facts.uses_disk { term == self.term + 1 } else { term > self.term };
+        if is_new && self.may_campaign(0, facts) {
+            self.campaign(term, facts);
         }
         if term != self.term || !matches!(self.role, Role::Candidate(_)) {
             let is_late = self.has_permit(&Permit::RequestVote(term));
@@ -92,16 +94,28 @@ impl State {
 
     fn explain_campaign(&self, term: u64, facts: &Facts) -> RuleViolation {
         let own = self.term;
-        if term != own + 1 {
+        if term > own + 1 && facts.uses_disk {
+            return violation!(
+                facts,
+                rules::CAMPAIGN,
+                "You asked for votes in term {term}, although you had only reached term {own}. Skipping terms is safe, \
+                 but the check cannot allow it in a node with a disk: it could not tell which term you have after a \
+                 power cut. Add exactly 1.",
+                "Vous avez demandé des voix pour le mandat {term}, alors que vous n'en étiez qu'au mandat {own}. Sauter \
+                 des mandats est sans danger, mais la vérification ne peut pas l'autoriser avec un disque : elle ne \
+                 saurait pas quel est votre mandat après une coupure de courant. Ajoutez exactement 1."
+            );
+        }
+        if term <= own {
             let violation = violation!(
                 facts,
-                if term > own { rules::CAMPAIGN } else { rules::STEP_DOWN },
+                rules::STEP_DOWN,
                 "You asked for votes in term {term}, although you had reached term {own}. A campaign begins the next \
                  term.",
                 "Vous avez demandé des voix pour le mandat {term}, alors que vous en étiez au mandat {own}. Une \
                  candidature ouvre le mandat suivant."
             );
-            return if term > own { violation } else { facts.with_term(own, violation) };
+            return facts.with_term(own, violation);
         }
         if self.role == Role::Leader {
             return violation!(
@@ -113,10 +127,9 @@ impl State {
             );
         }
         let ms = (facts.now_ns + TIMEOUT_MIN_NS - self.timer.earliest_ns) / MILLISECOND_NS;
-        let rule = self.timer.cause.unwrap_or(rules::CAMPAIGN);
+        let (rule, event) = self.timer.cause.unwrap_or((rules::CAMPAIGN, self.timer.event));
         let cause = facts.language.choose(match rule {
             rules::FOLLOW => ["an `append` of your leader", "un `append` de votre leader"],
-            rules::GRANT => ["the vote that you had granted", "la voix que vous aviez accordée"],
             _ => ["your last campaign", "votre dernière candidature"],
         });
         violation!(
@@ -126,7 +139,7 @@ impl State {
             "Vous vous êtes présenté au mandat {term} seulement {ms} ms après {cause}, qui relance le minuteur \
              d'élection."
         )
-        .citing([self.timer.event])
+        .citing([event])
     }
 
     pub(super) fn send_grant(&mut self, to: usize, term: u64, facts: &Facts) -> Judged {

@@ -17,8 +17,10 @@
 //!   log         the entries that the node may have, in memory and on its disk
 //!   clients     requests, and the results of a log
 //!   durability  promises that are worth a power cut
+//!   advice      what is unusual, but breaks no rule
 //! ```
 
+mod advice;
 pub(super) mod clients;
 mod deadlines;
 mod durability;
@@ -37,6 +39,7 @@ use tester::{
 };
 
 use self::{
+    advice::Advice,
     clients::id_of,
     durability::DurabilityTracker,
     facts::Facts,
@@ -83,6 +86,7 @@ pub(crate) struct Raft {
     /// The guesses are last. It is empty if the model has stopped judging.
     states: Vec<State>,
     durability: DurabilityTracker,
+    advice: Advice,
     /// The time of the last turn, and of the last one that a timer has caused.
     turn_ns: u64,
     timer_ns: u64,
@@ -101,6 +105,7 @@ impl Raft {
             states: vec![State::start((0, None), Log::default(), 0, &facts)],
             facts,
             durability: DurabilityTracker::default(),
+            advice: Advice::default(),
             turn_ns: at.now_ns,
             timer_ns: at.now_ns,
             idle_records: None,
@@ -473,6 +478,7 @@ impl Model for Raft {
         self.late.take().map_or(Ok(()), Err)?;
         let Ok(sent) = Sent::parse(message, at.language) else { return Ok(()) };
         self.note_event(at, &sent);
+        self.advice.on_send(&sent, &self.facts);
         self.promise = Promise::new(at, message.kind());
         self.idle_records.take_if(|_| sent != Sent::Other);
         match self.peer_named(&message.dest) {
@@ -496,6 +502,10 @@ impl Model for Raft {
             self.durability.end_turn(state, at);
         }
         self.late.take().map_or_else(|| self.check_time(at), Err)
+    }
+
+    fn advice(&self) -> Vec<&'static str> {
+        self.advice.sentences.iter().copied().collect()
     }
 
     fn restart(&mut self, at: &Moment) {

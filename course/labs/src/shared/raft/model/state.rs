@@ -127,8 +127,9 @@ pub(super) struct Timer {
     pub latest_ns: u64,
     /// A node may restart its timer only after a flush. Until this time the previous timeout may still end.
     pub previous_until_ns: u64,
-    /// The rule by which it has last restarted, and the event.
-    pub cause: Option<Rule>,
+    /// The rule and the event that have set the earliest time.
+    pub cause: Option<(Rule, usize)>,
+    /// The event that has set the latest time.
     pub event: usize,
 }
 
@@ -229,7 +230,7 @@ impl State {
             *previous_until_ns = facts.now_ns + FLUSHES_NS;
         }
         *earliest_ns = facts.now_ns + TIMEOUT_MIN_NS;
-        (self.timer.cause, self.timer.event) = (Some(cause), facts.event);
+        (self.timer.cause, self.timer.event) = (Some((cause, facts.event)), facts.event);
         self.timer.latest_ns = facts.now_ns + TIMEOUT_MAX_NS;
     }
 
@@ -274,8 +275,8 @@ impl State {
     }
 
     /// `campaign`.
-    pub(super) fn campaign(&mut self, facts: &Facts) {
-        self.adopt(self.term + 1, facts);
+    pub(super) fn campaign(&mut self, term: u64, facts: &Facts) {
+        self.adopt(term, facts);
         self.set_ballot(self.term, Some(facts.own));
         self.role = Role::Candidate([facts.own].into());
         self.restart_timer(rules::CAMPAIGN, facts);
@@ -287,6 +288,7 @@ impl State {
     pub(super) fn confirm_campaign(&mut self, facts: &Facts) {
         if std::mem::take(&mut self.is_guess) {
             (self.excused, self.timer.event) = (None, facts.event);
+            self.timer.cause = Some((rules::CAMPAIGN, facts.event));
             self.allow_timer_restart(facts);
         }
     }
@@ -303,7 +305,7 @@ impl State {
         if may_step_down {
             state.change_role(Role::Follower(None), facts);
         } else {
-            state.campaign(facts);
+            state.campaign(self.term + 1, facts);
         }
         Some(Self { is_guess: true, excused: self.excused.clone(), ..state })
     }
@@ -336,7 +338,8 @@ impl State {
             let refusing =
                 (end < self.log.last_end()).then(|| refuse(self.clone(), rules::UP_TO_DATE));
             self.set_ballot(term, Some(to));
-            self.restart_timer(rules::GRANT, facts);
+            self.allow_timer_restart(facts);
+            self.timer.event = facts.event;
             self.permit(Permit::Grant { to, term }, facts);
             self.owe(Debt::Grant(to), facts);
             may_grant.then_some(self).into_iter().chain(refusing).collect()
