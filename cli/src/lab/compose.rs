@@ -15,11 +15,12 @@ use super::{course::LanguageOption, terminal::command_error};
 /// Write a Dockerfile and a Compose file that run a cluster of a program.
 ///
 /// The files are written into the program's folder, all of which goes into the image. Each node runs `archipel lab
-/// serve`, and has a volume and a port on this machine. A queue also gets a producer and workers.
+/// serve`, and has a volume and a port on this machine.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
   archipel lab compose raft.py
+  archipel lab compose durable-queue --workers 3
   docker compose up --build --detach --wait")]
 pub(crate) struct ComposeOptions {
     /// The program: a file of Python, JavaScript or TypeScript, or the folder of a lab.
@@ -30,9 +31,9 @@ pub(crate) struct ComposeOptions {
     #[arg(long, alias = "nodes", value_name = "COUNT", value_parser = value_parser!(u16).range(1..=100))]
     node_count: Option<u16>,
 
-    /// The number of workers that take a producer's tasks from n0. Default: 3 in the folder of a queue's lab, else 0.
-    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u16).range(0..=100))]
-    workers: Option<u16>,
+    /// For a queue: add a producer, and this many workers that take its tasks from n0.
+    #[arg(long, value_name = "COUNT", default_value_t = 0, value_parser = value_parser!(u16).range(0..=100))]
+    workers: u16,
 
     /// The port of the first node on this machine. The others get the next ones.
     #[arg(long, value_name = "PORT", default_value_t = 3001, value_parser = value_parser!(u16).range(1..=65_000))]
@@ -69,11 +70,9 @@ pub(crate) fn run(options: &ComposeOptions) -> CommandResult {
     let (folder, language, port) =
         (LearnerFolder::at(&options.file), options.language.get(), options.port);
     folder.refuse_project(language).map_err(command_error)?;
-    let worker_count =
-        options.workers.unwrap_or_else(|| if folder.holds_a_queue() { 3 } else { 0 });
     let written = folder.write_compose_files(Cluster {
-        node_count: options.node_count.unwrap_or(if worker_count > 0 { 1 } else { 3 }),
-        worker_count,
+        node_count: options.node_count.unwrap_or(if options.workers > 0 { 1 } else { 3 }),
+        worker_count: options.workers,
         language,
         port,
         base_image: options.base_image.as_deref(),

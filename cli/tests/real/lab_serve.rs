@@ -150,9 +150,15 @@ fn a_queue_gets_a_producer_and_workers_in_the_languages_of_the_learner() {
         |line: &str| run(archipel().current_dir(folder.path()).args(line.split(' '))).success();
     let read = |name| fs::read_to_string(folder.join("queue").join(name)).unwrap();
     lab("lab solution work-queue --typescript --write queue");
+    lab("lab solution work-queue --python --write plain");
+    lab("lab compose plain --archipel-image archipel");
+    let plain = fs::read_to_string(folder.join("plain/compose.yaml")).unwrap();
+    assert!(plain.contains("n2:") && !plain.contains("worker"), "{plain}");
     fs::create_dir(folder.join("queue/clients")).unwrap();
     fs::write(folder.join("queue/clients/producer.ts"), "mine").unwrap();
-    assert!(lab("lab compose queue --lang fr --archipel-image archipel").contains("Lancez"));
+    assert!(
+        lab("lab compose queue --workers 3 --lang fr --archipel-image archipel").contains("Lancez")
+    );
     let cluster = read("compose.yaml");
     assert!(cluster.starts_with("# Un cluster") && !cluster.contains("n1:"), "{cluster}");
     assert_eq!(cluster.matches("command: [node, worker.ts]").count(), 3, "{cluster}");

@@ -49,13 +49,6 @@ pub struct Cluster<'a> {
 }
 
 impl LearnerFolder {
-    /// True if its `lab.toml` names a lab whose program is a work queue.
-    #[must_use]
-    pub fn holds_a_queue(&self) -> bool {
-        let lab = self.lab(None, Language::English);
-        lab.is_ok_and(|lab| queue_clients::LABS.contains(&lab.name.as_str()))
-    }
-
     /// Writes the files for a cluster of the program, and returns their paths.
     ///
     /// # Errors

@@ -4,9 +4,6 @@
 use runner::Toolchain;
 use tester::language::CodeLanguage;
 
-/// The labs whose program is a queue.
-pub(crate) const LABS: [&str; 2] = ["work-queue", "durable-queue"];
-
 macro_rules! programs {
     ($($name:literal),*) => {
         [$((concat!("clients/", $name), include_str!(concat!("../clients/", $name)))),*]
