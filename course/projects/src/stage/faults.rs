@@ -37,15 +37,6 @@ impl Run<'_> {
         self.say(sentences::slowed_down(node, delay.as_millis()));
     }
 
-    /// Lets each request between nodes arrive, and ends its connection in place of the response.
-    pub fn lose_responses(&self) {
-        self.with_network(|network| network.lose_responses(1));
-        self.say(text!(
-            "from now on, requests between the servers arrive, but their responses are lost",
-            "désormais, les requêtes entre serveurs arrivent, mais leurs réponses se perdent"
-        ));
-    }
-
     /// Repairs all links.
     pub fn heal(&self) {
         self.with_network(Network::heal);

@@ -105,7 +105,7 @@ const CONTRADICTION: (&str, &str) = (
     "Les réponses se contredisent : aucun ordre de ces requêtes ne les explique toutes.",
 );
 
-/// The rules of the workloads, with what each means in English and in French.
+/// The rules of the workloads that projects use, with what each means in English and in French.
 const EXPLANATIONS: &[(&str, &str, &str)] = &[
     (
         "unavailable",
@@ -156,33 +156,5 @@ const EXPLANATIONS: &[(&str, &str, &str)] = &[
         "lost-task",
         "A task is lost: it was accepted and never completed, but the queue no longer delivers it.",
         "Une tâche est perdue : elle a été acceptée et jamais terminée, mais la file ne la distribue plus.",
-    ),
-    (
-        "never-posted",
-        "A reader got a message that nobody had posted, or whose post was refused.",
-        "Un lecteur a reçu un message que personne n'avait publié, ou qui avait été refusé.",
-    ),
-    ("two-numbers", "One message has two numbers.", "Un même message a deux numéros."),
-    ("duplicate-number", "Two messages have the same number.", "Deux messages ont le même numéro."),
-    (
-        "gap",
-        "A reader got a message other than the one that follows its last.",
-        "Un lecteur a reçu un message qui n'est pas le suivant dans l'ordre des numéros.",
-    ),
-    ("lost-message", "An acknowledged message is lost.", "Un message confirmé est perdu."),
-    (
-        "changed-result",
-        "One payment was both paid and declined.",
-        "Un même paiement a été à la fois accepté et refusé.",
-    ),
-    (
-        "lost-payment",
-        "The balance has changed by less than the acknowledged payments add up to.",
-        "Le solde a varié d'un montant inférieur au total des paiements confirmés.",
-    ),
-    (
-        "charged-twice",
-        "Too much was charged. A payment that is sent again must count only once.",
-        "Le compte a été trop débité. Un paiement envoyé plusieurs fois ne doit compter qu'une fois.",
     ),
 ];
