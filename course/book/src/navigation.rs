@@ -82,7 +82,8 @@ impl Navigation<'_> {
         escape(&format!("{}{}", self.home, page.html_path()))
     }
 
-    /// The table of contents. It has each page once: below its session, or else in its chapter. A project ends its part.
+    /// The table of contents. It has each page once: below its session, or else in its chapter.
+    /// A project ends its part.
     pub(crate) fn contents(&self) -> String {
         self.contents.parts.iter().map(|part| self.part_of_book(part)).collect()
     }

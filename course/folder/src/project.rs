@@ -160,8 +160,8 @@ impl LearnerFolder {
                     language,
                     "{main} lacks code that {name} needs. Name your folder of the lab {lab} or of the last session, or \
                  leave out --from to get our solution.",
-                    "Il manque à {main} du code dont {name} a besoin. Nommez votre dossier du TP {lab} ou de la dernière \
-                 séance, ou retirez --from pour obtenir notre solution."
+                    "Il manque à {main} du code dont {name} a besoin. Nommez votre dossier du TP {lab} ou de la \
+                     dernière séance, ou retirez --from pour obtenir notre solution."
                 )
             }
             Some(_) if chosen.is_some() && chosen != own => translate!(

@@ -132,7 +132,7 @@ fn check_project(options: &CheckOptions, project: &'static Project) -> CommandRe
         return Err(command_error(translate!(
             language,
             "--play and --verbose are for labs. In a project, print what you want to see, and check the stage alone, \
-             as in `archipel lab check --stage 2`. A failure shows the last messages and what your program has printed.",
+             as in `archipel lab check --stage 2`. A failure shows the last messages and what you have printed.",
             "--play et --verbose sont réservés aux TP. Dans un projet, affichez ce que vous voulez voir, puis \
              vérifiez l'étape seule, comme avec `archipel lab check --stage 2`. Un échec montre les derniers messages \
              et ce que votre programme a affiché."

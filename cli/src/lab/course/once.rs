@@ -28,7 +28,7 @@ pub(super) struct CheckOnce {
     /// Your folder of a lab or a project, or a program.
     #[arg(value_name = "PATH", default_value = ".")]
     pub(super) path: PathBuf,
-    /// The name, number or folder of the lab, or the name of the project. By default, it is the one in the folder's lab.toml.
+    /// The name, number or folder of the lab, or the name of the project. By default, lab.toml names it.
     #[arg(long, value_name = "LAB")]
     pub(super) lab: Option<String>,
     #[command(flatten)]

@@ -50,8 +50,8 @@ fn every_link_on_the_site_leads_to_a_file() {
     let mut links = 0;
     for name in &names {
         let file = site_file(name).unwrap_or_else(|| panic!("{name} is missing"));
-        // A listing may name a file of the learner's folder.
-        let parts = file.text.split("</pre>").filter_map(|part| part.split("<pre>").next());
+        // Code may name a file of the learner's folder.
+        let parts = file.text.split("</code>").filter_map(|part| part.split("<code").next());
         let text: String = parts.collect();
         let pages = text.split(['"', '\'']).skip(1).step_by(2);
         for link in pages.filter(|_| name.ends_with(".html")) {
