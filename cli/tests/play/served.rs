@@ -117,7 +117,10 @@ fn a_client_that_answers_no_pings_leaves_the_room_and_a_quiet_browser_stays() {
 fn a_worker_finishes_the_task_that_another_has_abandoned() {
     let queue = Served::start(&["work-queue"]);
     let own = queue.folder.join("n0");
-    run(archipel().args(["lab", "compose", "--archipel-image", "archipel"]).arg(&own)).success();
+    run(archipel()
+        .args(["lab", "compose", "--workers=1", "--archipel-image", "archipel"])
+        .arg(&own))
+    .success();
     let mut page = queue.open(0);
     submit(&mut page, "put", &["<i>regina"]);
     wait_for_text(&mut page, "#waiting", "<i>regina");

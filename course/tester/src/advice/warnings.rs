@@ -32,10 +32,10 @@ pub(super) const SLIPS: &[Slip] = &[
     Slip {
         signs: &["this timer is due in"],
         advice: [
-            "If you meant milliseconds: the library counts in seconds, so 200 ms are 0.2. If not, ask \
-             what this timer ends.",
-            "Si vous pensiez à des millisecondes : la bibliothèque compte en secondes, et 200 ms s'écrivent 0.2. \
-             Sinon, demandez-vous à quoi ce minuteur met fin.",
+            "Either this timer ends something that must go on, or it comes too late: delays are in seconds, so 200 ms \
+             are 0.2.",
+            "Soit ce minuteur met fin à quelque chose qui doit continuer, soit il arrive trop tard : les délais sont en \
+             secondes, et 200 ms s'écrivent 0.2.",
         ],
     },
     Slip {

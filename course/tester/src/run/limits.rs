@@ -28,6 +28,12 @@ const FLOOD_ADVICE: [&str; 2] = [
     "Does a node answer replies, or pass on what it has seen before? If that is on purpose, use --real-time.",
     "Un nœud répond-il aux réponses, ou relaie-t-il ce qu'il a déjà vu ? Si c'est voulu, utilisez --real-time.",
 ];
+const FORWARDING_ADVICE: [&str; 2] = [
+    "A client's request is going round in circles: each node passes it on. If one node should handle it, they disagree \
+     about which. If all should, they do not notice that they have seen it.",
+    "La requête d'un client tourne en rond : chaque nœud la transmet. Si un seul doit la traiter, ils ne désignent pas \
+     le même. Si tous le doivent, ils ne remarquent pas qu'ils l'ont déjà vue.",
+];
 
 /// Checks that options are within the limits, and fit together.
 pub(super) fn check_options(options: &Options) -> Result<(), String> {
@@ -142,8 +148,11 @@ impl Run {
         });
         repetitions.push((hash, count));
         if count == REPETITIONS_MAX {
+            let mut requests = messages.iter().filter(|it| matches!(it.from, Party::Client(_)));
+            let is_forwarded = requests.any(|request| request.kind == message.kind);
+            let advice = if is_forwarded { FORWARDING_ADVICE } else { FLOOD_ADVICE };
             let (text, to, advice) =
-                (message.text(), message.to, self.options.language.choose(FLOOD_ADVICE));
+                (message.text(), message.to, self.options.language.choose(advice));
             let sentence = translate!(
                 self.options.language,
                 "n{node} keeps sending {text} to {to}: the nodes have answered each other with the same messages \

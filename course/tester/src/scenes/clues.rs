@@ -173,10 +173,7 @@ impl Ending<'_> {
                 "Vous avez envoyé `{kind}`. Vouliez-vous dire `{name}` ?"
             ));
         }
-        let closest = sent
-            .iter()
-            .find(|message| wanted.contains(&message.kind()))
-            .or_else(|| sent.first())?;
+        let closest = sent.iter().find(|message| wanted.contains(&message.kind()))?;
         let (dest, body) = (&closest.dest, quote_line(&format_body(&closest.body)));
         Some(translate!(
             self.language,

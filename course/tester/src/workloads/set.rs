@@ -176,8 +176,8 @@ impl Set {
             stricter: (!is_last).then(|| {
                 translate!(
                     language,
-                    "Maelstrom looks only at the final read that began last, which has all values here.",
-                    "Maelstrom ne regarde que la dernière lecture finale, qui contient ici toutes les valeurs."
+                    "Maelstrom looks only at the final read that began last, which is another one and has all values.",
+                    "Maelstrom ne regarde que la dernière lecture finale, qui est une autre et contient toutes les valeurs."
                 )
             }),
         })

@@ -47,6 +47,12 @@ impl State {
                 " Les autres messages ne relancent pas le minuteur d'un suiveur.",
             ]);
             violation = violation.citing([facts.received_event]);
+            if timer.follows_lost_election {
+                violation.sentence += facts.language.choose([
+                    " You had been a candidate until a leader's `append` arrived, and had to be a follower from then on.",
+                    " Vous étiez candidat jusqu'à l'arrivée de l'`append` d'un leader, et deviez être suiveur depuis.",
+                ]);
+            }
         }
         Err(Some(facts.with_extension(timer.event, violation)))
     }

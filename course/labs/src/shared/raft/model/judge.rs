@@ -344,16 +344,27 @@ impl State {
                 "Vous avez envoyé un rejet à {peer}, alors qu'aucun `append` n'était venu de lui récemment."
             )));
         };
-        let violation = violation!(
-            facts,
-            rules::ACKNOWLEDGE,
-            "You rejected an `append` of {peer} that had your term and fitted your log, with `prev_index` {index} and \
-             `prev_term` {previous_term}. It and its entries had only the fields that the lab's page lists. If you \
-             no longer had that entry, look at what a late `append` makes you delete.",
-            "Vous avez rejeté un `append` de {peer} qui portait votre mandat et se raccordait à votre journal, avec \
-             `prev_index` {index} et `prev_term` {previous_term}. Lui et ses entrées n'avaient que les champs cités \
-             par la page du TP. Si vous n'aviez plus cette entrée, voyez ce qu'un `append` tardif vous fait effacer."
-        );
+        let violation = if index == 0 {
+            violation!(
+                facts,
+                rules::ACKNOWLEDGE,
+                "You rejected an `append` of {peer} that had your term and `prev_index` 0, which fits every log. It and \
+                 its entries had only the fields that the lab's page lists.",
+                "Vous avez rejeté un `append` de {peer} qui portait votre mandat et `prev_index` 0, ce qui se raccorde à \
+                 tout journal. Lui et ses entrées n'avaient que les champs cités par la page du TP."
+            )
+        } else {
+            violation!(
+                facts,
+                rules::ACKNOWLEDGE,
+                "You rejected an `append` of {peer} that had your term, `prev_index` {index} and `prev_term` \
+                 {previous_term}. You had stored that entry earlier, and no leader had replaced it, so it must still \
+                 be in your log.",
+                "Vous avez rejeté un `append` de {peer} qui portait votre mandat, `prev_index` {index} et `prev_term` \
+                 {previous_term}. Vous aviez enregistré cette entrée, et aucun leader ne l'avait remplacée : elle doit \
+                 donc encore figurer dans votre journal."
+            )
+        };
         Err(Some(facts.with_entry(previous, violation.citing([event]))))
     }
 

@@ -129,6 +129,8 @@ pub(super) struct Timer {
     pub previous_until_ns: u64,
     /// The rule and the event that have set the earliest time.
     pub cause: Option<(Rule, usize)>,
+    /// True if the node's last campaign has ended with an `append` of the same term.
+    pub follows_lost_election: bool,
     /// The event that has set the latest time.
     pub event: usize,
 }
@@ -280,7 +282,7 @@ impl State {
         self.set_ballot(self.term, Some(facts.own));
         self.role = Role::Candidate([facts.own].into());
         self.restart_timer(rules::CAMPAIGN, facts);
-        self.timer.previous_until_ns = 0;
+        (self.timer.previous_until_ns, self.timer.follows_lost_election) = (0, false);
         facts.peers().for_each(|peer| self.owe(Debt::RequestVote(peer), facts));
     }
 
@@ -374,6 +376,8 @@ impl State {
             return vec![self];
         }
         if self.role != Role::Follower(Some(to)) {
+            self.timer.follows_lost_election =
+                matches!(self.role, Role::Candidate(_)) && !self.is_guess;
             self.change_role(Role::Follower(Some(to)), facts);
         }
         self.restart_timer(rules::FOLLOW, facts);
