@@ -34,8 +34,8 @@ pub(super) const SLIPS: &[Slip] = &[
         advice: [
             "Either this timer ends something that must go on, or it comes too late: delays are in seconds, so 200 ms \
              are 0.2.",
-            "Soit ce minuteur met fin à quelque chose qui doit continuer, soit il arrive trop tard : les délais sont en \
-             secondes, et 200 ms s'écrivent 0.2.",
+            "Soit ce minuteur met fin à quelque chose qui doit continuer, soit il arrive trop tard : les délais sont \
+             en secondes, et 200 ms s'écrivent 0.2.",
         ],
     },
     Slip {

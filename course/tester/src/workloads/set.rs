@@ -177,7 +177,8 @@ impl Set {
                 translate!(
                     language,
                     "Maelstrom looks only at the final read that began last, which is another one and has all values.",
-                    "Maelstrom ne regarde que la dernière lecture finale, qui est une autre et contient toutes les valeurs."
+                    "Maelstrom ne regarde que la dernière lecture finale, qui est une autre et contient toutes les \
+                     valeurs."
                 )
             }),
         })

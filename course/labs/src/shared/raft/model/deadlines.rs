@@ -49,7 +49,8 @@ impl State {
             violation = violation.citing([facts.received_event]);
             if timer.follows_lost_election {
                 violation.sentence += facts.language.choose([
-                    " You had been a candidate until a leader's `append` arrived, and had to be a follower from then on.",
+                    " You had been a candidate until a leader's `append` arrived, and had to be a follower from then \
+                     on.",
                     " Vous étiez candidat jusqu'à l'arrivée de l'`append` d'un leader, et deviez être suiveur depuis.",
                 ]);
             }

@@ -101,9 +101,9 @@ impl State {
                 "You asked for votes in term {term}, although you had only reached term {own}. Skipping terms is safe, \
                  but the check cannot allow it in a node with a disk: it could not tell which term you have after a \
                  power cut. Add exactly 1.",
-                "Vous avez demandé des voix pour le mandat {term}, alors que vous n'en étiez qu'au mandat {own}. Sauter \
-                 des mandats est sans danger, mais la vérification ne peut pas l'autoriser avec un disque : elle ne \
-                 saurait pas quel est votre mandat après une coupure de courant. Ajoutez exactement 1."
+                "Vous avez demandé des voix pour le mandat {term}, alors que vous n'en étiez qu'au mandat {own}. \
+                 Sauter des mandats est sans danger, mais la vérification ne peut pas l'autoriser avec un disque : \
+                 elle ne saurait pas quel est votre mandat après une coupure de courant. Ajoutez exactement 1."
             );
         }
         if term <= own {
@@ -348,10 +348,10 @@ impl State {
             violation!(
                 facts,
                 rules::ACKNOWLEDGE,
-                "You rejected an `append` of {peer} that had your term and `prev_index` 0, which fits every log. It and \
-                 its entries had only the fields that the lab's page lists.",
-                "Vous avez rejeté un `append` de {peer} qui portait votre mandat et `prev_index` 0, ce qui se raccorde à \
-                 tout journal. Lui et ses entrées n'avaient que les champs cités par la page du TP."
+                "You rejected an `append` of {peer} that had your term and `prev_index` 0, which fits every log. It \
+                 and its entries had only the fields that the lab's page lists.",
+                "Vous avez rejeté un `append` de {peer} qui portait votre mandat et `prev_index` 0, ce qui se raccorde \
+                 à tout journal. Lui et ses entrées n'avaient que les champs cités par la page du TP."
             )
         } else {
             violation!(
