@@ -35,7 +35,7 @@ pub(super) fn check(learner: &Learner, home: &Path) {
             learner.run(&folder, "docker compose up --build --detach");
             match name {
                 "queue-server" => workers_finish_tasks(first),
-                "store-server" | "raft-database" => a_leader_stores_a_value(first),
+                "store-server" | "raft-database" => a_write_reaches_all_nodes(first),
                 "chat-server" => users_of_two_servers_meet(first),
                 "pet-shop" => two_shops_sell_through_the_bank(first),
                 _ => panic!("xtask/src/compose/projects.rs does not say how to use {name}"),
@@ -95,16 +95,16 @@ fn workers_finish_tasks(first: u16) {
     });
 }
 
-/// Only a leader needs to accept requests, and it does so only if it reaches another node.
-fn a_leader_stores_a_value(first: u16) {
+/// Only a leader needs to accept the write.
+fn a_write_reaches_all_nodes(first: u16) {
     let request = |port: u16, options: &[&str]| {
         run(command("curl").arg("-sf").args(options).arg(format!("127.0.0.1:{port}/kv/city")))
     };
-    let stores = |port| {
-        request(port, &["-X", "PUT", "-d", "Lyon"]).code == Some(0)
-            && request(port, &[]).stdout == "Lyon"
-    };
-    wait_until("a node stores a value", || (first + 1..=first + 3).any(stores));
+    let ports = || first + 1..=first + 3;
+    wait_until("all nodes have the value", || {
+        ports().any(|port| request(port, &["-X", "PUT", "-d", "Lyon"]).code == Some(0))
+            && ports().all(|port| request(port, &[]).stdout == "Lyon")
+    });
     assert!(curl(first + 1, "/", &[]).contains("<script"), "the image lacks the page");
 }
 
