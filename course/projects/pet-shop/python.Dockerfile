@@ -1,4 +1,4 @@
-FROM python:3.13-slim AS store
+FROM python:3.13-slim-trixie AS store
 WORKDIR /app
 ENV HOST=0.0.0.0 PORT=4001
 COPY store.py .

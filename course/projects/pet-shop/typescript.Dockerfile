@@ -1,4 +1,4 @@
-FROM node:24-slim AS store
+FROM node:24-trixie-slim AS store
 WORKDIR /app
 ENV HOST=0.0.0.0 PORT=4001
 COPY package.json store.ts ./
