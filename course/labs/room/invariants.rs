@@ -184,8 +184,8 @@ impl Room {
             Some(found) if found < next => violation!(
                 at,
                 IN_ORDER,
-                "You sent {user} message {number}, which {user} already had.",
-                "Vous avez envoyé à {user} le message {number}, déjà en sa possession."
+                "You sent {user} message {number}, but {user} was waiting for message {next}.",
+                "Vous avez envoyé à {user} le message {number}, alors que {user} attendait le message {next}."
             )
             .citing(post),
             Some(found) if found > next => violation!(
@@ -203,7 +203,7 @@ impl Room {
                 violation!(
                     at,
                     IN_ORDER,
-                    "You sent {user} {found}. Expected were the `number` {next} and the `text` that n0 has for it.",
+                    "You sent {user} {found}. It should have the `number` {next} and the `text` that n0 has for it.",
                     "Vous avez envoyé {found} à {user}. Il fallait le `number` {next}, et le `text` qu'il a chez n0."
                 )
             }
@@ -229,7 +229,7 @@ impl Room {
         let violation = violation!(
             at,
             ONE_NUMBER,
-            "Expected were exactly the messages that follow {after}, in order. You had announced those up to {last}.",
+            "The reply needs exactly the messages that follow {after}, in order. You had announced up to {last}.",
             "Il fallait exactement les messages qui suivent {after}, dans l'ordre. Vous en aviez annoncé jusqu'à \
              {last}."
         );
