@@ -176,8 +176,8 @@ fn wait_for_value(run: &Run<'_>, nodes: &[usize], key: &str, value: &str) -> Ste
 
 fn expect_value(run: &Run<'_>, key: &str, value: &str) -> Step {
     let failure = text!(
-        "Reading {key} must give the status 200 and exactly the text that was written: \"{value}\".",
-        "La lecture de {key} doit donner le statut 200 et exactement le texte écrit : « {value} »."
+        "Reading `{key}` must give the status 200 and exactly the text that was written: \"{value}\".",
+        "La lecture de `{key}` doit donner le statut 200 et exactement le texte écrit : « {value} »."
     );
     run.ensure(read(run, 0, key)?.as_deref() == Some(value), failure)
 }
