@@ -38,9 +38,9 @@ rules! {
         "Each delivery of a task has a token that no earlier delivery of that task had.",
         "Chaque livraison d'une tâche a un jeton qu'aucune livraison précédente de cette tâche n'a eu.";
     TOKEN = "token":
-        "`complete` succeeds with the token of the last delivery while its lease lasts. An earlier token \
+        "`complete` succeeds with the token of the last delivery while its lease lasts. Any other token \
          gets error 22.",
-        "`complete` réussit avec le jeton de la dernière livraison tant que le bail dure. Un jeton plus ancien reçoit \
+        "`complete` réussit avec le jeton de la dernière livraison tant que le bail dure. Tout autre jeton reçoit \
          l'erreur 22.";
     DONE = "done":
         "A task that was completed is never delivered again.",

@@ -42,10 +42,10 @@ impl Tcp<'_> {
     pub fn line(&mut self) -> Step<String> {
         let (client, name) = (&self.0.get_ref().client, node_name(self.0.get_ref().node));
         self.line_or(text!(
-            "{client} has waited {RESPONSE_S} seconds, and {name} has not answered. Does it wait for more bytes, or is \
-             its answer still in a buffer that it must flush?",
-            "{client} a attendu {RESPONSE_S} secondes, et {name} n'a pas répondu. Attend-il d'autres octets, ou sa \
-             réponse est-elle restée dans un tampon qu'il faut vider (`flush`) ?"
+            "{client} has waited {RESPONSE_S} seconds, and {name} has not answered. Does it recognize the request, \
+             which ends with a newline? Does it wait for more bytes, or is its answer still in a buffer?",
+            "{client} a attendu {RESPONSE_S} secondes, et {name} n'a pas répondu. Reconnaît-il la requête, qui \
+             finit par un saut de ligne ? Attend-il d'autres octets, ou sa réponse est-elle restée dans un tampon ?"
         ))
     }
 
