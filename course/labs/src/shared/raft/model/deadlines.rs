@@ -94,11 +94,11 @@ impl State {
                 "Un `append` de {name} ne se raccordait pas, mais aucun `appended` ne l'a rejeté.";
             Debt::FirstAppend(_) => WIN:
                 "A majority had voted for you in term {term}, but you did not send {name} an `append` at once. \
-                 Either you did not count these votes, which had only the documented fields, or you did not go on to \
-                 lead.",
+                 Do you count each `vote`, using only its `term` and `granted`, and become the leader once you have \
+                 a majority?",
                 "Une majorité vous avait élu au mandat {term}, mais {name} n'a pas reçu aussitôt un `append`. \
-                 Soit vous n'avez pas compté ces voix, qui n'avaient que les champs documentés, soit vous n'êtes pas \
-                 devenu leader.";
+                 Comptez-vous chaque `vote`, d'après ses seuls champs `term` et `granted`, et devenez-vous leader \
+                 dès que vous avez la majorité ?";
             Debt::Heartbeat(_) => HEARTBEAT:
                 "You led term {term}, but {name} got no `append` for more than 100 ms.",
                 "Vous étiez leader du mandat {term}, mais {name} est resté plus de 100 ms sans `append`.";
