@@ -1,12 +1,16 @@
 //! A story is true: each message that it quotes is in the trace, and in that order. The tests check this for every
 //! failure that they cause, and so for every listed mistake and every mutant. They read the English sentences.
 
+use archipel_labs::{CodeLanguage, Place, Plan};
 use tester::{
     explain::format_body,
+    language::Language,
     report::Report,
     scenes::{Event, Outcome},
     trace::{self, Party},
 };
+
+use crate::judge;
 
 /// What a node has seen or done: whether it received the message, the other party, and the body as a story quotes it.
 type Sighting = (bool, String, String);
@@ -73,4 +77,15 @@ fn a_message_that_has_not_arrived_or_is_told_too_early_is_untrue() {
     assert_eq!(first_untrue(told(), [vote.clone(), append.clone()].into_iter()), None);
     assert_eq!(first_untrue(told(), [append.clone()].into_iter()), Some(vote.clone()));
     assert_eq!(first_untrue(told(), [append.clone(), vote].into_iter()), Some(append));
+}
+
+#[test]
+fn a_crash_in_a_scene_names_the_node_that_the_program_plays() {
+    let lab = judge::lab("room");
+    let scene = Place::Scene(lab.scene_named("gap-and-copy").unwrap());
+    let plan = Plan::whole(lab, Language::English).only(scene);
+    let program =
+        "from node import Node\nnode = Node()\nnode.on('join')(lambda _: 1 / 0)\nnode.run()\n";
+    let story = judge::grade_text(plan, CodeLanguage::Python, program).story().unwrap();
+    assert!(story.contains("n1 has crashed"), "{story}");
 }

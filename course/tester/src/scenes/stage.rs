@@ -419,8 +419,14 @@ impl<'a> Stage<'a> {
         ))
     }
 
-    pub(super) fn finish(self, stop: Option<Stop>) -> Outcome {
+    pub(super) fn finish(self, mut stop: Option<Stop>) -> Outcome {
         self.nodes.kill(0);
+        // The only process has the index 0, whichever node it plays.
+        if let Some(Stop::Misbehaviour(found)) = &mut stop
+            && let Some(predicate) = found.sentence.strip_prefix("n0 ")
+        {
+            found.sentence = format!("{} {predicate}", self.name());
+        }
         let ending = Ending {
             transcript: &self.transcript,
             names: &self.names,
