@@ -4,7 +4,10 @@
 use std::{
     io::{self, Read, Write},
     net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream},
-    sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError},
+    sync::{
+        Arc, Condvar, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
     thread,
 };
 
@@ -90,15 +93,25 @@ impl Shared {
         let server = TcpStream::connect((Ipv4Addr::LOCALHOST, server_port))?;
         client.set_nodelay(true)?;
         server.set_nodelay(true)?;
+        // After a lost request, the client must not even notice that the server gives up on the idle connection.
+        let is_silent = AtomicBool::new(false);
+        let is_heard = || !is_silent.load(Ordering::SeqCst);
         thread::scope(|scope| {
-            scope.spawn(|| copy(&server, client, |_| !self.hit(Fault::LoseResponses)));
-            copy(client, &server, |bytes| self.admit_request(client, bytes));
+            scope.spawn(|| {
+                copy(&server, client, |_| is_heard() && !self.hit(Fault::LoseResponses));
+                if is_heard() {
+                    let _ = client.shutdown(Shutdown::Write);
+                }
+            });
+            copy(client, &server, |bytes| self.admit_request(client, bytes, &is_silent));
+            let _ = server.shutdown(Shutdown::Write);
         });
         Ok(())
     }
 
-    fn admit_request(&self, mut client: &TcpStream, bytes: &[u8]) -> bool {
+    fn admit_request(&self, mut client: &TcpStream, bytes: &[u8], is_silent: &AtomicBool) -> bool {
         if bytes.starts_with(b"POST ") && self.hit(Fault::LoseRequests) {
+            is_silent.store(true, Ordering::SeqCst);
             let _ = io::copy(&mut client, &mut io::sink());
             return false;
         }
@@ -117,5 +130,4 @@ fn copy(mut from: &TcpStream, mut to: &TcpStream, admit: impl Fn(&[u8]) -> bool)
             break;
         }
     }
-    let _ = to.shutdown(Shutdown::Write);
 }
