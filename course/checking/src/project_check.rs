@@ -191,7 +191,8 @@ impl ProjectCheck {
         let of_language = code_language.map_or(&[][..], |it| Toolchain::of(it).environment_errors);
         let signs = || of_language.iter().chain(&FILE_TOO_LARGE);
         let error = log.lines().rfind(|line| signs().any(|sign| line.contains(sign)))?;
-        let error = error.trim().trim_end_matches('.');
+        let (_time, error) = error.trim().split_once(' ')?;
+        let error = error.trim().trim_end_matches(['.', ',']);
         let text = translate!(
             language,
             "The program does not run on this machine: {error}.",

@@ -185,6 +185,13 @@ impl<'a> User<'a> {
         self.messages.push((author.to_owned(), text.to_owned()));
         let Some(next) = self.last_number.map(|last| last + 1) else { return Ok(()) };
         self.run.ensure(
+            !number.is_null(),
+            text!(
+                "{name} has received a `message` without a `number`.",
+                "{name} a reçu un `message` sans `number`."
+            ),
+        )?;
+        self.run.ensure(
             *number == next,
             text!(
                 "{name} was waiting for message {next}, and has received one whose `number` is {number}.",

@@ -40,7 +40,7 @@ impl<'a> Client<'a> {
 
     fn sign(&self, request: Request) -> Request {
         match &self.token {
-            Some(token) => request.header("Authorization", &format!("Bearer {token}")),
+            Some(token) => request.header("Authorization", format!("Bearer {token}")),
             None => request,
         }
     }
@@ -140,7 +140,7 @@ impl<'a> Client<'a> {
     }
 
     pub(super) fn status(&self, id: &str) -> Step<Value> {
-        Ok(self.call(Request::get(&format!("/purchases/{id}")))?["status"].clone())
+        Ok(self.call(Request::get(format!("/purchases/{id}")))?["status"].clone())
     }
 
     pub(super) fn expect_outcome(&self, id: &str, expected: &str) -> Step {
@@ -166,7 +166,7 @@ impl<'a> Client<'a> {
     }
 
     pub(super) fn expect_balance(&self, expected: u64) -> Step {
-        let balance = &self.call(Request::get(&format!("/cards/{CARD}")))?["balance"];
+        let balance = &self.call(Request::get(format!("/cards/{CARD}")))?["balance"];
         self.run.ensure(
             *balance == expected,
             text!(

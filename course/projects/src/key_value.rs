@@ -55,11 +55,11 @@ pub(crate) fn wait_for_leader(run: &Run<'_>, nodes: &[usize]) -> Step<(usize, Va
 }
 
 pub(crate) fn get(key: &str) -> Request {
-    Request::get(&format!("/kv/{key}"))
+    Request::get(format!("/kv/{key}"))
 }
 
 pub(crate) fn put(key: &str, value: &str) -> Request {
-    Request::put(&format!("/kv/{key}")).body(value)
+    Request::put(format!("/kv/{key}")).body(value)
 }
 
 pub(crate) fn others(node: usize) -> Vec<usize> {

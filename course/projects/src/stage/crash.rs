@@ -113,6 +113,13 @@ fn advise_on_error(log: &str, has_listened: bool) -> Translated {
              d'environnement PORT. Si c'est déjà le cas, activez l'option SO_REUSEADDR, comme le fait \
              `socket.create_server` en Python."
         )
+    } else if has(&["ERR_UNSUPPORTED_TYPESCRIPT_SYNTAX"]) {
+        text!(
+            "Node only removes types, so it cannot run some parts of TypeScript, such as `enum`. Write that part in \
+             plain JavaScript.",
+            "Node ne fait que retirer les types, et ne peut donc pas exécuter certaines parties de TypeScript, comme \
+             `enum`. Écrivez cette partie en simple JavaScript."
+        )
     } else if has(&["Unhandled 'error' event"]) {
         text!(
             "A connection can break at any time. Node then ends the whole program, unless that connection has a \

@@ -116,11 +116,11 @@ impl State {
         let traceback = lines.iter().rposition(|line| line.contains("Traceback (most recent"));
         let has_crashed = self.crash.is_some_and(|crash| crash.node == node);
         if let Some(first) = traceback.filter(|_| !has_crashed) {
-            // It ends with its first line that is not indented. A line begins with its time.
-            let is_indented = |line: &&String| {
-                line.trim_start().split_once("  ").is_some_and(|it| it.1.starts_with(' '))
-            };
-            let frames = lines[first + 1..].iter().take_while(is_indented).count();
+            // The error follows the last frame. Other threads may print between the frames.
+            let frames = lines[first..]
+                .iter()
+                .rposition(|line| line.contains("  File \""))
+                .map_or(0, |last| last + 2);
             lines.truncate(first + frames + PLAIN_LINES_MAX);
         }
         let has_error = has_crashed || traceback.is_some();

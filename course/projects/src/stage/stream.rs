@@ -139,7 +139,7 @@ impl<'a> Stream<'a> {
             }
             match act(&self.socket) {
                 Err(error) if error.kind() == ErrorKind::WouldBlock && !is_last => {
-                    thread::sleep(pause)
+                    thread::sleep(pause);
                 }
                 result => return result,
             }
