@@ -1,6 +1,6 @@
 //! `failover`: clients read and write at every node. In the end, the nodes must agree and accept writes.
 //!
-//! A failover may lose confirmed writes, so nothing is demanded of the values on which the nodes agree.
+//! A failover may lose confirmed writes, so only a write after the last fault must be found again.
 
 use kernel::Rng;
 use serde_json::{Value, json};
@@ -56,7 +56,8 @@ impl Failover {
             if stays_down(options, node) {
                 return Vec::new();
             }
-            vec![write("last", json!(node)), read("b"), read("a"), who_leads()]
+            let key = format!("last{node}");
+            vec![read(&key), write(&key, json!(node)), read("b"), read("a"), who_leads()]
         };
         Self {
             options: options.clone(),
@@ -81,6 +82,35 @@ impl Failover {
             );
             Some(broken(&self.options, DISAGREE, summary, [index, other_index]))
         })
+    }
+
+    /// The node that all name as their leader must read its own last write. A follower may lag behind.
+    fn find_missing_leader(&self, history: &[Operation]) -> Option<Violation> {
+        let finals = || history.iter().enumerate().filter(|(_, it)| it.is_final);
+        let answer = |operation| reply(self.options.workload, operation);
+        let (asked, question) = finals().find(|(_, it)| it.request["type"] == "who_leads")?;
+        let leader = answer(question).and_then(|it| it["leader"].as_str());
+        let last = finals().rfind(|(_, it)| leader == Some(&format!("n{}", it.node)));
+        let summary = match last {
+            Some((_, read)) if answer(read).is_some_and(|it| it["value"] == read.node) => {
+                return None;
+            }
+            Some(_) => [
+                "After ten quiet seconds, the leader does not return the value that it has just confirmed.",
+                "Après dix secondes de calme, le leader ne renvoie pas la valeur qu'il vient de confirmer.",
+            ],
+            None => [
+                "After ten quiet seconds, the nodes name no leader that is running.",
+                "Après dix secondes de calme, les nœuds ne désignent aucun leader en marche.",
+            ],
+        };
+        let evidence = [asked].into_iter().chain(last.map(|(index, _)| index));
+        Some(broken(
+            &self.options,
+            DISAGREE,
+            self.options.language.choose(summary).to_owned(),
+            evidence,
+        ))
     }
 }
 
@@ -113,7 +143,8 @@ impl Workload for Failover {
 
     fn check(&self, history: &[Operation], _server_messages: u64) -> Verdict {
         let violation = check_final_requests(&self.options, history)
-            .or_else(|| self.find_disagreement(history));
+            .or_else(|| self.find_disagreement(history))
+            .or_else(|| self.find_missing_leader(history));
         Verdict { violation, ..Verdict::default() }
     }
 }
