@@ -67,7 +67,7 @@ fn expand_insert(insert: &str, language: Language, up: &str) -> Result<String, S
             Ok(if kind == "lab" {
                 lab_inserts::start(lab, version, language, up)
             } else {
-                lab_inserts::solution(lab, language)
+                lab_inserts::solution(lab, version, language)
             })
         }
         "walkthrough" => expand(&walkthroughs::markdown(name, language)?, language, up),

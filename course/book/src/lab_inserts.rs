@@ -70,11 +70,12 @@ fn editor(lab: &Lab, version: Version, language: Language, up: &str) -> String {
     )
 }
 
-/// Our solution in both programming languages, folded.
-pub(crate) fn solution(lab: &Lab, language: Language) -> String {
+/// Our solution of a starter in both programming languages, folded.
+pub(crate) fn solution(lab: &Lab, starter: Version, language: Language) -> String {
+    let version =
+        if starter == Version::ShortStarter { Version::ShortSolution } else { Version::Solution };
     let panels = CodeLanguage::ALL.into_iter().filter_map(|code_language| {
-        let (name, code) =
-            (code_language.name(), lab.code(code_language, Version::Solution, language)?);
+        let (name, code) = (code_language.name(), lab.code(code_language, version, language)?);
         Some((name, format!("```{}\n{code}```", name.to_lowercase())))
     });
     let title = language.choose(["Our solution", "Notre solution"]);

@@ -54,3 +54,9 @@ fn sessions_show_some_rules_and_fold_the_others() {
         assert_eq!([shown, folded].map(has), [[true, false], [false, true]]);
     }
 }
+
+#[test]
+fn the_solution_of_a_short_starter_has_its_ready_made_code() {
+    let saves = |insert| expand(insert, Language::English, "../").unwrap().contains("disk.append");
+    assert!(saves("{{#solution work-queue short}}") && !saves("{{#solution work-queue}}"));
+}
