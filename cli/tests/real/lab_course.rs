@@ -24,7 +24,12 @@ impl Learner {
     }
 
     pub(super) fn run(&self, folder: &str, line: &str) -> CommandResult {
-        run(&mut self.command(folder, line))
+        let mut command = self.command(folder, line);
+        if line.starts_with("lab check") {
+            run_within(CHECK_TIMEOUT, &mut command)
+        } else {
+            run(&mut command)
+        }
     }
 
     fn solution(&self, lab: &str) -> String {
@@ -119,7 +124,8 @@ fn the_short_starter_of_a_session_continues_the_short_program_of_the_session_bef
     assert!(!full.contains("--from"), "{full}");
     let short = learner.run(".", "lab new raft-log --python --short").success();
     assert!(short.contains("archipel learn sessions/10"), "{short}");
-    learner.run(".", short.trim_end().rsplit("archipel ").next().unwrap()).success();
+    let again = learner.run(".", short.trim_end().rsplit("archipel ").next().unwrap()).success();
+    assert!(again.contains("archipel learn sessions/10"), "{again}");
     let (own, carried) = (read("raft-vote/main.py"), read("raft-log/main.py"));
     assert!(carried.starts_with("# Lab 15, ") && read("raft-log/lab.toml").contains("short"));
     assert_eq!(carried.split_once("\n\n").unwrap().1, own.split_once("\n\n").unwrap().1);
@@ -128,7 +134,7 @@ fn the_short_starter_of_a_session_continues_the_short_program_of_the_session_bef
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only long` runs it"]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_solved_short_starter_leads_to_the_next_session_and_not_to_the_next_lab() {
     let learner = Learner::new();
     learner.run(".", "lab new work-queue --python --short").success();

@@ -193,12 +193,13 @@ impl NewOptions {
         ));
         if let Some(Earlier { main, .. }) = offered {
             let (name, main) = (quote(&lab.argument), quote(&main.to_string_lossy()));
+            let short = if self.short { " --short" } else { "" };
             say(&translate!(
                 language,
                 "\nThe starter has our solution of the lab before. To continue from yours instead:\n  \
-                 archipel lab new {name} --from {main} --dir {path}",
+                 archipel lab new {name}{short} --from {main} --dir {path}",
                 "\nLe code de départ contient notre solution du TP précédent. Pour partir plutôt de la \
-                 vôtre :\n  archipel lab new {name} --from {main} --dir {path}"
+                 vôtre :\n  archipel lab new {name}{short} --from {main} --dir {path}"
             ));
         }
         if let Err(problem) = Sources::new(code_language, String::new()).load(language) {
