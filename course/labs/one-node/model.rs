@@ -155,6 +155,17 @@ impl Key {
             );
             return promise.explain(at, violation);
         }
+        let lookalike =
+            self.value.0.as_ref().filter(|it| **it != from && loosely(it) == loosely(&from));
+        if let Some(value) = lookalike.filter(|_| rule == CAS && *answer == Answer::Done) {
+            let violation = violation!(
+                at,
+                rule,
+                "After that, the key had the value {value}, which is not equal to {from}. So this `cas` had to fail.",
+                "Après cela, la clé valait {value}, ce qui n'est pas égal à {from}. Ce `cas` devait donc échouer."
+            );
+            return promise.explain(at, violation);
+        }
         let violation = violation!(
             at,
             rule,

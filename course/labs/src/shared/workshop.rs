@@ -31,9 +31,9 @@ rules! {
         "Chaque tentative porte le numéro de commande du client, pour que la banque reconnaisse les copies. \
          Un paiement indique la carte du client, et un montant de 10 par animal.";
     BANK_DECIDES = "bank-decides":
-        "An order stays open until the bank reports its decision, and then follows it. A timeout is no decision.",
+        "An order stays open until the bank reports its decision, and then follows it. The shop never decides alone.",
         "Une commande reste ouverte jusqu'à ce que la banque annonce sa décision, puis s'y conforme. \
-         Un délai dépassé n'est pas une décision.";
+         La boutique ne décide jamais seule.";
     KEEP_ASKING = "keep-asking":
         "While an order is open, the shop sends its request to the bank at least every 5 seconds, also after a crash.",
         "Tant qu'une commande est ouverte, la boutique envoie sa requête à la banque au moins toutes les 5 secondes, \
