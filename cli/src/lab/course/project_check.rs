@@ -73,7 +73,7 @@ pub(super) fn run(once: &CheckOnce, project: &'static Project) -> CommandResult<
         println!("  {state:<8}  {}. {}", index + 1, project.stages[index].title.get(language));
     };
     let outcome = check.run(&progress_file(), &status_line(false), |index| {
-        print_stage(index, text::verdict(true, language))
+        print_stage(index, text::verdict(true, language));
     });
     if let Some((index, _)) = outcome.stop {
         let state = match outcome.result.failure {

@@ -72,7 +72,10 @@ fn verify(name: &str, kind: &str) {
 fn assert_complete(name: &str) {
     let project = read(name);
     project.cases().unwrap_or_else(|error| panic!("{error}"));
-    assert!(project.file("en.md").and(project.file("fr.md")).is_some(), "a page is missing");
+    assert!(
+        ["en.md", "fr.md"].iter().all(|page| project.file(page).is_some()),
+        "a page is missing"
+    );
     assert!(project.stages.iter().all(|stage| !stage.hints.is_empty()), "a stage has no hint");
     let built_in = Project::named(name).expect("the build has found it");
     for code in CodeLanguage::ALL {
