@@ -134,6 +134,14 @@ impl WithGeneralRules {
             {
                 let example = *misunderstood.unwrap_or(&indexes[indexes.len() - 1]);
                 let failure = describe_failure(self.options.workload, &history[example], language);
+                let others = if successes.contains(&true) {
+                    ""
+                } else {
+                    language.choose([
+                        " No request of any kind has succeeded, at any node.",
+                        " Aucune requête n'a réussi, quels que soient son type et le nœud.",
+                    ])
+                };
                 verdict.violation = Some(Violation {
                     rule: "never-succeeded",
                     guarantee: translate!(
@@ -143,8 +151,8 @@ impl WithGeneralRules {
                     ),
                     summary: translate!(
                         language,
-                        "Clients sent {requests}, without any success. In this example, {failure}.",
-                        "Les clients ont envoyé {requests}, sans aucun succès. Dans cet exemple, {failure}."
+                        "Clients sent {requests}, without any success. In this example, {failure}.{others}",
+                        "Les clients ont envoyé {requests}, sans aucun succès. Dans cet exemple, {failure}.{others}"
                     ),
                     evidence: vec![(example, String::new())],
                     ..Violation::default()
