@@ -7,8 +7,12 @@ use command::{
     table::Table,
 };
 
+const INDEX: &str = include_str!("../../docs/README.md");
+
 /// The pages by name.
 const PAGES: &[(&str, &str)] = &[
+    ("index", INDEX),
+    ("changelog", include_str!("../../CHANGELOG.md")),
     ("install", include_str!("../../docs/install.md")),
     ("learn", include_str!("../../docs/learn.md")),
     ("course-labs", include_str!("../../docs/course-labs.md")),
@@ -72,11 +76,12 @@ const PAGES: &[(&str, &str)] = &[
 
 /// Read the documentation, which is part of this program.
 ///
-/// Without a page, all pages are listed.
+/// Without a page, all pages are listed. The page `index` arranges them by reader and task.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
   archipel docs
+  archipel docs index
   archipel docs replace-disk | less")]
 pub(crate) struct DocsOptions {
     /// The name of a page. A link such as `hosts.md` leads to the page `hosts`, and `deploy/README.md` to `operation`.
@@ -108,7 +113,7 @@ pub(crate) fn run(options: &DocsOptions) -> CommandResult {
 mod tests {
     use std::{fs, path::Path};
 
-    use super::PAGES;
+    use super::{INDEX, PAGES};
 
     /// Calls `check` with the text of each source file below a folder.
     fn for_each_source(folder: &Path, check: &mut impl FnMut(&Path, &str)) {
@@ -145,6 +150,17 @@ mod tests {
             for_each_source(&Path::new(env!("CARGO_MANIFEST_DIR")).join(folder), &mut check);
         }
         assert!(references > 5, "{references}");
+    }
+
+    #[test]
+    fn the_index_links_to_every_page_beside_it() {
+        let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
+        for entry in folder_listing::read_dir(docs).unwrap() {
+            let name = entry.unwrap().file_name().into_string().unwrap();
+            if name.ends_with(".md") && name != "README.md" {
+                assert!(INDEX.contains(&format!("]({name})")), "add {name} to docs/README.md");
+            }
+        }
     }
 
     /// So each link between two of them leads to a page that `archipel docs` prints.

@@ -2,6 +2,9 @@
 //!
 //! The packages come from `cargo tree`. `cargo metadata` would merge the features of the whole workspace, and so list
 //! packages that are in no release. The output is reproducible: it contains no date and nothing random.
+//!
+//! cargo-cyclonedx and cargo-about know only the packages of Cargo. They would miss CPython and the other programs that
+//! run the labs in the page.
 
 mod document;
 mod licences;
