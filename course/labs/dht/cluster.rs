@@ -1,0 +1,321 @@
+//! [`Ring`]: the other nodes and the clients, for written and generated scenes.
+//!
+//! The other nodes share one table of values, and route among themselves in no time. The story leaves out the lookups
+//! with which a node maintains its contacts.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+use tester::{
+    explain::format_body,
+    fail,
+    message::{Message, code},
+    scenes::{Stage, Stop},
+    tell, translate,
+};
+
+use super::{
+    JOIN,
+    model::{is_reply, subject},
+    ring::{Contact, Items, RING_SIZE, RingArc, parse_items},
+};
+
+pub(super) const CLIENT: &str = "c1";
+/// A little more than the second in which a reply is due, so that the model can say what is missing.
+pub(super) const REPLY_MS: u64 = 1_050;
+pub(super) const JOIN_MS: u64 = 10_000;
+/// The story tells so many requests of a node that does not manage to join.
+const TOLD_ATTEMPTS_MAX: usize = 6;
+
+/// What happens to one request of the node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Mishap {
+    LostRequest,
+    LostReply,
+    LateReply,
+    /// It meets a node that is still joining.
+    Refusal,
+    /// Another node joins first, at this position.
+    Rival(u64),
+}
+
+/// A request that the node has not answered.
+struct Open {
+    request: Message,
+    is_told: bool,
+    /// The node's own request, if the ring has routed that back to it as this one.
+    origin: Option<Message>,
+}
+
+#[derive(Default)]
+pub(super) struct Ring {
+    /// The position of the node under test.
+    pub(super) position: u64,
+    /// The names by position. The node under test is among them once its arc has been handed over.
+    pub(super) members: BTreeMap<u64, String>,
+    pub(super) values: Items,
+    /// Each strikes the next told request of this type.
+    pub(super) mishaps: Vec<(&'static str, Mishap)>,
+    pub(super) late_replies: Vec<Message>,
+    /// The first `handover_ok` for the node.
+    pub(super) grant: Option<Message>,
+    /// To whom the node has forwarded the last read of each key.
+    pub(super) next_hops: BTreeMap<u64, String>,
+    pub(super) has_joined: bool,
+    /// True while the story leaves out new requests.
+    pub(super) is_quiet: bool,
+    open: BTreeMap<u64, Open>,
+    request_count: u64,
+    name_count: usize,
+    attempt_count: usize,
+}
+
+/// Sends a message to the node.
+pub(super) fn deliver(stage: &mut Stage<'_>, message: Message, is_told: bool) {
+    let Message { src, body, .. } = message;
+    if is_told {
+        let text = format_body(&body);
+        let sentence =
+            translate!(stage.language(), "{src} sent you {text}.", "{src} vous a envoyé {text}.");
+        stage.send_told(&src, body, sentence);
+    } else {
+        stage.send(&src, body);
+    }
+}
+
+fn tell_sent(stage: &mut Stage<'_>, message: &Message) {
+    let (dest, text) = (&message.dest, format_body(&message.body));
+    tell!(stage, "You sent {text} to {dest}.", "Vous avez envoyé {text} à {dest}.");
+}
+
+impl Ring {
+    /// The name of a node that has not appeared yet, if any is left.
+    pub(super) fn take_name(&mut self, stage: &Stage<'_>) -> Option<String> {
+        self.name_count += 1;
+        stage.names().iter().filter(|name| *name != stage.name()).nth(self.name_count - 1).cloned()
+    }
+
+    /// Puts another node on the ring, at a position that the node under test does not own.
+    pub(super) fn add_member(&mut self, stage: &mut Stage<'_>, position: u64) {
+        if position != self.position
+            && !self.members.contains_key(&position)
+            && let Some(name) = self.take_name(stage)
+        {
+            tell!(
+                stage,
+                "{name} joined the ring at {position}.",
+                "{name} a rejoint l'anneau en {position}."
+            );
+            self.members.insert(position, name);
+        }
+    }
+
+    pub(super) fn owner(&self, key: u64) -> Option<Contact> {
+        let (position, name) = self.members.range(key..).chain(&self.members).next()?;
+        Some(Contact::new(name, *position))
+    }
+
+    pub(super) fn successor(&self) -> Option<Contact> {
+        self.owner((self.position + 1) % RING_SIZE)
+    }
+
+    fn predecessor(&self) -> Option<Contact> {
+        let (position, name) =
+            self.members.iter().chain(self.members.range(..self.position)).next_back()?;
+        Some(Contact::new(name, *position))
+    }
+
+    /// The arc that the node has, or would get now.
+    pub(super) fn arc(&self) -> RingArc {
+        RingArc {
+            start: self.predecessor().map_or(self.position, |it| it.position),
+            end: self.position,
+        }
+    }
+
+    pub(super) fn is_idle(&self) -> bool {
+        self.open.is_empty()
+    }
+
+    pub(super) fn begin_join(&mut self, stage: &mut Stage<'_>) {
+        let via = self.owner(0).map(|it| it.to_json());
+        if via.is_none() {
+            self.members.insert(self.position, stage.name().to_owned());
+        }
+        self.send(stage, CLIENT, json!({ "type": "join", "position": self.position, "via": via }));
+    }
+
+    /// Ends the scene if the node has not joined, after a wait of [`JOIN_MS`].
+    pub(super) fn require_joined(&self, stage: &mut Stage<'_>) -> Result<(), Stop> {
+        if self.has_joined {
+            return Ok(());
+        }
+        if let Some(Message { src, .. }) = &self.grant {
+            tell!(
+                stage,
+                "{src} had given up your arc, so only its reply to a `handover` had your keys.",
+                "{src} avait cédé votre arc : seule sa réponse à un `handover` contenait vos clés."
+            );
+        }
+        Err(fail!(
+            stage,
+            JOIN,
+            "After ten seconds, you still had not answered the `join`.",
+            "Au bout de dix secondes, vous n'aviez toujours pas répondu au `join`."
+        ))
+    }
+
+    pub(super) fn send(&mut self, stage: &mut Stage<'_>, src: &str, body: Value) {
+        let request = Message::new(src, stage.name(), body);
+        self.begin(stage, Open { request, is_told: !self.is_quiet, origin: None });
+    }
+
+    fn begin(&mut self, stage: &mut Stage<'_>, mut open: Open) {
+        self.request_count += 1;
+        open.request.body["msg_id"] = json!(self.request_count);
+        deliver(stage, open.request.clone(), open.is_told);
+        self.open.insert(self.request_count, open);
+    }
+
+    pub(super) fn release_late_replies(&mut self, stage: &mut Stage<'_>) {
+        for Message { src, body, .. } in self.late_replies.drain(..) {
+            let text = format_body(&body);
+            let sentence = translate!(
+                stage.language(),
+                "The delayed reply of {src} arrived: {text}.",
+                "La réponse retardée de {src} est arrivée : {text}."
+            );
+            stage.send_told(&src, body, sentence);
+        }
+    }
+
+    /// Takes a message of the node, which the model has accepted.
+    pub(super) fn hear(&mut self, stage: &mut Stage<'_>, message: &Message) {
+        if is_reply(message) {
+            self.hear_reply(stage, message);
+        } else if let Some(key) =
+            subject(&message.body).filter(|_| stage.names().contains(&message.dest))
+        {
+            self.hear_request(stage, message, key);
+        }
+    }
+
+    fn hear_reply(&mut self, stage: &mut Stage<'_>, reply: &Message) {
+        let is_for_sender =
+            |id: &u64| self.open.get(id).is_some_and(|it| it.request.src == reply.dest);
+        let id = reply.in_reply_to().filter(is_for_sender);
+        let Some(Open { request, is_told, origin }) = id.and_then(|id| self.open.remove(&id))
+        else {
+            return tell_sent(stage, reply);
+        };
+        if is_told {
+            tell_sent(stage, reply);
+        }
+        self.has_joined |= reply.kind() == "join_ok";
+        if let Some(origin) = origin {
+            deliver(stage, origin.reply(reply.body.clone()), is_told);
+        } else if let Some(position) =
+            subject(&request.body).filter(|_| reply.kind() == "handover_ok")
+            && self.members.insert(position, request.src).is_none()
+        {
+            self.values.extend(parse_items(&reply.body["items"]).unwrap_or_default());
+        }
+    }
+
+    fn should_tell(&mut self, stage: &mut Stage<'_>, request: &Message, key: u64) -> bool {
+        if self.has_joined {
+            let mut told = self.open.values().filter(|it| it.is_told).map(|it| &it.request);
+            return told.any(|it| it.kind() == request.kind() && subject(&it.body) == Some(key));
+        }
+        self.attempt_count += 1;
+        if self.attempt_count == TOLD_ATTEMPTS_MAX + 1 {
+            tell!(
+                stage,
+                "(Your further attempts to join are left out.)",
+                "(Vos tentatives suivantes sont omises.)"
+            );
+        }
+        self.attempt_count <= TOLD_ATTEMPTS_MAX
+    }
+
+    fn hear_request(&mut self, stage: &mut Stage<'_>, request: &Message, key: u64) {
+        let (is_told, dest) = (self.should_tell(stage, request, key), &request.dest);
+        if is_told {
+            tell_sent(stage, request);
+        }
+        if request.kind() == "read" {
+            self.next_hops.insert(key, dest.clone());
+        }
+        let index = self.mishaps.iter().position(|(kind, _)| is_told && *kind == request.kind());
+        let mishap = index.map(|index| self.mishaps.remove(index).1);
+        match mishap {
+            Some(Mishap::LostRequest) => {
+                return tell!(stage, "The network lost it.", "Le réseau l'a perdu.");
+            }
+            Some(Mishap::Rival(position)) => self.add_member(stage, position),
+            _ => {}
+        }
+        let is_ready =
+            mishap != Some(Mishap::Refusal) && self.members.values().any(|name| name == dest);
+        let reply = match self.owner(key).filter(|_| is_ready) {
+            None => request.error(code::TEMPORARILY_UNAVAILABLE, "this node has not joined yet"),
+            Some(owner) if request.kind() == "handover" => self.hand_over(request, &owner),
+            Some(owner) if owner.position == self.position => {
+                return self.route_back(stage, request, is_told);
+            }
+            Some(owner) => self.serve(request, key, &owner),
+        };
+        let text = format_body(&reply.body);
+        match mishap {
+            Some(Mishap::LostReply) => tell!(
+                stage,
+                "{dest} answered {text}, but the network lost that reply.",
+                "{dest} a répondu {text}, mais le réseau a perdu cette réponse."
+            ),
+            Some(Mishap::LateReply) => {
+                tell!(
+                    stage,
+                    "{dest} answered {text}, but the network delayed that reply.",
+                    "{dest} a répondu {text}, mais le réseau a retardé cette réponse."
+                );
+                self.late_replies.push(reply);
+            }
+            _ => deliver(stage, reply, is_told),
+        }
+    }
+
+    /// The node has asked for a key of its own arc, so its successor forwards the request to it.
+    fn route_back(&mut self, stage: &mut Stage<'_>, origin: &Message, is_told: bool) {
+        let successor = self.successor().expect("the receiver of the request is on the ring");
+        let request = Message::new(&successor.name, stage.name(), origin.body.clone());
+        self.begin(stage, Open { request, is_told, origin: Some(origin.clone()) });
+    }
+
+    fn serve(&mut self, request: &Message, key: u64, owner: &Contact) -> Message {
+        match (request.kind(), self.values.get(&key)) {
+            ("find", _) => request.reply(json!({ "type": "find_ok", "owner": owner.to_json() })),
+            ("read", Some(value)) => request.reply(json!({ "type": "read_ok", "value": value })),
+            ("read", None) => request.error(code::KEY_DOES_NOT_EXIST, "the key does not exist"),
+            _ => {
+                self.values.insert(key, request.body["value"].clone());
+                request.reply(json!({ "type": "write_ok" }))
+            }
+        }
+    }
+
+    fn hand_over(&mut self, request: &Message, owner: &Contact) -> Message {
+        if let Some(grant) = self.grant.as_ref().filter(|grant| grant.src == request.dest) {
+            return request.reply(grant.body.clone());
+        }
+        if owner.name != request.dest {
+            return request
+                .error(code::PRECONDITION_FAILED, "this position belongs to another node");
+        }
+        let (arc, predecessor) = (self.arc(), self.predecessor().map(|it| it.to_json()));
+        let items: Vec<_> = self.values.iter().filter(|(key, _)| arc.contains(**key)).collect();
+        let reply = request
+            .reply(json!({ "type": "handover_ok", "predecessor": predecessor, "items": items }));
+        self.members.insert(self.position, request.src.clone());
+        self.grant.insert(reply).clone()
+    }
+}
