@@ -73,6 +73,17 @@ func (m Message) Decode(pointer any) {
 	decodeJSON(m.line, &struct{ Body any }{pointer})
 }
 
+// RawBody returns the body with each field as a json.RawMessage, so that it can be passed on unchanged.
+func (m Message) RawBody() Body {
+	var fields map[string]json.RawMessage
+	m.Decode(&fields)
+	body := make(Body, len(fields))
+	for name, value := range fields {
+		body[name] = value
+	}
+	return body
+}
+
 // String returns the whole message as JSON.
 func (m Message) String() string {
 	return strings.TrimSpace(string(m.line))
@@ -382,6 +393,9 @@ func (d *Disk) Mark() int {
 
 // DropBefore deletes the records before a mark at once, even if those after it are not durable yet.
 func (d *Disk) DropBefore(mark int) {
+	if mark < 0 || mark > d.appended {
+		panic(fmt.Sprint("DropBefore needs a result of Mark, but got ", mark))
+	}
 	d.node.Send("disk", Body{"type": "trim", "keep": d.appended - mark})
 }
 

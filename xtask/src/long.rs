@@ -5,8 +5,9 @@
 use std::{path::Path, process::Command};
 
 use crate::{
-    conda, cores, debian, foreign, next_version,
+    cores, debian, foreign, next_version,
     nextest::{self, NOT_IN_CI, Tests},
+    scripts,
 };
 
 pub(crate) const FOREIGN: &str =
@@ -28,7 +29,7 @@ const LAB_MUTANTS: &str = "test(each_mutant_is_rejected_or_listed)";
 pub(crate) fn needs(root: &Path) -> Result<(), String> {
     foreign::install(root)?;
     // It compiles a node for the lab to WebAssembly.
-    conda::install(root, "go", &["go-nocgo=1.26.3"])?;
+    scripts::go::install(root)?;
     // A copy-on-write file system for full disks, and what readers of the pages use in a network of their own.
     debian::install(&["btrfs-progs", "curl", "iproute2", "zsh"])
 }

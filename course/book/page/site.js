@@ -14,13 +14,13 @@
     try { localStorage.setItem(THEME, root.dataset.theme); } catch { /* The browser stores nothing. */ }
   }
 
-  // Comments, texts and keywords of Rust, Python and TypeScript.
-  const tokens = (comment, text) => new RegExp([
+  // Comments, texts and keywords of Rust, Python, TypeScript and Go.
+  const tokens = (comment, text, moreKeywords = "") => new RegExp([
     `(?<comment>${comment})`,
     String.raw`(?<text>b?"(?:\\.|[^"\\])*"|\`(?:\\.|[^\`\\])*\`|${text})`,
     String.raw`(?<keyword>\b(?:as|async|await|break|class|const|continue|def|elif|else|enum|except|export|fn|for|from`
       + String.raw`|function|if|impl|import|in|let|loop|match|mut|new|not|or|pub|return|self|static|struct|try|use`
-      + String.raw`|while|with|yield)\b)`,
+      + String.raw`|while|with|yield${moreKeywords})\b)`,
   ].join("|"), "gm");
 
   // In Rust, an apostrophe can also begin a lifetime, such as 'static.
@@ -30,6 +30,7 @@
     "language-rust": RUST_TOKENS,
     "language-python": tokens('#.*|"""[^]*?"""', QUOTED),
     "language-typescript": tokens(String.raw`//.*|/\*[^]*?\*/`, QUOTED),
+    "language-go": tokens("//.*", QUOTED, "|case|chan|defer|func|go|package|range|switch|type|var"),
   };
 
   function colour(code) {
@@ -37,7 +38,7 @@
     const source = code.textContent;
     const lines = source.split(/(?<=\n)/).map((text) => {
       const line = Object.assign(document.createElement("span"), { className: "line" });
-      line.style.setProperty("--hang", `${text.search(/[^ ]/) + 4}ch`);
+      line.style.setProperty("--hang", `${text.replaceAll("\t", "    ").search(/[^ ]/) + 4}ch`);
       return line;
     });
     let current = 0;
@@ -77,6 +78,6 @@
     document.getElementById("search").addEventListener("input", () => setOpen(false));
     addEventListener("keydown", ({ key }) => { if (key === "Escape") setOpen(false); });
     centre();
-    document.querySelectorAll("code.language-rust, code.language-python, code.language-typescript").forEach(colour);
+    document.querySelectorAll(Object.keys(TOKENS).map((name) => `code.${name}`).join()).forEach(colour);
   });
 })();

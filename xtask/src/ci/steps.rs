@@ -98,7 +98,7 @@ pub(super) const STEPS: &[Step] = &[
     Step { name: "tidy", holds: "the house rules, and every patch of the zoo applies",
         levels: BOTH, lane: First, after: &[], needs: nothing, work: Check(tidy::check) },
     // It waits for an installation, during which the tests can be built.
-    Step { name: "scripts", holds: "linters and type checkers report nothing in Python, TypeScript and JavaScript",
+    Step { name: "scripts", holds: "linters and type checkers accept all Python, TypeScript, JavaScript and Go",
         levels: BOTH, lane: Builds, after: &[TOOLS], needs: scripts::needs, work: Check(scripts::check) },
     Step { name: TOOLS, holds: "third-party programs are installed",
         levels: BOTH, lane: Builds, after: &[], needs: nothing, work: Check(install_all) },

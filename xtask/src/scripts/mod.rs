@@ -1,5 +1,8 @@
 //! Checks Python, TypeScript and JavaScript: all files with ruff and Biome, and those that are no tests with mypy and
 //! tsc in strict mode. Files that are older than these checks are exempt, by a list that can only shrink.
+//! [`go`] checks the programs in Go.
+
+pub(crate) mod go;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -10,7 +13,7 @@ use std::{
 
 use crate::{conda, files, output_of, projects, python, succeed::succeed};
 
-const EXEMPT: &str = include_str!("../exempt-scripts.txt");
+const EXEMPT: &str = include_str!("../../exempt-scripts.txt");
 /// Only files in this version of the list can be exempt. It has the scripts of 0e31c52c, in their present folders.
 const LONGEST_LIST: &str = "f955c01:xtask/exempt-scripts.txt";
 
@@ -23,12 +26,13 @@ const JAVASCRIPT: &[&str] = &["js", "mjs", "cjs", "jsx", "ts", "mts", "cts", "ts
 const TSC_OPTIONS: &str = "--strict --noEmit --allowJs --checkJs --allowImportingTsExtensions --pretty false \
                            --target es2023 --module preserve --moduleDetection force";
 
-/// Installs the four programs, and the types that the projects need, if they are missing.
+/// Installs the programs, and the types that the projects need, if they are missing.
 ///
 /// # Errors
 /// If one cannot be installed.
 pub(crate) fn needs(root: &Path) -> Result<(), String> {
     python::install(root, "python-checks", FROM_PYPI)?;
+    go::install(root)?;
     projects::unpack_node_modules(root)?;
     conda::install(root, "javascript-checks", FROM_CONDA_FORGE)
 }
@@ -75,6 +79,7 @@ fn check_files(root: &Path, folder: &Path, paths: &[&str]) -> Result<(), String>
     };
     let (python, javascript) = (with_extension(PYTHON), with_extension(JAVASCRIPT));
     println!("{} files in Python, {} in TypeScript or JavaScript", python.len(), javascript.len());
+    let in_go = with_extension(&["go"]);
     let checks = Checks { root, folder };
     // Other scripts also run in browsers, where Node's types would be wrong.
     let (servers, others): (Vec<&str>, Vec<&str>) = without_tests(&javascript)
@@ -88,6 +93,8 @@ fn check_files(root: &Path, folder: &Path, paths: &[&str]) -> Result<(), String>
         ("Biome", checks.biome(&javascript)),
         ("tsc", checks.tsc(&others, &[])),
         ("tsc with Node's types", checks.tsc(&servers, &with_node)),
+        ("gofmt", go::is_formatted(&checks, &in_go)),
+        ("go vet", go::vet(&checks, &in_go)?),
     ];
     let failed: Vec<&str> =
         results.iter().filter(|(_, passed)| !passed).map(|(name, _)| *name).collect();
@@ -223,5 +230,9 @@ mod tests {
         assert!(check(&[("course/projects/a.ts", &server("process.env.PORT"))]).is_err());
         let careless = [("tests/node.py", "import os\n"), ("node.test.js", "debugger;\n")];
         assert_eq!(check(&careless), Err("findings of ruff, Biome".to_owned()));
+        let go = |line| format!("package main\n\nfunc main() {{\n{line}\n}}\n");
+        assert_eq!(check(&[("a.go", &go("\tprintln()")), ("b.go", &go("\tprint()"))]), Ok(()));
+        let careless = go("return; println()");
+        assert_eq!(check(&[("a.go", &careless)]), Err("findings of gofmt, go vet".to_owned()));
     }
 }
