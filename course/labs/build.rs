@@ -4,7 +4,7 @@
 use std::{env, fs, path::PathBuf};
 
 /// The files of a lab that the program needs. The book takes the pages, and only tests read the wrong solutions.
-const FILES: [&str; 4] = ["manifest.toml", "solution.py", "solution.ts", "comments.toml"];
+const FILES: [&str; 5] = ["manifest.toml", "solution.py", "solution.ts", "solution.go", "comments.toml"];
 
 fn main() {
     println!("cargo::rerun-if-changed=.");
@@ -15,6 +15,9 @@ fn main() {
         .map(|entry| entry.file_name().to_string_lossy().into_owned())
         .collect();
     names.sort();
+    // Go does not run in the book's page.
+    let is_for_page = env::var("CARGO_CFG_TARGET_FAMILY").is_ok_and(|family| family == "wasm");
+    let is_needed = |file: &str| !is_for_page || file != "solution.go";
     let (mut folders, mut tests) = (String::new(), String::new());
     let (mut modules, mut rulebooks) = (String::new(), String::new());
     for name in names {
@@ -24,7 +27,7 @@ fn main() {
             "rename the folder `{name}`: the name of a lab has small letters, digits and hyphens"
         );
         let paths = FILES.map(|file| (file, root.join(&name).join(file)));
-        let present = paths.iter().filter(|(_, path)| path.exists());
+        let present = paths.iter().filter(|(file, path)| path.exists() && is_needed(file));
         let files: Vec<String> =
             present.map(|(file, path)| format!("({file:?}, include_bytes!({path:?}))")).collect();
         folders += &format!("({name:?}, &[{}]),\n", files.join(", "));

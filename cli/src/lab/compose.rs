@@ -23,7 +23,7 @@ Examples:
   archipel lab compose durable-queue --workers 3
   docker compose up --build --detach --wait")]
 pub(crate) struct ComposeOptions {
-    /// The program: a file of Python, JavaScript or TypeScript, or the folder of a lab.
+    /// The program: a file of Python, JavaScript, TypeScript or Go, or the folder of a lab.
     #[arg(value_name = "FILE", default_value = ".")]
     file: PathBuf,
 
@@ -39,7 +39,8 @@ pub(crate) struct ComposeOptions {
     #[arg(long, value_name = "PORT", default_value_t = 3001, value_parser = value_parser!(u16).range(1..=65_000))]
     port: u16,
 
-    /// The image that has `python3` or `node`. Default: python:3.13-slim-trixie or node:24-trixie-slim.
+    /// The image that has `python3`, `node` or `go`. Default: python:3.13-slim-trixie, node:24-trixie-slim or
+    /// golang:1.26-trixie.
     #[arg(long, value_name = "IMAGE", value_parser = image_name)]
     base_image: Option<String>,
 

@@ -14,7 +14,7 @@ use runner::{Program, TimeWish};
 /// The program under test.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct ProgramOptions {
-    /// The program: an executable file, one in Python, JavaScript or TypeScript, or a WebAssembly module for WASI.
+    /// The program: an executable file, one in Python, JavaScript, TypeScript or Go, or a WebAssembly module for WASI.
     #[arg(long, value_name = "FILE")]
     bin: Option<OsString>,
     /// Arguments for the program, after `--`. Without --bin they are the whole command.

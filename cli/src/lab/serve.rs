@@ -229,7 +229,10 @@ fn configure(options: &ServeOptions) -> CommandResult<Config> {
     let page = Page { lab, ports: page_ports(options), shared_files: &CLUSTER_PAGE };
     allowed.extend(page.origins("http").filter_map(|origin| origin.parse().ok()));
     let default_folder = || PathBuf::from("archipel-lab").join(&options.node);
-    let mut program = Program::new(options.command.clone()).map_err(CommandError::usage)?;
+    let mut program = Program::native(&options.command).map_err(CommandError::usage)?;
+    if let Some(errors) = program.explain_compiler_errors(options.language.get()) {
+        return Err(CommandError::usage(errors));
+    }
     program.limits.memory_bytes = options.memory_mib << 20;
     Ok(Config {
         program: program.explained_in(options.language.get()),

@@ -88,7 +88,7 @@ fn a_lab_is_solved_in_each_language_with_the_folder_on_disk() {
     let lab = Lab::named("echo").unwrap();
     browser.resize(1280, 720);
     for (code_language, file) in
-        CodeLanguage::ALL.into_iter().zip(["echo/main.py", "echo-typescript/main.ts"])
+        CodeLanguage::IN_BOOK.into_iter().zip(["echo/main.py", "echo-typescript/main.ts"])
     {
         open_lab(&mut browser, &address(&learn, "queue-labs/echo"), code_language);
         assert_eq!(browser.evaluate("location.hash"), "");

@@ -441,7 +441,7 @@ fn task_code_and_result_fit_a_laptop_and_a_phone() {
 #[ignore = "needs Firefox and the modules for browsers: `cargo xtask ci --only play` runs it"]
 fn firefox_runs_a_lab_in_each_language() {
     let (site, profile, lab) = (Site::start(), Folder::new("firefox"), named("pay-once"));
-    let [python, typescript] = CodeLanguage::ALL.map(|it| code(lab, it, Version::Solution));
+    let [python, typescript] = CodeLanguage::IN_BOOK.map(|it| code(lab, it, Version::Solution));
     let checks = [
         ("python", "Python", python),
         ("typescript", "TypeScript", format!("{typescript}const word = 'await'; // a new Promise")),

@@ -81,7 +81,7 @@ impl Walk {
             13 | 14 => {
                 let tab = &mut self.tabs[self.current];
                 tab.language =
-                    CodeLanguage::ALL.into_iter().find(|it| *it != tab.language).unwrap();
+                    CodeLanguage::IN_BOOK.into_iter().find(|it| *it != tab.language).unwrap();
                 self.choose_language();
                 "other language"
             }

@@ -19,7 +19,7 @@ static PROGRAMS: LazyLock<String> = LazyLock::new(|| {
     let mut of_labs = Vec::new();
     for lab in labs() {
         for is_short in [false, true].into_iter().filter(|it| !it || lab.has_short_starter()) {
-            for language in lab.code_languages().map(CodeLanguage::name) {
+            for language in lab.book_languages().map(CodeLanguage::name) {
                 of_labs.push(json!({ "lab": lab.name, "language": language, "isShort": is_short }));
             }
         }
@@ -61,7 +61,7 @@ pub fn editor_files() -> impl Iterator<Item = (String, &'static str)> {
         "versions.js",
         "worker.js"
     ];
-    let library = CodeLanguage::ALL.into_iter().flat_map(CodeLanguage::companions);
+    let library = CodeLanguage::IN_BOOK.into_iter().flat_map(CodeLanguage::companions);
     let library = library.map(|(name, text)| (format!("library/{name}"), *text));
     let programs = example_programs().map(|(name, text)| (format!("programs/{name}"), text));
     let own = scripts.into_iter().chain([("programs.json", PROGRAMS.as_str())]);

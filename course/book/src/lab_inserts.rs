@@ -13,7 +13,7 @@ pub(crate) fn start(lab: &Lab, version: Version, language: Language, up: &str) -
         "Ou commencez dans un terminal, avec l'éditeur de votre choix :",
     ]);
     let short = if version == Version::ShortStarter { " --short" } else { "" };
-    let commands = tabs(CodeLanguage::ALL.map(CodeLanguage::name).map(|code_language| {
+    let commands = tabs(CodeLanguage::IN_BOOK.map(CodeLanguage::name).map(|code_language| {
         let flag = code_language.to_lowercase();
         (
             code_language,
@@ -60,7 +60,7 @@ fn editor(lab: &Lab, version: Version, language: Language, up: &str) -> String {
     let next = Session::using(lab, version).and_then(Session::following);
     let next = next.map(|next| format!(" data-next-session=\"{}\"", next.page().location()));
     let next = next.unwrap_or_default();
-    let starters: String = lab.code_languages().filter_map(panel).collect();
+    let starters: String = lab.book_languages().filter_map(panel).collect();
     let (name, page, continues) =
         (&lab.name, lab.page(language).location(), lab.continues.join(" "));
     format!(
@@ -74,7 +74,7 @@ fn editor(lab: &Lab, version: Version, language: Language, up: &str) -> String {
 pub(crate) fn solution(lab: &Lab, starter: Version, language: Language) -> String {
     let version =
         if starter == Version::ShortStarter { Version::ShortSolution } else { Version::Solution };
-    let panels = CodeLanguage::ALL.into_iter().filter_map(|code_language| {
+    let panels = CodeLanguage::IN_BOOK.into_iter().filter_map(|code_language| {
         let (name, code) = (code_language.name(), lab.code(code_language, version, language)?);
         Some((name, format!("```{}\n{code}```", name.to_lowercase())))
     });

@@ -61,7 +61,7 @@ impl Load {
 
     /// The reader needs only one programming language: the one that takes longer counts.
     fn of(markdown: &str, language: Language) -> Self {
-        let loads = CodeLanguage::ALL.map(|it| Self::of_chosen(&choose(markdown, it), language));
+        let loads = CodeLanguage::IN_BOOK.map(|it| Self::of_chosen(&choose(markdown, it), language));
         loads.into_iter().max_by_key(Self::seconds).unwrap_or_default()
     }
 
@@ -191,7 +191,7 @@ impl Load {
             });
             (count_new_lines(&given, &solved), given.lines().filter(|line| is_code(line)).count())
         };
-        let [python, typescript] = CodeLanguage::ALL.map(measure);
+        let [python, typescript] = CodeLanguage::IN_BOOK.map(measure);
         let (written, skimmed) = (python.0.max(typescript.0), python.1.max(typescript.1));
         let written = attempt_lines.unwrap_or(written);
         self.lines_written += written;

@@ -69,7 +69,9 @@ pub fn project_as_markdown(
         None => Some(text.trim_matches('\n').to_owned()).filter(|text| !text.is_empty()),
         Some(("project", _)) => Some(choose(help(language), code_language).trim().to_owned()),
         Some(("project-file", arguments)) => {
-            listing(project, arguments.split_once(' ')?.1, code_language, language)
+            let (_, name) = arguments.split_once(' ')?;
+            let languages = [code_language, CodeLanguage::Python];
+            languages.into_iter().find_map(|it| listing(project, name, it, language))
         }
         Some(("project-solution", _)) => Some(translate!(
             language,
@@ -94,10 +96,10 @@ pub(crate) fn expand(kind: &str, arguments: &str, language: Language) -> Result<
     let (name, file) = arguments.split_once(' ').unwrap_or((arguments, ""));
     let project = Project::named(name).ok_or("there is no such project")?;
     let listings =
-        |file: &str| match CodeLanguage::ALL.map(|it| listing(project, file, it, language)) {
+        |file: &str| match CodeLanguage::IN_BOOK.map(|it| listing(project, file, it, language)) {
             [Some(one), Some(other)] if one == other => Ok(one),
             [Some(one), Some(other)] => {
-                Ok(tabs(CodeLanguage::ALL.map(CodeLanguage::name).into_iter().zip([one, other])))
+                Ok(tabs(CodeLanguage::IN_BOOK.map(CodeLanguage::name).into_iter().zip([one, other])))
             }
             _ => Err("the project has no such file".to_owned()),
         };
@@ -153,7 +155,7 @@ fn start(project: &Project, language: Language) -> String {
         format!("<li data-tasks=\"{tick}\"><a href=\"#stage-{number}\">{title}</a></li>")
     };
     let items = (1..).zip(&project.stages).map(item).collect::<Vec<_>>().concat();
-    let commands = tabs(CodeLanguage::ALL.map(|it| {
+    let commands = tabs(CodeLanguage::IN_BOOK.map(|it| {
         let (flag, help) = (it.tag(), spaced(&choose(help(language), it)));
         (it.name(), format!("```sh\narchipel lab new {name} --{flag}\ncd {name}\narchipel lab check\n```\n\n{help}"))
     }));
@@ -167,10 +169,10 @@ fn start(project: &Project, language: Language) -> String {
     .map(|text| language.choose(text));
     let other = spaced(&translate!(
         language,
-        "To use another language, name the command that starts your server: \
-         `archipel lab new {name} --command \"go run .\"`.",
-        "Pour utiliser un autre langage, donnez la commande qui lance votre serveur : \
-         `archipel lab new {name} --command \"go run .\"`."
+        "For Go, write `--go` in the first command. For any other language, name the command that starts your \
+         server: `archipel lab new {name} --command \"cargo run\"`.",
+        "Pour Go, écrivez `--go` dans la première commande. Pour tout autre langage, donnez la commande qui lance \
+         votre serveur : `archipel lab new {name} --command \"cargo run\"`."
     ));
     format!(
         "<section class=\"exercise stages\"><p class=\"title\" data-tasks=\"{name}\">{title}</p><ol>{items}</ol>\

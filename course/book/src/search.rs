@@ -14,7 +14,7 @@ pub(crate) fn index(language: Language) -> String {
         let text = fill_numbers(
             Session::at(&page.path).map_or_else(|| file(&name), |_| files::find(&name))?,
         );
-        let [python, typescript] = CodeLanguage::ALL.map(|it| choose(&text, it));
+        let [python, typescript] = CodeLanguage::IN_BOOK.map(|it| choose(&text, it));
         let others =
             typescript.lines().filter(|line| python != typescript && !python.contains(line));
         let lines = python.lines().skip(1).chain(others);

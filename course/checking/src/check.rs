@@ -252,10 +252,19 @@ impl Check {
 
 /// The nodes for which a lab supplies our solution of another, with that program.
 fn supplied(plan: &Plan, code_language: CodeLanguage) -> CourseResult<Vec<(usize, Program)>> {
-    let load = |(node, name): &(usize, String)| {
+    let load = |name: &str| {
         let lab = Lab::named(name).expect("a manifest names only labs of the course");
-        let sources = Sources::of_lab(lab, code_language, Version::Solution, plan.language)?;
-        Ok((*node, sources.load(plan.language)?))
+        let load_in = |it| Sources::of_lab(lab, it, Version::Solution, plan.language)?.load(plan.language);
+        match lab.outlined_from(code_language) {
+            Some(other) => load_in(other).or_else(|_| load_in(CodeLanguage::TypeScript)),
+            None => load_in(code_language),
+        }
     };
-    plan.lab.supplied.iter().map(load).collect()
+    let mut programs: Vec<(usize, Program)> = Vec::new();
+    for (node, name) in &plan.lab.supplied {
+        let loaded = plan.lab.supplied.iter().zip(&programs).find(|((_, it), _)| it == name);
+        let program = loaded.map_or_else(|| load(name), |(_, (_, it))| Ok(it.clone()))?;
+        programs.push((*node, program));
+    }
+    Ok(programs)
 }

@@ -81,7 +81,7 @@ fn check(
 fn run_program(request: &Value) -> Result<Value, String> {
     let text = |name: &str| request[name].as_str().unwrap_or_default();
     let code_language =
-        CodeLanguage::ALL.into_iter().find(|known| known.name() == text("language"));
+        CodeLanguage::IN_BOOK.into_iter().find(|known| known.name() == text("language"));
     let code_language = code_language.ok_or("there is no such programming language")?;
     let sources = Sources::new(code_language, text("program").to_owned());
     let mut program = sources.load(Language::from_tag(text("lang")))?;

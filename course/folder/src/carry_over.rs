@@ -6,6 +6,7 @@ use std::{
 };
 
 use labs::{CarriedOver, CodeLanguage, Lab, Version};
+use runner::go;
 use tester::{language::Language, translate};
 
 use crate::{CourseError, CourseResult, LearnerFolder, Reader, Sources, text::decode};
@@ -54,7 +55,7 @@ impl Earlier {
         })?;
         let has_file =
             |code: &CodeLanguage| main.extension().is_some_and(|end| end == code.extension());
-        let code_language = lab.code_languages().find(has_file).ok_or_else(|| {
+        let code_language = lab.starter_languages().find(has_file).ok_or_else(|| {
             translate!(
                 language,
                 "The lab {name} is not offered in the language of {shown}.",
@@ -100,7 +101,7 @@ impl Earlier {
                 "Rien n'a été écrit, car {main} ne peut pas être lu en UTF-8 : {error}."
             ))
         })?;
-        let starter = if lab.has_short_starter() { self.starter } else { Version::Starter };
+        let starter = if lab.has_short_starter_in(*code_language) { self.starter } else { Version::Starter };
         let carried = lab.carry_over(self.lab, &own, (*code_language, starter), language);
         let carried = carried.expect("the lab continues the earlier one in this language");
         let mut sources = Sources::new(*code_language, carried.program.clone());
@@ -110,6 +111,7 @@ impl Earlier {
             match code_language.companions().iter().find(|(known, _)| *known == name) {
                 None => sources.modules.push((name, content)),
                 Some((_, ours)) if decode(&content).lines().eq(ours.lines()) => {}
+                Some(_) if go::MODULE_FILES.contains(&&*name) => sources.modules.push((name, content)),
                 Some(_) => outdated.push(name),
             }
         }

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   raft.py              the program; its whole folder goes into the image
-//!   Dockerfile           an image of Python or Node.js, the folder, and the command
+//!   Dockerfile           an image of Python, Node.js or Go, the folder, and the command
 //!   compose.yaml         the nodes, each with a volume and a port on loopback
 //!   clients/             for a queue: a producer and a worker, unless they are there
 //!   .dockerignore        unless there is one
@@ -18,7 +18,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use runner::{OWN_FOLDER, Toolchain};
+use runner::{OWN_FOLDER, Toolchain, go};
 use serde_json::json;
 use tester::{language::Language, translate};
 
@@ -26,6 +26,8 @@ use crate::{CourseError, CourseResult, LearnerFolder, queue_clients, staging::St
 
 /// The packages for macOS and Windows install the program for Linux under this name, beside their own.
 const LINUX_PROGRAM: &str = "archipel-linux";
+/// Where an image has the program that Go has compiled.
+const COMPILED: &str = "/usr/local/bin/program";
 /// What does not belong into the image: history, secrets, and the disks of nodes that ran without containers.
 const IGNORED: &str = ".git\n.env\n.venv\n**/__pycache__\narchipel-lab\n";
 
@@ -62,8 +64,7 @@ impl LearnerFolder {
             ("compose.yaml", compose_file(toolchain, cluster)),
         ];
         if cluster.worker_count > 0 {
-            let base_image = cluster.base_image.unwrap_or(toolchain.image);
-            files.extend(queue_clients::files(toolchain, base_image));
+            files.extend(queue_clients::files(toolchain, cluster.base_image));
         }
         for (_, text) in &mut files {
             *text = choose_comments(text, language);
@@ -208,9 +209,9 @@ fn inspect(file: &Path, language: Language) -> Result<(&'static Toolchain, &str)
     }
     let toolchain = Toolchain::of_file(file).ok_or_else(|| {
         refuse([
-            "is not Python, JavaScript or TypeScript. For another language, write a \
+            "is not Python, JavaScript, TypeScript or Go. For another language, write a \
              Dockerfile that runs `archipel lab serve`.",
-            "n'est ni en Python, ni en JavaScript, ni en TypeScript. Pour un autre \
+            "n'est ni en Python, ni en JavaScript, ni en TypeScript, ni en Go. Pour un autre \
              langage, écrivez un Dockerfile qui lance `archipel lab serve`.",
         ])
     })?;
@@ -225,7 +226,13 @@ fn dockerfile(
 ) -> String {
     let language = options.language.choose(["", r#""--lang", "fr", "#]);
     let base = options.base_image.unwrap_or(toolchain.image);
-    let mut command = vec![toolchain.command.to_owned(), format!("/app/{name}")];
+    let (build, mut command) = if go::is_source(Path::new(name)) {
+        let words = ["go", "build", "-C", "/app", "-buildvcs=false", "-o", COMPILED].map(str::to_owned);
+        let words = [words.to_vec(), go::build_arguments(&folder.file(name))].concat();
+        (format!("RUN {}\n", json!(words)), vec![COMPILED.to_owned()])
+    } else {
+        (String::new(), vec![toolchain.command.to_owned(), format!("/app/{name}")])
+    };
     command.extend(options.arguments.iter().cloned());
     // Docker takes the words of a JSON array as they are, without a shell.
     let command = json!(command);
@@ -247,7 +254,7 @@ COPY {archipel} /usr/local/bin/archipel
 #fr: le programme statique : voir `archipel docs lab-serve`. Un nouveau volume a le même propriétaire que /data.
 RUN chmod 755 /usr/local/bin/archipel && archipel --version && mkdir /data && chown 65532:65532 /data
 {packages}COPY --chown=65532:65532 . /app
-USER 65532:65532
+{build}USER 65532:65532
 WORKDIR /app
 EXPOSE 3000 4000
 VOLUME /data

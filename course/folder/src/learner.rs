@@ -7,19 +7,16 @@ use std::{
 };
 
 use labs::{CodeLanguage, Lab, Version};
-use runner::{Program, Toolchain};
+use runner::{Program, Toolchain, go};
 use tester::{language::Language, translate};
 
 use crate::{
     CourseError, CourseResult, LAB_FILE, Reader, Sources,
     definition::{self, last_part},
-    lab_file, readme,
+    lab_file, main_file::COMPILED, readme,
     sources::{NamedFile, main_name, require_interpreter, with_library},
     staging::Staging,
 };
-
-/// The ending of a module of WebAssembly, which a program in any language can be compiled to.
-const COMPILED: &str = "wasm";
 
 /// A folder in which a learner writes a lab. It need not exist yet, and its files are looked up when they are needed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,11 +28,6 @@ pub struct LearnerFolder {
 
 /// A file with the time of its last change and its size.
 pub type Stamp = (PathBuf, Option<(SystemTime, u64)>);
-
-/// The endings that a file `main` may have.
-pub fn main_extensions() -> impl Iterator<Item = &'static str> {
-    Toolchain::all().flat_map(|toolchain| toolchain.main_extensions).copied().chain([COMPILED])
-}
 
 /// The name of a learner's folder, and the one that it gets if that is taken.
 #[must_use]
@@ -190,16 +182,6 @@ impl LearnerFolder {
         Err(message.into())
     }
 
-    /// Its files called `main`. A compiled one counts only if there is no other.
-    pub(crate) fn main_files(&self) -> Vec<PathBuf> {
-        let paths = main_extensions().map(|extension| self.file(format!("main.{extension}")));
-        let mut files: Vec<PathBuf> = paths.filter(|path| path.is_file()).collect();
-        if files.len() > 1 {
-            files.retain(|file| Toolchain::of_file(file).is_some());
-        }
-        files
-    }
-
     fn does_not_exist(&self, language: Language) -> String {
         let path = self.given().display();
         translate!(language, "{path} does not exist.", "{path} n'existe pas.")
@@ -216,8 +198,8 @@ impl LearnerFolder {
             (Some(file), _) | (None, [file]) => return Ok(file.clone()),
             (None, []) => translate!(
                 language,
-                "The folder {shown} has no main.py, main.ts or main.js.",
-                "Le dossier {shown} ne contient ni main.py, ni main.ts, ni main.js."
+                "The folder {shown} has no main.py, main.ts or main.go.",
+                "Le dossier {shown} ne contient ni main.py, ni main.ts, ni main.go."
             ),
             (None, _) => translate!(
                 language,
@@ -269,9 +251,8 @@ impl LearnerFolder {
             copy.push((name.display().to_string(), program));
             copy.extend(self.modules(language)?);
         }
-        let uses_library =
-            |(_, text): &NamedFile| toolchain.imports_library(&String::from_utf8_lossy(text));
-        let program = if copy.iter().any(uses_library) {
+        let texts = copy.iter().map(|(_, text)| String::from_utf8_lossy(text));
+        let program = if toolchain.needs_library(texts) {
             Program::from_files(&with_library(copy, toolchain.language))
         } else {
             Program::new(vec![file.into()])
@@ -287,6 +268,7 @@ impl LearnerFolder {
             .map(|_| self.command(Language::English).ok().flatten().unwrap_or_default());
         let is_program = |path: &Path| match &command {
             _ if Toolchain::of_file(path).is_some() => true,
+            _ if go::MODULE_FILES.iter().any(|name| path.ends_with(name)) => true,
             Some(command) => crate::project::is_source(path, command),
             None => path.extension().is_none_or(|end| end == COMPILED),
         };

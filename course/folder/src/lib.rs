@@ -21,6 +21,7 @@ pub mod definition;
 mod error;
 mod lab_file;
 mod learner;
+mod main_file;
 mod modules;
 mod project;
 mod queue_clients;
@@ -33,8 +34,9 @@ pub use assignment::Assignment;
 pub use carry_over::Earlier;
 pub use error::{Cause, CourseError, CourseResult};
 pub use lab_file::{LAB_FILE, has_command, parse as parse_lab_file};
+pub use main_file::main_extensions;
 pub use learner::{
-    LearnerFolder, Stamp, all_folder_names, folder_names, main_extensions, second_folder_names,
+    LearnerFolder, Stamp, all_folder_names, folder_names, second_folder_names,
 };
 pub use project::ProjectStart;
 pub use readme::Reader;

@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use runner::Toolchain;
+use runner::{Toolchain, go};
 use tester::language::Language;
 
 use crate::{CourseError, CourseResult, LAB_FILE, LearnerFolder, sources::NamedFile, text};
@@ -40,10 +40,18 @@ impl LearnerFolder {
         names.into_iter().map(read).collect()
     }
 
-    /// The names of the modules and packages that the program imports, with slashes.
+    /// The names of the modules and packages that the program imports, with slashes. In Go, those of its module.
     #[must_use]
     pub fn imported_files(&self) -> BTreeSet<String> {
-        imported(self.path(), &self.text())
+        let Some(main) = self.main(Language::English).ok().filter(|it| go::is_source(it)) else {
+            return imported(self.path(), &self.text());
+        };
+        let mut names = BTreeSet::from_iter(go::package_files(&main));
+        if names.contains(go::MODULE_FILES[0]) {
+            let below = names_below(self.path(), DEPTH_MAX, &go::is_source);
+            names.extend(below.into_iter().filter(|name| name.contains('/')));
+        }
+        names
     }
 
     /// The names of these files, with slashes. Only a lab's own folder is searched below its top.

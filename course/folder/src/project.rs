@@ -16,7 +16,7 @@ use crate::{
 };
 
 /// The endings of source files in the languages that need a `command`.
-const OTHER_SOURCES: &str = "c cc clj cpp cs dart erl ex exs fs go h hpp hs java jl kt lua ml nim php pl rb rs scala \
+const OTHER_SOURCES: &str = "c cc clj cpp cs dart erl ex exs fs h hpp hs java jl kt lua ml nim php pl rb rs scala \
                              sh swift zig";
 
 /// What the new folder of a project gets.
@@ -92,15 +92,15 @@ impl LearnerFolder {
         let main = self.main(language).map_err(|mut error| {
             if self.given().is_dir() && self.main_files().is_empty() {
                 error.message += language.choose([
-                    " For another language, add a line such as command = \"go run .\" to lab.toml.",
-                    " Pour un autre langage, ajoutez à lab.toml une ligne comme command = \"go run .\".",
+                    " For another language, add a line such as command = \"cargo run\" to lab.toml.",
+                    " Pour un autre langage, ajoutez à lab.toml une ligne comme command = \"cargo run\".",
                 ]);
             }
             error
         })?;
         let (toolchain, shown) = (Toolchain::of_file(&main), main.display().to_string());
         let interpreter = toolchain.and_then(|toolchain| self.local_interpreter(toolchain));
-        let program = Program::new(interpreter.into_iter().chain([main]).map(Into::into).collect());
+        let program = Program::native(&Vec::from_iter(interpreter.into_iter().chain([main]).map(Into::into)));
         let program = match toolchain {
             Some(toolchain) => require_interpreter(program, toolchain, language)?,
             None => program?,
@@ -166,8 +166,8 @@ impl LearnerFolder {
             }
             Some(_) if chosen.is_some() && chosen != own => translate!(
                 language,
-                "{main} is in the other language. Leave out --python or --typescript.",
-                "{main} est dans l'autre langage. Retirez --python ou --typescript."
+                "{main} is in another language. Leave out --python, --typescript or --go.",
+                "{main} est dans un autre langage. Retirez --python, --typescript ou --go."
             ),
             Some(_) => return Ok(()),
         };

@@ -10,10 +10,20 @@ macro_rules! programs {
     };
 }
 
+/// The toolchain of the clients of a queue. One in Go gets those in Python.
+const fn of_clients(queue: &Toolchain) -> &Toolchain {
+    match queue.language {
+        CodeLanguage::Go => Toolchain::of(CodeLanguage::Python),
+        _ => queue,
+    }
+}
+
 /// The programs and their Dockerfile, with comments in both languages.
-pub(crate) fn files(toolchain: &Toolchain, base_image: &str) -> Vec<(&'static str, String)> {
+pub(crate) fn files(queue: &Toolchain, image: Option<&str>) -> Vec<(&'static str, String)> {
+let toolchain = of_clients(queue);
+let base_image = image.filter(|_| toolchain.language == queue.language).unwrap_or(toolchain.image);
     let programs = match toolchain.language {
-        CodeLanguage::Python => programs!("client.py", "producer.py", "worker.py"),
+        CodeLanguage::Python | CodeLanguage::Go => programs!("client.py", "producer.py", "worker.py"),
         CodeLanguage::TypeScript => programs!("client.ts", "producer.ts", "worker.ts"),
     };
     let dockerfile = format!(
@@ -42,7 +52,8 @@ x-client: &client
 ";
 
 /// Their services in the Compose file.
-pub(crate) fn services(toolchain: &Toolchain, worker_count: u16) -> String {
+pub(crate) fn services(queue: &Toolchain, worker_count: u16) -> String {
+let toolchain = of_clients(queue);
     let (command, extension) = (toolchain.command, toolchain.language.extension());
     let service = |name: &str, program: &str| {
         format!(

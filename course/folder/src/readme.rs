@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use labs::{CodeLanguage, Lab, Page, choice::choose};
+use labs::{CodeLanguage, Lab, Page, Version, choice::choose};
 use projects::Project;
 use tester::{language::Language, translate};
 
@@ -25,20 +25,44 @@ pub(crate) fn text(lab: &Lab, code_language: CodeLanguage, language: Language) -
     };
     let (task, extension, page) =
         (task.trim(), code_language.extension(), lab.page(language).how_to_read());
-    translate!(
+    let text = translate!(
         language,
         "{task}\n\n## In this folder\n\nYour program is `main.{extension}`. The whole task is at `{page}`.\n\n\
          | command | what it does |\n|---|---|\n\
          | `archipel lab check --watch` | checks your program after every save |\n\
          | `archipel lab check --play` | shows the failure in the browser |\n\
-         | `archipel lab hint` | gives the next hint |\n\
-         | `archipel lab debug` | replays the failure in a debugger |\n",
+         | `archipel lab hint` | gives the next hint |\n",
         "{task}\n\n## Dans ce dossier\n\nVotre programme est `main.{extension}`. L'énoncé complet : `{page}`.\n\n\
          | commande | effet |\n|---|---|\n\
          | `archipel lab check --watch` | vérifie votre programme à chaque enregistrement |\n\
          | `archipel lab check --play` | montre l'échec dans le navigateur |\n\
-         | `archipel lab hint` | donne l'indice suivant |\n\
-         | `archipel lab debug` | rejoue l'échec dans un débogueur |\n"
+         | `archipel lab hint` | donne l'indice suivant |\n"
+    );
+    if code_language == CodeLanguage::Go {
+        return text + &about_go(lab, language);
+    }
+    text + language.choose([
+        "| `archipel lab debug` | replays the failure in a debugger |\n",
+        "| `archipel lab debug` | rejoue l'échec dans un débogueur |\n",
+    ])
+}
+
+/// A page may assume code that an outline lacks, so the README has the starter that it describes.
+fn about_go(lab: &Lab, language: Language) -> String {
+    let text = translate!(
+        language,
+        "\n## In Go\n\nThe task and the hints use the names of Python. The comments in `node.go` describe the library.\n",
+        "\n## En Go\n\nL'énoncé et les indices emploient les noms de Python. Les commentaires de `node.go` décrivent \
+         la bibliothèque.\n"
+    );
+    let Some(other) = lab.outlined_from(CodeLanguage::Go) else { return text };
+    let (tag, starter) = (other.tag(), lab.code(other, Version::Starter, language).unwrap_or_default());
+    translate!(
+        language,
+        "{text}\n`main.go` has only empty handlers, but the task assumes the following starter. Write it in Go first, \
+         and then complete its TODOs.\n\n```{tag}\n{starter}```\n",
+        "{text}\n`main.go` n'a que des fonctions vides, alors que l'énoncé suppose le code de départ suivant. \
+         Écrivez-le d'abord en Go, puis complétez ses TODO.\n\n```{tag}\n{starter}```\n"
     )
 }
 
@@ -50,6 +74,11 @@ pub(crate) fn of_project(
 ) -> String {
     let page =
         book::project_as_markdown(project, code_language.unwrap_or(CodeLanguage::ALL[0]), language);
+    let note = language.choose([
+        "\n\nThe examples on this page are in Python. In Go, `go run .` starts your server.\n\n",
+        "\n\nLes exemples de cette page sont en Python. En Go, `go run .` lance votre serveur.\n\n",
+    ]);
+    let page = page.replacen("\n\n", note, usize::from(code_language == Some(CodeLanguage::Go)));
     with_commands_for_links(&page, book::project_page(project).location())
 }
 

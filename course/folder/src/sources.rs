@@ -41,6 +41,9 @@ impl Sources {
     ) -> CourseResult<Self> {
         let (name, extension) = (code_language.name(), code_language.extension());
         let program = lab.program(code_language, version, language).ok_or_else(|| {
+            if let Some(other) = lab.outlined_from(code_language) {
+                return no_solution(code_language, other, language);
+            }
             translate!(
                 language,
                 "This lab is not offered in {name}: its folder has no solution.{extension}.",
@@ -71,6 +74,17 @@ impl Sources {
         let toolchain = Toolchain::of(self.code_language);
         require_interpreter(Program::from_files(&self.files()), toolchain, language)
     }
+}
+
+/// The error for a lab or a project that has only a starter in this language.
+#[must_use]
+pub fn no_solution(wanted: CodeLanguage, other: CodeLanguage, language: Language) -> String {
+    let (name, flag) = (wanted.name(), other.tag());
+    translate!(
+        language,
+        "There is only a starter in {name}. To read our solution, use --{flag}.",
+        "Il n'y a qu'un code de départ en {name}. Pour lire notre solution, utilisez --{flag}."
+    )
 }
 
 pub(crate) fn main_name(code_language: CodeLanguage) -> String {
@@ -106,6 +120,15 @@ pub(crate) fn require_interpreter(
         Err(error) if error.contains("which is not installed") => advice(),
         Err(error) if error.contains(&format!("cannot run {}", toolchain.language.name())) => {
             advice()
+        }
+        Err(error) if error.contains("runs as WebAssembly") => {
+            let advice = installation_advice(Toolchain::of(CodeLanguage::TypeScript), language);
+            translate!(
+                language,
+                "The check of a lab in Go also needs Node.js, which runs the program in virtual time. {advice}",
+                "La vérification d'un TP en Go a aussi besoin de Node.js, qui exécute le programme en temps virtuel. \
+                 {advice}"
+            )
         }
         Err(error) => error,
     }

@@ -87,6 +87,9 @@ impl Checker {
         command.args(&self.arguments).arg(program).current_dir(env::current_dir()?);
         // What a student has solved is not the teacher's progress, and all temporary files count as written.
         command.envs(["XDG_STATE_HOME", "TMPDIR", "TMP", "TEMP"].map(|name| (name, scratch)));
+        // Go's first build writes more than the limit, and none of that is the program's doing.
+        let for_compiler = ScratchFolder::new()?;
+        command.env("GOTMPDIR", for_compiler.path());
         command.stdin(Stdio::null()).stdout(File::create(&output)?).stderr(File::create(&errors)?);
         let (bytes_max, deadline) =
             (size_of_files(scratch) + WRITTEN_BYTES_MAX, Instant::now() + self.timeout.0);

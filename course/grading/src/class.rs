@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, path::Path};
 
 use folder::{Assignment, LAB_FILE, LearnerFolder, text::decode};
 use labs::CodeLanguage;
+use runner::go;
 use serde::Serialize;
 use tester::{language::Language, translate};
 
@@ -142,8 +143,8 @@ impl Class {
                 ),
                 None => translate!(
                     language,
-                    "{shown} has no main.py, main.ts or main.js, and no submissions.",
-                    "{shown} ne contient ni main.py, ni main.ts, ni main.js, ni rendus."
+                    "{shown} has no main.py, main.ts or main.go, and no submissions.",
+                    "{shown} ne contient ni main.py, ni main.ts, ni main.go, ni rendus."
                 ),
             });
         }
@@ -180,12 +181,24 @@ impl Class {
         }
         let inside = entries.iter().filter(|(name, _)| !is_clutter(name));
         let mut submissions = inside.filter_map(|(_, items)| self.open(items)).filter(has_main);
-        let is_own = match (entries.contains_key(LAB_FILE), has_main(entries)) {
+        let is_own = match (entries.contains_key(LAB_FILE), has_main(entries) || self.is_go_package(entries)) {
             (true, true) => true,
             (false, false) => false,
             _ => submissions.nth(1).is_none(),
         };
         is_own && !is_export(entries)
+    }
+
+    /// True if the files are the parts of one program in Go, whatever they are called.
+    fn is_go_package(&self, entries: &Entries) -> bool {
+        let is_source = |name: &str| is_program_ending(&extension(name)) && extension(name) != "wasm";
+        let sources = entries.iter().filter(|(name, _)| is_source(name) && !is_clutter(name));
+        let has_main = |(_, items): &(&String, &Vec<Item>)| {
+            Reader::read_whole(&items[0], self.language).is_ok_and(|it| go::is_program(&decode(&it)))
+        };
+        (sources.clone().count() > 1 || entries.contains_key(go::MODULE_FILES[0]))
+            && sources.clone().all(|(name, _)| extension(name) == CodeLanguage::Go.extension())
+            && sources.filter(has_main).count() == 1
     }
 
     /// A zip file may have the submissions in one folder, or be a single submission.
@@ -380,6 +393,7 @@ fn is_teachers_file(name: &str) -> bool {
     let is_library = CodeLanguage::ALL.iter().any(|it| it.companions()[0].0 == name);
     TEACHERS_FILES.contains(&extension(name).as_str())
         || is_library
+        || go::MODULE_FILES.contains(&name)
         || name == "index.html"
         || NOTES.contains(&stem(name).to_lowercase().as_str())
             && !is_program_ending(&extension(name))

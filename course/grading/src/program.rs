@@ -11,7 +11,7 @@ use folder::{
     text::{decode, decode_utf16, imported_words},
 };
 use labs::{CodeLanguage, Version};
-use runner::Toolchain;
+use runner::{Toolchain, go};
 use tester::{language::Language, translate};
 
 use crate::{
@@ -87,8 +87,12 @@ impl<'a> Source<'a> {
         self.stem.eq_ignore_ascii_case("main")
     }
 
+    fn is_go(&self) -> bool {
+        self.ending == CodeLanguage::Go.extension()
+    }
+
     fn is_library(&self) -> bool {
-        self.stem.starts_with("node") && self.text.contains("class Disk")
+        self.stem.starts_with("node") && ["class Disk", "type Disk struct"].iter().any(|it| self.text.contains(it))
     }
 
     fn uses_library(&self) -> bool {
@@ -97,6 +101,9 @@ impl<'a> Source<'a> {
 
     /// True if it runs a node or a project's server, or may be meant to.
     fn is_program(&self, assignment: Assignment, is_imported: bool) -> bool {
+if self.is_go() {
+return go::is_program(&self.text);
+}
         if matches!(assignment, Assignment::Project(_))
             && !is_imported
             && self.text.contains("PORT")
@@ -140,7 +147,7 @@ impl<'a> Source<'a> {
     fn is_compiled_from(&self, other: &Self) -> bool {
         let Some(endings) = other.toolchain.map(|it| it.main_extensions) else { return false };
         let is_output = endings[0] == other.ending && endings[1..].contains(&self.ending.as_str());
-        self.stem == other.stem
+        (self.stem == other.stem || other.is_go())
             && (is_output || (self.toolchain.is_none() && self.folder == other.folder))
     }
 }
@@ -230,8 +237,11 @@ fn judge<'a>(
     let mut judged: Vec<_> = programs.iter().map(|it| (*it, reason(it))).collect();
     // Two programs with one text still differ if their modules do.
     let with_modules = |it: &'a Source<'a>| {
-        let modules = own()
-            .filter(|other| other.folder.starts_with(it.folder) && imports.contains(other.stem));
+        let is_module = |other: &&Source<'_>| match other.is_go() {
+            true => !go::is_program(&other.text),
+            false => imports.contains(other.stem),
+        };
+        let modules = own().filter(|other| other.folder.starts_with(it.folder)).filter(is_module);
         [it].into_iter().chain(modules).map(|it| &it.text)
     };
     let before = judged.clone();
@@ -279,8 +289,12 @@ pub(crate) fn choose(
     language: Language,
 ) -> Result<Choice, String> {
     let all = files.clone();
-    let sources: Vec<Source<'_>> =
+    let mut sources: Vec<Source<'_>> =
         all.iter().filter_map(|(path, bytes)| Source::new(path, bytes)).collect();
+    // Without Go, the module that the student has compiled can still be graded.
+    if sources.iter().any(|it| it.toolchain.is_none()) && go::compiler().is_none() {
+        sources.retain(|it| !it.is_go());
+    }
     let judged = judge(&sources, &all, assignment);
     if let Some(choice) = choose_command(&all, &judged, assignment, language) {
         return choice;
@@ -332,6 +346,10 @@ fn arrange(
     }
     // Under its own name, a `queue.py` would hide the module of that name, and a `node.py` the library.
     let path = format!("{}main.{}", chosen.folder, chosen.ending);
+    // A `main.go` without the function `main` is a part of the program.
+    let is_taken = sources.iter().any(|it| it.path == path && it.is_go() && !go::is_program(&it.text));
+    let path = if is_taken { chosen.path.to_owned() } else { path };
+    let in_reach = sources.iter().filter(|it| !it.is_go() || it.folder == chosen.folder);
     files.retain(|name, _| !name.eq_ignore_ascii_case(&path) || name == chosen.path);
     let program = files.remove(chosen.path).unwrap_or_default();
     files.insert(path.clone(), program);
@@ -343,7 +361,7 @@ fn arrange(
             files.entry(format!("{}{name}", chosen.folder)).or_insert_with(|| text.into());
         }
     } else if let Some(toolchain) =
-        chosen.toolchain.filter(|_| sources.iter().any(Source::uses_library))
+        chosen.toolchain.filter(|it| it.needs_library(in_reach.map(|source| &source.text)))
     {
         for (name, text) in toolchain.language.companions() {
             let companion = files.entry(format!("{}{name}", chosen.folder));
@@ -445,7 +463,7 @@ mod tests {
     #[test]
     fn the_one_changed_program_is_graded_and_the_others_are_named() {
         let starter = ours(CodeLanguage::Python, Version::Starter);
-        let [python, typescript] = CodeLanguage::ALL.map(|it| ours(it, Version::Solution));
+        let [python, typescript] = CodeLanguage::IN_BOOK.map(|it| ours(it, Version::Solution));
         let own = |path| (path, PROGRAM);
         for (graded, other, reason) in [
             (

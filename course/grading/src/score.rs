@@ -121,7 +121,7 @@ fn check_starter(
         let starter = Sources::of_lab(plan.lab, code_language, origin.version, language)?;
         Check::of_sources(plan.clone(), &starter)
     };
-    let mut code_languages: Vec<CodeLanguage> = plan.lab.code_languages().collect();
+    let mut code_languages: Vec<CodeLanguage> = plan.lab.starter_languages().collect();
     code_languages.sort_by_key(|it| Some(*it) != origin.code_language);
     let others = code_languages.split_off(1);
     let check = prepare(code_languages[0])
@@ -183,7 +183,7 @@ mod tests {
                 .into_iter()
                 .chain(lab.has_short_starter().then_some(Version::ShortStarter));
             for (version, code_language) in
-                versions.flat_map(|it| CodeLanguage::ALL.map(|code| (it, code)))
+                versions.flat_map(|it| CodeLanguage::IN_BOOK.map(|code| (it, code)))
             {
                 let starter = lab.program(code_language, version, Language::French).unwrap();
                 let signed = format!("{} Ann Lee\n\n{starter}", code_language.comment());

@@ -14,7 +14,7 @@ use std::ops::Range;
 
 use tester::{language::Language, translate};
 
-use crate::{CodeLanguage, Lab, Version};
+use crate::{CodeLanguage, Lab, Version, outline::task};
 
 /// A line with fewer letters and digits, such as `}`, says too little about its place.
 const ANCHOR_LETTERS_MIN: usize = 4;
@@ -50,7 +50,9 @@ impl Lab {
         (code_language, starter): (CodeLanguage, Version),
         language: Language,
     ) -> Option<CarriedOver> {
-        let source = self.source.get(code_language)?;
+        if !self.continues.contains(&earlier.name) {
+            return None;
+        }
         let old_headers =
             Language::ALL.map(|language| earlier.header(code_language, starter, language));
         let is_old = |line: &&str| old_headers.iter().any(|old| old.lines().any(|it| it == *line));
@@ -60,7 +62,11 @@ impl Lab {
         let own = lines.skip_while(is_old).skip_while(|line| line.is_empty());
         let lines = interpreter.into_iter().chain(header.lines()).chain([""]).chain(own).collect();
         let line_end = if program.contains("\r\n") { "\r\n" } else { "\n" };
-        Merge { code_language, starter, language, line_end }.run([earlier, self], source, lines)
+        let merge = Merge { code_language, starter, language, line_end };
+        Some(match self.outlined_from(code_language) {
+            Some(other) => merge.append_tasks([earlier, self].map(|it| it.handled_types(other)), lines),
+            None => merge.run([earlier, self], self.source_in(code_language)?, lines),
+        })
     }
 }
 
@@ -85,10 +91,7 @@ struct Place {
 }
 
 impl Merge {
-    fn run(&self, [earlier, lab]: [&Lab; 2], source: &str, own: Vec<&str>) -> Option<CarriedOver> {
-        if !lab.continues.contains(&earlier.name) {
-            return None;
-        }
+    fn run(&self, [earlier, lab]: [&Lab; 2], source: &str, own: Vec<&str>) -> CarriedOver {
         let derive = |lab: &Lab, version| {
             lab.derive_lines(source, self.code_language, version, self.language)
         };
@@ -115,7 +118,21 @@ impl Merge {
             (replaced, if is_commented { self.comment_out(&lines, old, &indent) } else { lines })
         };
         let (program, additions) = self.apply(&programs.own, changes.iter().map(edit).collect());
-        Some(CarriedOver { program, additions, is_code_in_comments })
+        CarriedOver { program, additions, is_code_in_comments }
+    }
+
+    /// Without a solution to compare with, the tasks go to the end: one for each new type of message.
+    fn append_tasks(&self, [old, new]: [Vec<String>; 2], own: Vec<&str>) -> CarriedOver {
+        let general = translate!(
+            self.language,
+            "// TODO: Add what README.md describes.",
+            "// TODO: Ajoutez ce que décrit README.md."
+        );
+        let tasks = new.iter().filter(|it| !old.contains(it)).map(|it| task(it, self.language));
+        let lines = [String::new(), general].into_iter().chain(tasks).collect();
+        let own = outline(own.into_iter(), self.code_language.comment(), str::to_owned);
+        let (program, additions) = self.apply(&own, vec![(own.len()..own.len(), lines)]);
+        CarriedOver { program, additions, is_code_in_comments: false }
     }
 
     fn comment_out(&self, new: &[String], old: &[Line<'_>], indent: &str) -> Vec<String> {
@@ -245,10 +262,14 @@ fn outline<'a>(
 
 /// The name of the function or method that a line begins.
 fn function_name(line: &str) -> Option<&str> {
+    if let Some(method) = line.strip_prefix("func (") {
+        let (_receiver, rest) = method.split_once(')')?;
+        return Some(rest.split_once('(')?.0.trim());
+    }
     let (head, _) = line.split_once('(')?;
     let mut words = head.split_whitespace().rev();
     let name = words.next()?;
-    let is_function = matches!(words.next(), Some("def" | "function"));
+    let is_function = matches!(words.next(), Some("def" | "function" | "func"));
     let is_method = line.ends_with(['{', '}'])
         && !line.contains('=')
         && !name.contains('.')
@@ -321,7 +342,8 @@ impl Programs<'_> {
             let indent = if inner.len() > own.indent.len() {
                 inner.to_owned()
             } else {
-                own.key.ends_with('{').then(|| format!("{}  ", own.indent))?
+                let step = if own.text.starts_with("func ") { "\t" } else { "  " };
+own.key.ends_with('{').then(|| format!("{}{step}", own.indent))?
             };
             return Some(Place { replaced: found + 1..found + 1, indent });
         }

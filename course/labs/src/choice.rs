@@ -1,4 +1,4 @@
-//! Text that depends on the reader's programming language.
+//! Text that depends on the reader's programming language. Those who write Go read the text for Python.
 //!
 //! ```text
 //!   {{python}} … {{typescript}} … {{end}}     within a paragraph, or around whole blocks; one half may be missing
@@ -14,7 +14,7 @@ pub const END: &str = "{{end}}";
 #[must_use]
 pub const fn mark(code_language: CodeLanguage) -> &'static str {
     match code_language {
-        CodeLanguage::Python => "{{python}}",
+        CodeLanguage::Python | CodeLanguage::Go => "{{python}}",
         CodeLanguage::TypeScript => "{{typescript}}",
     }
 }
@@ -25,7 +25,7 @@ pub fn choose(markdown: &str, code_language: CodeLanguage) -> String {
     let (mut chosen, mut rest, mut is_shown) = (String::new(), markdown, true);
     while let Some(start) = rest.find("{{") {
         let (before, from) = rest.split_at(start);
-        let mut marks = CodeLanguage::ALL.map(mark).into_iter().chain([END]);
+        let mut marks = CodeLanguage::IN_BOOK.map(mark).into_iter().chain([END]);
         if is_shown {
             chosen.push_str(before);
         }
@@ -51,7 +51,7 @@ fn short_form(text: &str, code_language: CodeLanguage) -> Option<(&str, &str)> {
     let (inside, after) = text.strip_prefix("{{")?.split_once("}}")?;
     let (python, typescript) = inside.split_once('|').filter(|_| !inside.contains('\n'))?;
     match code_language {
-        CodeLanguage::Python => Some((python, after)),
+        CodeLanguage::Python | CodeLanguage::Go => Some((python, after)),
         CodeLanguage::TypeScript => Some((typescript, after)),
     }
 }

@@ -42,12 +42,12 @@ pub struct LabFolder {
 
 impl LabFolder {
     /// The files that a lab's folder can have, and that matter outside the build.
-    pub const FILES: [&str; 9] = [
+    pub const FILES: [&str; 10] = [
         crate::MANIFEST,
         "en.md",
         "fr.md",
         "solution.py",
-        "solution.ts",
+        "solution.ts", "solution.go",
         crate::Comments::FILE,
         "mistakes.toml",
         "alternatives.toml",

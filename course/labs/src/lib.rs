@@ -3,7 +3,8 @@
 //!
 //! ```text
 //!   NAME/manifest.toml ─▶ document ─▶ manifest, runs ─▶ Lab      catalog has those of the course
-//!   NAME/solution.py, .ts ─▶ source, marks ─▶ a starter, or a solution
+//!   NAME/solution.py, .ts, .go ─▶ source, marks ─▶ a starter, or a solution
+//!   a starter ─▶ outline ─▶ its handlers in Go, if there is no solution.go
 //!   NAME/comments.toml ─▶ comments ─▶ the same in French
 //!   a learner's program ─▶ carry_over ─▶ the same, with what the next lab adds
 //!   NAME/mistakes.toml, alternatives.toml ─▶ patch ─▶ a wrong solution, or another correct one
@@ -27,6 +28,7 @@ mod lab;
 mod manifest;
 mod marks;
 mod models;
+mod outline;
 mod page_nodes;
 mod patch;
 mod registry;

@@ -1,7 +1,7 @@
 //! The marks in a solution, from which its starter is derived.
 //!
 //! Such a file is a working program: the solution of the last lab that it serves. Comments mark what each lab adds.
-//! TypeScript has `//` in place of `#`.
+//! TypeScript and Go have `//` in place of `#`.
 //!
 //! ```text
 //!   # <pay-once>                 the lab that adds the following code; regions may be nested
@@ -47,6 +47,10 @@ impl<'a> Line<'a> {
         let Some(mark) = line.trim().strip_prefix(comment) else { return Self::Code };
         if let Some(code) = mark.strip_prefix(':') {
             return Self::Placeholder(code.strip_prefix(' ').unwrap_or(code));
+        }
+        // gofmt adds this space above a declaration.
+        if let Some(code) = mark.strip_prefix(" : ") {
+            return Self::Placeholder(code);
         }
         let mark = mark.trim_start();
         if let Some(name) = mark.strip_prefix('<').and_then(|rest| rest.strip_suffix('>')) {

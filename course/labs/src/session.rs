@@ -43,7 +43,7 @@ impl PageLab {
     pub fn of(request: &Value) -> Result<Self, String> {
         let text = |name: &str| request[name].as_str().unwrap_or_default();
         let lab = Lab::named(text("lab")).ok_or("there is no such lab")?;
-        let code_language = lab.code_languages().find(|known| known.name() == text("language"));
+        let code_language = lab.book_languages().find(|known| known.name() == text("language"));
         let code_language = code_language.ok_or("there is no such programming language")?;
         Ok(Self { lab, code_language, language: Language::from_tag(text("lang")) })
     }

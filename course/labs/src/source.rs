@@ -1,4 +1,4 @@
-//! Derives starters and solutions from the files `solution.py` and `solution.ts` of a lab. `marks` explains how.
+//! Derives starters and solutions from a lab's `solution.py`, `.ts` and `.go`. `marks` explains how.
 
 use tester::{
     language::{CodeLanguage, Language, Translated},
@@ -8,7 +8,7 @@ use tester::{
 use crate::{
     FolderError, Lab, LabFolder, StarterFailure, catalog,
     document::Document,
-    fill_numbers,
+    fill_numbers, outline,
     marks::{self, Region, SHORT},
 };
 
@@ -72,18 +72,47 @@ impl Source {
 }
 
 impl Lab {
-    /// The programming languages in which it has a solution: at least one, and both in the course.
+    /// The programming languages in which it has a solution: at least one.
     pub fn code_languages(&self) -> impl Iterator<Item = CodeLanguage> {
         CodeLanguage::ALL
             .into_iter()
-            .filter(|code_language| self.source.get(*code_language).is_some())
+            .filter(|code_language| self.source_in(*code_language).is_some())
+    }
+
+    /// Those of them that the book shows and runs: both, for a lab of the course.
+    pub fn book_languages(&self) -> impl Iterator<Item = CodeLanguage> {
+        self.code_languages().filter(|it| CodeLanguage::IN_BOOK.contains(it))
+    }
+
+    /// Those in which it has a starter, which may be an outline.
+    pub fn starter_languages(&self) -> impl Iterator<Item = CodeLanguage> {
+        let outlined = CodeLanguage::ALL.into_iter().filter(|it| self.outlined_from(*it).is_some());
+        self.code_languages().chain(outlined)
+    }
+
+    /// Its solution with the marks. Labs that continue each other share it, and the one in Go may end at an earlier lab.
+    pub(crate) fn source_in(&self, code_language: CodeLanguage) -> Option<&str> {
+        let text = self.source.get(code_language)?;
+        let lacks = |lab: &String| {
+            let mark = format!("<{lab}>");
+            !text.contains(&mark) && self.source.0.iter().any(|(_, other)| other.contains(&mark))
+        };
+        let mut labs = self.continues.iter().chain(&self.variant_of).chain([&self.name]);
+        (code_language != CodeLanguage::Go || !labs.any(lacks)).then_some(text)
     }
 
     /// True if it has a [`Version::ShortStarter`].
     #[must_use]
     pub fn has_short_starter(&self) -> bool {
+        let mut languages = self.book_languages().chain(self.code_languages().next());
+        languages.all(|it| self.has_short_starter_in(it))
+    }
+
+    /// The same for one language.
+    #[must_use]
+    pub fn has_short_starter_in(&self, code_language: CodeLanguage) -> bool {
         let mark = format!("<{SHORT}{}>", self.variant_of.as_ref().unwrap_or(&self.name));
-        self.code_languages().all(|it| self.source.get(it).is_some_and(|text| text.contains(&mark)))
+        self.source_in(code_language).is_some_and(|text| text.contains(&mark))
     }
 
     /// The hints for the task, for a learner who has this program.
@@ -115,7 +144,7 @@ impl Lab {
         };
         let ours = self.code(code_language, version, Language::English);
         let program = self.comments.translate(program, Language::English);
-        ours.filter(|_| version != Version::ShortStarter || self.has_short_starter()).is_some_and(
+        ours.filter(|_| version != Version::ShortStarter || self.has_short_starter_in(code_language)).is_some_and(
             |ours| {
                 let [own, ours] =
                     [&program, &ours].map(|text| text.lines().map(str::trim_end).filter(is_code));
@@ -151,13 +180,22 @@ impl Lab {
         version: Version,
         language: Language,
     ) -> String {
-        let (comment, text) = (code_language.comment(), self.header_text(version, language));
+        let (comment, text) = (code_language.comment(), self.header_text(code_language, version, language));
         let lines = text.lines().map(|line| format!("{comment} {line}").trim_end().to_owned());
         lines.collect::<Vec<_>>().join("\n")
     }
 
-    fn header_text(&self, version: Version, language: Language) -> String {
+    fn header_text(&self, code_language: CodeLanguage, version: Version, language: Language) -> String {
         let first = self.heading(language);
+        if let Some(other) = self.outlined_from(code_language).map(CodeLanguage::name) {
+            return translate!(
+                language,
+                "{first}\n\nComplete the places that are marked TODO, and run `archipel lab check` in this folder.\n\
+                 In Go, you also write the code that the starter in {other} supplies. README.md shows it.",
+                "{first}\n\nComplétez les endroits marqués TODO, puis lancez `archipel lab check` dans ce dossier.\n\
+                 En Go, vous écrivez aussi ce que fournit le code de départ en {other}, reproduit dans README.md."
+            );
+        }
         if version == Version::ShortStarter {
             let note = language.choose(SHORT_NOTE);
             return translate!(
@@ -187,7 +225,11 @@ impl Lab {
         version: Version,
         language: Language,
     ) -> Option<String> {
-        Some(self.derive(self.source.get(code_language)?, code_language, version, language))
+        if let Some(other) = self.outlined_from(code_language) {
+            let render = || outline::render(&self.handled_types(other), language);
+            return (version == Version::Starter).then(render);
+        }
+        Some(self.derive(self.source_in(code_language)?, code_language, version, language))
     }
 
     pub(crate) fn derive(

@@ -69,12 +69,11 @@ impl Project {
         };
         for code in CodeLanguage::ALL {
             let (ending, language) = (code.extension(), Language::English);
-            add(
-                format!("solution.{ending}"),
+if self.has_solution(code) {add(format!("solution.{ending}"),
                 code,
                 Expectation::Passes,
                 self.solution_files(code, language),
-            );
+);}
             let fails = Expectation::Fails { stage: 0, told: String::new() };
             add(format!("starter.{ending}"), code, fails, self.starter_files(code, language));
         }

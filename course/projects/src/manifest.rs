@@ -8,7 +8,7 @@ use tester::language::Translated;
 
 use crate::{Project, Stage, project::Needs, stage::StageFn};
 
-const PROGRAMS: [&str; 4] = ["starter.py", "starter.ts", "solution.py", "solution.ts"];
+const PROGRAMS: [&str; 5] = ["starter.py", "starter.ts", "starter.go", "solution.py", "solution.ts"];
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
@@ -25,6 +25,8 @@ struct Manifest {
     python_files: Vec<String>,
     #[serde(default)]
     typescript_files: Vec<String>,
+    /// By default, a folder in Go gets the programs among the files for Python.
+    go_files: Option<Vec<String>>,
     #[serde(default)]
     python_packages: Vec<String>,
     #[serde(default)]
@@ -87,9 +89,11 @@ pub(crate) fn read(
         files.insert(listed.clone(), text);
     }
     let needs = |own, packages| Needs { files: [manifest.files.clone(), own].concat(), packages };
+    let scripts = manifest.python_files.iter().filter(|name| name.rsplit('.').next() == Some("py"));
+    let go = needs(manifest.go_files.unwrap_or_else(|| scripts.cloned().collect()), Vec::new());
     let python = needs(manifest.python_files, manifest.python_packages);
     let typescript = needs(manifest.typescript_files, manifest.typescript_packages);
-    let listed = python.files.iter().chain(&typescript.files).map(String::as_str);
+    let listed = python.files.iter().chain(&typescript.files).chain(&go.files).map(String::as_str);
     if let Some(file) = listed.chain(PROGRAMS).find(|file| !files.contains_key(*file)) {
         return Err(format!("{name}/{file} is missing."));
     }
@@ -110,6 +114,7 @@ pub(crate) fn read(
         comments: read_comments(name, &files)?,
         python,
         typescript,
+        go,
         files,
     })
 }

@@ -28,6 +28,7 @@ pub struct Project {
     pub comments: Comments,
     pub(crate) python: Needs,
     pub(crate) typescript: Needs,
+pub(crate) go: Needs,
     pub(crate) files: BTreeMap<String, String>,
 }
 
@@ -76,9 +77,18 @@ impl Project {
         self.files_around("starter", code, language)
     }
 
-    /// The same for the finished project, with its Dockerfile and Compose file.
+    /// True if it has a solution in this language. The one in Go is optional.
+    #[must_use]
+    pub fn has_solution(&self, code: CodeLanguage) -> bool {
+        self.file(&format!("solution.{}", code.extension())).is_some()
+    }
+
+    /// The files of the finished project, with its Dockerfile and Compose file; none if it has no such solution.
     #[must_use]
     pub fn solution_files(&self, code: CodeLanguage, language: Language) -> Vec<(String, String)> {
+        if !self.has_solution(code) {
+return Vec::new();
+}
         let mut files = self.files_around("solution", code, language);
         for name in ["Dockerfile", "compose.yaml"] {
             let own = self.translated_file(&format!("{}.{name}", code.tag()), language);
@@ -92,6 +102,7 @@ impl Project {
         match code {
             CodeLanguage::Python => &self.python,
             CodeLanguage::TypeScript => &self.typescript,
+CodeLanguage::Go => &self.go,
         }
     }
 

@@ -13,7 +13,7 @@ use tester::language::CodeLanguage;
 /// A program that can be started as a node, in any language.
 #[derive(Clone, Debug)]
 pub struct Server {
-    program: Program,
+    pub(crate) program: Program,
     pub(crate) folder: PathBuf,
     /// Keeps the folder of a program that was given as texts.
     _scratch: Option<Arc<ScratchFolder>>,
@@ -41,7 +41,7 @@ impl Server {
         let python = local.map(|path| folder.join(path)).filter(|path| path.is_file());
         let words =
             python.map(OsString::from).into_iter().chain(command.iter().enumerate().map(locate));
-        Ok(Self::of(&Program::new(words.collect())?, &folder))
+        Ok(Self::of(&Program::native(&words.collect::<Vec<_>>())?, &folder))
     }
 
     /// A program that has been found already.
@@ -66,11 +66,11 @@ impl Server {
         }
         let main = files.first().map(|(name, _)| folder.join(name).into());
         let program =
-            Program::new(interpreter.map(OsString::from).into_iter().chain(main).collect())?;
+            Program::native(&Vec::from_iter(interpreter.map(OsString::from).into_iter().chain(main)))?;
         Ok(Self { program, folder, _scratch: Some(Arc::new(scratch)) })
     }
 
-    /// Its language, if Python or Node runs it.
+    /// Its language, if it is one of the course.
     pub(crate) fn code(&self) -> Option<CodeLanguage> {
         self.program.toolchain().map(|toolchain| toolchain.language)
     }

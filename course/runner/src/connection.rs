@@ -133,6 +133,7 @@ impl Connection {
         program: &Program,
         mut command: Command,
     ) -> Result<Self, Misbehaviour> {
+        program.require_compiled(node)?;
         // Many images set this variable. It would hide a missing flush, which then shows on another machine.
         command.env_remove("PYTHONUNBUFFERED");
         let started = pipes::attach(&mut command)

@@ -37,6 +37,7 @@ const REMOVED: &[&str] = &[
     "NODE_V8_COVERAGE",
     // These change the tracebacks that the lab reads.
     "FORCE_COLOR",
+    "GOTRACEBACK",
     "PYTHON_COLORS",
     "PYTHONNODEBUGRANGES",
     // These connect Node to the program that has started the lab.

@@ -16,7 +16,7 @@ use crate::{
 /// Says which version of an interpreter was found, and how to get one that runs the labs.
 #[must_use]
 pub fn installation_advice(toolchain: &Toolchain, language: Language) -> String {
-    let Installation { site, windows_command, managers, variables } = toolchain.installation;
+    let Installation { site, windows_command, managers, variables, version_argument } = toolchain.installation;
     let command = if cfg!(windows) { windows_command } else { toolchain.command };
     let ((major, minor), needed) = (toolchain.version_min, toolchain.requirement());
     let (manager, install) = match env::consts::OS {
@@ -24,7 +24,7 @@ pub fn installation_advice(toolchain: &Toolchain, language: Language) -> String 
         "macos" => managers[1],
         _ => managers[2],
     };
-    let found = find_on_path(Path::new(command)).and_then(|path| Some((version_of(&path)?, path)));
+    let found = find_on_path(Path::new(command)).and_then(|path| Some((version_of(toolchain, &path)?, path)));
     let problem = match found.as_ref().map(|(version, path)| (version, path.display())) {
         Some((version, path)) if numbers(version) >= vec![major, minor] => {
             return translate!(
@@ -49,24 +49,26 @@ pub fn installation_advice(toolchain: &Toolchain, language: Language) -> String 
     translate!(
         language,
         "{problem} Install {needed} or later from {site}, or with {manager}: `{install}`. Then open a new terminal, \
-         and check with `{command} --version`.",
+         and check with `{command} {version_argument}`.",
         "{problem} Installez {needed} ou une version plus récente depuis {site}, ou avec {manager} : `{install}`. \
-         Ouvrez ensuite un nouveau terminal, et vérifiez avec `{command} --version`."
+         Ouvrez ensuite un nouveau terminal, et vérifiez avec `{command} {version_argument}`."
     )
 }
 
 /// The numbers in a version such as "22.6.0".
-fn numbers(text: &str) -> Vec<u32> {
-    text.split('.').filter_map(|word| word.parse().ok()).collect()
+pub(crate) fn numbers(text: &str) -> Vec<u32> {
+    text.split(|letter: char| !letter.is_ascii_digit()).filter_map(|word| word.parse().ok()).collect()
 }
 
-/// "20.11.1" from "v20.11.1", and "3.8.2" from "Python 3.8.2".
-fn version_of(executable: &Path) -> Option<String> {
+/// "20.11.1" from "v20.11.1", "3.8.2" from "Python 3.8.2", and "1.22.0" from "go version go1.22.0".
+pub(crate) fn version_of(toolchain: &Toolchain, executable: &Path) -> Option<String> {
     let mut command = Command::new(executable);
-    let output =
-        command.arg("--version").env_remove("NODE_OPTIONS").stdin(Stdio::null()).output().ok()?;
+    // Otherwise Go would download the version that a `go.mod` in the current folder asks for.
+    command.arg(toolchain.installation.version_argument).env("GOTOOLCHAIN", "local");
+    let output = command.env_remove("NODE_OPTIONS").stdin(Stdio::null()).output().ok()?;
     let text = String::from_utf8_lossy(&output.stdout);
     text.split([' ', 'v', '\r', '\n'])
+        .map(|word| word.trim_start_matches("go"))
         .find(|word| word.starts_with(|first: char| first.is_ascii_digit()))
         .map(str::to_owned)
 }

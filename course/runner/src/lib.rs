@@ -11,6 +11,7 @@
 mod connection;
 mod environment;
 mod fair_clock;
+pub mod go;
 mod installation;
 mod interpreter;
 mod limits;

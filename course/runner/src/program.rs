@@ -10,9 +10,11 @@ use std::{
     sync::Arc,
 };
 
-use tester::turn::Clock;
+use tester::{traceback::Traceback, turn::{Clock, Misbehaviour}};
 
 use crate::{
+    go::{self, Build, Target},
+    traceback,
     interpreter::{Interpreter, START_VARIABLE, start_line},
     limits::Limits,
     os::executables::{candidates, is_executable},
@@ -33,8 +35,9 @@ pub struct Program {
     executable: PathBuf,
     arguments: Vec<OsString>,
     interpreter: Option<Interpreter>,
-    /// The file that the interpreter runs.
+    /// The file that the interpreter runs, or that was compiled.
     script: Option<PathBuf>,
+    build: Option<Arc<Build>>,
     /// True if the interpreter is a Node that runs a WebAssembly module.
     is_module: bool,
     takes_turns: bool,
@@ -43,10 +46,23 @@ pub struct Program {
 
 impl Program {
     /// Finds the file that a command names, and its interpreter: by the command, the line `#!`, or the extension.
+    /// A file in Go is compiled to WebAssembly. If it has errors, the result is a program that fails to start.
     ///
     /// # Errors
     /// A sentence that says what is missing.
     pub fn new(command: Vec<OsString>) -> Result<Self, String> {
+        Self::find(&command, Target::Wasi)
+    }
+
+    /// The same for a server, which needs no virtual time. A file in Go is compiled for this machine.
+    ///
+    /// # Errors
+    /// A sentence that says what is missing.
+    pub fn native(command: &[OsString]) -> Result<Self, String> {
+        Self::find(command, Target::Native)
+    }
+
+    fn find(command: &[OsString], target: Target) -> Result<Self, String> {
         let name = command.join(OsStr::new(" ")).to_string_lossy().into_owned();
         let (first, arguments) =
             command.split_first().ok_or("The command of the program is empty.")?;
@@ -55,18 +71,27 @@ impl Program {
             format!("The lab cannot create its folder in {}: {error}.", env::temp_dir().display())
         })?;
         let head = read_head(&file);
-        let is_module = wasi::is_module(&file, &head)?;
+        // With such a first line, a file in Go is a script that starts itself.
+        let is_script = ["#!", "//usr/", "///usr/"].iter().any(|it| head.starts_with(it.as_bytes()));
+        let build = (go::is_source(&file) && !is_script).then(|| Build::run(&file, target));
+        let build = build.transpose()?.map(Arc::new);
+        let (runnable, is_module) = match &build {
+            Some(build) => (build.output.clone(), target == Target::Wasi),
+            None => (file.clone(), wasi::is_module(&file, &head)?),
+        };
         let interpreter = if is_module {
             let node = find_on_path(Path::new("node")).ok_or_else(|| wasi::missing_node(&file))?;
             Some((node, vec![workspace.shims().join(wasi::RUNNER).into()]))
+        } else if build.is_some() {
+            None
         } else {
             interpreter_of(&file, &head)?
         };
         let (executable, mut all) = match interpreter {
             Some((interpreter, options)) => {
-                (interpreter, [options, vec![file.clone().into()]].concat())
+                (interpreter, [options, vec![runnable.into()]].concat())
             }
-            None => (file.clone(), Vec::new()),
+            None => (runnable, Vec::new()),
         };
         all.extend_from_slice(arguments);
         let limits = Limits::default();
@@ -78,6 +103,7 @@ impl Program {
             arguments: all,
             interpreter: None,
             script: None,
+            build: None,
             is_module,
             takes_turns: false,
             workspace,
@@ -94,7 +120,35 @@ impl Program {
                 return Err(wasi::missing_node(&file));
             }
         }
+        if build.is_some() {
+            (program.script, program.build) = (Some(file), build);
+        }
         Ok(program)
+    }
+
+    /// The compiler's errors, if it has rejected the program.
+    fn compiler_errors(&self) -> Option<Box<Traceback>> {
+        traceback::of_compiler(self, self.build.as_ref()?.errors.as_ref()?)
+    }
+
+    /// Fails like a node with a syntax error, if the compiler has rejected the program.
+    pub(crate) fn require_compiled(&self, node: usize) -> Result<(), Misbehaviour> {
+        let traceback @ Some(_) = self.compiler_errors() else { return Ok(()) };
+        let sentence = self.explains_in.choose(go::DOES_NOT_COMPILE).to_owned();
+        Err(Misbehaviour { node, kind: "exit", sentence, last_input: None, log_end: Vec::new(), traceback })
+    }
+
+    /// The same errors as paragraphs for a learner.
+    #[must_use]
+    pub fn explain_compiler_errors(&self, language: tester::language::Language) -> Option<String> {
+        let errors = self.compiler_errors()?.explain(None, language);
+        Some(format!("{}\n\n{errors}", language.choose(go::DOES_NOT_COMPILE)))
+    }
+
+    /// True if a debugger can step through a replay of it.
+    #[must_use]
+    pub fn can_be_replayed(&self) -> bool {
+        self.script.is_some() && self.build.is_none() && self.obstacle().is_none()
     }
 
     /// Writes files with these names into a temporary folder. The first one is the program. A name may have folders.
@@ -121,10 +175,10 @@ impl Program {
         self
     }
 
-    /// The major and minor version of its interpreter, if that is Python or Node.
+    /// The major and minor version of its interpreter, if that is Python or Node, or of the Go that has compiled it.
     #[must_use]
     pub fn interpreter_version(&self) -> Option<(u32, u32)> {
-        self.interpreter.as_ref().map(|interpreter| interpreter.version)
+        self.build.as_ref().map(|it| it.version).or_else(|| Some(self.interpreter.as_ref()?.version))
     }
 
     fn inspect_interpreter(&mut self, toolchain: &'static Toolchain) -> Result<(), String> {
@@ -169,10 +223,10 @@ impl Program {
         }
     }
 
-    /// The toolchain of its interpreter.
+    /// The toolchain of its compiler or its interpreter.
     #[must_use]
     pub fn toolchain(&self) -> Option<&'static Toolchain> {
-        self.interpreter.as_ref().map(|interpreter| interpreter.toolchain)
+        self.build.as_ref().map(|_| go::TOOLCHAIN).or_else(|| Some(self.interpreter.as_ref()?.toolchain))
     }
 
     pub(crate) const fn workspace(&self) -> &Arc<Workspace> {
@@ -290,11 +344,11 @@ fn interpreter_of(file: &Path, head: &[u8]) -> Result<Option<(PathBuf, Vec<OsStr
             words.drain(..skipped);
         }
     }
-    if let Some(toolchain) = Toolchain::of_file(file).filter(|_| words.is_empty()) {
+    if let Some(toolchain) = Toolchain::of_file(file).filter(|_| words.is_empty() && extension(file) != "go") {
         words.push(toolchain.command);
     } else if words.is_empty() {
         words.push(match extension(file) {
-            "go" | "rs" if is_text && !is_executable(file) => {
+            "rs" if is_text && !is_executable(file) => {
                 let (file, how) = (file.display(), wasi::HOW_TO_BUILD);
                 return Err(format!(
                     "{file} is not executable. Compile it, for virtual time with {how}."

@@ -17,7 +17,7 @@ use std::{
 
 use serde_json::{Value, json};
 use tester::{
-    language::Language,
+    language::{CodeLanguage, Language},
     message::Message,
     recording::{Recording, Turn},
     translate,
@@ -57,7 +57,10 @@ impl Replay {
     /// A sentence that says why the program cannot be replayed.
     pub fn new(program: &Program) -> Result<Self, String> {
         let language = program.explains_in;
-        let script = program.script().filter(|_| program.obstacle().is_none());
+        if let Some(go) = program.toolchain().filter(|it| it.language == CodeLanguage::Go) {
+            return Err(language.choose(go.debugger_advice).to_owned());
+        }
+        let script = program.script().filter(|_| program.can_be_replayed());
         let Some((script, toolchain)) = script.zip(program.toolchain()) else {
             return Err(translate!(
                 language,

@@ -32,7 +32,7 @@ pub(crate) fn is_module(file: &Path, head: &[u8]) -> Result<bool, String> {
 /// The error for a module that finds no suitable Node.
 pub(crate) fn missing_node(file: &Path) -> String {
     format!(
-        "{} is WebAssembly, which the lab runs with Node.js {} or later. Install that from https://nodejs.org.",
+        "{} runs as WebAssembly, for which the lab needs Node.js {} or later. Install that from https://nodejs.org.",
         file.display(),
         NODE_VERSION_MIN.0
     )

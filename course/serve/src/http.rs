@@ -254,7 +254,7 @@ fn unknown_outcome(router: &Router) -> ApiError {
 
 /// The response for an error reply, by Maelstrom's code.
 fn error_of(reply: &Value, language: Language) -> ApiError {
-    let (status, code, meaning) = match reply["code"].as_i64() {
+    let (status, code, meaning) = match tester::message::code::of(reply) {
         Some(0) => (
             StatusCode::GATEWAY_TIMEOUT,
             "unknown",
@@ -316,6 +316,6 @@ fn error_of(reply: &Value, language: Language) -> ApiError {
         None => format!("{meaning}."),
     };
     let error = ApiError::new(status, code, message)
-        .with(|body| body.program_code = Some(reply["code"].as_i64().into()));
+        .with(|body| body.program_code = Some(tester::message::code::of(reply).into()));
     if status == StatusCode::SERVICE_UNAVAILABLE { error.retry_after(1) } else { error }
 }

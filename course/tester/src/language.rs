@@ -86,11 +86,15 @@ pub enum CodeLanguage {
     Python,
     /// TypeScript.
     TypeScript,
+    /// Go, which runs only in a terminal.
+    Go,
 }
 
 impl CodeLanguage {
     /// All of them.
-    pub const ALL: [Self; 2] = [Self::Python, Self::TypeScript];
+    pub const ALL: [Self; 3] = [Self::Python, Self::TypeScript, Self::Go];
+    /// Those in which the book shows and runs its programs.
+    pub const IN_BOOK: [Self; 2] = [Self::Python, Self::TypeScript];
 
     /// Its name for people.
     #[must_use]
@@ -98,6 +102,7 @@ impl CodeLanguage {
         match self {
             Self::Python => "Python",
             Self::TypeScript => "TypeScript",
+Self::Go => "Go",
         }
     }
 
@@ -113,6 +118,7 @@ impl CodeLanguage {
         match self {
             Self::Python => "py",
             Self::TypeScript => "ts",
+Self::Go => "go",
         }
     }
 
@@ -125,6 +131,10 @@ impl CodeLanguage {
                 ("node.ts", include_str!("../../library/node.ts")),
                 ("package.json", "{ \"type\": \"module\" }\n"),
             ],
+            #[cfg(target_family = "wasm")]
+            Self::Go => &[("node.go", "")],
+            #[cfg(not(target_family = "wasm"))]
+            Self::Go => &[("node.go", include_str!("../../library/node.go")), ("go.mod", "module lab\n\ngo 1.22\n")],
         }
     }
 
@@ -133,7 +143,7 @@ impl CodeLanguage {
     pub const fn comment(self) -> &'static str {
         match self {
             Self::Python => "#",
-            Self::TypeScript => "//",
+            Self::TypeScript | Self::Go => "//",
         }
     }
 }

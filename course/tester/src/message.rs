@@ -28,6 +28,13 @@ pub mod code {
     /// The key has another value than the request expects.
     pub const PRECONDITION_FAILED: i64 = 22;
 
+    /// The code, if this body is an error. Maelstrom's library for Go omits the code 0.
+    #[must_use]
+    pub fn of(body: &serde_json::Value) -> Option<i64> {
+        let code = body.get("code").map_or(Some(TIMEOUT), serde_json::Value::as_i64);
+        code.filter(|_| body["type"] == "error")
+    }
+
     /// True if an error with this code says that the request has not taken effect, and never will.
     #[must_use]
     pub const fn is_definite(code: i64) -> bool {
@@ -169,9 +176,9 @@ impl LineError {
         } else if *self == Self::NotJson {
             [
                 "Standard output is for messages only. Log with `node.log(...)`, `print(..., file=sys.stderr)` or \
-                 `console.error(...)`.",
+                 `console.error(...)`, or in Go with `log.Println(...)`.",
                 "La sortie standard est réservée aux messages. Pour vos logs, utilisez `node.log(...)`, \
-                 `print(..., file=sys.stderr)` ou `console.error(...)`.",
+                 `print(..., file=sys.stderr)` ou `console.error(...)`, ou en Go `log.Println(...)`.",
             ]
         } else if *self != Self::NotAnObject {
             [

@@ -56,7 +56,8 @@ impl Traceback {
     }
 
     /// The error, the frames, advice, the input and the log, as paragraphs.
-    pub(crate) fn explain(&self, last_input: Option<&str>, language: Language) -> String {
+    #[must_use]
+    pub fn explain(&self, last_input: Option<&str>, language: Language) -> String {
         let quote = |lines: &[String]| {
             lines.iter().map(|line| quote_line(line)).collect::<Vec<_>>().join("\n")
         };

@@ -93,8 +93,8 @@ pub(in crate::lab) fn run(options: &CheckOptions) -> CommandResult {
     if folder.holds_submissions() && shows_more {
         return Err(command_error(translate!(
             language,
-            "This is no lab's folder: it has no main.py, main.ts or main.js. --watch, --play and --verbose need one.",
-            "Ce n'est pas le dossier d'un TP : il n'a ni main.py, ni main.ts, ni main.js. --watch, --play et \
+            "This is no lab's folder: it has no main.py, main.ts or main.go. --watch, --play and --verbose need one.",
+            "Ce n'est pas le dossier d'un TP : il n'a ni main.py, ni main.ts, ni main.go. --watch, --play et \
              --verbose en exigent un."
         )));
     }

@@ -21,7 +21,7 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Check what this machine has for the labs, the projects and Docker Compose, and say how to install the rest.
 ///
-/// The exit code is 1 if the labs run in neither Python nor TypeScript. Nothing is installed or changed.
+/// The exit code is 1 if the labs run in none of Python, TypeScript and Go. Nothing is installed or changed.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -52,7 +52,7 @@ pub(in crate::lab) fn run(options: &DoctorOptions) -> CommandResult {
         );
     } else {
         let titles = [
-            ["For the labs, one of these is enough:", "Pour les TP, l'un des deux suffit :"],
+            ["For the labs, one of these is enough:", "Pour les TP, un seul suffit :"],
             ["\nTo deploy a lab with Compose:", "\nPour déployer un TP avec Compose :"],
             [
                 "\nFor the project of the chat, the package of your language:",

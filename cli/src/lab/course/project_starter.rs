@@ -34,10 +34,10 @@ impl NewProject<'_> {
         let start = start.or_else(|| self.command.map(ProjectStart::Command)).ok_or_else(|| {
             translate!(
                 language,
-                "Choose --python or --typescript. For another language, name the command that starts your server, as \
-                 in --command \"go run .\".",
-                "Choisissez --python ou --typescript. Pour un autre langage, donnez la commande qui lance votre \
-                 serveur, comme --command \"go run .\"."
+                "Choose --python, --typescript or --go. For another language, name the command that starts your \
+                 server, as in --command \"cargo run\".",
+                "Choisissez --python, --typescript ou --go. Pour un autre langage, donnez la commande qui lance \
+                 votre serveur, comme --command \"cargo run\"."
             )
         })?;
         let file = folder.create_project(project, start, Reader { language, adapt })?;
@@ -109,7 +109,9 @@ fn say_what_to_install(project: &Project, code_language: CodeLanguage, language:
     for package in project.packages(code_language) {
         say(&format!("\n{}", checking::package_advice(package, code_language, language)));
     }
-    if let Err(problem) = Sources::new(code_language, String::new()).load(language) {
+    // Unlike a lab, a project in Go needs no Node.js.
+    let has_go = code_language == CodeLanguage::Go && runner::go::compiler().is_some();
+    if !has_go && let Err(problem) = Sources::new(code_language, String::new()).load(language) {
         eprintln!();
         warn(&problem.message);
     }
@@ -122,6 +124,9 @@ pub(super) fn solution(
     folder: Option<&Path>,
     language: Language,
 ) -> CourseResult<()> {
+    if !project.has_solution(code_language) {
+        return Err(folder::no_solution(code_language, CodeLanguage::Python, language).into());
+    }
     let Some(folder) = folder.map(LearnerFolder::new) else {
         let name = project.own_file(code_language);
         let files = project.solution_files(code_language, language);

@@ -62,11 +62,12 @@ impl FromArgMatches for CodeLanguageOption {
 Examples:
   archipel lab new echo --python
   archipel lab new raft-vote --typescript --dir my-raft
+  archipel lab new pay-once --go
   archipel lab new durable-queue --from work-queue
 
 Begin a project, also in another language:
   archipel lab new queue-server --python
-  archipel lab new store-server --command \"go run .\"
+  archipel lab new store-server --command \"cargo run\"
 
 Begin a teacher's lab:
   archipel lab new ./extra-lab --python")]
@@ -141,10 +142,10 @@ pub(in crate::lab) fn new(options: &NewOptions) -> CommandResult {
             new.run().map(|()| Exit::Success).map_err(command_error)
         }
         None if options.command.is_some() => refuse([
-            "--command is for the projects, which `archipel lab list` names. For a lab, choose --python or \
-             --typescript.",
+            "--command is for the projects, which `archipel lab list` names. For a lab, choose --python, \
+             --typescript or --go.",
             "--command est réservé aux projets, dont `archipel lab list` donne les noms. Pour un TP, choisissez \
-             --python ou --typescript.",
+             --python, --typescript ou --go.",
         ]),
         None => options.run(language).map_err(command_error),
     }
@@ -172,6 +173,14 @@ impl NewOptions {
             return Err(language.choose(text).to_owned().into());
         }
         let code_language = self.code_language(named.as_ref(), language)?;
+        if self.short && !lab.has_short_starter_in(code_language) {
+            let name = code_language.name();
+            return Err(translate!(
+                language,
+                "This lab has no short starter in {name}. Leave out --short.",
+                "Ce TP n'a pas de code de départ court en {name}. Retirez --short."
+            ).into());
+        }
         let [usual, other] = folder_names(lab, code_language).map(PathBuf::from);
         let default = if definition::defines(&usual, lab) { other } else { usual };
         let path = self.dir.as_ref().unwrap_or(&default);
@@ -214,13 +223,13 @@ impl NewOptions {
         earlier: Option<&Earlier>,
         language: Language,
     ) -> Result<CodeLanguage, String> {
-        let flags = CodeLanguage::ALL.map(|it| format!("--{}", it.tag()));
-        let flags = flags.join(language.choose([" or ", " ou "]));
+        let [first @ .., last] = CodeLanguage::ALL.map(|it| format!("--{}", it.tag()));
+        let flags = [first.join(", "), last].join(language.choose([" or ", " ou "]));
         match (self.code_language.0, earlier.map(|earlier| earlier.code_language)) {
             (Some(chosen), Some(own)) if chosen != own => Err(translate!(
                 language,
-                "The program of --from is in the other language. Leave out {flags}.",
-                "Le programme de --from est dans l'autre langage. Retirez {flags}."
+                "The program of --from is in another language. Leave out {flags}.",
+                "Le programme de --from est dans un autre langage. Retirez {flags}."
             )),
             (Some(code_language), _) | (_, Some(code_language)) => Ok(code_language),
             (None, None) => Err(translate!(language, "Choose {flags}.", "Choisissez {flags}.")),

@@ -27,7 +27,7 @@ pub(super) fn check_command(arguments: &[String]) -> String {
 }
 
 /// The counts, and the story of the first failure with the commands that help. `command` repeats the check.
-pub(super) fn conclusion(grade: &Grade, command: &str) -> String {
+pub(super) fn conclusion(grade: &Grade, command: &str, has_debugger: bool) -> String {
     let (lab, language, counts) = (grade.plan.lab, grade.plan.language, grade.counts());
     let Some(failure) = grade.first_failure() else {
         let notes =
@@ -40,6 +40,7 @@ pub(super) fn conclusion(grade: &Grade, command: &str) -> String {
     let page = lab.page_about(failure.rule, language).how_to_read();
     // The debugger replays only the learner's own cluster, in virtual time.
     let debug = match command.replacen("check", "debug", 1) {
+        _ if !has_debugger => String::new(),
         debug if debug.contains(" --node ") || debug.contains(" --real-time") => String::new(),
         debug => translate!(
             language,
@@ -65,15 +66,16 @@ pub(super) fn conclusion(grade: &Grade, command: &str) -> String {
 /// What to do after a lab is solved.
 pub(super) fn next_steps(grade: &Grade, folder: &LearnerFolder) -> String {
     let (lab, name, language) = (grade.plan.lab, &grade.plan.lab.name, grade.plan.language);
-    let flag = format!("--{}", folder.code_language().unwrap_or(CodeLanguage::ALL[0]).tag());
+    let code_language = folder.code_language().unwrap_or(CodeLanguage::ALL[0]);
+    let (flag, ours) = (format!("--{}", code_language.tag()), lab.outlined_from(code_language).unwrap_or(code_language));
     let notice = [
         "In real time, the check has no generated scenes, so it finds fewer mistakes.\n",
         "En temps réel, la vérification n'a pas de scènes générées : elle trouve moins d'erreurs.\n",
     ];
     let notice = if grade.plan.is_real_time { language.choose(notice) } else { "" };
     let page = match lab.page(language) {
-        page @ Page::Book(_) => page.how_to_read(),
-        Page::File(_) => format!("archipel lab solution {} {flag}", quote(&lab.argument)),
+        page @ Page::Book(_) if CodeLanguage::IN_BOOK.contains(&ours) => page.how_to_read(),
+        _ => format!("archipel lab solution {} --{}", quote(&lab.argument), ours.tag()),
     };
     let solved = translate!(
         language,

@@ -170,7 +170,7 @@ impl Watch {
             ["lab", "debug", "--lang", self.language.tag()].map(str::to_owned).to_vec();
         arguments.extend(self.options.arguments());
         arguments.extend(place_options(grade, grade.first_failure()?.place));
-        (!check.plan.is_real_time && !arguments.iter().any(|word| word == "--node"))
+        (check.own.can_be_replayed() && !check.plan.is_real_time && !arguments.iter().any(|word| word == "--node"))
             .then_some(arguments)
     }
 

@@ -33,7 +33,7 @@ fn names(text: &str) -> impl Iterator<Item = &str> {
 
 /// Names such as `save_vote`, which the solutions in TypeScript spell differently.
 fn names_in_python() -> BTreeSet<String> {
-    let [python, typescript] = CodeLanguage::ALL.map(|it| {
+    let [python, typescript] = CodeLanguage::IN_BOOK.map(|it| {
         labs()
             .filter_map(|lab| lab.code(it, Version::Solution, Language::English))
             .collect::<String>()
@@ -55,7 +55,7 @@ fn no_page_assumes_the_other_programming_language() {
         for page in Contents::of(language).pages() {
             let name = format!("{}/{}", language.tag(), page.path);
             let page = file(&name).expect("the page exists");
-            let [python, typescript] = CodeLanguage::ALL.map(|it| text_for(page, language, it));
+            let [python, typescript] = CodeLanguage::IN_BOOK.map(|it| text_for(page, language, it));
             let code = typescript.split('`').skip(1).step_by(2).flat_map(names);
             let mut wrong: BTreeSet<&str> = code.filter(|it| in_python.contains(*it)).collect();
             for (text, signs) in [&typescript, &python].into_iter().zip(SIGNS) {
@@ -72,7 +72,7 @@ fn marks_choose_words_and_blocks_and_leave_other_braces() {
     let page = "`a.{{py|ts}}` {{python}}b{{typescript}}c{{end}} {{.Id}} | {{#d}}\n\n\
                 {{typescript}}\n\n```\ne\n\n{{f|g}}\n```\n\n{{end}}\n\nh\n";
     assert_eq!(
-        CodeLanguage::ALL.map(|it| choose(page, it)),
+        CodeLanguage::IN_BOOK.map(|it| choose(page, it)),
         [
             "`a.py` b {{.Id}} | {{#d}}\n\nh\n",
             "`a.ts` c {{.Id}} | {{#d}}\n\n```\ne\n\ng\n```\n\nh\n"

@@ -100,7 +100,7 @@ fn a_solved_short_starter_is_the_program_that_its_part_deploys() {
         ("room", "room"),
         ("raft-log", "raft-clients"),
     ] {
-        for code_language in CodeLanguage::ALL {
+        for code_language in CodeLanguage::IN_BOOK {
             let code = |name, version| {
                 let code = Lab::named(name)
                     .and_then(|lab| lab.code(code_language, version, Language::English));

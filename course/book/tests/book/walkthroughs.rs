@@ -28,7 +28,7 @@ fn a_walkthrough_shows_a_state_and_only_lines_of_the_readers_starter() {
         for language in Language::ALL {
             let page = expand(&insert, language, "../").unwrap_or_else(|error| panic!("{error}"));
             assert!(page.contains("class=\"state\"") && !page.contains("{{"), "{page}");
-            for code_language in CodeLanguage::ALL {
+            for code_language in CodeLanguage::IN_BOOK {
                 let starter = lab.code(code_language, version, language).expect("it has a starter");
                 let fence = format!("```{}\n", code_language.name().to_lowercase());
                 assert!(page.contains(&fence), "{insert}");

@@ -24,7 +24,7 @@ fn filled_lines(text: &str) -> Vec<&str> {
 /// Each lab that continues another one, after that one, in both programming languages.
 fn pairs() -> impl Iterator<Item = (&'static Lab, &'static Lab, CodeLanguage)> {
     let pairs = labs().filter_map(|lab| Some((Lab::named(lab.continues.first()?)?, lab)));
-    pairs.flat_map(|(earlier, lab)| CodeLanguage::ALL.map(|language| (earlier, lab, language)))
+    pairs.flat_map(|(earlier, lab)| lab.code_languages().map(move |language| (earlier, lab, language)))
 }
 
 #[test]
@@ -118,7 +118,7 @@ fn the_language_of_the_comments_does_not_change_where_a_task_goes() {
 #[test]
 fn a_solved_short_starter_becomes_the_next_short_starter() {
     let [vote, log] = ["raft-vote", "raft-log"].map(|name| Lab::named(name).unwrap());
-    for (code_language, language) in CodeLanguage::ALL.into_iter().zip(Language::ALL) {
+    for (code_language, language) in CodeLanguage::IN_BOOK.into_iter().zip(Language::ALL) {
         let own = vote.program(code_language, Version::ShortSolution, language).unwrap();
         let carried = log.carry_over(vote, &own, (code_language, Version::ShortStarter), language);
         let expected = log.program(code_language, Version::ShortStarter, language);

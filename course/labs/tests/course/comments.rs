@@ -11,7 +11,7 @@ const COLUMNS_MAX: usize = 120;
 fn programs(lab: &Lab) -> impl Iterator<Item = (CodeLanguage, Version)> {
     let short = lab.has_short_starter().then_some(Version::ShortStarter);
     let versions = [Version::Starter, Version::Solution].into_iter().chain(short);
-    versions.flat_map(|version| CodeLanguage::ALL.map(|code_language| (code_language, version)))
+    versions.flat_map(|version| lab.code_languages().map(move |it| (it, version)))
 }
 
 #[test]
@@ -52,7 +52,7 @@ fn each_comment_is_translated_and_each_translation_is_used() {
 #[test]
 fn an_unchanged_starter_is_recognized_with_comments_in_either_language() {
     let lab = Lab::named("raft-vote").unwrap();
-    for code_language in CodeLanguage::ALL {
+    for code_language in CodeLanguage::IN_BOOK {
         for starter in [Version::Starter, Version::ShortStarter] {
             let texts = lab.starter_texts(code_language, starter);
             assert!(texts[1].contains("Compte une voix."));

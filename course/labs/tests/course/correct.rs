@@ -13,7 +13,7 @@ const RELEASE: &str = "aec5d000";
 
 pub(crate) fn assert_other_programs_pass(name: &str) {
     let lab = Lab::named(name).unwrap();
-    for code_language in CodeLanguage::ALL.into_iter().filter(|_| lab.has_short_starter()) {
+    for code_language in CodeLanguage::IN_BOOK.into_iter().filter(|_| lab.has_short_starter()) {
         let text = lab.program(code_language, Version::ShortSolution, Language::English).unwrap();
         assert_passes(lab, code_language, &text, "the short solution");
     }
@@ -24,7 +24,7 @@ pub(crate) fn assert_other_programs_pass(name: &str) {
         let is_its = |language: &CodeLanguage| {
             path.extension().is_some_and(|extension| extension == language.extension())
         };
-        if let Some(code_language) = CodeLanguage::ALL.into_iter().find(is_its) {
+        if let Some(code_language) = CodeLanguage::IN_BOOK.into_iter().find(is_its) {
             let text = fs::read_to_string(&path).unwrap().replace("../../../library/", "./");
             assert_alternative_passes(lab, code_language, &text, &[], &path.display().to_string());
         }
@@ -54,7 +54,7 @@ pub(crate) fn assert_released_solutions_pass(name: &str) {
     if !crate::folders::RELEASED.split(' ').any(|address| address.ends_with(&format!("/{name}"))) {
         return;
     }
-    for code_language in CodeLanguage::ALL {
+    for code_language in CodeLanguage::IN_BOOK {
         let extension = code_language.extension();
         // A variant reads the marks, and leaves out what later labs add.
         let files = vec![

@@ -57,7 +57,7 @@ fn assert_only_the_solution_passes(name: &str, code_language: CodeLanguage) {
     // The quick level has these tests. The step `course` of the full level gives both solutions the whole check.
     let assert_solves = match code_language {
         CodeLanguage::Python => assert_passes,
-        CodeLanguage::TypeScript => assert_passes_a_sample,
+        CodeLanguage::TypeScript | CodeLanguage::Go => assert_passes_a_sample,
     };
     assert_solves(lab, code_language, &text(Version::Solution), "the solution");
     if let Some(expected) = &lab.starter_failure {
@@ -79,6 +79,7 @@ fn assert_only_the_solution_passes(name: &str, code_language: CodeLanguage) {
     let refuses_everything = match code_language {
         CodeLanguage::Python => "from node import Node\nNode().run()\n",
         CodeLanguage::TypeScript => "import { Node } from \"./node.ts\";\nnew Node().run();\n",
+CodeLanguage::Go => "package main\n\nfunc main() { NewNode().Run() }\n",
     };
     let grade =
         judge::grade_text(Plan::whole(lab, Language::English), code_language, refuses_everything);

@@ -31,7 +31,7 @@ fn each_lab_has_both_pages_both_solutions_hints_and_edits_that_fit() {
         for page in ["en.md", "fr.md"] {
             assert!(folder.files.iter().any(|(file, _)| file == page), "add {name}/{page}");
         }
-        assert!(lab.code_languages().eq(CodeLanguage::ALL), "{name} needs solution.py and .ts");
+        assert!(lab.book_languages().eq(CodeLanguage::IN_BOOK), "{name} needs solution.py and .ts");
         assert!(!lab.hints.is_empty(), "{name} needs [[hints]]");
         for hint in &lab.hints {
             assert_ne!(hint.english, hint.french, "each hint of {name} needs `en` and `fr`");

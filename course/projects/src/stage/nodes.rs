@@ -8,7 +8,7 @@ use std::{
 };
 
 use chaos::{Cluster, ClusterConfig, FaultKind, NodeConfig, node_name, sentences};
-use tester::language::CodeLanguage;
+use tester::language::{CodeLanguage, Language, Translated};
 
 use super::{Run, State, Step, broken};
 use crate::Server;
@@ -35,7 +35,7 @@ impl Node {
         Self::default()
     }
 
-    /// The program `STEM.py` or `STEM.ts` of the project's folder, in the learner's language if possible.
+    /// The program `STEM.py`, `.ts` or `.go` of the project's folder, in the learner's language if possible.
     pub fn supplied(stem: &str) -> Self {
         Self { supplied: Some(stem.to_owned()), ..Self::default() }
     }
@@ -145,8 +145,12 @@ impl Run<'_> {
             NodeConfig { command: server.words(), env, folder: server.folder.clone() }
         };
         let config = ClusterConfig::new(members.iter().enumerate().map(configure).collect());
+        let rejected = members.iter().enumerate().find_map(|(node, Member { server, .. })| {
+            let [english, french] = Language::ALL.map(|it| server.program.explain_compiler_errors(it));
+            Some((node, Translated { english: english?, french: french? }))
+        });
         *self.state() = State::new(members, self.folder.clone());
-        Ok(config)
+        rejected.map_or(Ok(config), |(node, errors)| Err(self.state().blame(node, errors)))
     }
 
     fn member(&self, node: &Node) -> Step<Member> {
@@ -160,17 +164,18 @@ impl Run<'_> {
 
     fn supplied(&self, stem: &str) -> Result<Server, String> {
         let learner = self.check.server;
+        let name_in = |code: CodeLanguage| format!("{stem}.{}", code.extension());
         let write = |code: CodeLanguage| {
-            let name = format!("{stem}.{}", code.extension());
+            let name = name_in(code);
             let text = self.project.file(&name).ok_or_else(|| format!("{name} is missing."))?;
             let mut files = vec![(name, text.to_owned())];
             files.extend(self.project.solution_files(code, self.check.language));
             let interpreter =
-                (learner.code() == Some(code)).then(|| PathBuf::from(&learner.words()[0]));
+                (learner.code() == Some(code) && code != CodeLanguage::Go).then(|| PathBuf::from(&learner.words()[0]));
             Server::from_files(&files, interpreter.as_deref())
         };
         let mut codes = CodeLanguage::ALL;
-        codes.sort_by_key(|code| learner.code() != Some(*code));
+        codes.sort_by_key(|code| (self.project.file(&name_in(*code)).is_none(), learner.code() != Some(*code)));
         write(codes[0]).or_else(|error| write(codes[1]).map_err(|_| error))
     }
 

@@ -24,6 +24,7 @@ fn interpreter(code: CodeLanguage) -> Option<PathBuf> {
     let named = |variable| env::var_os(variable).map(PathBuf::from);
     match code {
         CodeLanguage::Python => named("ARCHIPEL_PYTHON"),
+CodeLanguage::Go => None,
         CodeLanguage::TypeScript => {
             named("ARCHIPEL_NODE").or_else(|| Some(harness::foreign("node/bin/node")))
         }
@@ -78,7 +79,7 @@ fn assert_complete(name: &str) {
     );
     assert!(project.stages.iter().all(|stage| !stage.hints.is_empty()), "a stage has no hint");
     let built_in = Project::named(name).expect("the build has found it");
-    for code in CodeLanguage::ALL {
+    for code in CodeLanguage::ALL.into_iter().filter(|it| built_in.has_solution(*it)) {
         let files = built_in.solution_files(code, Language::French);
         for needed in ["Dockerfile", "compose.yaml"] {
             assert!(files.iter().any(|(name, _)| name == needed), "{code:?} has no {needed}");

@@ -1,8 +1,9 @@
 //! [`Toolchain`]: the one interface behind which the programming languages differ.
 //!
-//! Each language has a file here, and no other code asks which language a program has. To add one, give it a
-//! [`CodeLanguage`] and such a file; the compiler then names [`Toolchain::of`].
+//! Each language has a file here. To add one, give it a [`CodeLanguage`] and such a file; the compiler then names
+//! [`Toolchain::of`]. Go also has a build step and packages, which are in [`crate::go`].
 
+mod go;
 mod node;
 mod python;
 
@@ -66,6 +67,8 @@ pub(crate) struct Installation {
     pub(crate) managers: [(&'static str, &'static str); 3],
     /// How the names of its environment variables begin.
     pub(crate) variables: &'static str,
+    /// The argument with which it prints its version.
+    pub(crate) version_argument: &'static str,
 }
 
 /// How an interpreter is recognized and started, with and without its shim.
@@ -127,6 +130,7 @@ impl Toolchain {
         match language {
             CodeLanguage::Python => &python::TOOLCHAIN,
             CodeLanguage::TypeScript => &node::TOOLCHAIN,
+CodeLanguage::Go => &go::TOOLCHAIN,
         }
     }
 
@@ -161,6 +165,12 @@ impl Toolchain {
     #[must_use]
     pub fn runs_labs(&self, program: &Program) -> bool {
         self.runtime.runs_labs(program.interpreter_version())
+    }
+
+    /// True if the files of a program use the library, and do not have it. In Go, it may be in a file with any name.
+    pub fn needs_library(&self, mut texts: impl Iterator<Item = impl AsRef<str>> + Clone) -> bool {
+        texts.clone().any(|text| self.imports_library(text.as_ref()))
+            && !texts.any(|text| text.as_ref().contains("func NewNode("))
     }
 
     /// True if a text imports the library.

@@ -59,6 +59,7 @@ pub(super) static TOOLCHAIN: Toolchain = Toolchain {
             ("nvm (https://github.com/nvm-sh/nvm)", "nvm install 24"),
         ],
         variables: "NODE_",
+version_argument: "--version",
     },
     runtime: &Node,
 };
@@ -94,7 +95,7 @@ const PROBE: &str = "console.log([process.versions.node, process.execPath, 'read
 const REPLAY_ENTRY: &str = "shims/node/replay.cjs";
 
 #[derive(Debug)]
-struct Node;
+pub(super) struct Node;
 
 impl Runtime for Node {
     fn executables(&self) -> &'static [&'static str] {

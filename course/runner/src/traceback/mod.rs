@@ -2,6 +2,7 @@
 //!
 //! The text of the interpreters is parsed, so this also works in real time, where no shim is loaded.
 
+mod go;
 pub(crate) mod node;
 pub(crate) mod python;
 
@@ -71,18 +72,30 @@ impl RecentLog {
     pub fn traceback(&self, program: &Program, activity: Activity) -> Option<Box<Traceback>> {
         let earlier = self.lines.len().saturating_sub(self.turn_line_count);
         let lines: Vec<&str> = self.lines.iter().skip(earlier).map(String::as_str).collect();
-        let Parsed { start, error, places } =
-            Toolchain::all().find_map(|toolchain| toolchain.runtime.parse_traceback(&lines))?;
+        let of_interpreter = || Toolchain::all().find_map(|it| it.runtime.parse_traceback(&lines));
+        go::parse_panic(&lines).or_else(of_interpreter)?.resolve(program, &lines, activity)
+    }
+}
+
+/// The errors that the compiler has written about a program, with the line of the first one.
+pub(crate) fn of_compiler(program: &Program, output: &str) -> Option<Box<Traceback>> {
+    go::parse_errors(output, program.script()?.parent()?).resolve(program, &[], Activity::Unknown)
+}
+
+impl Parsed {
+    /// Reads the author's own lines at its places. `lines` is the log in which it was found.
+    fn resolve(self, program: &Program, lines: &[&str], activity: Activity) -> Option<Box<Traceback>> {
+        let Self { start, error, places } = self;
         let script = program
             .script()
             .and_then(|script| dunce::canonicalize(script).ok())
             .unwrap_or_default();
         let mut frames: Vec<Frame> = Vec::new();
         for frame in
-            places.iter().filter_map(|(file, line)| own_frame(file, *line, &script, &lines))
+            places.iter().filter_map(|(file, line)| own_frame(file, *line, &script, lines))
         {
             // Every handler is called from `node.run()`, and a recursion repeats its frames.
-            if frames.len() < FRAMES_MAX && frame.source != "node.run()" && !frames.contains(&frame)
+            if frames.len() < FRAMES_MAX && !frame.source.eq_ignore_ascii_case("node.run()") && !frames.contains(&frame)
             {
                 frames.push(frame);
             }

@@ -73,14 +73,14 @@ fn other_programs_and_unknown_versions_run_in_real_time_with_a_notice() {
 #[test]
 fn a_command_that_cannot_run_is_refused_with_the_reason() {
     let folder = Folder::new("commands");
-    let source = write(&folder, "main.go", "package main\n", 0o644);
+    let source = write(&folder, "main.rs", "fn main() {}\n", 0o644);
     let exotic = write(&folder, "exotic", "#!/usr/bin/env no-such-language\n", 0o755);
     for (command, reason) in [
         (&[][..], "is empty"),
         (&["./missing.py"], "The program ./missing.py does not exist."),
         (&["python3", "missing.py"], "The file missing.py does not exist."),
         (&["src"], "src is a folder."),
-        (&[&source], "main.go is not executable."),
+        (&[&source], "main.rs is not executable."),
         (&[&exotic], "needs the interpreter no-such-language, which is not installed."),
     ] {
         let error = program(command).unwrap_err();

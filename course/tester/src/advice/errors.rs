@@ -4,6 +4,21 @@ use super::Slip;
 
 /// The first one that fits is used.
 pub(super) const SLIPS: &[Slip] = &[
+    // Go
+    Slip {
+        signs: &["assignment to entry in nil map"],
+        advice: [
+            "A map must be made before anything is stored in it, as in `seen := map[string]int{}`.",
+            "Il faut créer une map avant d'y ranger une valeur, comme dans `seen := map[string]int{}`.",
+        ],
+    },
+    Slip {
+        signs: &["interface {} is float64, not int"],
+        advice: [
+            "A number from JSON is a `float64` in an `any`. Decode the body into a struct with an `int` field.",
+            "Dans un `any`, un nombre JSON est un `float64`. Décodez le corps dans une struct avec un champ `int`.",
+        ],
+    },
     // The library
     Slip {
         signs: &["to call later, but got None"],

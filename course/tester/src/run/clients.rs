@@ -9,7 +9,7 @@ use super::{Phase, Planned, Run};
 use crate::{
     MILLISECOND_NS, SECOND_NS,
     history::{Moment, Operation, Outcome},
-    message::Message,
+    message::{Message, code},
     options::REQUESTS_PER_RACE,
     report::RequestOrigin,
     trace::{Event, Party},
@@ -204,7 +204,7 @@ impl Run {
         }
         let outcome = if reply.kind() == "error" {
             let text = reply.body["text"].as_str().unwrap_or_default().to_owned();
-            Outcome::Error { code: reply.body["code"].as_i64().unwrap_or(CRASH), text }
+            Outcome::Error { code: code::of(&reply.body).unwrap_or(CRASH), text }
         } else {
             let mut body = reply.body;
             if let Some(fields) = body.as_object_mut() {

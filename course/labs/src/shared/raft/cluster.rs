@@ -414,7 +414,7 @@ impl Cluster<'_, '_> {
                 );
             }
             let reply = &self.replies[&client];
-            let error_code = reply["code"].as_i64().filter(|_| reply["type"] == "error");
+            let error_code = code::of(reply);
             if let None | Some(code::KEY_DOES_NOT_EXIST | code::PRECONDITION_FAILED) = error_code {
                 return Ok(());
             }

@@ -21,7 +21,7 @@ const CITED_CHANGES_MAX: usize = 3;
 impl State {
     pub(super) fn send_reply(&mut self, id: &RequestId, reply: &Value, facts: &Facts) -> Judged {
         let request = facts.ledger.requests.get(id);
-        let judged = match reply["code"].as_i64().filter(|_| reply["type"] == "error") {
+        let judged = match code::of(reply) {
             _ if request.is_some_and(|request| facts.ledger.is_relayed(request, reply)) => Ok(()),
             None | Some(code::KEY_DOES_NOT_EXIST | code::PRECONDITION_FAILED) => {
                 self.check_result(id, reply, facts)

@@ -1,0 +1,89 @@
+//! The starter in Go of a lab that has no solution in Go: an empty handler for each type of message that its starter in
+//! another language handles. `course/library/outline.go` is the template.
+
+use tester::{
+    language::{CodeLanguage, Language},
+    translate,
+};
+
+use crate::{Lab, Version};
+
+#[cfg(not(target_family = "wasm"))]
+const TEMPLATE: &str = include_str!("../../library/outline.go");
+#[cfg(target_family = "wasm")]
+const TEMPLATE: &str = "";
+
+/// The handler of the template, which is repeated with the line that registers it.
+const EXAMPLE: &str = "handleExample";
+
+impl Lab {
+    /// If its starter in this language is only an outline: the language of the starter from which that is derived.
+    #[must_use]
+    pub fn outlined_from(&self, code_language: CodeLanguage) -> Option<CodeLanguage> {
+        let is_outline = code_language == CodeLanguage::Go && self.source_in(code_language).is_none();
+        is_outline.then(|| self.code_languages().next())?
+    }
+
+    /// The types of the messages that its starter handles, in order.
+    pub(crate) fn handled_types(&self, code_language: CodeLanguage) -> Vec<String> {
+        let starter = self.code(code_language, Version::Starter, Language::English);
+        let (starter, mut types, mut above) = (starter.unwrap_or_default(), Vec::new(), "");
+        for line in starter.lines() {
+            if let Some((_, argument)) = line.split_once("node.on(") {
+                // A variable gets its values from a loop that begins on this line or the one above.
+                let (text, count) = match argument.starts_with(['"', '\'']) {
+                    true => (argument, 1),
+                    false => (above, usize::MAX),
+                };
+                let text = if count > 1 && line.trim().starts_with("for ") { line } else { text };
+                for kind in text.split(['"', '\'']).skip(1).step_by(2).take(count) {
+                    if types.iter().all(|known| known != kind) {
+                        types.push(kind.to_owned());
+                    }
+                }
+            }
+            above = line;
+        }
+        types
+    }
+}
+
+/// The comment that asks for the handler of a type.
+pub(crate) fn task(kind: &str, language: Language) -> String {
+    translate!(
+        language,
+        "// TODO: Handle `{kind}`, as README.md describes.",
+        "// TODO: Traitez `{kind}`, comme le décrit README.md."
+    )
+}
+
+/// A program with a handler for each type. Without any, it keeps the example.
+pub(crate) fn render(types: &[String], language: Language) -> String {
+    let repeat = |text: &str, separator: &str| {
+        if !text.contains(EXAMPLE) || types.is_empty() {
+            return text.to_owned();
+        }
+        let fill = |kind: &String| {
+            text.replace("\"example\"", &format!("{kind:?}"))
+                .replace(EXAMPLE, &handler_name(kind))
+                .replace("// TODO", &task(kind, language))
+        };
+        types.iter().map(fill).collect::<Vec<_>>().join(separator)
+    };
+    let expand = |paragraph: &str| match paragraph.starts_with(&format!("func {EXAMPLE}")) {
+        true => repeat(paragraph, "\n\n"),
+        false => paragraph.lines().map(|line| repeat(line, "\n")).collect::<Vec<_>>().join("\n"),
+    };
+    let template = TEMPLATE.replace('\r', "");
+    template.trim_end().split("\n\n").map(expand).collect::<Vec<_>>().join("\n\n") + "\n"
+}
+
+/// `handleDeadLetters` for `dead_letters`.
+fn handler_name(kind: &str) -> String {
+    let mut name = "handle".to_owned();
+    for mut letters in kind.split(|letter: char| !letter.is_alphanumeric()).map(str::chars) {
+        name.extend(letters.next().map(|first| first.to_ascii_uppercase()));
+        name.extend(letters);
+    }
+    name
+}

@@ -1,0 +1,100 @@
+//! Compiles a program in Go: to WebAssembly for virtual time, or to an executable for real sockets.
+
+mod package;
+
+use std::{
+    env,
+    path::{Path, PathBuf},
+    process::{Command, Stdio},
+};
+
+use tester::language::CodeLanguage;
+
+pub use self::package::{MODULE_FILES, build_arguments, is_program, is_source, package_files};
+use crate::{
+    ScratchFolder, Toolchain, find_on_path,
+    installation::{numbers, version_of},
+    machine,
+};
+
+pub(crate) const TOOLCHAIN: &Toolchain = Toolchain::of(CodeLanguage::Go);
+pub(crate) const DOES_NOT_COMPILE: [&str; 2] = ["The program does not compile.", "Le programme ne compile pas."];
+
+/// A build that fails with one of these texts says nothing about the program.
+const INSTALLATION_ERRORS: [&str; 7] = [
+    "build cache",
+    "creating work dir",
+    "dial tcp",
+    "go: download go",
+    "requires go >=",
+    "signal: killed",
+    "does not match go tool version",
+];
+
+/// What a program is compiled to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Target {
+    Wasi,
+    Native,
+}
+
+/// One run of the compiler.
+#[derive(Debug)]
+pub(crate) struct Build {
+    /// The major and minor version of Go.
+    pub(crate) version: (u32, u32),
+    /// The compiled program. It does not exist if there are errors.
+    pub(crate) output: PathBuf,
+    /// What the compiler has written, if it has rejected the program.
+    pub(crate) errors: Option<String>,
+    _folder: ScratchFolder,
+}
+
+/// The command `go` with its version, if it is installed and recent enough.
+#[must_use]
+pub fn compiler() -> Option<(PathBuf, (u32, u32))> {
+    let go = find_on_path(Path::new(TOOLCHAIN.command))?;
+    let [major, minor, ..] = numbers(&version_of(TOOLCHAIN, &go)?)[..] else { return None };
+    ((major, minor) >= TOOLCHAIN.version_min).then_some((go, (major, minor)))
+}
+
+impl Build {
+    /// Compiles the program of a file with an absolute path. Nothing is written into its folder.
+    ///
+    /// # Errors
+    /// A sentence, if Go is missing or cannot work on this machine.
+    pub(crate) fn run(main: &Path, target: Target) -> Result<Self, String> {
+        let (shown, needed) = (main.display(), TOOLCHAIN.requirement());
+        let (go, version) = compiler()
+            .ok_or_else(|| format!("{shown} needs {needed} or later, which is not installed."))?;
+        let failure = |cause: &str| format!("`go build` does not work on this machine: {cause}");
+        let folder = ScratchFolder::new().map_err(|error| failure(&error.to_string()))?;
+        let mut command = Command::new(go);
+        let extension = if target == Target::Wasi {
+            command.envs([("GOOS", "wasip1"), ("GOARCH", "wasm"), ("CGO_ENABLED", "0")]);
+            "wasm"
+        } else {
+            // In PowerShell, these stay set after a build for WebAssembly.
+            command.env_remove("GOOS").env_remove("GOARCH");
+            env::consts::EXE_EXTENSION
+        };
+        let output = folder.path().join("main").with_extension(extension);
+        // A traceback needs whole paths, but no debugging information, which is slow to link.
+        command.args(["build", "-buildvcs=false", "-trimpath=false", "-ldflags=-w", "-o"]);
+        command.arg(&output).args(build_arguments(main));
+        command.current_dir(main.with_file_name("")).env("GOWORK", "off").stdin(Stdio::null());
+        let result = command.output().map_err(|error| failure(&error.to_string()))?;
+        let errors = (!result.status.success())
+            .then(|| String::from_utf8_lossy(&result.stderr).into_owned());
+        let is_of_machine = |line: &&str| {
+            machine::is_symptom(line) || INSTALLATION_ERRORS.iter().any(|sign| line.contains(sign))
+        };
+        if let Some(line) = errors.iter().flat_map(|text| text.lines()).find(is_of_machine) {
+            return Err(failure(line));
+        }
+        if result.status.code().is_none() {
+            return Err(failure(&result.status.to_string()));
+        }
+        Ok(Self { version, output, errors, _folder: folder })
+    }
+}

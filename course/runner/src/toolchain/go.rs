@@ -1,0 +1,42 @@
+//! The [`Toolchain`] of Go. `crate::go` compiles a program to WebAssembly, so its runtime is Node.
+
+use tester::language::CodeLanguage;
+
+use super::{Installation, Toolchain, node::Node};
+
+pub(super) static TOOLCHAIN: Toolchain = Toolchain {
+    language: CodeLanguage::Go,
+    extensions: &["go"],
+    main_extensions: &["go"],
+    library_imports: &[" NewNode()", "(NewNode()", "=NewNode()", "\tNewNode()"],
+    packages_folder: Some("vendor"),
+    local_interpreter: None,
+    package_installation: "go get {}",
+    package_probe: ["list", "{}"],
+    editor_settings: &[],
+    interpreter_name: "Go",
+    command: "go",
+    version_min: (1, 22),
+    environment_errors: &[],
+    image: "golang:1.26-trixie",
+    image_packages: None,
+    debugger_advice: [
+        "No debugger can replay a program in Go. Log what you want to see with `log.Printf`, and run `archipel lab \
+         check --verbose`, which repeats the same failure and lists your lines between the messages.",
+        "Aucun débogueur ne peut rejouer un programme en Go. Affichez ce que vous voulez voir avec `log.Printf`, puis \
+         lancez `archipel lab check --verbose`, qui reproduit le même échec et montre vos lignes entre les messages.",
+    ],
+    attach_advice: None,
+    installation: Installation {
+        site: "https://go.dev/dl",
+        windows_command: "go",
+        managers: [
+            ("winget", "winget install GoLang.Go"),
+            ("Homebrew (https://brew.sh)", "brew install go"),
+            ("snap", "sudo snap install go --classic"),
+        ],
+        variables: "GO",
+        version_argument: "version",
+    },
+    runtime: &Node,
+};
