@@ -249,5 +249,5 @@ fn a_file_that_is_no_program_for_wasi_is_refused_with_the_reason() {
     // The harness starts every program with `env`.
     symlink("/usr/bin/env", folder.join("env")).unwrap();
     run(lab_test("-w echo", &module).env("PATH", folder.path()))
-        .expect(2, "runs with Node.js 16 or later");
+        .expect(2, "needs Node.js 16 or later");
 }

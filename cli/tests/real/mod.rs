@@ -23,6 +23,7 @@ mod keys;
 mod lab;
 mod lab_course;
 mod lab_debug;
+mod lab_go;
 mod lab_grading;
 mod lab_loop;
 mod lab_machine;

@@ -61,7 +61,8 @@ impl Load {
 
     /// The reader needs only one programming language: the one that takes longer counts.
     fn of(markdown: &str, language: Language) -> Self {
-        let loads = CodeLanguage::IN_BOOK.map(|it| Self::of_chosen(&choose(markdown, it), language));
+        let loads =
+            CodeLanguage::IN_BOOK.map(|it| Self::of_chosen(&choose(markdown, it), language));
         loads.into_iter().max_by_key(Self::seconds).unwrap_or_default()
     }
 

@@ -98,9 +98,9 @@ pub(crate) fn expand(kind: &str, arguments: &str, language: Language) -> Result<
     let listings =
         |file: &str| match CodeLanguage::IN_BOOK.map(|it| listing(project, file, it, language)) {
             [Some(one), Some(other)] if one == other => Ok(one),
-            [Some(one), Some(other)] => {
-                Ok(tabs(CodeLanguage::IN_BOOK.map(CodeLanguage::name).into_iter().zip([one, other])))
-            }
+            [Some(one), Some(other)] => Ok(tabs(
+                CodeLanguage::IN_BOOK.map(CodeLanguage::name).into_iter().zip([one, other]),
+            )),
             _ => Err("the project has no such file".to_owned()),
         };
     match kind {

@@ -23,8 +23,8 @@ pub(crate) fn markdown(arguments: &str, language: Language) -> Result<String, St
     let file = files::find(&format!("../labs/{}/walkthrough.toml", lab.name));
     let file = fill_numbers(file.ok_or("the lab has no walkthrough.toml")?);
     let file = file.parse::<Table>().map_err(|error| error.to_string())?;
-    let starters =
-        CodeLanguage::IN_BOOK.map(|it| (it, lab.program(it, version, language).unwrap_or_default()));
+    let starters = CodeLanguage::IN_BOOK
+        .map(|it| (it, lab.program(it, version, language).unwrap_or_default()));
     let steps = steps(&file, version)?;
     let (mut markdown, mut state) = (String::new(), Vec::new());
     for (number, step) in (1..).zip(&steps) {

@@ -254,7 +254,8 @@ impl Check {
 fn supplied(plan: &Plan, code_language: CodeLanguage) -> CourseResult<Vec<(usize, Program)>> {
     let load = |name: &str| {
         let lab = Lab::named(name).expect("a manifest names only labs of the course");
-        let load_in = |it| Sources::of_lab(lab, it, Version::Solution, plan.language)?.load(plan.language);
+        let load_in =
+            |it| Sources::of_lab(lab, it, Version::Solution, plan.language)?.load(plan.language);
         match lab.outlined_from(code_language) {
             Some(other) => load_in(other).or_else(|_| load_in(CodeLanguage::TypeScript)),
             None => load_in(code_language),

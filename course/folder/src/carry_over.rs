@@ -101,7 +101,8 @@ impl Earlier {
                 "Rien n'a été écrit, car {main} ne peut pas être lu en UTF-8 : {error}."
             ))
         })?;
-        let starter = if lab.has_short_starter_in(*code_language) { self.starter } else { Version::Starter };
+        let starter =
+            if lab.has_short_starter_in(*code_language) { self.starter } else { Version::Starter };
         let carried = lab.carry_over(self.lab, &own, (*code_language, starter), language);
         let carried = carried.expect("the lab continues the earlier one in this language");
         let mut sources = Sources::new(*code_language, carried.program.clone());
@@ -111,7 +112,9 @@ impl Earlier {
             match code_language.companions().iter().find(|(known, _)| *known == name) {
                 None => sources.modules.push((name, content)),
                 Some((_, ours)) if decode(&content).lines().eq(ours.lines()) => {}
-                Some(_) if go::MODULE_FILES.contains(&&*name) => sources.modules.push((name, content)),
+                Some(_) if go::MODULE_FILES.contains(&&*name) => {
+                    sources.modules.push((name, content))
+                }
                 Some(_) => outdated.push(name),
             }
         }

@@ -227,7 +227,8 @@ fn dockerfile(
     let language = options.language.choose(["", r#""--lang", "fr", "#]);
     let base = options.base_image.unwrap_or(toolchain.image);
     let (build, mut command) = if go::is_source(Path::new(name)) {
-        let words = ["go", "build", "-C", "/app", "-buildvcs=false", "-o", COMPILED].map(str::to_owned);
+        let words =
+            ["go", "build", "-C", "/app", "-buildvcs=false", "-o", COMPILED].map(str::to_owned);
         let words = [words.to_vec(), go::build_arguments(&folder.file(name))].concat();
         (format!("RUN {}\n", json!(words)), vec![COMPILED.to_owned()])
     } else {

@@ -13,7 +13,9 @@ use tester::{language::Language, translate};
 use crate::{
     CourseError, CourseResult, LAB_FILE, Reader, Sources,
     definition::{self, last_part},
-    lab_file, main_file::COMPILED, readme,
+    lab_file,
+    main_file::COMPILED,
+    readme,
     sources::{NamedFile, main_name, require_interpreter, with_library},
     staging::Staging,
 };

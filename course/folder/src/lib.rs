@@ -3,7 +3,7 @@
 //!
 //! ```text
 //!   pay-once/lab.toml     lab = "pay-once"; or the path of a teacher's lab, from this folder    lab_file, definition
-//!            main.py      the program; or main.ts, main.js or main.wasm                         learner, sources
+//!            main.py      the program; or main.ts, main.js, main.go or a .wasm                  main_file, sources
 //!            store.py     the learner's other files                                             modules, carry_over
 //!            node.py      the library
 //!            README.md    the task; the settings of an editor lie beside it                     readme
@@ -34,10 +34,8 @@ pub use assignment::Assignment;
 pub use carry_over::Earlier;
 pub use error::{Cause, CourseError, CourseResult};
 pub use lab_file::{LAB_FILE, has_command, parse as parse_lab_file};
+pub use learner::{LearnerFolder, Stamp, all_folder_names, folder_names, second_folder_names};
 pub use main_file::main_extensions;
-pub use learner::{
-    LearnerFolder, Stamp, all_folder_names, folder_names, second_folder_names,
-};
 pub use project::ProjectStart;
 pub use readme::Reader;
-pub use sources::{NamedFile, Sources};
+pub use sources::{NamedFile, Sources, no_solution};

@@ -100,7 +100,8 @@ impl LearnerFolder {
         })?;
         let (toolchain, shown) = (Toolchain::of_file(&main), main.display().to_string());
         let interpreter = toolchain.and_then(|toolchain| self.local_interpreter(toolchain));
-        let program = Program::native(&Vec::from_iter(interpreter.into_iter().chain([main]).map(Into::into)));
+        let program =
+            Program::native(&Vec::from_iter(interpreter.into_iter().chain([main]).map(Into::into)));
         let program = match toolchain {
             Some(toolchain) => require_interpreter(program, toolchain, language)?,
             None => program?,

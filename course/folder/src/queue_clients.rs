@@ -20,10 +20,13 @@ const fn of_clients(queue: &Toolchain) -> &Toolchain {
 
 /// The programs and their Dockerfile, with comments in both languages.
 pub(crate) fn files(queue: &Toolchain, image: Option<&str>) -> Vec<(&'static str, String)> {
-let toolchain = of_clients(queue);
-let base_image = image.filter(|_| toolchain.language == queue.language).unwrap_or(toolchain.image);
+    let toolchain = of_clients(queue);
+    let base_image =
+        image.filter(|_| toolchain.language == queue.language).unwrap_or(toolchain.image);
     let programs = match toolchain.language {
-        CodeLanguage::Python | CodeLanguage::Go => programs!("client.py", "producer.py", "worker.py"),
+        CodeLanguage::Python | CodeLanguage::Go => {
+            programs!("client.py", "producer.py", "worker.py")
+        }
         CodeLanguage::TypeScript => programs!("client.ts", "producer.ts", "worker.ts"),
     };
     let dockerfile = format!(
@@ -53,7 +56,7 @@ x-client: &client
 
 /// Their services in the Compose file.
 pub(crate) fn services(queue: &Toolchain, worker_count: u16) -> String {
-let toolchain = of_clients(queue);
+    let toolchain = of_clients(queue);
     let (command, extension) = (toolchain.command, toolchain.language.extension());
     let service = |name: &str, program: &str| {
         format!(

@@ -51,12 +51,14 @@ pub(crate) fn text(lab: &Lab, code_language: CodeLanguage, language: Language) -
 fn about_go(lab: &Lab, language: Language) -> String {
     let text = translate!(
         language,
-        "\n## In Go\n\nThe task and the hints use the names of Python. The comments in `node.go` describe the library.\n",
-        "\n## En Go\n\nL'énoncé et les indices emploient les noms de Python. Les commentaires de `node.go` décrivent \
-         la bibliothèque.\n"
+        "\n## In Go\n\nThe task and the hints use the names of Python. `archipel learn queue-labs/go` introduces Go, \
+         and `archipel learn queue-labs/go-library` describes `node.go`.\n",
+        "\n## En Go\n\nL'énoncé et les indices emploient les noms de Python. `archipel learn queue-labs/go` présente \
+         Go, et `archipel learn queue-labs/go-library` décrit `node.go`.\n"
     );
     let Some(other) = lab.outlined_from(CodeLanguage::Go) else { return text };
-    let (tag, starter) = (other.tag(), lab.code(other, Version::Starter, language).unwrap_or_default());
+    let (tag, starter) =
+        (other.tag(), lab.code(other, Version::Starter, language).unwrap_or_default());
     translate!(
         language,
         "{text}\n`main.go` has only empty handlers, but the task assumes the following starter. Write it in Go first, \
@@ -75,8 +77,10 @@ pub(crate) fn of_project(
     let page =
         book::project_as_markdown(project, code_language.unwrap_or(CodeLanguage::ALL[0]), language);
     let note = language.choose([
-        "\n\nThe examples on this page are in Python. In Go, `go run .` starts your server.\n\n",
-        "\n\nLes exemples de cette page sont en Python. En Go, `go run .` lance votre serveur.\n\n",
+        "\n\nThe examples on this page are in Python. In Go, `go run .` starts your server: see \
+         `archipel learn queue-labs/go`.\n\n",
+        "\n\nLes exemples de cette page sont en Python. En Go, `go run .` lance votre serveur : voyez \
+         `archipel learn queue-labs/go`.\n\n",
     ]);
     let page = page.replacen("\n\n", note, usize::from(code_language == Some(CodeLanguage::Go)));
     with_commands_for_links(&page, book::project_page(project).location())

@@ -181,7 +181,10 @@ impl Class {
         }
         let inside = entries.iter().filter(|(name, _)| !is_clutter(name));
         let mut submissions = inside.filter_map(|(_, items)| self.open(items)).filter(has_main);
-        let is_own = match (entries.contains_key(LAB_FILE), has_main(entries) || self.is_go_package(entries)) {
+        let is_own = match (
+            entries.contains_key(LAB_FILE),
+            has_main(entries) || self.is_go_package(entries),
+        ) {
             (true, true) => true,
             (false, false) => false,
             _ => submissions.nth(1).is_none(),
@@ -191,10 +194,12 @@ impl Class {
 
     /// True if the files are the parts of one program in Go, whatever they are called.
     fn is_go_package(&self, entries: &Entries) -> bool {
-        let is_source = |name: &str| is_program_ending(&extension(name)) && extension(name) != "wasm";
+        let is_source =
+            |name: &str| is_program_ending(&extension(name)) && extension(name) != "wasm";
         let sources = entries.iter().filter(|(name, _)| is_source(name) && !is_clutter(name));
         let has_main = |(_, items): &(&String, &Vec<Item>)| {
-            Reader::read_whole(&items[0], self.language).is_ok_and(|it| go::is_program(&decode(&it)))
+            Reader::read_whole(&items[0], self.language)
+                .is_ok_and(|it| go::is_program(&decode(&it)))
         };
         (sources.clone().count() > 1 || entries.contains_key(go::MODULE_FILES[0]))
             && sources.clone().all(|(name, _)| extension(name) == CodeLanguage::Go.extension())

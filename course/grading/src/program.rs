@@ -92,7 +92,8 @@ impl<'a> Source<'a> {
     }
 
     fn is_library(&self) -> bool {
-        self.stem.starts_with("node") && ["class Disk", "type Disk struct"].iter().any(|it| self.text.contains(it))
+        self.stem.starts_with("node")
+            && ["class Disk", "type Disk struct"].iter().any(|it| self.text.contains(it))
     }
 
     fn uses_library(&self) -> bool {
@@ -101,9 +102,9 @@ impl<'a> Source<'a> {
 
     /// True if it runs a node or a project's server, or may be meant to.
     fn is_program(&self, assignment: Assignment, is_imported: bool) -> bool {
-if self.is_go() {
-return go::is_program(&self.text);
-}
+        if self.is_go() {
+            return go::is_program(&self.text);
+        }
         if matches!(assignment, Assignment::Project(_))
             && !is_imported
             && self.text.contains("PORT")
@@ -347,7 +348,8 @@ fn arrange(
     // Under its own name, a `queue.py` would hide the module of that name, and a `node.py` the library.
     let path = format!("{}main.{}", chosen.folder, chosen.ending);
     // A `main.go` without the function `main` is a part of the program.
-    let is_taken = sources.iter().any(|it| it.path == path && it.is_go() && !go::is_program(&it.text));
+    let is_taken =
+        sources.iter().any(|it| it.path == path && it.is_go() && !go::is_program(&it.text));
     let path = if is_taken { chosen.path.to_owned() } else { path };
     let in_reach = sources.iter().filter(|it| !it.is_go() || it.folder == chosen.folder);
     files.retain(|name, _| !name.eq_ignore_ascii_case(&path) || name == chosen.path);

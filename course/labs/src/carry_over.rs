@@ -64,7 +64,9 @@ impl Lab {
         let line_end = if program.contains("\r\n") { "\r\n" } else { "\n" };
         let merge = Merge { code_language, starter, language, line_end };
         Some(match self.outlined_from(code_language) {
-            Some(other) => merge.append_tasks([earlier, self].map(|it| it.handled_types(other)), lines),
+            Some(other) => {
+                merge.append_tasks([earlier, self].map(|it| it.handled_types(other)), lines)
+            }
             None => merge.run([earlier, self], self.source_in(code_language)?, lines),
         })
     }
@@ -343,7 +345,7 @@ impl Programs<'_> {
                 inner.to_owned()
             } else {
                 let step = if own.text.starts_with("func ") { "\t" } else { "  " };
-own.key.ends_with('{').then(|| format!("{}{step}", own.indent))?
+                own.key.ends_with('{').then(|| format!("{}{step}", own.indent))?
             };
             return Some(Place { replaced: found + 1..found + 1, indent });
         }

@@ -8,8 +8,9 @@ use tester::{
 use crate::{
     FolderError, Lab, LabFolder, StarterFailure, catalog,
     document::Document,
-    fill_numbers, outline,
+    fill_numbers,
     marks::{self, Region, SHORT},
+    outline,
 };
 
 /// Where a solution in TypeScript finds the library in this repository. A learner has it beside the program.
@@ -144,13 +145,14 @@ impl Lab {
         };
         let ours = self.code(code_language, version, Language::English);
         let program = self.comments.translate(program, Language::English);
-        ours.filter(|_| version != Version::ShortStarter || self.has_short_starter_in(code_language)).is_some_and(
-            |ours| {
-                let [own, ours] =
-                    [&program, &ours].map(|text| text.lines().map(str::trim_end).filter(is_code));
-                own.eq(ours)
-            },
-        )
+        ours.filter(|_| {
+            version != Version::ShortStarter || self.has_short_starter_in(code_language)
+        })
+        .is_some_and(|ours| {
+            let [own, ours] =
+                [&program, &ours].map(|text| text.lines().map(str::trim_end).filter(is_code));
+            own.eq(ours)
+        })
     }
 
     /// The whole text of its starter or its solution; `None` if the lab does not have this programming language.
@@ -180,12 +182,18 @@ impl Lab {
         version: Version,
         language: Language,
     ) -> String {
-        let (comment, text) = (code_language.comment(), self.header_text(code_language, version, language));
+        let (comment, text) =
+            (code_language.comment(), self.header_text(code_language, version, language));
         let lines = text.lines().map(|line| format!("{comment} {line}").trim_end().to_owned());
         lines.collect::<Vec<_>>().join("\n")
     }
 
-    fn header_text(&self, code_language: CodeLanguage, version: Version, language: Language) -> String {
+    fn header_text(
+        &self,
+        code_language: CodeLanguage,
+        version: Version,
+        language: Language,
+    ) -> String {
         let first = self.heading(language);
         if let Some(other) = self.outlined_from(code_language).map(CodeLanguage::name) {
             return translate!(

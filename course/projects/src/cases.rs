@@ -69,11 +69,14 @@ impl Project {
         };
         for code in CodeLanguage::ALL {
             let (ending, language) = (code.extension(), Language::English);
-if self.has_solution(code) {add(format!("solution.{ending}"),
-                code,
-                Expectation::Passes,
-                self.solution_files(code, language),
-);}
+            if self.has_solution(code) {
+                add(
+                    format!("solution.{ending}"),
+                    code,
+                    Expectation::Passes,
+                    self.solution_files(code, language),
+                );
+            }
             let fails = Expectation::Fails { stage: 0, told: String::new() };
             add(format!("starter.{ending}"), code, fails, self.starter_files(code, language));
         }

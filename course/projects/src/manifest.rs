@@ -8,7 +8,8 @@ use tester::language::Translated;
 
 use crate::{Project, Stage, project::Needs, stage::StageFn};
 
-const PROGRAMS: [&str; 5] = ["starter.py", "starter.ts", "starter.go", "solution.py", "solution.ts"];
+const PROGRAMS: [&str; 5] =
+    ["starter.py", "starter.ts", "starter.go", "solution.py", "solution.ts"];
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
@@ -25,8 +26,8 @@ struct Manifest {
     python_files: Vec<String>,
     #[serde(default)]
     typescript_files: Vec<String>,
-    /// By default, a folder in Go gets the programs among the files for Python.
-    go_files: Option<Vec<String>>,
+    #[serde(default)]
+    go_files: Vec<String>,
     #[serde(default)]
     python_packages: Vec<String>,
     #[serde(default)]
@@ -89,8 +90,7 @@ pub(crate) fn read(
         files.insert(listed.clone(), text);
     }
     let needs = |own, packages| Needs { files: [manifest.files.clone(), own].concat(), packages };
-    let scripts = manifest.python_files.iter().filter(|name| name.rsplit('.').next() == Some("py"));
-    let go = needs(manifest.go_files.unwrap_or_else(|| scripts.cloned().collect()), Vec::new());
+    let go = needs(manifest.go_files, Vec::new());
     let python = needs(manifest.python_files, manifest.python_packages);
     let typescript = needs(manifest.typescript_files, manifest.typescript_packages);
     let listed = python.files.iter().chain(&typescript.files).chain(&go.files).map(String::as_str);

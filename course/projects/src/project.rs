@@ -28,7 +28,7 @@ pub struct Project {
     pub comments: Comments,
     pub(crate) python: Needs,
     pub(crate) typescript: Needs,
-pub(crate) go: Needs,
+    pub(crate) go: Needs,
     pub(crate) files: BTreeMap<String, String>,
 }
 
@@ -83,13 +83,12 @@ impl Project {
         self.file(&format!("solution.{}", code.extension())).is_some()
     }
 
-    /// The files of the finished project, with its Dockerfile and Compose file; none if it has no such solution.
+    /// The files of the finished project, with its Dockerfile and Compose file. The starter stands in for a
+    /// missing solution.
     #[must_use]
     pub fn solution_files(&self, code: CodeLanguage, language: Language) -> Vec<(String, String)> {
-        if !self.has_solution(code) {
-return Vec::new();
-}
-        let mut files = self.files_around("solution", code, language);
+        let stem = if self.has_solution(code) { "solution" } else { "starter" };
+        let mut files = self.files_around(stem, code, language);
         for name in ["Dockerfile", "compose.yaml"] {
             let own = self.translated_file(&format!("{}.{name}", code.tag()), language);
             let text = own.or_else(|| self.translated_file(name, language));
@@ -102,7 +101,7 @@ return Vec::new();
         match code {
             CodeLanguage::Python => &self.python,
             CodeLanguage::TypeScript => &self.typescript,
-CodeLanguage::Go => &self.go,
+            CodeLanguage::Go => &self.go,
         }
     }
 

@@ -65,8 +65,9 @@ impl Server {
             fs::write(folder.join(name), text).map_err(unwritable)?;
         }
         let main = files.first().map(|(name, _)| folder.join(name).into());
-        let program =
-            Program::native(&Vec::from_iter(interpreter.map(OsString::from).into_iter().chain(main)))?;
+        let program = Program::native(&Vec::from_iter(
+            interpreter.map(OsString::from).into_iter().chain(main),
+        ))?;
         Ok(Self { program, folder, _scratch: Some(Arc::new(scratch)) })
     }
 

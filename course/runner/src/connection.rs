@@ -105,6 +105,9 @@ impl Stream {
     }
 }
 
+/// A process with its standard streams.
+pub(crate) type Attached = (Process, (Writer, Reader, Reader));
+
 /// A running node.
 #[derive(Debug)]
 pub(crate) struct Connection {
@@ -138,7 +141,7 @@ impl Connection {
         command.env_remove("PYTHONUNBUFFERED");
         let started = pipes::attach(&mut command)
             .and_then(|pipes| Ok((Process::spawn(command, program.workspace())?, pipes)));
-        let (process, (stdin, stdout, stderr)) = started.map_err(|error| {
+        let attached = started.map_err(|error| {
             let name = program.name();
             let sentence = translate!(
                 program.explains_in,
@@ -154,7 +157,13 @@ impl Connection {
                 traceback: None,
             }
         })?;
-        Ok(Self {
+        Ok(Self::to(node, program, attached))
+    }
+
+    /// A new node in a process that is running.
+    pub(crate) fn to(node: usize, program: &Program, attached: Attached) -> Self {
+        let (process, (stdin, stdout, stderr)) = attached;
+        Self {
             process,
             limits: program.limits,
             language: program.explains_in,
@@ -171,7 +180,19 @@ impl Connection {
             log: RecentLog::default(),
             activity: Activity::Unknown,
             has_sent_message: false,
-        })
+        }
+    }
+
+    /// Ends a node between two turns. Its process stays if it can run the program's next node.
+    pub(crate) fn release(self) {
+        if let (Some(stdin), Some(stdout), Some(stderr)) =
+            (self.stdin, self.stdout.pipe, self.stderr.pipe)
+            && let Some(spares) = self.program.spares()
+            && self.unsent.is_empty()
+            && !stderr.has_unread_bytes()
+        {
+            spares.put((self.process, (stdin, stdout, stderr)));
+        }
     }
 
     /// Tells the time of the run, which allows the node more output.

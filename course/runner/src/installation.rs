@@ -16,7 +16,8 @@ use crate::{
 /// Says which version of an interpreter was found, and how to get one that runs the labs.
 #[must_use]
 pub fn installation_advice(toolchain: &Toolchain, language: Language) -> String {
-    let Installation { site, windows_command, managers, variables, version_argument } = toolchain.installation;
+    let Installation { site, windows_command, managers, variables, version_argument } =
+        toolchain.installation;
     let command = if cfg!(windows) { windows_command } else { toolchain.command };
     let ((major, minor), needed) = (toolchain.version_min, toolchain.requirement());
     let (manager, install) = match env::consts::OS {
@@ -24,7 +25,8 @@ pub fn installation_advice(toolchain: &Toolchain, language: Language) -> String 
         "macos" => managers[1],
         _ => managers[2],
     };
-    let found = find_on_path(Path::new(command)).and_then(|path| Some((version_of(toolchain, &path)?, path)));
+    let found = find_on_path(Path::new(command))
+        .and_then(|path| Some((version_of(toolchain, &path)?, path)));
     let problem = match found.as_ref().map(|(version, path)| (version, path.display())) {
         Some((version, path)) if numbers(version) >= vec![major, minor] => {
             return translate!(
@@ -57,7 +59,9 @@ pub fn installation_advice(toolchain: &Toolchain, language: Language) -> String 
 
 /// The numbers in a version such as "22.6.0".
 pub(crate) fn numbers(text: &str) -> Vec<u32> {
-    text.split(|letter: char| !letter.is_ascii_digit()).filter_map(|word| word.parse().ok()).collect()
+    text.split(|letter: char| !letter.is_ascii_digit())
+        .filter_map(|word| word.parse().ok())
+        .collect()
 }
 
 /// "20.11.1" from "v20.11.1", "3.8.2" from "Python 3.8.2", and "1.22.0" from "go version go1.22.0".

@@ -24,12 +24,13 @@ use tester::{
 
 use crate::{
     connection::{Connection, quote},
-    interpreter::turn_line,
+    interpreter::{start_line, turn_line},
     limits::CHECK_INTERVAL,
     os::Signal,
     program::{Program, let_take_turns},
     toolchain::Toolchain,
     usage::{Stall, Usage},
+    wasi::Spares,
 };
 
 /// Begins what a shim tells the lab, and separates the messages of one turn. JSON never contains this byte.
@@ -49,6 +50,8 @@ struct Node {
     connection: Connection,
     shim: Option<&'static Toolchain>,
     turn_count: u64,
+    /// True if its last turn has ended properly.
+    is_idle: bool,
     message_count: u64,
     /// The lines of the messages that wait for its next turn, each followed by [`SHIM_MARK`].
     held: String,
@@ -92,11 +95,19 @@ impl Nodes for Lockstep {
             command.env("ARCHIPEL_LAB_TURNS", "1").env("ARCHIPEL_LAB_SEED", seed.to_string());
             command
         });
-        let connection = Connection::open(node, program, command)?;
+        let connection = match program.spares().and_then(Spares::take) {
+            Some(spare) => {
+                let mut connection = Connection::to(node, program, spare);
+                connection.send(&format!("!{}", start_line(seed, clock)), None);
+                connection
+            }
+            None => Connection::open(node, program, command)?,
+        };
         self.nodes[node] = Some(Node {
             connection,
             shim,
             turn_count: 0,
+            is_idle: false,
             message_count: 0,
             held: String::new(),
             unchecked: Duration::ZERO,
@@ -114,7 +125,9 @@ impl Nodes for Lockstep {
     ) -> Result<Output, Misbehaviour> {
         let running = self.nodes[node].as_mut().expect("only a node that was started gets a turn");
         running.begin_turn(node, clock, message);
-        running.finish_turn().map_err(|misbehaviour| running.end(misbehaviour))
+        let output = running.finish_turn();
+        running.is_idle = output.is_ok();
+        output.map_err(|misbehaviour| running.end(misbehaviour))
     }
 
     fn hold(&mut self, node: usize, message: &Message) -> bool {
@@ -129,7 +142,15 @@ impl Nodes for Lockstep {
     }
 
     fn kill(&mut self, node: usize) {
-        self.nodes[node] = None;
+        if let Some(idle) = self.nodes[node].take().filter(|running| running.is_idle) {
+            idle.connection.release();
+        }
+    }
+}
+
+impl Drop for Lockstep {
+    fn drop(&mut self) {
+        (0..self.nodes.len()).for_each(|node| self.kill(node));
     }
 }
 

@@ -10,16 +10,18 @@ use std::{
     sync::Arc,
 };
 
-use tester::{traceback::Traceback, turn::{Clock, Misbehaviour}};
+use tester::{
+    traceback::Traceback,
+    turn::{Clock, Misbehaviour},
+};
 
 use crate::{
     go::{self, Build, Target},
-    traceback,
     interpreter::{Interpreter, START_VARIABLE, start_line},
     limits::Limits,
     os::executables::{candidates, is_executable},
     toolchain::{Toolchain, count_options},
-    wasi,
+    traceback, wasi,
     workspace::Workspace,
 };
 
@@ -37,6 +39,7 @@ pub struct Program {
     interpreter: Option<Interpreter>,
     /// The file that the interpreter runs, or that was compiled.
     script: Option<PathBuf>,
+    spares: Arc<wasi::Spares>,
     build: Option<Arc<Build>>,
     /// True if the interpreter is a Node that runs a WebAssembly module.
     is_module: bool,
@@ -72,7 +75,8 @@ impl Program {
         })?;
         let head = read_head(&file);
         // With such a first line, a file in Go is a script that starts itself.
-        let is_script = ["#!", "//usr/", "///usr/"].iter().any(|it| head.starts_with(it.as_bytes()));
+        let is_script =
+            ["#!", "//usr/", "///usr/"].iter().any(|it| head.starts_with(it.as_bytes()));
         let build = (go::is_source(&file) && !is_script).then(|| Build::run(&file, target));
         let build = build.transpose()?.map(Arc::new);
         let (runnable, is_module) = match &build {
@@ -103,6 +107,7 @@ impl Program {
             arguments: all,
             interpreter: None,
             script: None,
+            spares: Arc::default(),
             build: None,
             is_module,
             takes_turns: false,
@@ -135,7 +140,14 @@ impl Program {
     pub(crate) fn require_compiled(&self, node: usize) -> Result<(), Misbehaviour> {
         let traceback @ Some(_) = self.compiler_errors() else { return Ok(()) };
         let sentence = self.explains_in.choose(go::DOES_NOT_COMPILE).to_owned();
-        Err(Misbehaviour { node, kind: "exit", sentence, last_input: None, log_end: Vec::new(), traceback })
+        Err(Misbehaviour {
+            node,
+            kind: "exit",
+            sentence,
+            last_input: None,
+            log_end: Vec::new(),
+            traceback,
+        })
     }
 
     /// The same errors as paragraphs for a learner.
@@ -178,7 +190,10 @@ impl Program {
     /// The major and minor version of its interpreter, if that is Python or Node, or of the Go that has compiled it.
     #[must_use]
     pub fn interpreter_version(&self) -> Option<(u32, u32)> {
-        self.build.as_ref().map(|it| it.version).or_else(|| Some(self.interpreter.as_ref()?.version))
+        self.build
+            .as_ref()
+            .map(|it| it.version)
+            .or_else(|| Some(self.interpreter.as_ref()?.version))
     }
 
     fn inspect_interpreter(&mut self, toolchain: &'static Toolchain) -> Result<(), String> {
@@ -226,7 +241,15 @@ impl Program {
     /// The toolchain of its compiler or its interpreter.
     #[must_use]
     pub fn toolchain(&self) -> Option<&'static Toolchain> {
-        self.build.as_ref().map(|_| go::TOOLCHAIN).or_else(|| Some(self.interpreter.as_ref()?.toolchain))
+        self.build
+            .as_ref()
+            .map(|_| go::TOOLCHAIN)
+            .or_else(|| Some(self.interpreter.as_ref()?.toolchain))
+    }
+
+    /// Its processes that wait for a node, if it is a module under the shim.
+    pub(crate) fn spares(&self) -> Option<&wasi::Spares> {
+        (self.is_module && !self.takes_turns).then_some(&self.spares)
     }
 
     pub(crate) const fn workspace(&self) -> &Arc<Workspace> {
@@ -344,7 +367,9 @@ fn interpreter_of(file: &Path, head: &[u8]) -> Result<Option<(PathBuf, Vec<OsStr
             words.drain(..skipped);
         }
     }
-    if let Some(toolchain) = Toolchain::of_file(file).filter(|_| words.is_empty() && extension(file) != "go") {
+    if let Some(toolchain) =
+        Toolchain::of_file(file).filter(|_| words.is_empty() && extension(file) != "go")
+    {
         words.push(toolchain.command);
     } else if words.is_empty() {
         words.push(match extension(file) {

@@ -51,6 +51,7 @@ const SHIM_FILES: &[(&str, &str)] = shim_files![
     "python/archipel_shim/windows.py",
     "wasi/calls.cjs",
     "wasi/run.cjs",
+    "wasi/turns.cjs",
     "wasi/worlds.cjs",
 ];
 

@@ -102,7 +102,7 @@ impl CodeLanguage {
         match self {
             Self::Python => "Python",
             Self::TypeScript => "TypeScript",
-Self::Go => "Go",
+            Self::Go => "Go",
         }
     }
 
@@ -118,7 +118,7 @@ Self::Go => "Go",
         match self {
             Self::Python => "py",
             Self::TypeScript => "ts",
-Self::Go => "go",
+            Self::Go => "go",
         }
     }
 
@@ -134,7 +134,10 @@ Self::Go => "go",
             #[cfg(target_family = "wasm")]
             Self::Go => &[("node.go", "")],
             #[cfg(not(target_family = "wasm"))]
-            Self::Go => &[("node.go", include_str!("../../library/node.go")), ("go.mod", "module lab\n\ngo 1.22\n")],
+            Self::Go => &[
+                ("node.go", include_str!("../../library/node.go")),
+                ("go.mod", "module lab\n\ngo 1.22\n"),
+            ],
         }
     }
 

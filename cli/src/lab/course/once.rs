@@ -91,7 +91,10 @@ impl CheckOnce {
             return Ok((check, grade));
         }
         self.trace.print(&grade);
-        say(&format!("\n{}", text::conclusion(&grade, &self.command(), check.own.can_be_replayed())));
+        say(&format!(
+            "\n{}",
+            text::conclusion(&grade, &self.command(), check.own.can_be_replayed())
+        ));
         if grade.is_solved() {
             say(&text::next_steps(&grade, &folder));
         }

@@ -179,7 +179,8 @@ impl NewOptions {
                 language,
                 "This lab has no short starter in {name}. Leave out --short.",
                 "Ce TP n'a pas de code de départ court en {name}. Retirez --short."
-            ).into());
+            )
+            .into());
         }
         let [usual, other] = folder_names(lab, code_language).map(PathBuf::from);
         let default = if definition::defines(&usual, lab) { other } else { usual };

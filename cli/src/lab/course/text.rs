@@ -67,7 +67,10 @@ pub(super) fn conclusion(grade: &Grade, command: &str, has_debugger: bool) -> St
 pub(super) fn next_steps(grade: &Grade, folder: &LearnerFolder) -> String {
     let (lab, name, language) = (grade.plan.lab, &grade.plan.lab.name, grade.plan.language);
     let code_language = folder.code_language().unwrap_or(CodeLanguage::ALL[0]);
-    let (flag, ours) = (format!("--{}", code_language.tag()), lab.outlined_from(code_language).unwrap_or(code_language));
+    let (flag, ours) = (
+        format!("--{}", code_language.tag()),
+        lab.outlined_from(code_language).unwrap_or(code_language),
+    );
     let notice = [
         "In real time, the check has no generated scenes, so it finds fewer mistakes.\n",
         "En temps réel, la vérification n'a pas de scènes générées : elle trouve moins d'erreurs.\n",

@@ -170,8 +170,10 @@ impl Watch {
             ["lab", "debug", "--lang", self.language.tag()].map(str::to_owned).to_vec();
         arguments.extend(self.options.arguments());
         arguments.extend(place_options(grade, grade.first_failure()?.place));
-        (check.own.can_be_replayed() && !check.plan.is_real_time && !arguments.iter().any(|word| word == "--node"))
-            .then_some(arguments)
+        (check.own.can_be_replayed()
+            && !check.plan.is_real_time
+            && !arguments.iter().any(|word| word == "--node"))
+        .then_some(arguments)
     }
 
     /// There is none after a short starter: the learner goes on with the sessions.

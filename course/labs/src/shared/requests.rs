@@ -35,7 +35,8 @@ pub(crate) fn is_from_client(message: &Message) -> bool {
 
 /// The code, if this body is an error.
 pub(crate) fn error_code(body: &Value) -> Option<i64> {
-    tester::message::code::of(body).or_else(|| integer(&body["code"]).filter(|_| body["type"] == "error"))
+    tester::message::code::of(body)
+        .or_else(|| integer(&body["code"]).filter(|_| body["type"] == "error"))
 }
 
 /// True if `reply` answers the request that `src` has sent with this body.

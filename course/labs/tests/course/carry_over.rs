@@ -24,7 +24,9 @@ fn filled_lines(text: &str) -> Vec<&str> {
 /// Each lab that continues another one, after that one, in both programming languages.
 fn pairs() -> impl Iterator<Item = (&'static Lab, &'static Lab, CodeLanguage)> {
     let pairs = labs().filter_map(|lab| Some((Lab::named(lab.continues.first()?)?, lab)));
-    pairs.flat_map(|(earlier, lab)| lab.code_languages().map(move |language| (earlier, lab, language)))
+    pairs.flat_map(|(earlier, lab)| {
+        lab.code_languages().map(move |language| (earlier, lab, language))
+    })
 }
 
 #[test]

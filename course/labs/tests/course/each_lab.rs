@@ -79,7 +79,7 @@ fn assert_only_the_solution_passes(name: &str, code_language: CodeLanguage) {
     let refuses_everything = match code_language {
         CodeLanguage::Python => "from node import Node\nNode().run()\n",
         CodeLanguage::TypeScript => "import { Node } from \"./node.ts\";\nnew Node().run();\n",
-CodeLanguage::Go => "package main\n\nfunc main() { NewNode().Run() }\n",
+        CodeLanguage::Go => "package main\n\nfunc main() { NewNode().Run() }\n",
     };
     let grade =
         judge::grade_text(Plan::whole(lab, Language::English), code_language, refuses_everything);

@@ -74,7 +74,7 @@ pub(crate) fn program(
     let interpreter = match code_language {
         CodeLanguage::Python => PathBuf::from("python3"),
         CodeLanguage::TypeScript => node(),
-CodeLanguage::Go => return Program::new(vec![file.into()]).unwrap(),
+        CodeLanguage::Go => return Program::new(vec![file.into()]).unwrap(),
     };
     Program::new(vec![interpreter.into(), file.into()]).unwrap()
 }

@@ -146,7 +146,8 @@ impl Run<'_> {
         };
         let config = ClusterConfig::new(members.iter().enumerate().map(configure).collect());
         let rejected = members.iter().enumerate().find_map(|(node, Member { server, .. })| {
-            let [english, french] = Language::ALL.map(|it| server.program.explain_compiler_errors(it));
+            let [english, french] =
+                Language::ALL.map(|it| server.program.explain_compiler_errors(it));
             Some((node, Translated { english: english?, french: french? }))
         });
         *self.state() = State::new(members, self.folder.clone());
@@ -170,12 +171,14 @@ impl Run<'_> {
             let text = self.project.file(&name).ok_or_else(|| format!("{name} is missing."))?;
             let mut files = vec![(name, text.to_owned())];
             files.extend(self.project.solution_files(code, self.check.language));
-            let interpreter =
-                (learner.code() == Some(code) && code != CodeLanguage::Go).then(|| PathBuf::from(&learner.words()[0]));
+            let interpreter = (learner.code() == Some(code) && code != CodeLanguage::Go)
+                .then(|| PathBuf::from(&learner.words()[0]));
             Server::from_files(&files, interpreter.as_deref())
         };
         let mut codes = CodeLanguage::ALL;
-        codes.sort_by_key(|code| (self.project.file(&name_in(*code)).is_none(), learner.code() != Some(*code)));
+        codes.sort_by_key(|code| {
+            (self.project.file(&name_in(*code)).is_none(), learner.code() != Some(*code))
+        });
         write(codes[0]).or_else(|error| write(codes[1]).map_err(|_| error))
     }
 

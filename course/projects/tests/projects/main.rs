@@ -24,7 +24,7 @@ fn interpreter(code: CodeLanguage) -> Option<PathBuf> {
     let named = |variable| env::var_os(variable).map(PathBuf::from);
     match code {
         CodeLanguage::Python => named("ARCHIPEL_PYTHON"),
-CodeLanguage::Go => None,
+        CodeLanguage::Go => None,
         CodeLanguage::TypeScript => {
             named("ARCHIPEL_NODE").or_else(|| Some(harness::foreign("node/bin/node")))
         }
@@ -43,6 +43,8 @@ fn verify(name: &str, kind: &str) {
             .expect("ARCHIPEL_STAGE names a stage")
     });
     let mut cases = project.cases().unwrap_or_else(|error| panic!("{error}"));
+    // `cli/tests/real/lab_go.rs` has those in Go, for which it sets the path.
+    cases.retain(|case| case.code != CodeLanguage::Go);
     cases.retain(|case| case.name.contains(&env::var("ARCHIPEL_CASE").unwrap_or_default()));
     assert!(!cases.is_empty(), "ARCHIPEL_CASE is a part of no name");
     let is_at_stage = |case: &Case| match case.expectation {
@@ -79,7 +81,7 @@ fn assert_complete(name: &str) {
     );
     assert!(project.stages.iter().all(|stage| !stage.hints.is_empty()), "a stage has no hint");
     let built_in = Project::named(name).expect("the build has found it");
-    for code in CodeLanguage::ALL.into_iter().filter(|it| built_in.has_solution(*it)) {
+    for code in CodeLanguage::ALL {
         let files = built_in.solution_files(code, Language::French);
         for needed in ["Dockerfile", "compose.yaml"] {
             assert!(files.iter().any(|(name, _)| name == needed), "{code:?} has no {needed}");

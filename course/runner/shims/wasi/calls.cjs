@@ -4,6 +4,7 @@
 
 const { Buffer, process } = require("../node/runtime.cjs");
 const { writeAll } = require("../node/channel.cjs");
+const { flushOutput } = require("./turns.cjs");
 
 /** @typedef {import("./worlds.cjs").World} World */
 /** @typedef {Record<string, (...values: any[]) => number>} Calls */
@@ -67,20 +68,22 @@ function takeInput(input, buffers) {
 }
 
 /**
- * For each descriptor, the beginning of a line. Rust writes a line of its log in dozens of pieces.
- * @type {Uint8Array[][]}
+ * The beginning of a line of the log, which Rust writes in dozens of pieces.
+ * @type {Uint8Array[]}
  */
-const unwritten = [[], [], []];
+const unwritten = [];
 
-/** @param {number} descriptor */
-function flush(descriptor) {
-  writeAll(descriptor, Buffer.concat(unwritten[descriptor].splice(0)));
+/** Writes that line, at its end, and before the module waits or ends. */
+function flushLog() {
+  if (unwritten.length > 0) writeAll(2, Buffer.concat(unwritten.splice(0)));
 }
 
-/** Writes unfinished lines, before the module waits or ends. */
-function flushAll() {
-  flush(2);
-  flush(1);
+/** @type {(code: number, lastWords?: string) => never} */
+function exit(code, lastWords = "") {
+  unwritten.push(Buffer.from(lastWords));
+  flushLog();
+  flushOutput();
+  return /** @type {never} */ (process.exit(code));
 }
 
 /** @type {(memory: Memory, world: World) => Calls} */
@@ -107,8 +110,8 @@ function streamCalls(memory, world) {
     fd_write(descriptor, address, count, result) {
       if (descriptor === 0 || descriptor === ROOT_FOLDER) return BAD_DESCRIPTOR;
       const bytes = Buffer.concat(buffers(address, count));
-      const pieces = unwritten[descriptor];
-      if (pieces && (pieces.push(bytes) === PIECES_MAX || bytes.includes(LINE_BREAK))) flush(descriptor);
+      if (descriptor === 1) world.write(bytes);
+      if (descriptor === 2 && (unwritten.push(bytes) === PIECES_MAX || bytes.includes(LINE_BREAK))) flushLog();
       memory(result, 4).writeUInt32LE(bytes.length);
       return SUCCESS;
     },
@@ -118,7 +121,7 @@ function streamCalls(memory, world) {
       world.look();
       while (world.input.length === 0) {
         if (inputFlags & NON_BLOCKING) return AGAIN;
-        flushAll();
+        flushLog();
         world.wait(undefined);
       }
       memory(result, 4).writeUInt32LE(takeInput(world.input, buffers(address, count)));
@@ -201,7 +204,7 @@ function timeCalls(memory, world) {
         kind === CLOCK_EVENT ? dueNs <= world.monotonicNs() : kind !== READ_EVENT || world.input.length > 0;
       const firstNs = Math.min(...subscriptions.map(({ dueNs }) => dueNs));
       while (!subscriptions.some(isReady)) {
-        flushAll();
+        flushLog();
         world.wait(firstNs === Infinity ? undefined : firstNs);
       }
       const ready = subscriptions.filter(isReady);
@@ -225,6 +228,7 @@ function timeCalls(memory, world) {
  * @returns {Calls}
  */
 function createCalls(world, command, environment, wholeMemory) {
+  unwritten.length = 0;
   /** @type {Memory} */
   const memory = (address, length) => Buffer.from(wholeMemory(), address >>> 0, length);
   return {
@@ -237,11 +241,8 @@ function createCalls(world, command, environment, wholeMemory) {
       world.fillRandomly(memory(address, length));
       return SUCCESS;
     },
-    proc_exit(code) {
-      flushAll();
-      return process.exit(code);
-    },
+    proc_exit: (code) => exit(code),
   };
 }
 
-module.exports = { createCalls, flushAll };
+module.exports = { createCalls, exit };

@@ -2,9 +2,9 @@
 //
 // A module gets clocks, random numbers and input only through the calls in `calls.cjs`, so it needs no patches.
 
-const { Buffer, builtin, process } = require("../node/runtime.cjs");
-const { writeAll } = require("../node/channel.cjs");
-const { createCalls, flushAll } = require("./calls.cjs");
+const { builtin, process } = require("../node/runtime.cjs");
+const { createCalls, exit } = require("./calls.cjs");
+const { Restart } = require("./turns.cjs");
 const { realWorld, virtualWorld } = require("./worlds.cjs");
 
 const WASI = "wasi_snapshot_preview1";
@@ -13,9 +13,7 @@ const { WebAssembly } = /** @type {any} */ (globalThis);
 
 /** @type {(text: string) => never} */
 function fail(text) {
-  flushAll();
-  writeAll(2, Buffer.from(`${text}\n`));
-  return /** @type {never} */ (process.exit(1));
+  return exit(1, `${text}\n`);
 }
 
 /** @param {string} file */
@@ -39,22 +37,29 @@ function run(command) {
     const reason = foreign ? `it imports ${foreign.module}.${foreign.name}` : "it has no function _start";
     fail(`The module is no program for WASI preview 1: ${reason}. Build it for GOOS=wasip1, or wasm32-wasip1.`);
   }
-  const start = process.env.ARCHIPEL_LAB_SHIM;
-  const world = start === undefined ? realWorld() : virtualWorld(start);
   // These variables differ between two runs of a seed.
   const variables = Object.entries(process.env).filter(([name]) => !/^(ARCHIPEL_LAB_|PWD$)/.test(name));
   const environment = variables.map(([name, value]) => `${name}=${value}`);
-  const calls = createCalls(world, command, environment, () => instance.exports.memory.buffer);
-  const functions = imports.map(({ name }) => [name, calls[name] ?? (() => NOT_IMPLEMENTED)]);
-  /** @type {any} */
-  const instance = new WebAssembly.Instance(compiled, { [WASI]: Object.fromEntries(functions) });
-  try {
-    instance.exports._start();
-  } catch (error) {
-    fail(`The module has stopped with ${error}. If it needs threads or files, test its native executable instead.`);
+  let start = process.env.ARCHIPEL_LAB_SHIM;
+  for (;;) {
+    const world = start === undefined ? realWorld() : virtualWorld(start);
+    const calls = createCalls(world, command, environment, () => instance.exports.memory.buffer);
+    const functions = imports.map(({ name }) => [name, calls[name] ?? (() => NOT_IMPLEMENTED)]);
+    /** @type {any} */
+    const instance = new WebAssembly.Instance(compiled, { [WASI]: Object.fromEntries(functions) });
+    try {
+      instance.exports._start();
+      exit(0);
+    } catch (error) {
+      start = error instanceof Restart ? error.start : fail(explain(error));
+    }
   }
-  flushAll();
-  process.exit(0);
+}
+
+/** @param {unknown} error */
+function explain(error) {
+  if (error instanceof RangeError) return `The module has stopped with ${error}. Does a function call itself forever?`;
+  return `The module has stopped with ${error}. If it needs threads or files, test its native executable instead.`;
 }
 
 run(process.argv.slice(2));

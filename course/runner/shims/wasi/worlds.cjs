@@ -1,12 +1,14 @@
 // Where the time, the input and the random numbers of a module come from: the lab's turns, or the machine.
 
 const { Buffer, builtin, process } = require("../node/runtime.cjs");
-const { clock, exchange, inbox, setClock, sleep } = require("../node/channel.cjs");
+const { writeAll } = require("../node/channel.cjs");
 const { randomFillSync, seedRandomness } = require("../node/randomness.cjs");
+const { awaitTurn, endTurn, writeOutput } = require("./turns.cjs");
 
 /**
  * @typedef {object} World
  * @property {Uint8Array[]} input What has arrived and is unread. An empty chunk, which stays, is the end of the input.
+ * @property {(bytes: Uint8Array) => void} write Writes to standard output.
  * @property {() => number} monotonicNs
  * @property {() => bigint} wallNs
  * @property {(untilNs: number | undefined) => void} wait Returns at this time, when input arrives, or earlier.
@@ -27,16 +29,29 @@ const LOOKS_MIN = 200;
  */
 function virtualWorld(start) {
   const [seed, monotonicNs, wallNs] = start.split(" ");
-  setClock(monotonicNs, wallNs);
+  let clock = { nowNs: Number(monotonicNs), wallNs: BigInt(wallNs) };
+  /** @type {Uint8Array[]} */
+  const input = [];
+  let hasHadTurn = false;
+  /** @param {number | undefined} wakeNs */
+  const exchange = (wakeNs) => {
+    // What the program does while it starts belongs to its first turn.
+    if (hasHadTurn) endTurn(wakeNs);
+    hasHadTurn = true;
+    const turn = awaitTurn();
+    clock = turn;
+    if (turn.messages) input.push(turn.messages);
+  };
   seedRandomness(BigInt(seed));
   let [looks, looksMax, lastReadingNs] = [0, LOOKS_MAX, -1000];
   return {
-    input: inbox,
+    input,
+    write: writeOutput,
     monotonicNs: () => UPTIME_NS + clock.nowNs,
     // Programs make ids from readings, so each is a microsecond after the last one at least.
     wallNs() {
       lastReadingNs = Math.max(clock.nowNs, lastReadingNs + 1000);
-      return BigInt(clock.wallNs) + BigInt(lastReadingNs - clock.nowNs);
+      return clock.wallNs + BigInt(lastReadingNs - clock.nowNs);
     },
     wait(untilNs) {
       [looks, looksMax] = [0, LOOKS_MAX];
@@ -45,7 +60,8 @@ function virtualWorld(start) {
     look() {
       if (++looks < looksMax) return;
       [looks, looksMax] = [0, Math.max(LOOKS_MIN, looksMax / 2)];
-      sleep(MILLISECOND_NS);
+      const endNs = clock.nowNs + MILLISECOND_NS;
+      while (clock.nowNs < endNs) exchange(endNs);
     },
     fillRandomly: randomFillSync,
   };
@@ -82,6 +98,7 @@ function realWorld() {
   };
   return {
     input,
+    write: (bytes) => writeAll(1, bytes),
     monotonicNs,
     wallNs: () => BigInt(Math.round((performance.timeOrigin + performance.now()) * 1000)) * BigInt(1000),
     wait(untilNs) {

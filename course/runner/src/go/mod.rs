@@ -18,7 +18,8 @@ use crate::{
 };
 
 pub(crate) const TOOLCHAIN: &Toolchain = Toolchain::of(CodeLanguage::Go);
-pub(crate) const DOES_NOT_COMPILE: [&str; 2] = ["The program does not compile.", "Le programme ne compile pas."];
+pub(crate) const DOES_NOT_COMPILE: [&str; 2] =
+    ["The program does not compile.", "Le programme ne compile pas."];
 
 /// A build that fails with one of these texts says nothing about the program.
 const INSTALLATION_ERRORS: [&str; 7] = [

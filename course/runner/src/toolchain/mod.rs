@@ -130,7 +130,7 @@ impl Toolchain {
         match language {
             CodeLanguage::Python => &python::TOOLCHAIN,
             CodeLanguage::TypeScript => &node::TOOLCHAIN,
-CodeLanguage::Go => &go::TOOLCHAIN,
+            CodeLanguage::Go => &go::TOOLCHAIN,
         }
     }
 

@@ -59,7 +59,7 @@ pub(super) static TOOLCHAIN: Toolchain = Toolchain {
             ("nvm (https://github.com/nvm-sh/nvm)", "nvm install 24"),
         ],
         variables: "NODE_",
-version_argument: "--version",
+        version_argument: "--version",
     },
     runtime: &Node,
 };

@@ -67,7 +67,7 @@ pub(super) static TOOLCHAIN: Toolchain = Toolchain {
             ("uv (https://docs.astral.sh/uv)", "uv python install --default"),
         ],
         variables: "PYTHON",
-version_argument: "--version",
+        version_argument: "--version",
     },
     runtime: &Python,
 };

@@ -27,8 +27,10 @@ pub(super) fn parse_panic(lines: &[&str]) -> Option<Parsed> {
 
 /// The errors of a build in this folder, and the place of the first one.
 pub(super) fn parse_errors(output: &str, folder: &Path) -> Parsed {
-    let lines = output.lines().filter(|it| !it.starts_with("# ") && !it.starts_with("go: downloading"));
-    let tidy = |line: &str| line.trim_start_matches("./").trim_start_matches(".\\").replace('\t', "  ");
+    let lines =
+        output.lines().filter(|it| !it.starts_with("# ") && !it.starts_with("go: downloading"));
+    let tidy =
+        |line: &str| line.trim_start_matches("./").trim_start_matches(".\\").replace('\t', "  ");
     let error: Vec<String> = lines.map(tidy).collect();
     let first = error.iter().find_map(|line| place(line));
     let places = Vec::from_iter(first.map(|(file, line)| (folder.join(file), line)));

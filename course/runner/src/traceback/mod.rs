@@ -84,18 +84,24 @@ pub(crate) fn of_compiler(program: &Program, output: &str) -> Option<Box<Traceba
 
 impl Parsed {
     /// Reads the author's own lines at its places. `lines` is the log in which it was found.
-    fn resolve(self, program: &Program, lines: &[&str], activity: Activity) -> Option<Box<Traceback>> {
+    fn resolve(
+        self,
+        program: &Program,
+        lines: &[&str],
+        activity: Activity,
+    ) -> Option<Box<Traceback>> {
         let Self { start, error, places } = self;
         let script = program
             .script()
             .and_then(|script| dunce::canonicalize(script).ok())
             .unwrap_or_default();
         let mut frames: Vec<Frame> = Vec::new();
-        for frame in
-            places.iter().filter_map(|(file, line)| own_frame(file, *line, &script, lines))
+        for frame in places.iter().filter_map(|(file, line)| own_frame(file, *line, &script, lines))
         {
             // Every handler is called from `node.run()`, and a recursion repeats its frames.
-            if frames.len() < FRAMES_MAX && !frame.source.eq_ignore_ascii_case("node.run()") && !frames.contains(&frame)
+            if frames.len() < FRAMES_MAX
+                && !frame.source.eq_ignore_ascii_case("node.run()")
+                && !frames.contains(&frame)
             {
                 frames.push(frame);
             }

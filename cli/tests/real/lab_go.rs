@@ -1,0 +1,216 @@
+//! The labs and projects in Go.
+
+use std::{env, fs, os::unix::fs::symlink};
+
+use harness::{foreign, run, run_within};
+use labs::{CodeLanguage, Version};
+use serde_json::Value;
+use tester::language::Language;
+
+use super::lab_course::{CHECK_TIMEOUT, Learner};
+
+/// Solves `pay-once` in goroutines that sleep. What it logs depends on all that must repeat with a seed.
+const CONCURRENT: &str = r#"package main
+
+import ("math/rand"; "sync"; "time")
+
+func main() {
+	var mutex sync.Mutex
+	node, balance, answers := NewNode(), 1000, map[string]int{}
+	node.On("pay", func(message Message) {
+		go func() {
+			var body struct { Payment string; Amount int }
+			message.Decode(&body)
+			mutex.Lock()
+			defer mutex.Unlock()
+			time.Sleep(time.Duration(rand.Intn(1000)) * time.Microsecond)
+			if _, isKnown := answers[body.Payment]; !isKnown {
+				balance -= body.Amount
+				answers[body.Payment] = balance
+			}
+			for payment := range answers {
+				node.Log("picked", payment, time.Now().UnixNano())
+				break
+			}
+			node.Do(func() { node.Reply(message, Body{"type": "pay_ok", "balance": answers[body.Payment]}) })
+		}()
+	})
+	node.Run()
+}
+"#;
+
+/// Runs a command with Go and Node on the path. It must end with this code and print these texts.
+#[track_caller]
+fn expect(learner: &Learner, folder: &str, line: &str, code: i32, texts: &[&str]) -> String {
+    let path = env::var_os("PATH").unwrap();
+    let folders = ["go/bin", "node/bin"].map(foreign).into_iter().chain(env::split_paths(&path));
+    let mut command = learner.command(folder, line);
+    command
+        .env("PATH", env::join_paths(folders).unwrap())
+        .env("GOCACHE", foreign("go").join("cache"));
+    let result = run_within(CHECK_TIMEOUT, &mut command);
+    let has = |text: &&str| result.stdout.contains(text) || result.stderr.contains(text);
+    assert!(result.code == Some(code) && texts.iter().all(has), "{folder}: {line}: {result:?}");
+    result.stdout
+}
+
+fn write(learner: &Learner, path: &str, text: &str) {
+    fs::create_dir_all(learner.0.join(path).with_file_name("")).unwrap();
+    fs::write(learner.0.join(path), text).unwrap();
+}
+
+#[test]
+#[ignore = "needs Go and Node: `cargo xtask ci --only real` runs it"]
+fn a_compiler_error_and_a_panic_show_the_learners_line() {
+    let learner = Learner::new();
+    expect(&learner, ".", "lab new pay-once --go", 0, &["main.go"]);
+    fs::rename(learner.0.join("pay-once"), learner.0.join("my lab")).unwrap();
+    let check = |old, new, code, texts: &[&str]| {
+        let saved = format!("\u{feff}{}", CONCURRENT.replace(old, new).replace('\n', "\r\n"));
+        write(&learner, "my lab/main.go", &saved);
+        expect(&learner, "my lab", "lab check --scene lost-reply", code, texts)
+    };
+    check(
+        "-= body.Amount",
+        "-= amount",
+        1,
+        &["does not compile", "undefined: amount", "In main.go, line 16:"],
+    );
+    expect(&learner, "my lab", "lab debug", 2, &["--verbose"]);
+    let told = check("int{}", "int(nil)", 1, &["nil map", "In main.go, line 17:", "] = balance"]);
+    assert!(!told.contains("node.go") && !told.contains("lab debug"), "{told}");
+}
+
+#[test]
+#[ignore = "needs Go and Node: `cargo xtask ci --only real` runs it"]
+fn goroutines_that_sleep_repeat_with_their_seed() {
+    let learner = Learner::new();
+    write(&learner, "mine.go", CONCURRENT);
+    expect(&learner, ".", "lab check --lab pay-once mine.go", 0, &["You have solved"]);
+    // A failed run is repeated and shrunk in the same process, and then compared with a new process.
+    write(&learner, "mine.go", &CONCURRENT.replace("!isKnown", "!isKnown || rand.Intn(4) == 0"));
+    let told = expect(
+        &learner,
+        ".",
+        "lab check --lab pay-once mine.go --seed 1 --verbose",
+        1,
+        &["picked"],
+    );
+    let repeat = told.lines().find_map(|it| it.strip_prefix("See each message:  archipel "));
+    assert_eq!(expect(&learner, ".", repeat.unwrap(), 1, &[]), told);
+}
+
+#[test]
+#[ignore = "needs Go and Node: `cargo xtask ci --only real` runs it"]
+fn each_starter_compiles_and_fails_where_its_comment_says() {
+    let learner = Learner::new();
+    for (lab, expected) in labs::labs().filter_map(|it| Some((it, it.starter_failure.as_ref()?))) {
+        let (name, line) = (&lab.name, format!("lab check --json --scene {}", expected.scene));
+        expect(&learner, ".", &format!("lab new {name} --go --fresh --lang fr"), 0, &[]);
+        let result: Value = serde_json::from_str(&expect(&learner, name, &line, 1, &[])).unwrap();
+        let rule = &result["failure"]["rule"];
+        match lab.outlined_from(CodeLanguage::Go) {
+            Some(_) => {
+                assert!(rule != "exit" && !result.to_string().contains("no handler"), "{result}")
+            }
+            None => assert_eq!(rule, &expected.rule, "{result}"),
+        }
+        if lab.has_short_starter_in(CodeLanguage::Go) {
+            for (version, code) in [(Version::ShortStarter, 1), (Version::ShortSolution, 0)] {
+                let program = lab.program(CodeLanguage::Go, version, Language::English).unwrap();
+                write(&learner, &format!("{name}/main.go"), &program);
+                assert!(
+                    !expect(&learner, name, "lab check --seeds 1", code, &[]).contains("compile")
+                );
+            }
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs Go and Node: `cargo xtask ci --only real` runs it"]
+fn each_solution_passes() {
+    let learner = Learner::new();
+    let is_due =
+        |name: &str| name.starts_with("raft-") || ["echo", "pay-once", "dht"].contains(&name);
+    for lab in
+        labs::labs().filter(|it| is_due(&it.name) || it.outlined_from(CodeLanguage::Go).is_none())
+    {
+        expect(&learner, ".", &format!("lab solution {0} --go --write {0}", lab.name), 0, &[]);
+        expect(&learner, &lab.name, "lab check", 0, &["You have solved"]);
+    }
+}
+
+#[test]
+#[ignore = "needs Go: `cargo xtask ci --only real` runs it"]
+fn each_project_has_a_starter_that_compiles_and_the_queue_has_a_solution() {
+    let learner = Learner::new();
+    for name in projects::projects().iter().map(|it| &it.name) {
+        expect(&learner, ".", &format!("lab new {name} --go"), 0, &[]);
+        assert!(!expect(&learner, name, "lab check", 1, &["Stage 1 is next"]).contains("compile"));
+    }
+    write(&learner, "queue-server/main.go", "package main\n\nfunc main() { listen() }\n");
+    expect(&learner, "queue-server", "lab check", 1, &["undefined: listen", "In main.go, line 3:"]);
+    expect(&learner, ".", "lab solution queue-server --go --write ours", 0, &[]);
+    expect(&learner, "ours", "lab check", 0, &["all stages"]);
+}
+
+#[test]
+#[ignore = "needs Go and Node: `cargo xtask ci --only real` runs it"]
+fn the_files_of_a_package_are_one_submission() {
+    let learner = Learner::new();
+    write(&learner, "class/ann/bank.go", &CONCURRENT.replace("(), 1000", "(), opening"));
+    write(&learner, "class/ann/limits.go", "package main\n\nconst opening = 1000\n");
+    write(&learner, "class/ann/library.go", CodeLanguage::Go.companions()[0].1);
+    write(&learner, "class/bo.go", CONCURRENT);
+    expect(&learner, "class", "lab new pay-once --go --dir cy", 0, &[]);
+    for (path, scores) in [("class/ann", &[100][..]), ("class", &[100, 100, 0])] {
+        let line = format!("lab grade --lab pay-once --seeds 1 --json {path}");
+        let printed = expect(&learner, ".", &line, i32::from(scores.contains(&0)), &[]);
+        let rows: Vec<Value> = serde_json::from_str(&printed).unwrap();
+        assert!(rows.iter().map(|row| &row["score"]).eq(scores), "{printed}");
+    }
+}
+
+/// Runs a command on a machine that has neither Go nor an interpreter.
+fn run_without_tools(learner: &Learner, folder: &str, line: &str) -> harness::CommandResult {
+    // The harness starts every program with `env`.
+    if !learner.0.join("env").exists() {
+        symlink("/usr/bin/env", learner.0.join("env")).unwrap();
+    }
+    run(learner.command(folder, line).env("PATH", learner.0.path()))
+}
+
+#[test]
+fn a_module_is_checked_in_place_of_an_unchanged_starter() {
+    let learner = Learner::new();
+    run_without_tools(&learner, ".", "lab new echo --python").success();
+    write(&learner, "echo/node.wasm", "text");
+    run_without_tools(&learner, "echo", "lab check").expect(2, "node.wasm is not WebAssembly");
+    write(&learner, "echo/main.py", "input()");
+    run_without_tools(&learner, "echo", "lab check").expect(2, "`python3` is missing");
+}
+
+#[test]
+fn an_outline_comes_with_the_starter_that_its_page_assumes_and_is_carried_over() {
+    let learner = Learner::new();
+    let read = |path| fs::read_to_string(learner.0.join(path)).unwrap();
+    run_without_tools(&learner, ".", "lab new one-node --go").success();
+    assert!(read("one-node/main.go").contains("node.On(\"cas\", handleCas)"));
+    assert!(read("one-node/README.md").contains("def execute("));
+    run_without_tools(&learner, "one-node", "lab check").expect(2, "Install Go 1.22");
+    run_without_tools(&learner, "one-node", "lab solution").expect(2, "use --python");
+    write(&learner, "one-node/store.go", "package main\n");
+    write(&learner, "one-node/go.mod", "module mine\n");
+    run_without_tools(&learner, ".", "lab new shards --from one-node").success();
+    assert!(read("shards/main.go").ends_with("Handle `owner`, as README.md describes.\n"));
+    assert_eq!(read("shards/go.mod") + &read("shards/store.go"), "module mine\npackage main\n");
+}
+
+#[test]
+fn an_error_without_a_code_is_a_timeout() {
+    let code_of = |body| tester::message::code::of(&serde_json::from_str(body).unwrap());
+    let bodies =
+        [r#"{"type": "error"}"#, r#"{"type": "error", "code": "0"}"#, r#"{"type": "read_ok"}"#];
+    assert_eq!(bodies.map(code_of), [Some(0), None, None]);
+}
