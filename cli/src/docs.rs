@@ -18,6 +18,7 @@ const PAGES: &[(&str, &str)] = &[
     ("course-labs", include_str!("../../docs/course-labs.md")),
     ("projects", include_str!("../../docs/projects.md")),
     ("labs-in-the-page", include_str!("../../docs/labs-in-the-page.md")),
+    ("labs-in-go", include_str!("../../docs/labs-in-go.md")),
     ("lab-debug", include_str!("../../docs/lab-debug.md")),
     ("lab", include_str!("../../docs/lab.md")),
     ("lab-serve", include_str!("../../docs/lab-serve.md")),
