@@ -26,6 +26,8 @@ scenes! {
         "La première réponse qui porte les clés du nœud arrive bien trop tard.";
     "two-at-once", 4, two_at_once:
         "Another node joins the same arc a moment earlier.", "Un autre nœud arrive sur le même arc juste avant.";
+    "unconfirmed-write", 3, unconfirmed_write:
+        "The reply to a forwarded write is lost.", "La réponse à une écriture transmise se perd.";
     "sixteen-nodes", 16, sixteen_nodes:
         "The hops of reads are counted in a ring of 16 nodes.",
         "Les sauts des lectures sont comptés dans un anneau de 16 nœuds.";
@@ -170,4 +172,13 @@ fn two_at_once(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.ring.mishaps.push(("handover", Mishap::Rival(400)));
     cluster.join(300, &[100, 500])?;
     cluster.read(&[250, 350, 100])
+}
+
+fn unconfirmed_write(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    cluster.join(300, &[100, 500])?;
+    cluster.ring.mishaps.push(("write", Mishap::LostReply));
+    cluster.write(80, "jazz")?;
+    cluster.write(80, "blues")?;
+    cluster.run_for(3_000)?;
+    cluster.read(&[80])
 }
