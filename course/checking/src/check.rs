@@ -1,6 +1,6 @@
 //! [`Check`]: runs the steps of a [`Grade`] with processes, and scenes and seeds side by side.
 
-use std::{sync::mpsc, thread};
+use std::thread;
 
 use folder::{CourseResult, LearnerFolder, Sources};
 use labs::{CodeLanguage, Grade, Lab, Place, Plan, SCENE_SEED, Seeds, Step, Version};
@@ -14,7 +14,11 @@ use tester::{
     turn::Nodes,
 };
 
-use crate::{OnStatus, Repetition, Search, Setup, Status, machine_failure};
+use crate::{
+    OnStatus, Repetition, Search, Setup, Status, machine_failure,
+    parallel::{self, Task},
+    search,
+};
 
 /// Some runs of the course last minutes of virtual time. By the wall clock, nobody would wait for them.
 const REAL_TIME_LIMIT_NS: u64 = 25 * tester::SECOND_NS;
@@ -119,21 +123,18 @@ impl Check {
         while let Some(step) = grade.next_step() {
             match step {
                 Step::Scene(_) => self.play_scenes(&mut grade, on_status, &mut on_step)?,
-                Step::Runs(seeds) => {
-                    self.run_seeds(*seeds, &mut grade, on_status)?;
-                    on_step(&grade);
-                }
+                Step::Runs(_) => self.run_seeds(&mut grade, on_status, &mut on_step)?,
             }
         }
         Ok(grade)
     }
 
     /// By the wall clock, programs that share the processors would be late.
-    fn jobs(&self) -> usize {
+    fn jobs(&self) -> u64 {
         if self.plan.is_real_time {
             1
         } else {
-            thread::available_parallelism().map_or(1, usize::from)
+            thread::available_parallelism().map_or(1, |count| count.get() as u64)
         }
     }
 
@@ -145,16 +146,17 @@ impl Check {
         on_step: &mut impl FnMut(&Grade),
     ) -> CourseResult<()> {
         let scenes = grade.upcoming_scenes();
-        let jobs = self.jobs().min(scenes.len()).min(runner::clusters_max(1) as usize);
-        thread::scope(|scope| {
-            let start_job = |job| {
-                let (sender, receiver) = mpsc::sync_channel(0);
-                let mut own_scenes = scenes.iter().skip(job).step_by(jobs);
-                scope.spawn(move || own_scenes.all(|scene| sender.send(self.play(scene)).is_ok()));
-                receiver
-            };
-            let outcomes: Vec<_> = (0..jobs).map(start_job).collect();
-            for (scene, outcomes) in scenes.iter().zip(outcomes.iter().cycle()) {
+        let is_search = grade.search_progress().is_some();
+        let work = |task: Task<'_>| {
+            let outcome = self.play(scenes[task.number as usize]);
+            if outcome.stop.as_ref().is_some_and(|stop| is_search || self.plan.ends_at(stop)) {
+                task.cancel_later_tasks();
+            }
+            outcome
+        };
+        let jobs = self.jobs().min(runner::clusters_max(1));
+        parallel::in_order(scenes.len() as u64, jobs, work, |outcomes| {
+            for scene in &scenes {
                 if !matches!(grade.next_step(), Some(Step::Scene(next)) if next.name == scene.name)
                 {
                     break;
@@ -162,7 +164,7 @@ impl Check {
                 if let Some(line) = grade.search_progress() {
                     on_status(Status::Text(&line));
                 }
-                let outcome = outcomes.recv().expect("a scene does not panic");
+                let Some(outcome) = outcomes.next() else { break };
                 on_status(Status::Idle);
                 grade.record_scene(
                     scene,
@@ -183,22 +185,34 @@ impl Check {
         scene.play(node.as_mut(), SCENE_SEED, self.plan.language)
     }
 
-    /// Records the smallest form of a run that fails.
+    /// Runs all kinds of runs side by side, and records the smallest form of the first run that fails.
     fn run_seeds(
         &self,
-        seeds: Seeds,
         grade: &mut Grade,
         on_status: OnStatus<'_>,
+        on_step: &mut impl FnMut(&Grade),
     ) -> CourseResult<()> {
-        let Seeds { options, first, step, count } = seeds;
-        let jobs = self.jobs() as u64;
-        let search = Search { count, step, jobs, attempts: Some(tester::shrink::ATTEMPTS) };
-        let outcome = search.run(&self.setup(options, first), on_status)?;
-        grade.record_runs(outcome.runs, outcome.shrunk.unwrap_or(outcome.report));
-        if let Some(Repetition::Differs(messages)) = outcome.repetition {
-            grade.difference = Some(messages);
-        }
-        Ok(())
+        // A check has few runs, of very different lengths. With one more job, a long one is less often left alone.
+        let jobs = self.jobs() + u64::from(!self.plan.is_real_time);
+        let attempts = Some(tester::shrink::ATTEMPTS);
+        let search = |Seeds { options, first, step, count }| {
+            (Search { count, step, jobs, attempts }, self.setup(options, first))
+        };
+        let searches: Vec<_> = grade.upcoming_seeds().map(search).collect();
+        search::run_together(&searches, on_status, |reports| {
+            for (search, setup) in &searches {
+                let outcome = search.conclude(setup, reports, on_status)?;
+                grade.record_runs(outcome.runs, outcome.shrunk.unwrap_or(outcome.report));
+                if let Some(Repetition::Differs(messages)) = outcome.repetition {
+                    grade.difference = Some(messages);
+                }
+                on_step(grade);
+                if grade.next_step().is_none() {
+                    break;
+                }
+            }
+            Ok(())
+        })
     }
 
     /// Repeats the run or the scene with which the check has ended, and records a node that runs the learner's program:

@@ -12,6 +12,7 @@
 mod check;
 mod hints;
 mod machine_failure;
+mod parallel;
 mod progress;
 mod project_check;
 mod result;

@@ -3,14 +3,21 @@
 //! It is the file `archipel/course.json` below `XDG_STATE_HOME`, or else below `~/.local/state`, which on Windows is
 //! `%LOCALAPPDATA%`. Losing it loses no work.
 
-use std::{fs, io, num::NonZero, path::PathBuf, process};
+use std::{
+    fs, io,
+    num::NonZero,
+    path::{self, Path, PathBuf},
+    process,
+};
 
 use folder::definition::progress_key;
-use labs::Grade;
+use labs::{Grade, Lab};
 use projects::Project;
 use serde_json::{Map, Value, json};
+use tester::scenes::Scene;
 
 /// For the name of each lab and exercise: `solved`, the broken `rule`, and the number of `hints` and `hints:RULE`.
+/// A lab also has the scene that has `failed`, with the program.
 /// A project has its current stage as `rule`, the most `stages` that have passed, and what a folder has `reached`.
 #[derive(Debug, Default)]
 pub struct CourseProgress(Map<String, Value>);
@@ -73,10 +80,28 @@ impl ProgressFile {
         (number <= count).then_some(number)
     }
 
-    /// Stores the rule that a check has found broken, and whether it has solved the lab.
-    pub fn record(&self, grade: &Grade) {
+    /// The scene at which the last check of this program has failed.
+    #[must_use]
+    pub fn failed_scene(&self, lab: &'static Lab, program: &Path) -> Option<&'static Scene> {
+        let progress = self.load();
+        let failed = &progress.0.get(&progress_key(lab))?["failed"];
+        lab.scene_named(
+            failed["scene"].as_str().filter(|_| failed["program"] == full_name(program))?,
+        )
+    }
+
+    /// Stores the rule and the scene at which a check of `program` has failed, or that it has solved the lab.
+    pub fn record(&self, grade: &Grade, program: &Path) {
         let (key, rule) = (progress_key(grade.plan.lab), grade.first_failure().map(|it| it.rule));
+        // A generated scene that was not shrunk is left to the search, which makes its story short.
+        let scene =
+            grade.failed_scenes().next().filter(|(it, _)| !it.is_generated() || it.is_shrunk());
+        let failed =
+            json!(scene.map(|(it, _)| json!({ "scene": it.name, "program": full_name(program) })));
         self.update(|progress| {
+            if *progress.0.get(&key).map_or(&Value::Null, |entry| &entry["failed"]) != failed {
+                progress.set(&key, "failed", failed);
+            }
             if progress.broken_rule(&key) != rule {
                 progress.set(&key, "rule", rule.into());
             }
@@ -181,6 +206,10 @@ impl CourseProgress {
         }
         entry[field] = value;
     }
+}
+
+fn full_name(program: &Path) -> String {
+    path::absolute(program).unwrap_or_default().display().to_string()
 }
 
 fn hints_field(rule: Option<&str>) -> String {

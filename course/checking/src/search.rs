@@ -1,13 +1,6 @@
 //! Runs seeds side by side until one fails. That one is run again, to see whether it repeats, and is then shrunk.
 
-use std::{
-    sync::{
-        Mutex, PoisonError,
-        atomic::{AtomicU64, Ordering},
-    },
-    thread,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
 use folder::CourseResult;
 use runner::{Lockstep, Program};
@@ -22,13 +15,16 @@ use tester::{
     turn::Nodes,
 };
 
-use crate::{OnStatus, Status, machine_failure};
+use crate::{
+    OnStatus, Status, machine_failure,
+    parallel::{self, Task},
+};
 
 /// How often a long run shows its progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The options of a run, with a program for each node.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Setup {
     /// The options.
     pub options: Options,
@@ -121,70 +117,62 @@ pub struct Search {
     pub attempts: Option<usize>,
 }
 
-/// The seeds that several threads share.
-struct Seeds<'a> {
-    step: u64,
-    setup: &'a Setup,
-    on_status: OnStatus<'a>,
-    count: u64,
-    /// The number of runs that were begun, and that have ended.
-    begun: AtomicU64,
-    ended: AtomicU64,
-    /// The number of runs that count: all, or those up to the first invalid one.
-    needed: AtomicU64,
-    /// The run to show, and its rank: lower ones replace it.
-    chosen: Mutex<Option<((u8, u64), Report)>>,
+/// The reports of runs in the order of their seeds, up to the first invalid one.
+pub(crate) type Reports<'a> = &'a mut dyn Iterator<Item = CourseResult<Report>>;
+
+/// Runs the seeds of all searches side by side, for as long as `take` reads their reports.
+pub(crate) fn run_together<T>(
+    searches: &[(Search, Setup)],
+    on_status: OnStatus<'_>,
+    take: impl FnOnce(Reports<'_>) -> T,
+) -> T {
+    let total: u64 = searches.iter().map(|(search, _)| search.count).sum();
+    let jobs = searches
+        .iter()
+        .map(|(search, setup)| search.jobs.min(runner::clusters_max(setup.options.node_count)));
+    let work = |task: Task<'_>| {
+        let (mut index, mut number) = (0, task.number);
+        while number >= searches[index].0.count {
+            number -= searches[index].0.count;
+            index += 1;
+        }
+        let (search, setup) = &searches[index];
+        let seed = setup.seed.wrapping_add(number * search.step);
+        run_seed(setup, seed, task, if total == 1 { on_status } else { &|_| {} })
+    };
+    let taken = parallel::in_order(total, jobs.min().unwrap_or(1), work, |reports| {
+        take(&mut (0..total).map_while(|done| {
+            if total > 1 {
+                on_status(Status::Count(done as usize, total as usize, "seeds"));
+            }
+            reports.next()?.transpose()
+        }))
+    });
+    on_status(Status::Idle);
+    taken
 }
 
-impl Seeds<'_> {
-    fn work(&self) -> CourseResult<()> {
-        let mut runner = Runner::new(self.setup.programs.clone());
-        loop {
-            let number = self.begun.fetch_add(1, Ordering::Relaxed);
-            let is_needed = || number < self.needed.load(Ordering::Relaxed);
-            if !is_needed() {
-                return Ok(());
-            }
-            let (seed, mut shown_at) =
-                (self.setup.seed.wrapping_add(number * self.step), Instant::now());
-            self.show_progress(None);
-            let goes_on = |now_ns| {
-                if self.count == 1 && shown_at.elapsed() > PROGRESS_INTERVAL {
-                    shown_at = Instant::now();
-                    self.show_progress(Some(now_ns));
-                }
-                is_needed()
-            };
-            let report = runner.run_while(&self.setup.options, seed, goes_on);
-            let Some(report) = report.inspect_err(|_| self.needed.store(0, Ordering::Relaxed))?
-            else {
-                return Ok(());
-            };
-            self.ended.fetch_add(1, Ordering::Relaxed);
-            if report.failure.is_some() {
-                self.needed.fetch_min(number + 1, Ordering::Relaxed);
-            }
-            let rank = (
-                u8::from(report.failure.is_none()) * (1 + u8::from(report.undecided.is_none())),
-                number,
-            );
-            let mut chosen = self.chosen.lock().unwrap_or_else(PoisonError::into_inner);
-            if chosen.as_ref().is_none_or(|(other, _)| rank < *other) {
-                *chosen = Some((rank, report));
-            }
+/// Returns `None` if the task was cancelled.
+fn run_seed(
+    setup: &Setup,
+    seed: u64,
+    task: Task<'_>,
+    on_status: OnStatus<'_>,
+) -> CourseResult<Option<Report>> {
+    let (seconds, mut shown_at) = (setup.options.time_limit_ns.div_ceil(SECOND_NS), Instant::now());
+    on_status(Status::Text(&format!("Sending requests for {seconds} seconds …")));
+    let report = Runner::new(setup.programs.clone()).run_while(&setup.options, seed, |now_ns| {
+        if shown_at.elapsed() > PROGRESS_INTERVAL {
+            shown_at = Instant::now();
+            let now = (now_ns / SECOND_NS).min(seconds);
+            on_status(Status::Count(now as usize, seconds as usize, "seconds"));
         }
+        task.is_needed()
+    });
+    if !matches!(report, Ok(Some(Report { failure: None, .. }))) {
+        task.cancel_later_tasks();
     }
-
-    fn show_progress(&self, now_ns: Option<u64>) {
-        let seconds = self.setup.options.time_limit_ns.div_ceil(SECOND_NS);
-        let text = format!("Sending requests for {seconds} seconds …");
-        let ended = self.ended.load(Ordering::Relaxed) as usize;
-        (self.on_status)(match now_ns.map(|now_ns| (now_ns / SECOND_NS).min(seconds)) {
-            _ if self.count > 1 => Status::Count(ended, self.count as usize, "seeds"),
-            Some(now) => Status::Count(now as usize, seconds as usize, "seconds"),
-            None => Status::Text(&text),
-        });
-    }
+    report
 }
 
 impl Search {
@@ -193,30 +181,36 @@ impl Search {
     /// # Errors
     /// As [`Runner::run`].
     pub fn run(self, setup: &Setup, on_status: OnStatus<'_>) -> CourseResult<Outcome> {
-        let Self { count, step, jobs, attempts } = self;
-        let jobs = jobs.min(runner::clusters_max(setup.options.node_count));
-        let [begun, ended, needed] = [0, 0, count].map(AtomicU64::new);
-        let search =
-            Seeds { step, setup, on_status, count, begun, ended, needed, chosen: Mutex::new(None) };
-        thread::scope(|scope| {
-            let workers: Vec<_> =
-                (0..jobs.min(count)).map(|_| scope.spawn(|| search.work())).collect();
-            workers.into_iter().try_for_each(|worker| worker.join().expect("a run does not panic"))
+        run_together(&[(self, setup.clone())], on_status, |reports| {
+            self.conclude(setup, reports, on_status)
         })
-        .inspect_err(|_| on_status(Status::Idle))?;
-        let chosen = search.chosen.into_inner().unwrap_or_else(PoisonError::into_inner);
-        let (_, report) = chosen.expect("at least one seed has run");
-        let mut outcome =
-            Outcome { report, runs: search.needed.into_inner(), repetition: None, shrunk: None };
+    }
+
+    /// Takes the reports of its seeds, and examines the first failure.
+    pub(crate) fn conclude(
+        self,
+        setup: &Setup,
+        reports: Reports<'_>,
+        on_status: OnStatus<'_>,
+    ) -> CourseResult<Outcome> {
+        let report = reports.next().expect("at least one seed has run")?;
+        let mut outcome = Outcome { report, runs: 1, repetition: None, shrunk: None };
+        let severity = |report: &Report| (report.failure.is_some(), report.undecided.is_some());
+        for report in reports.take(self.count as usize - 1) {
+            let report = report?;
+            outcome.runs += 1;
+            if severity(&report) > severity(&outcome.report) {
+                outcome.report = report;
+            }
+        }
         // A program that hangs or floods would only do that again, and its limit is not reached at the same message.
         let is_by_limit =
             |failure: &Failure| matches!(failure.rule(), "hang" | "flood" | "memory" | "fork");
         if !setup.options.is_real_time
             && outcome.report.failure.as_ref().is_some_and(|failure| !is_by_limit(failure))
         {
-            examine(setup, &mut outcome, attempts, on_status)?;
+            examine(setup, &mut outcome, self.attempts, on_status)?;
         }
-        on_status(Status::Idle);
         Ok(outcome)
     }
 }

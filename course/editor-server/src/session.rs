@@ -56,21 +56,19 @@ fn check(
     progress: &ProgressFile,
 ) -> Result<Value, String> {
     let PageLab { lab, code_language, language } = PageLab::of(request)?;
-    let folder = LearnerFolder::at(Path::new(request["file"].as_str().unwrap_or_default()));
-    let check =
-        match Check::of_folder(Plan::whole(lab, language), &folder, &[], TimeWish::Automatic) {
-            Ok(check) => check,
-            Err(error) => {
-                let lacks_interpreter =
-                    Sources::new(code_language, String::new()).load(language).is_err();
-                return Ok(
-                    json!({ "error": error.message, "lacksInterpreter": lacks_interpreter }),
-                );
-            }
-        };
+    let file = Path::new(request["file"].as_str().unwrap_or_default());
+    let plan = Plan { first_scene: progress.failed_scene(lab, file), ..Plan::whole(lab, language) };
+    let check = match Check::of_folder(plan, &LearnerFolder::at(file), &[], TimeWish::Automatic) {
+        Ok(check) => check,
+        Err(error) => {
+            let lacks_interpreter =
+                Sources::new(code_language, String::new()).load(language).is_err();
+            return Ok(json!({ "error": error.message, "lacksInterpreter": lacks_interpreter }));
+        }
+    };
     let report_progress = |grade: &Grade| println!("{}", json!({ "progress": grade.progress() }));
     let grade = check.run(&|_| {}, report_progress)?;
-    progress.record(&grade);
+    progress.record(&grade, file);
     *player = grade.player(move |options: &Options, seed| {
         let mut runner = Runner::new(check.setup(options.clone(), seed).programs);
         runner.run(options, seed).map_err(|error| error.message)

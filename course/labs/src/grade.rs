@@ -16,7 +16,7 @@ use tester::{
     language::Language,
     options::Options,
     report::Report,
-    scenes::{Outcome, Scene, Search},
+    scenes::{Outcome, Scene, Search, Stop},
     shrink::Part,
     translate,
     turn::Nodes,
@@ -36,6 +36,8 @@ pub struct Plan {
     pub language: Language,
     /// The scenes, in order.
     pub scenes: Vec<&'static Scene>,
+    /// The scene that has failed last time. It is played before the others, if they include it or generate it.
+    pub first_scene: Option<&'static Scene>,
     /// The seeds. They run only after all scenes have passed.
     pub seeds: Option<RangeInclusive<u64>>,
     /// If only a part of each run is wanted, such as what shrinking has left of it.
@@ -60,6 +62,7 @@ impl Plan {
             language,
             scenes,
             seeds,
+            first_scene: None,
             part: None,
             stops_at_first_failure: false,
             plays_every_scene: false,
@@ -96,6 +99,12 @@ impl Plan {
             Place::Scene(scene) => Self { scenes: vec![scene], seeds: None, ..self },
             Place::Seed(seed) => Self { scenes: Vec::new(), seeds: Some(seed..=seed), ..self },
         }
+    }
+
+    /// True if no scene is played after one that has failed in this way.
+    #[must_use]
+    pub fn ends_at(&self, stop: &Stop) -> bool {
+        self.stops_at_first_failure || (stop.affects_all_scenes() && !self.plays_every_scene)
     }
 
     /// The number of random runs.
@@ -176,18 +185,24 @@ pub struct Grade {
     pub advice: BTreeSet<&'static str>,
     /// The search through the generated scenes, until it has ended.
     search: Option<Search>,
+    /// The first scene if it is a generated one, until it has been played. It counts only if it fails again.
+    repeated: Option<&'static Scene>,
 }
 
 impl Grade {
     /// A check that has not begun.
     #[must_use]
-    pub fn new(plan: Plan) -> Self {
+    pub fn new(mut plan: Plan) -> Self {
+        if let Some(written) = plan.first_scene.filter(|scene| !scene.is_generated()) {
+            plan.scenes.sort_by_key(|scene| scene.name != written.name);
+        }
         // Further seeds, or other ones, also mean further or other generated scenes.
         let first = plan.seeds.as_ref().map_or(1, |seeds| *seeds.start());
         let count_min = if plan.seed_count() > plan.lab.seeds { plan.seed_count() } else { 0 };
         let search =
             plan.scenes.iter().find_map(|all| Search::new(all, first, count_min, plan.shrinks));
         Self {
+            repeated: plan.first_scene.filter(|scene| scene.is_generated() && search.is_some()),
             plan,
             scenes: Vec::new(),
             seeds_passed: 0,
@@ -201,19 +216,20 @@ impl Grade {
     /// What must be done next; `None` if the check has ended.
     #[must_use]
     pub fn next_step(&self) -> Option<Step> {
+        if let Some(scene) = self.repeated {
+            return Some(Step::Scene(scene));
+        }
         if let Some(scene) = self.plan.scenes.get(self.scenes.len()) {
             let stop = self.scenes.last().and_then(|(_, outcome)| outcome.stop.as_ref());
-            let Plan { stops_at_first_failure, plays_every_scene, .. } = self.plan;
-            let has_ended = stop.is_some_and(|stop| {
-                stops_at_first_failure || (stop.affects_all_scenes() && !plays_every_scene)
-            });
+            let has_ended = stop.is_some_and(|stop| self.plan.ends_at(stop));
             return match self.search() {
                 Some(_) if self.verdict() != Verdict::Passed => None,
                 Some(search) => search.next_scene().map(Step::Scene),
                 None => (!has_ended).then_some(Step::Scene(scene)),
             };
         }
-        self.next_seeds()
+        self.upcoming_seeds()
+            .next()
             .filter(|_| self.verdict() == Verdict::Passed)
             .map(Box::new)
             .map(Step::Runs)
@@ -226,7 +242,9 @@ impl Grade {
         let written = self.plan.scenes[self.scenes.len()..]
             .iter()
             .take_while(|scene| !scene.is_all_generated());
-        self.search().map_or_else(|| written.copied().collect(), Search::upcoming_scenes)
+        let later =
+            self.search().map_or_else(|| written.copied().collect(), Search::upcoming_scenes);
+        self.repeated.into_iter().chain(later).collect()
     }
 
     /// The search, if it is its turn.
@@ -256,25 +274,33 @@ impl Grade {
         })
     }
 
-    fn next_seeds(&self) -> Option<Seeds> {
+    /// The seeds of [`Step::Runs`], and those of the later kinds of runs. They can all run side by side.
+    pub fn upcoming_seeds(&self) -> impl Iterator<Item = Seeds> {
         let Plan { lab, language, seeds, part, .. } = &self.plan;
         let (kinds, total) = (lab.runs().len() as u64, self.plan.seed_count());
-        let mut passed = self.seeds_passed;
-        for kind in 0..kinds.min(total) {
+        let mut uncounted = self.seeds_passed;
+        (0..kinds.min(total)).filter_map(move |kind| {
             let count = (total - kind).div_ceil(kinds);
-            if passed < count {
-                let first = seeds.as_ref()?.start() + kind + passed * kinds;
-                let options = lab.options(first, *language)?;
-                let options = part.iter().fold(options, |whole, part| part.apply(whole));
-                return Some(Seeds { options, first, step: kinds, count: count - passed });
-            }
-            passed -= count;
-        }
-        None
+            let passed = uncounted.min(count);
+            uncounted -= passed;
+            let first = seeds.as_ref().filter(|_| passed < count)?.start() + kind + passed * kinds;
+            let options = lab.options(first, *language)?;
+            let options = part.iter().fold(options, |whole, part| part.apply(whole));
+            Some(Seeds { options, first, step: kinds, count: count - passed })
+        })
     }
 
     /// Takes the result of [`Step::Scene`].
     pub fn record_scene(&mut self, scene: &'static Scene, outcome: Outcome) {
+        if self.repeated.take().is_some() {
+            if outcome.stop.is_none() {
+                return;
+            }
+            // It takes the place of the search, which would only have to find and shrink it again.
+            self.search = None;
+            self.plan.scenes.retain(|other| !other.is_all_generated());
+            self.plan.scenes.insert(0, scene);
+        }
         if outcome.stop.is_none() {
             self.advice.extend(&outcome.advice);
         }
@@ -317,9 +343,13 @@ impl Grade {
         is_whole && self.verdict() == Verdict::Passed
     }
 
-    /// The scenes that have failed.
+    /// The scenes that have failed, in the lab's order. The simpler ones come first there, whichever was played first.
     pub fn failed_scenes(&self) -> impl Iterator<Item = &(&'static Scene, Outcome)> {
-        self.scenes.iter().filter(|(_, outcome)| outcome.stop.is_some())
+        let mut failed: Vec<_> =
+            self.scenes.iter().filter(|(_, outcome)| outcome.stop.is_some()).collect();
+        let all = &self.plan.lab.scenes;
+        failed.sort_by_key(|(scene, _)| all.iter().take_while(|it| it.name != scene.name).count());
+        failed.into_iter()
     }
 
     /// The number of scenes that have passed.
@@ -402,7 +432,7 @@ mod tests {
     use super::{Grade, Lab, Plan, Step, Verdict};
 
     /// Runs the loop with results that are made up, one seed at a time. Returns the seeds in their order.
-    fn grade(plan: Plan, failing_scene: &str, undecided_seed: u64) -> (Grade, Vec<u64>) {
+    fn grade(plan: Plan, failing_scenes: &str, undecided_seed: u64) -> (Grade, Vec<u64>) {
         let (mut grade, mut seeds) = (Grade::new(plan), Vec::new());
         let outcome = |stop| Outcome {
             stop,
@@ -418,7 +448,9 @@ mod tests {
                     let stop = Stop::Broken(Rule { name: "rule", text: [""; 2] });
                     grade.record_scene(
                         scene,
-                        outcome((scene.name == failing_scene).then_some(stop)),
+                        outcome(
+                            failing_scenes.split(' ').any(|it| it == scene.name).then_some(stop),
+                        ),
                     );
                 }
                 Step::Runs(next) => {
@@ -444,6 +476,21 @@ mod tests {
         assert_eq!((seeds, whole.is_solved()), (vec![1, 4, 7, 2, 5, 3, 6], true));
         let (part, seeds) = grade(plan().with_seeds(2), "", 0);
         assert_eq!((seeds, part.verdict(), part.is_solved()), (vec![1, 2], Verdict::Passed, false));
+    }
+
+    #[test]
+    fn the_last_failure_is_played_first_but_the_simplest_one_is_told() {
+        let (simplest, written) = (plan().scenes[0].name, plan().scenes[2].name);
+        for name in [written, "random-2:3.9"] {
+            let plan = || Plan { first_scene: plan().lab.scene_named(name), ..plan() };
+            let (failed, _) = grade(plan(), &format!("{name} {simplest}"), 0);
+            assert_eq!(failed.scenes[0].0.name, name);
+            assert_eq!(failed.plan.scenes.len(), plan().scenes.len());
+            assert_eq!(failed.first_failure().unwrap().place.scene(), Some(simplest));
+            assert_eq!(grade(plan(), name, 0).0.verdict(), Verdict::Failed);
+            assert_eq!(grade(plan(), "random-2", 0).0.verdict(), Verdict::Failed);
+            assert!(grade(plan(), "", 0).0.is_solved());
+        }
     }
 
     #[test]

@@ -56,7 +56,16 @@ impl Grade {
         let plan = &self.plan;
         let (passed, scenes, valid, runs) =
             (self.scenes_passed(), plan.scenes.len(), self.seeds_passed, plan.seed_count());
+        let (failed, skipped) = (self.scenes.len() - passed, scenes - self.scenes.len());
         match (scenes, self.report.is_some()) {
+            _ if skipped > 0 && self.next_step().is_none() => {
+                let verb = if skipped == 1 { "was" } else { "were" };
+                translate!(
+                    plan.language,
+                    "{passed} of {scenes} scenes passed, {failed} failed, and {skipped} {verb} not played.",
+                    "Scènes réussies : {passed} sur {scenes}. En échec : {failed}. Non jouées : {skipped}."
+                )
+            }
             (_, false) => translate!(
                 plan.language,
                 "{passed} of {scenes} scenes passed.",

@@ -2,6 +2,7 @@
 
 use std::{
     collections::VecDeque,
+    io::BufRead,
     mem,
     process::{Command, ExitStatus},
     time::{Duration, Instant},
@@ -68,14 +69,10 @@ impl Stream {
     }
 
     fn next_line(&mut self) -> Option<Vec<u8>> {
-        let Some(offset) = self.buffer[self.searched..].iter().position(|byte| *byte == b'\n')
-        else {
-            self.searched = self.buffer.len();
-            return None;
-        };
-        let line = &self.buffer[self.line_start..self.searched + offset];
+        // This search is part of the standard library, so it is also fast in a build without optimization.
+        self.searched += (&self.buffer[self.searched..]).skip_until(b'\n').ok()?;
+        let line = self.buffer[self.line_start..self.searched].strip_suffix(b"\n")?;
         let line = line.strip_suffix(b"\r").unwrap_or(line).to_vec();
-        self.searched += offset + 1;
         self.line_start = self.searched;
         Some(line)
     }

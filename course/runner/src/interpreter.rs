@@ -6,7 +6,7 @@ use std::{
     io,
     path::{Path, PathBuf},
     process::Command,
-    sync::Arc,
+    sync::{Arc, PoisonError},
     time::{Duration, Instant},
 };
 
@@ -34,7 +34,7 @@ pub(crate) struct Interpreter {
 }
 
 impl Interpreter {
-    /// Runs the interpreter once. Returns `None` if it does not behave like one.
+    /// Runs the interpreter, once for each workspace. Returns `None` if it does not behave like one.
     ///
     /// # Errors
     /// The reason, if it prints nothing at all.
@@ -49,6 +49,11 @@ impl Interpreter {
         if let Ok(folder) = env::current_dir() {
             command.current_dir(folder);
         }
+        let key = format!("{command:?}");
+        let known = || workspace.interpreters.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(interpreter) = known().get(&key) {
+            return Ok(Some(interpreter.clone()));
+        }
         let [output, log] = output_of(command, workspace).map_err(|error| format!("{error}."))?;
         if output.is_empty() {
             // Both interpreters may print much else before the cause.
@@ -56,7 +61,9 @@ impl Interpreter {
             let cause = cause.or_else(|| log.trim().lines().next()).unwrap_or("it prints nothing");
             return Err(format!("{}.", cause.trim().trim_end_matches('.')));
         }
-        Ok(Self::parse(toolchain, &output))
+        let interpreter = Self::parse(toolchain, &output);
+        known().extend(interpreter.clone().filter(|it| it.loads_shim).map(|it| (key, it)));
+        Ok(interpreter)
     }
 
     fn parse(toolchain: &'static Toolchain, output: &str) -> Option<Self> {

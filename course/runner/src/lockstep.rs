@@ -226,7 +226,9 @@ impl Node {
             let idle = self.connection.accept(line)?;
             return idle.map(|body| self.handle_idle(&body["wake"])).transpose();
         }
-        let Some(mark) = line.iter().rposition(|byte| *byte == SHIM_MARK) else {
+        // Most lines have no mark, which `contains` finds out much sooner.
+        let find_mark = || line.iter().rposition(|byte| *byte == SHIM_MARK);
+        let Some(mark) = line.contains(&SHIM_MARK).then(find_mark).flatten() else {
             match self.unfinished.take() {
                 Some((beginning, _)) => self.connection.accept(&[&beginning, line].concat())?,
                 None => self.connection.accept(line)?,

@@ -1,6 +1,7 @@
 //! [`Workspace`]: the lab's temporary folder.
 
 use std::{
+    collections::BTreeMap,
     env, fs,
     hash::{BuildHasher, RandomState},
     io,
@@ -11,7 +12,12 @@ use std::{
     },
 };
 
-use crate::os::{cleaner::Cleaner, pipes::raise_open_files_limit};
+use tester::language::CodeLanguage;
+
+use crate::{
+    interpreter::Interpreter,
+    os::{cleaner::Cleaner, pipes::raise_open_files_limit},
+};
 
 /// How the name of each workspace begins.
 pub(crate) const FOLDER_PREFIX: &str = "archipel-lab-";
@@ -26,6 +32,7 @@ const SHIM_FILES: &[(&str, &str)] = shim_files![
     "node/channel.cjs",
     "node/clocks.cjs",
     "node/loop.cjs",
+    "node/patching.cjs",
     "node/processes.cjs",
     "node/randomness.cjs",
     "node/replay.cjs",
@@ -36,6 +43,7 @@ const SHIM_FILES: &[(&str, &str)] = shim_files![
     "python/replay.py",
     "python/sitecustomize.py",
     "python/archipel_shim/__init__.py",
+    "python/archipel_shim/bytecode.py",
     "python/archipel_shim/channel.py",
     "python/archipel_shim/clocks.py",
     "python/archipel_shim/descriptors.py",
@@ -57,7 +65,8 @@ const SHIM_FILES: &[(&str, &str)] = shim_files![
 
 /// Writes the shims into a folder.
 pub(crate) fn write_shims(folder: &Path) -> io::Result<()> {
-    SHIM_FILES.iter().try_for_each(|(path, text)| {
+    let library = ("python/archipel_shim/library.py", CodeLanguage::Python.companions()[0].1);
+    SHIM_FILES.iter().chain([&library]).try_for_each(|(path, text)| {
         let path = folder.join(path);
         fs::create_dir_all(path.parent().unwrap_or(folder))?;
         fs::write(path, text)
@@ -70,6 +79,8 @@ pub(crate) struct Workspace {
     folder: PathBuf,
     start_count: AtomicU64,
     pub(crate) cleaner: Cleaner,
+    /// The interpreters that load the shims, by the command that has probed them.
+    pub(crate) interpreters: Mutex<BTreeMap<String, Interpreter>>,
 }
 
 impl Workspace {
@@ -92,7 +103,12 @@ impl Workspace {
             format!("{FOLDER_PREFIX}{:016x}", RandomState::new().hash_one(std::process::id()));
         let folder = path::absolute(env::temp_dir())?.join(name);
         let cleaner = Cleaner::create_folder(&folder)?;
-        let workspace = Self { folder, start_count: AtomicU64::new(0), cleaner };
+        let workspace = Self {
+            folder,
+            start_count: AtomicU64::new(0),
+            cleaner,
+            interpreters: Mutex::default(),
+        };
         write_shims(&workspace.shims())?;
         Ok(workspace)
     }

@@ -65,15 +65,25 @@ impl Message {
     /// # Errors
     /// A [`LineError`] if the line is no message.
     pub fn parse(line: &[u8]) -> Result<Self, LineError> {
-        let value = serde_json::from_slice(line).map_err(|_| LineError::NotJson)?;
-        let Value::Object(mut fields) = value else { return Err(LineError::NotAnObject) };
-        let mut take_name = |field| match fields.remove(field) {
-            Some(Value::String(name)) => Ok(name),
-            _ => Err(LineError::NoName(field)),
+        // Unlike the generic `from_slice`, this parser is compiled in `serde_json`, which every profile optimizes.
+        let value = str::from_utf8(line).ok().and_then(|text| text.parse().ok());
+        let Value::Object(fields) = value.ok_or(LineError::NotJson)? else {
+            return Err(LineError::NotAnObject);
         };
-        let (src, dest) = (take_name("src")?, take_name("dest")?);
-        let body = fields.remove("body").filter(Value::is_object).ok_or(LineError::NoBody)?;
-        match fields.keys().find(|key| *key != "id") {
+        let (mut src, mut dest, mut body, mut unknown) = (None, None, None, None);
+        for (key, value) in fields {
+            match (key.as_str(), value) {
+                ("src", Value::String(name)) => src = Some(name),
+                ("dest", Value::String(name)) => dest = Some(name),
+                ("body", value @ Value::Object(_)) => body = Some(value),
+                ("id", _) => {}
+                _ => unknown = unknown.or(Some(key)),
+            }
+        }
+        let src = src.ok_or(LineError::NoName("src"))?;
+        let dest = dest.ok_or(LineError::NoName("dest"))?;
+        let body = body.ok_or(LineError::NoBody)?;
+        match unknown {
             Some(key) => Err(LineError::UnknownField(key.chars().take(40).collect())),
             None => Ok(Self { src, dest, body }),
         }

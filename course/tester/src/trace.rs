@@ -158,7 +158,7 @@ impl Trace {
         sent_ns: u64,
         cause: Option<usize>,
     ) -> (usize, usize) {
-        let body = serde_json::to_string(&message.body).expect("a JSON value can be written");
+        let body = message.body.to_string();
         let parts = [
             &sent_ns.to_le_bytes(),
             message.src.as_bytes(),

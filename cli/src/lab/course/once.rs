@@ -68,9 +68,14 @@ impl CheckOnce {
     pub(super) fn run(&self, plan: Plan) -> CommandResult<(Check, Grade)> {
         let (lab, language, folder) = (plan.lab, plan.language, self.folder());
         self.trace.check_node(lab, language).map_err(command_error)?;
-        let check = self.part.check(plan, &folder).map_err(command_error)?;
+        let mut check = self.part.check(plan, &folder).map_err(command_error)?;
         check.notice.iter().for_each(|notice| warn(notice));
-        let main = folder.main(language).map_err(command_error)?.display().to_string();
+        let file = folder.main(language).map_err(command_error)?;
+        // What a grader reads must not depend on earlier checks.
+        if !self.json && !check.plan.plays_every_scene {
+            check.plan.first_scene = progress_file().failed_scene(lab, &file);
+        }
+        let main = file.display().to_string();
         if !self.json {
             let program = translate!(language, "Program: {main}", "Programme : {main}");
             println!("{}\n{}\n", escape_line(&lab.heading(language)), escape_line(&program));
@@ -83,7 +88,7 @@ impl CheckOnce {
             told = grade.scenes.len();
         };
         let grade = check.run(&status_line(self.json), tell).map_err(command_error)?;
-        progress_file().record(&grade);
+        progress_file().record(&grade, &file);
         if self.json {
             let mut result = json!(self.result(&check, &grade));
             result["program"] = main.into();

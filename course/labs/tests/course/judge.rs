@@ -4,6 +4,7 @@
 use std::{
     env, fs,
     path::{Path, PathBuf},
+    sync::OnceLock,
 };
 
 use archipel_labs::{
@@ -13,6 +14,9 @@ use archipel_labs::{
 use harness::Folder;
 use runner::{Lockstep, Program};
 use tester::{language::Language, run::Run, turn::Misbehaviour};
+
+/// While a program exists, the runner keeps its compiled shims, and probes no interpreter again.
+static FIRST_PROGRAM: OnceLock<Program> = OnceLock::new();
 
 /// The folder that contains all labs.
 pub(crate) fn root() -> &'static Path {
@@ -76,7 +80,9 @@ pub(crate) fn program(
         CodeLanguage::TypeScript => node(),
         CodeLanguage::Go => return Program::new(vec![file.into()]).unwrap(),
     };
-    Program::new(vec![interpreter.into(), file.into()]).unwrap()
+    let program = Program::new(vec![interpreter.into(), file.into()]).unwrap();
+    FIRST_PROGRAM.get_or_init(|| program.clone());
+    program
 }
 
 /// Grades `own` up to its first failure. In the runs, some nodes run `others`.

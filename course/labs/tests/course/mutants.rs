@@ -89,8 +89,6 @@ fn listed(lab: &Lab, mutants: &[(String, String)]) -> BTreeSet<String> {
 fn accepted<'a>(lab: &'static Lab, programs: &[&'a (String, String)]) -> Vec<&'a String> {
     let mut plan = Plan { shrinks: false, ..Plan::whole(lab, Language::English) };
     let mut accepted = Vec::new();
-    // While a program exists, the runner keeps its folder with the compiled shims.
-    let _keeper = judge::program(&Folder::new("keeper"), "main", CodeLanguage::Python, "");
     let is_verbose =
         ["ARCHIPEL_MUTANTS", "ARCHIPEL_MISTAKES"].iter().any(|name| env::var_os(name).is_some());
     for (name, program) in programs {
@@ -113,6 +111,7 @@ fn accepted<'a>(lab: &'static Lab, programs: &[&'a (String, String)]) -> Vec<&'a
         }
         // The next mutant is of the same lines, so the same scene probably catches it.
         if let Place::Scene(catching) = failure.place {
+            plan.first_scene = Some(catching);
             plan.scenes.sort_by_key(|scene| scene.name != catching.name);
         }
     }

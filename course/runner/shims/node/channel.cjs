@@ -8,8 +8,6 @@ const { Buffer, builtin, process } = require("./runtime.cjs");
 
 const { readSync, writeSync } = builtin("fs");
 const LINE_BREAK = 10;
-const SEPARATOR = 0x1e;
-const SPACE = 32;
 
 /** The clocks of the current turn. A number cannot hold the nanoseconds of the wall clock, so they stay text. */
 const clock = { nowNs: 0, wallMs: 0, wallNs: "0" };
@@ -50,14 +48,23 @@ function writeAll(descriptor, bytes) {
   while (written < bytes.length) written += untilDone(() => writeSync(descriptor, bytes, written));
 }
 
-/** The lab writes one line and then waits, so a read never reaches into the next line. */
+/**
+ * Writes to standard output. A buffer is only needed if the pipe does not take the whole text.
+ * @param {string} text
+ */
+function writeText(text) {
+  const written = untilDone(() => writeSync(1, text));
+  if (written < Buffer.byteLength(text)) writeAll(1, Buffer.from(text).subarray(written));
+}
+
+/** The lab writes one line and then waits, so a read never reaches into the next line. Each byte is a character. */
 function readLine() {
-  const parts = [];
+  let line = "";
   for (;;) {
     const count = untilDone(() => readSync(0, scratch, 0, scratch.length, null));
     if (count === 0) process.reallyExit(0);
-    parts.push(Buffer.from(scratch.subarray(0, count)));
-    if (scratch[count - 1] === LINE_BREAK) return parts.length === 1 ? parts[0] : Buffer.concat(parts);
+    line += scratch.toString("latin1", 0, count);
+    if (scratch[count - 1] === LINE_BREAK) return line;
   }
 }
 
@@ -67,14 +74,14 @@ function readLine() {
  */
 function exchange(wakeNs) {
   // What the program does while it starts belongs to its first turn.
-  if (hasHadTurn) writeAll(1, Buffer.from(`\x1e${wakeNs === undefined ? "-" : Math.ceil(wakeNs)}\n`));
+  if (hasHadTurn) writeText(`\x1e${wakeNs === undefined ? "-" : Math.ceil(wakeNs)}\n`);
   hasHadTurn = true;
   const line = readLine();
-  const first = line.indexOf(SPACE);
-  const second = line.indexOf(SPACE, first + 1);
-  setClock(line.toString("latin1", 0, first), line.toString("latin1", first + 1, second));
-  for (let end = line.indexOf(SEPARATOR); end >= 0; end = line.indexOf(SEPARATOR, end)) line[end] = LINE_BREAK;
-  if (line.length > second + 2) inbox.push(line.subarray(second + 1));
+  const first = line.indexOf(" ");
+  const second = line.indexOf(" ", first + 1);
+  setClock(line.slice(0, first), line.slice(first + 1, second));
+  const messages = line.slice(second + 1);
+  if (messages.length > 1) inbox.push(Buffer.from(messages.split("\x1e").join("\n"), "latin1"));
 }
 
 /**
@@ -91,8 +98,8 @@ function sleep(durationNs) {
  * @type {(kind: string, detail: string) => never}
  */
 function report(kind, detail) {
-  writeAll(1, Buffer.from(`\x1e!${kind} ${detail}\n`));
+  writeText(`\x1e!${kind} ${detail}\n`);
   for (;;) readLine();
 }
 
-module.exports = { clock, inbox, setClock, writeAll, exchange, sleep, report };
+module.exports = { clock, inbox, setClock, writeAll, writeText, exchange, sleep, report };

@@ -2,6 +2,7 @@
 
 const { clock, sleep } = require("./channel.cjs");
 const { MILLISECOND_NS, look } = require("./loop.cjs");
+const { beforeUse } = require("./patching.cjs");
 const { builtin, process, replace } = require("./runtime.cjs");
 
 const SECOND_NS = 1e9;
@@ -55,10 +56,8 @@ function install() {
   const startNs = clock.nowNs;
   installDate();
   installAtomicsWait();
-  replace(builtin("perf_hooks").performance, {
-    now: () => (distinctNs() - startNs) / MILLISECOND_NS,
-    timeOrigin: clock.wallMs,
-  });
+  const timing = { now: () => (distinctNs() - startNs) / MILLISECOND_NS, timeOrigin: clock.wallMs };
+  beforeUse(() => replace(builtin("perf_hooks").performance, timing));
   replace(process, { hrtime, uptime: () => (distinctNs() - startNs) / SECOND_NS });
 }
 

@@ -146,6 +146,7 @@ function look() {
 
 function install() {
   const realEmit = process.emit;
+  const { flushCompileCache } = builtin("module");
   let isLoaded = false;
   /** @type {(event: string, ...values: unknown[]) => boolean} */
   const emit = (event, ...values) => {
@@ -153,7 +154,7 @@ function install() {
     const goesOn = () => findReader() || immediates.size > 0 || timers.heap.some((timer) => timer.hasRef());
     if (event !== "beforeExit" || !goesOn()) return realEmit.call(process, event, ...values);
     // Node would write its cache when it exits, but a node is killed.
-    if (!isLoaded) builtin("module").flushCompileCache?.();
+    if (!isLoaded) flushCompileCache?.();
     isLoaded = true;
     realSetImmediate(step);
     return true;

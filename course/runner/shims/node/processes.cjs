@@ -1,6 +1,7 @@
 // The process itself: its id, and its attempts to start other processes or threads.
 
 const { report } = require("./channel.cjs");
+const { beforeUse } = require("./patching.cjs");
 const { builtin, process, replace } = require("./runtime.cjs");
 
 // No real process has an id this high, so a signal to an invented id cannot reach one.
@@ -13,6 +14,10 @@ function install(seed) {
   /** @type {(target: number, signal?: string) => boolean} */
   const kill = (target, signal) => realKill(target === pid ? realId : target, signal);
   replace(process, { pid, kill });
+  beforeUse(refuseChildren);
+}
+
+function refuseChildren() {
   const children = builtin("child_process");
   // All functions that start a process without waiting for it end in this method.
   replace(children.ChildProcess.prototype, { spawn: () => report("fork", "child_process.spawn") });

@@ -84,6 +84,9 @@ function seedRandomness(seed) {
 function install(seed) {
   seedRandomness(seed);
   replace(Math, { random });
+}
+
+function patchCrypto() {
   const crypto = builtin("crypto");
   replace(crypto, {
     randomBytes: withCallback(randomBytes),
@@ -96,4 +99,4 @@ function install(seed) {
   if (crypto.webcrypto) replace(crypto.webcrypto, { getRandomValues: randomFillSync, randomUUID });
 }
 
-module.exports = { install, randomFillSync, seedRandomness };
+module.exports = { install, patchCrypto, randomFillSync, seedRandomness };

@@ -15,10 +15,10 @@ if (start !== undefined) {
   require("./channel.cjs").setClock(monotonicNs, wallNs);
   require("./loop.cjs").install();
   require("./randomness.cjs").install(BigInt(seed));
+  require("./patching.cjs").beforeUse(require("./randomness.cjs").patchCrypto);
   require("./clocks.cjs").install();
   require("./timers.cjs").install();
   require("./streams.cjs").install();
   require("./processes.cjs").install(BigInt(seed));
-  // Without this, `import { setTimeout } from "node:timers"` would get the real function.
-  builtin("module").syncBuiltinESMExports();
+  require("./patching.cjs").install();
 }

@@ -1,6 +1,6 @@
 // The standard streams, as `process` offers them and as the descriptors 0 to 2 in `fs`.
 
-const { exchange, inbox, writeAll } = require("./channel.cjs");
+const { exchange, inbox, writeAll, writeText } = require("./channel.cjs");
 const { readers } = require("./loop.cjs");
 const { Buffer, builtin, process, replace } = require("./runtime.cjs");
 
@@ -120,9 +120,23 @@ function installDescriptors() {
   });
 }
 
+/** `console.log` of a single text skips the console's formatting and the stream, which are slower than most handlers. */
+function installDirectLog() {
+  const { stdout } = process;
+  const [realWrite, realLog] = [stdout.write, console.log];
+  /** @type {(...values: unknown[]) => void} */
+  const log = (...values) => {
+    const isUnchanged = process.stdout === stdout && stdout.write === realWrite && !stdout.writableCorked;
+    if (isUnchanged && values.length === 1 && typeof values[0] === "string") writeText(`${values[0]}\n`);
+    else realLog(...values);
+  };
+  replace(console, { log });
+}
+
 function install() {
   replace(process, { stdin: createInput(), stdout: createOutput(1), stderr: createOutput(2) });
   installDescriptors();
+  installDirectLog();
 }
 
 module.exports = { install };

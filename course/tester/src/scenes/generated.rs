@@ -442,6 +442,12 @@ impl Scene {
         self.generator().is_some()
     }
 
+    /// True if it has only some steps of a generated scene.
+    #[must_use]
+    pub fn is_shrunk(&self) -> bool {
+        self.generator().is_some_and(|(_, selection)| selection.steps.is_some())
+    }
+
     pub(super) fn generator(&self) -> Option<(Generator, Selection)> {
         Some((self.rulebook?.generator?, Selection::parse(self.name)?))
     }

@@ -8,7 +8,7 @@ The shim is loaded at every start of a node, so it imports little: it patches a 
 
 from __future__ import annotations
 
-from . import clocks, descriptors, processes, randomness, slips, threads
+from . import bytecode, clocks, descriptors, processes, randomness, slips, threads
 from .channel import Channel, system
 from .scheduler import scheduler
 
@@ -22,4 +22,5 @@ def install(seed: int, monotonic_ns: int, wall_ns: int, *, channel: Channel | No
     descriptors.install()
     processes.install(seed)
     slips.install()
+    bytecode.install()
     system.install()

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 
 STDIN_PATHS = ("/dev/stdin", "/dev/fd/0", "/proc/self/fd/0")
 
+_has_input = system.readiness(0)
 _real_open = io.open
 # Not every system has these. Their replacements are then not installed.
 _real_set_blocking: Any = getattr(os, "set_blocking", None)
@@ -102,7 +103,7 @@ class _Epoll:
 
 
 def _read_when_ready(descriptor: int, size: int) -> bytes:
-    is_readable = system.readiness(descriptor)
+    is_readable = _has_input if descriptor == 0 else system.readiness(descriptor)
     scheduler.channel.deliver()
     # Another task may read first, so the condition is checked again after each wait.
     while not is_readable():

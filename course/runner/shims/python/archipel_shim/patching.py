@@ -38,12 +38,17 @@ def hide_module(name: str) -> None:
 
 
 class _Builtin:
+    # Python finds `__call__` in the slot, so a call takes no detour through a method.
+    __slots__ = ("__call__", "__dict__", "__weakref__")
+
     def __init__(self, name: str, function: Callable[..., object]) -> None:
         self.__name__ = name
-        self._function = function
+        self.__call__ = function
 
-    def __call__(self, *arguments: Any, **keywords: Any) -> object:
-        return self._function(*arguments, **keywords)
+    @property
+    def __wrapped__(self) -> Callable[..., object]:
+        """`inspect.signature` looks here."""
+        return self.__call__
 
 
 class _PatchingLoader:
