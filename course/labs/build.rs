@@ -4,8 +4,8 @@
 use std::{env, fs, path::PathBuf};
 
 /// The files of a lab that the program needs. The book takes the pages, and only tests read the wrong solutions.
-const FILES: [&str; 5] =
-    ["manifest.toml", "solution.py", "solution.ts", "solution.go", "comments.toml"];
+const FILES: [&str; 6] =
+    ["manifest.toml", "solution.py", "solution.ts", "solution.go", "comments.toml", "cost.toml"];
 
 fn main() {
     println!("cargo::rerun-if-changed=.");

@@ -5,6 +5,7 @@ import { button, create, texts, withCode } from "./texts.js";
 /**
  * @typedef {{ name: string, summary: string, passed: boolean }} Scene
  * @typedef {{ scenes: Scene[], counts: string, done: number, total: number }} Progress
+ * @typedef {{ rows: string[][], remarks: string[] }} Cost
  * @typedef {{ isSolved: boolean, story: string, hints: string[], page?: string, line?: number, run?: string }} Verdict
  */
 
@@ -20,14 +21,14 @@ export function drawProgress(host, { scenes, counts, done, total }) {
 
 /**
  * @param {HTMLElement} host
- * @param {Verdict & Progress} result
+ * @param {Verdict & Progress & { cost?: Cost | null }} result
  * @param {object} context
  * @param {string} context.up
  * @param {import("./sandbox.js").Session} context.session
  * @param {string} [context.nextSession] The page of the course's next session, such as `sessions/03`.
  * @param {(line: number) => void} context.showLine
  */
-export function drawResult(host, { isSolved, counts, story, hints, page, line, run, scenes }, context) {
+export function drawResult(host, { isSolved, counts, story, hints, page, line, run, scenes, cost }, context) {
   const actions = create("p", { className: "buttons" });
   if (run) actions.append(button(texts.watch, "watch", () => openPlayer(context.up, run, context.session)));
   if (line) actions.append(button(`${texts.showLine} ${line}`, "", () => context.showLine(line)));
@@ -42,10 +43,19 @@ export function drawResult(host, { isSolved, counts, story, hints, page, line, r
     isSolved && context.nextSession ? leadToSession(context.up, context.nextSession) : "",
     actions,
     story ? create("pre", { className: "story" }, story) : "",
+    cost ? drawCost(cost) : "",
     ...hints.map((hint) => folded(texts.hint, create("p", {}, ...withCode(hint)))),
     folded(texts.scenes, listScenes(scenes)),
   );
   host.scrollTo(0, 0);
+}
+
+/** @type {(cost: Cost) => HTMLElement} */
+function drawCost({ rows, remarks }) {
+  const lines = rows.map((cells, row) =>
+    create("tr", {}, ...cells.map((cell) => create(row === 0 ? "th" : "td", {}, cell))));
+  const paragraphs = remarks.map((remark) => create("p", {}, remark));
+  return create("div", { className: "cost" }, create("table", {}, ...lines), ...paragraphs);
 }
 
 /** @type {(up: string, page: string) => HTMLElement} */

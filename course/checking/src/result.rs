@@ -31,6 +31,8 @@ pub struct CheckResult {
     /// What the program could do better, although no rule requires it.
     #[serde(default)]
     pub advice: Vec<String>,
+    /// What a program that has solved a lab costs, beside our solution.
+    pub cost: Option<serde_json::Value>,
     /// The first failure.
     pub failure: Option<FirstFailure>,
     /// The error of a program that does not start or lacks a package. It may run on its author's machine.
@@ -94,6 +96,7 @@ impl CheckResult {
             stages: None,
             undecided: grade.undecided().map(str::to_owned),
             advice: grade.advice.iter().map(|it| (*it).to_owned()).collect(),
+            cost: grade.cost_table().map(|table| table.to_json()),
             failure: grade.first_failure().map(|failure| FirstFailure {
                 rule: failure.rule.to_owned(),
                 scene: failure.place.scene().map(str::to_owned),

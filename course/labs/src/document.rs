@@ -42,7 +42,7 @@ pub struct LabFolder {
 
 impl LabFolder {
     /// The files that a lab's folder can have, and that matter outside the build.
-    pub const FILES: [&str; 10] = [
+    pub const FILES: [&str; 11] = [
         crate::MANIFEST,
         "en.md",
         "fr.md",
@@ -50,6 +50,7 @@ impl LabFolder {
         "solution.ts",
         "solution.go",
         crate::Comments::FILE,
+        crate::CostFigures::FILE,
         "mistakes.toml",
         "alternatives.toml",
         "shapes.toml",

@@ -13,6 +13,7 @@
 use std::{collections::BTreeSet, ops::RangeInclusive};
 
 use tester::{
+    cost::Cost,
     language::Language,
     options::Options,
     report::Report,
@@ -183,6 +184,8 @@ pub struct Grade {
     pub difference: Option<[String; 2]>,
     /// What the program could do better, from the scenes that it has passed. It changes no verdict and no score.
     pub advice: BTreeSet<&'static str>,
+    /// The cost of the first run of each kind.
+    pub cost: Cost,
     /// The search through the generated scenes, until it has ended.
     search: Option<Search>,
     /// The first scene if it is a generated one, until it has been played. It counts only if it fails again.
@@ -209,6 +212,7 @@ impl Grade {
             report: None,
             difference: None,
             advice: BTreeSet::new(),
+            cost: Cost::default(),
             search,
         }
     }
@@ -316,7 +320,12 @@ impl Grade {
     }
 
     /// Takes the result of the first `count` seeds of [`Step::Runs`]. All have passed, except perhaps that of `report`.
+    /// If all have, `report` is that of the first.
     pub fn record_runs(&mut self, count: u64, report: Report) {
+        let first = self.plan.seeds.as_ref().map_or(1, |seeds| *seeds.start());
+        if report.seed < first + self.plan.lab.runs().len() as u64 {
+            self.cost.add_run(&report);
+        }
         self.seeds_passed +=
             count - u64::from(report.failure.is_some() || report.undecided.is_some());
         self.report = Some(report);

@@ -7,7 +7,7 @@ use tester::{
     translate,
 };
 
-use crate::{Comments, hints::RuleHint, labs, runs::Runs, source::Source};
+use crate::{Comments, CostFigures, hints::RuleHint, labs, runs::Runs, source::Source};
 
 /// A program that the learner completes, and how it is judged.
 #[derive(Clone, Debug)]
@@ -32,6 +32,8 @@ pub struct Lab {
     pub seeds: u64,
     /// Nodes of the random runs that run our solution of a lab, unless the learner names another program.
     pub supplied: Vec<(usize, String)>,
+    /// What its solution costs in its runs, if that was measured.
+    pub cost: Option<CostFigures>,
     /// Hints, from the smallest to the one that almost gives the solution away.
     pub hints: Vec<Translated>,
     /// Those that are about what the short starter leaves to do.

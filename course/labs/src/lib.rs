@@ -10,6 +10,7 @@
 //!   NAME/mistakes.toml, alternatives.toml ─▶ patch ─▶ a wrong solution, or another correct one
 //!   NAME/rulebook.rs ─▶ registry ─▶ models                       which rulebook judges a scene or a run
 //!   Lab ─▶ Plan ─▶ Grade                                         the loop over scenes and seeds
+//!   NAME/cost.toml, Grade ─▶ cost                                what a program costs, beside our solution
 //!   witness                                                      judges the peers of a served node
 //!   session ─▶ page_nodes                                        a check in the book's page
 //! ```
@@ -21,6 +22,7 @@ mod carry_over;
 mod catalog;
 pub mod choice;
 mod comments;
+mod cost;
 mod document;
 mod grade;
 mod hints;
@@ -42,6 +44,7 @@ mod witness;
 pub use carry_over::{Addition, CarriedOver};
 pub use catalog::{fill_numbers, labs};
 pub use comments::Comments;
+pub use cost::{CostFigures, CostTable};
 pub use document::{FolderError, LabFolder};
 pub use grade::{Failure, Grade, Place, Plan, SCENE_SEED, Seeds, Step, Verdict};
 pub use lab::{Lab, Listing, Page, StarterFailure};

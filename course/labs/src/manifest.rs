@@ -6,7 +6,7 @@ use tester::{
 };
 
 use crate::{
-    Comments, FolderError, Lab, LabFolder, Listing, Page, StarterFailure, catalog,
+    Comments, CostFigures, FolderError, Lab, LabFolder, Listing, Page, StarterFailure, catalog,
     document::{Document, Field, Table},
     hints::{self, RuleHint},
     models, registry,
@@ -135,6 +135,7 @@ impl Manifest<'_> {
             scenes,
             seeds: self.read_seeds(runs.options.len() as u64)?,
             supplied: self.or_original(supplied, |lab| &lab.supplied),
+            cost: self.read_cost(own_source.is_some())?,
             short_hints: self.read_short_hints(&hints)?,
             hints,
             rule_hints: self.read_rule_hints()?,
@@ -151,6 +152,16 @@ impl Manifest<'_> {
 
     fn or_original<T: Clone + Default>(&self, own: Option<T>, part: fn(&Lab) -> &T) -> T {
         own.or_else(|| self.original.map(part).cloned()).unwrap_or_default()
+    }
+
+    /// A teacher may have copied our folder and changed its runs, so only the course's own file counts.
+    fn read_cost(&self, has_own_source: bool) -> Result<Option<CostFigures>, FolderError> {
+        if self.is_of_course {
+            return CostFigures::read(self.folder);
+        }
+        let has_own_runs =
+            ["runs", "all-runs", "supplied"].iter().any(|key| self.keys.get(key).is_some());
+        Ok(self.original.filter(|_| !has_own_source && !has_own_runs).and_then(|lab| lab.cost))
     }
 
     fn read_short_hints(&self, hints: &[Translated]) -> Result<Vec<Translated>, FolderError> {

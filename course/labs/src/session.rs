@@ -89,6 +89,10 @@ impl Grade {
         result["counts"] = self.counts().into();
         let story = self.story().or_else(|| self.undecided().map(str::to_owned));
         result["story"] = story.or_else(|| self.advice_text()).into();
+        result["cost"] = self
+            .cost_table()
+            .map(|it| json!({ "rows": it.rows(), "remarks": it.remarks() }))
+            .into();
         result["hints"] = hints.iter().map(|hint| hint.get(language)).collect();
         result["page"] = rule.map(|rule| lab.page_about(rule, language).location()).into();
         if let Some(report) = self.shown_report() {

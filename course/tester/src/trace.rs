@@ -58,6 +58,8 @@ pub struct SentMessage {
     pub kind: Box<str>,
     /// Its body as JSON. In a very long run it may be cut.
     pub body: Box<str>,
+    /// The size of the whole body.
+    pub bytes: usize,
     /// When it was sent.
     pub sent_ns: u64,
     /// The message that its sender was handling.
@@ -176,6 +178,7 @@ impl Trace {
             to,
             kind,
             body,
+            bytes,
             sent_ns,
             cause,
             is_copy: false,

@@ -55,11 +55,19 @@ fn assert_only_the_solution_passes(name: &str, code_language: CodeLanguage) {
     let lab = judge::lab(name);
     let text = |version| lab.program(code_language, version, Language::English).unwrap();
     // The quick level has these tests. The step `course` of the full level gives both solutions the whole check.
-    let assert_solves = match code_language {
-        CodeLanguage::Python => assert_passes,
-        CodeLanguage::TypeScript | CodeLanguage::Go => assert_passes_a_sample,
-    };
-    assert_solves(lab, code_language, &text(Version::Solution), "the solution");
+    let solution = text(Version::Solution);
+    if code_language != CodeLanguage::Python {
+        assert_passes_a_sample(lab, code_language, &solution, "the solution");
+    } else if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
+        return crate::cost::record(lab, &solution);
+    } else {
+        crate::cost::assert_is_recorded(&assert_passes(
+            lab,
+            code_language,
+            &solution,
+            "the solution",
+        ));
+    }
     if let Some(expected) = &lab.starter_failure {
         let failure = assert_fails(lab, code_language, &text(Version::Starter), "the starter");
         let found = (failure.place.scene(), failure.rule);

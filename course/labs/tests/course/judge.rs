@@ -156,8 +156,8 @@ pub(crate) fn assert_passes(
     code_language: CodeLanguage,
     text: &str,
     what: &str,
-) {
-    assert_plan_passes(plan_for_correct_programs(lab), code_language, text, &[], what);
+) -> Grade {
+    assert_plan_passes(plan_for_correct_programs(lab), code_language, text, &[], what)
 }
 
 /// The same for one of the many correct programs that are not our solutions: outside a sweep, it gets a sample of the
@@ -201,7 +201,7 @@ fn assert_plan_passes(
     text: &str,
     companions: &[(&str, &str)],
     what: &str,
-) {
+) -> Grade {
     let lab = plan.lab;
     let grade = grade_with(plan, code_language, text, |_, folder| {
         companions.iter().for_each(|(name, text)| fs::write(folder.join(name), text).unwrap());
@@ -215,6 +215,7 @@ fn assert_plan_passes(
         lab.name
     );
     assert_eq!(grade.advice_text(), None, "{}: {what}", lab.name);
+    grade
 }
 
 /// Returns the failure in English. The French one must be the same, with other words in every line.

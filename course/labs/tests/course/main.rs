@@ -8,6 +8,7 @@ mod carry_over;
 mod chat;
 mod comments;
 mod correct;
+mod cost;
 mod each_lab;
 mod folders;
 mod judge;
