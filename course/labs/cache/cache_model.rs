@@ -1,0 +1,203 @@
+//! [`Cache`]: the model of a cache. Each answer needs a `fetch` whose lease had not ended when the read arrived.
+
+use std::collections::BTreeMap;
+
+use tester::{
+    message::Message,
+    rulebook::{Model, Moment, RuleViolation},
+    violation,
+};
+
+use super::{
+    BUDGET, FRESH, INVALIDATE, LATE_FILL, LEASE, SERVE, STAMPEDE,
+    messages::{LEASE_MS, elapsed_ms, key_of_call, tolerance_ms},
+};
+use crate::shared::{
+    requests::{Request, Requests, text},
+    store::FORMAT,
+};
+
+/// Half of the shortest timeout that the page allows. A cache may have given up on a reply that takes longer.
+const PROMPT_MS: u64 = 100;
+/// The fetches of one key in a second, among those that get a prompt reply.
+const FETCHES_MAX: usize = 3;
+/// One timer for all retries may repeat a fetch that has just been sent.
+const OPEN_FETCHES_MAX: usize = 2;
+
+struct Fetch {
+    key: String,
+    msg_id: Option<u64>,
+    event: usize,
+    sent_ns: u64,
+    /// The event and the value of each reply. A duplicated fetch gets several.
+    replies: Vec<(usize, String)>,
+    is_prompt: bool,
+    /// The events in which its invalidation has arrived, and was acknowledged.
+    invalidation: Option<[usize; 2]>,
+}
+
+#[derive(Default)]
+pub(super) struct Cache {
+    requests: Requests,
+    fetches: Vec<Fetch>,
+    /// The first arrival of each `invalidate`, by its `msg_id`. A duplicate obliges the cache to nothing more.
+    first_arrivals: BTreeMap<String, usize>,
+    /// For each key, the last event of an invalidation. The limits on fetches count from there.
+    invalidated: BTreeMap<String, usize>,
+}
+
+impl Fetch {
+    /// Judges the use of the reply in the event `fill` for this read.
+    fn check_use(&self, at: &Moment, fill: usize, read: &Request) -> Result<(), RuleViolation> {
+        let age_ms = elapsed_ms(self.sent_ns, read.arrived_ns);
+        let invalidation = self.invalidation.filter(|[_, acknowledged]| *acknowledged < read.id);
+        let violation = match invalidation {
+            Some([arrived, _]) if arrived < fill => violation!(
+                at,
+                LATE_FILL,
+                "That value comes from a `fetch` that was under way when the key was invalidated. This read arrived \
+                 after your `invalidate_ok`, so it needs a new `fetch`.",
+                "Cette valeur vient d'un `fetch` qui était en cours quand la clé a été invalidée. Cette lecture est \
+                 arrivée après votre `invalidate_ok` : il lui faut un nouveau `fetch`."
+            ),
+            Some(_) => violation!(
+                at,
+                INVALIDATE,
+                "You had acknowledged the invalidation of that copy before this read arrived.",
+                "Vous aviez acquitté l'invalidation de cette copie avant l'arrivée de cette lecture."
+            ),
+            None if age_ms > LEASE_MS + tolerance_ms(at) => violation!(
+                at,
+                LEASE,
+                "You had sent the `fetch` for that value {age_ms} ms before this read arrived, so its lease had ended.",
+                "Vous aviez envoyé le `fetch` de cette valeur {age_ms} ms avant l'arrivée de cette lecture : son bail \
+                 avait donc pris fin."
+            ),
+            None => return Ok(()),
+        };
+        Err(violation.citing([self.event, fill]).citing(invalidation.into_iter().flatten()))
+    }
+}
+
+impl Cache {
+    fn check_read(&self, at: &Moment, read: &Request, value: &str) -> Result<(), RuleViolation> {
+        let (key, mut latest) = (read.text("key"), None);
+        for fetch in self.fetches.iter().rev().filter(|fetch| fetch.key == key) {
+            let Some((fill, _)) = fetch.replies.iter().find(|(_, got)| got == value) else {
+                continue;
+            };
+            let Err(violation) = fetch.check_use(at, *fill, read) else { return Ok(()) };
+            latest.get_or_insert(violation);
+        }
+        Err(latest.unwrap_or_else(|| {
+            violation!(
+                at,
+                FRESH,
+                "No `fetch` of this key has brought you that value since you started.",
+                "Depuis votre démarrage, aucun `fetch` de cette clé ne vous a apporté cette valeur."
+            )
+        }))
+    }
+
+    fn check_reply(
+        &mut self,
+        at: &Moment,
+        request: &Request,
+        reply: &Message,
+    ) -> Result<(), RuleViolation> {
+        request.expect_ok(at, &reply.body, SERVE)?;
+        if request.kind() == "read" {
+            let value = request.field(at, (&reply.body, "value"), FORMAT, Some)?;
+            return self.check_read(at, request, &text(value));
+        }
+        let (key, arrived) = (request.text("key"), self.first_arrivals[&request.text("msg_id")]);
+        for fetch in self.fetches.iter_mut().filter(|it| it.key == key && it.event < arrived) {
+            fetch.invalidation.get_or_insert([arrived, at.event]);
+        }
+        self.invalidated.insert(key, at.event);
+        Ok(())
+    }
+
+    /// Judges whether the store should be asked for this key once more.
+    fn check_load(&self, at: &Moment, key: &str) -> Result<(), RuleViolation> {
+        let age_ms = |fetch: &Fetch| elapsed_ms(fetch.sent_ns, at.now_ns);
+        let is_recent =
+            |it: &&Fetch| age_ms(it) < 1000 && Some(&it.event) > self.invalidated.get(key);
+        let recent = || self.fetches.iter().rev().take_while(is_recent).filter(|it| it.key == key);
+        let open: Vec<_> =
+            recent().filter(|it| it.replies.is_empty() && age_ms(it) < PROMPT_MS).collect();
+        if open.len() >= OPEN_FETCHES_MAX {
+            let (count, span_ms) = (open.len() + 1, age_ms(open[open.len() - 1]).max(1));
+            let violation = violation!(
+                at,
+                STAMPEDE,
+                "Within {span_ms} ms, you sent {count} fetches of {key}, without waiting for the reply to the first.",
+                "En {span_ms} ms, vous avez envoyé {count} `fetch` de {key}, sans attendre la réponse au premier."
+            );
+            return Err(violation.citing(open.iter().map(|it| it.event)));
+        }
+        let answered: Vec<_> = recent().filter(|it| it.is_prompt).collect();
+        let count = answered.len();
+        if count < FETCHES_MAX {
+            return Ok(());
+        }
+        let violation = violation!(
+            at,
+            BUDGET,
+            "You fetched {key} again, although the store had sent it to you {count} times in the last second, and no \
+             invalidation had arrived since.",
+            "Vous avez redemandé {key}, alors que la base vous avait envoyé cette clé {count} fois en une seconde, \
+             sans qu'aucune invalidation n'arrive depuis."
+        );
+        Err(violation.citing(answered.iter().flat_map(|it| [it.event, it.replies[0].0])))
+    }
+}
+
+impl Model for Cache {
+    fn receive(&mut self, at: &Moment, message: &Message) {
+        match message.kind() {
+            _ if message.src == at.name => {}
+            "read" => {
+                self.requests.receive(at, message);
+            }
+            "invalidate" => {
+                let request = self.requests.receive(at, message);
+                self.first_arrivals.entry(request.text("msg_id")).or_insert(at.event);
+                self.invalidated.insert(request.text("key"), at.event);
+            }
+            // If a fetch was repeated with the same `msg_id`, this may be the reply to the first attempt.
+            "fetch_ok" => {
+                let msg_id = message.in_reply_to();
+                if let Some(fetch) = self.fetches.iter_mut().find(|it| it.msg_id == msg_id) {
+                    fetch.replies.push((at.event, text(&message.body["value"])));
+                    fetch.is_prompt |= elapsed_ms(fetch.sent_ns, at.now_ns) < PROMPT_MS;
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
+        if let Some(request) = self.requests.close(message) {
+            return self
+                .check_reply(at, &request, message)
+                .map_err(|it| request.blame(at, &message.body, it));
+        }
+        let Some(key) = key_of_call(at, message, "fetch")? else { return Ok(()) };
+        self.check_load(at, &key)?;
+        self.fetches.push(Fetch {
+            key,
+            msg_id: message.body["msg_id"].as_u64(),
+            event: at.event,
+            sent_ns: at.now_ns,
+            replies: Vec::new(),
+            is_prompt: false,
+            invalidation: None,
+        });
+        Ok(())
+    }
+
+    fn restart(&mut self, _at: &Moment) {
+        *self = Self::default();
+    }
+}

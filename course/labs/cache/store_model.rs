@@ -1,0 +1,210 @@
+//! [`Store`]: the model of the store. No lease that is still running may be on a value older than a confirmed one.
+//!
+//! The version of a value is the event in which its write has arrived, and `None` for the initial `null`. A store may
+//! apply a write at any time between its arrival and its confirmation, and may hold fetches back meanwhile.
+
+use std::collections::BTreeMap;
+
+use tester::{
+    message::Message,
+    rulebook::{Model, Moment, RuleViolation},
+    violation,
+};
+
+use super::{
+    CONFIRM, FRESH, SERVE,
+    messages::{LEASE_MS, elapsed_ms, key_of_call, tolerance_ms},
+};
+use crate::shared::{
+    requests::{Request, Requests, text},
+    store::FORMAT,
+};
+
+struct Write {
+    request: Request,
+    /// The event of its `write_ok`.
+    confirmed: Option<usize>,
+}
+
+/// It begins when a `fetch` arrives, which is after the cache has begun to count.
+struct Lease {
+    fetch: Request,
+    /// The event of the `fetch_ok`, and the version in it.
+    reply: Option<(usize, Option<usize>)>,
+}
+
+struct Invalidation {
+    key: String,
+    sent: usize,
+    acknowledged: Option<usize>,
+}
+
+#[derive(Default)]
+pub(super) struct Store {
+    requests: Requests,
+    /// For each key, in the order of their arrival.
+    writes: BTreeMap<String, Vec<Write>>,
+    /// Those that have not ended.
+    leases: Vec<Lease>,
+    /// By their receiver and `msg_id`. Of several with the same, a reply proves only that the first has arrived.
+    invalidations: BTreeMap<(String, Option<u64>), Invalidation>,
+}
+
+impl Store {
+    /// Judges the value in the reply to a `read` or a `fetch`.
+    fn check_value(
+        &mut self,
+        at: &Moment,
+        request: &Request,
+        value: &str,
+    ) -> Result<(), RuleViolation> {
+        let writes = self.writes.entry(request.text("key")).or_default();
+        let version =
+            writes.iter().rfind(|it| it.request.text("value") == value).map(|it| it.request.id);
+        if version.is_none() && value != "null" {
+            return Err(violation!(
+                at,
+                FRESH,
+                "Nobody has written that value to this key.",
+                "Personne n'a écrit cette valeur sous cette clé."
+            ));
+        }
+        let lease = self.leases.iter_mut().find(|lease| lease.fetch.id == request.id);
+        // Under a lease, the value also serves reads that have not begun yet.
+        let due = if lease.is_some() { at.event } else { request.id };
+        let latest = writes.iter().rfind(|it| it.confirmed.is_some_and(|event| event < due));
+        if let Some(write) = latest.filter(|write| Some(write.request.id) > version) {
+            let newer = write.request.text("value");
+            let violation = violation!(
+                at,
+                FRESH,
+                "But you had confirmed a later write, with the value {newer}.",
+                "Or vous aviez confirmé une écriture ultérieure, de valeur {newer}."
+            );
+            return Err(violation
+                .citing([write.request.id])
+                .citing(write.confirmed)
+                .citing(version));
+        }
+        if let Some(lease) = lease {
+            lease.reply = Some((at.event, version));
+        }
+        Ok(())
+    }
+
+    fn check_confirmation(&mut self, at: &Moment, write: &Request) -> Result<(), RuleViolation> {
+        let key = write.text("key");
+        let is_older = |lease: &&Lease| {
+            lease.fetch.text("key") == key
+                && lease.reply.is_some_and(|(_, version)| version < Some(write.id))
+        };
+        if let Some(lease) = self.leases.iter().rfind(is_older) {
+            return Err(self.explain_running_lease(at, lease));
+        }
+        let mut writes = self.writes.entry(key).or_default().iter_mut();
+        writes.rfind(|it| it.request.id == write.id).expect("each write is noted").confirmed =
+            Some(at.event);
+        Ok(())
+    }
+
+    fn explain_running_lease(&self, at: &Moment, Lease { fetch, reply }: &Lease) -> RuleViolation {
+        let (cache, key, age_ms) =
+            (&fetch.src, fetch.text("key"), elapsed_ms(fetch.arrived_ns, at.now_ns));
+        let sent =
+            self.invalidations.iter().filter(|((dest, _), it)| dest == cache && it.key == key);
+        let overlapping =
+            sent.map(|(_, it)| it).filter(|it| it.acknowledged.unwrap_or(it.sent) > fetch.id);
+        let last = overlapping.max_by_key(|it| (it.acknowledged, it.sent));
+        let reason = at.language.choose(match last.map(|it| it.acknowledged) {
+            None => [
+                "You have sent it no `invalidate` for this key since.",
+                "Vous ne lui avez envoyé aucun `invalidate` pour cette clé depuis.",
+            ],
+            Some(None) => [
+                "You have sent it an `invalidate`, but no reply has arrived.",
+                "Vous lui avez envoyé un `invalidate`, mais aucune réponse n'est arrivée.",
+            ],
+            Some(Some(_)) => [
+                "Its `invalidate_ok` answers an `invalidate` from before that `fetch`, so it does not end this lease.",
+                "Son `invalidate_ok` répond à un `invalidate` antérieur à ce `fetch` : il ne met pas fin à ce bail.",
+            ],
+        });
+        violation!(
+            at,
+            CONFIRM,
+            "But {cache} may still be serving an older value, which it fetched {age_ms} ms ago. {reason}",
+            "Or {cache} sert peut-être encore une valeur antérieure, demandée il y a {age_ms} ms. {reason}"
+        )
+        .citing([fetch.id])
+        .citing(reply.map(|(event, _)| event))
+        .citing(last.into_iter().flat_map(|it| [it.sent].into_iter().chain(it.acknowledged)))
+    }
+
+    fn check_reply(
+        &mut self,
+        at: &Moment,
+        request: &Request,
+        reply: &Message,
+    ) -> Result<(), RuleViolation> {
+        request.expect_ok(at, &reply.body, SERVE)?;
+        self.leases
+            .retain(|it| elapsed_ms(it.fetch.arrived_ns, at.now_ns) + tolerance_ms(at) < LEASE_MS);
+        if request.kind() == "write" {
+            return self.check_confirmation(at, request);
+        }
+        let value = request.field(at, (&reply.body, "value"), FORMAT, Some)?;
+        self.check_value(at, request, &text(value))
+    }
+}
+
+impl Model for Store {
+    fn receive(&mut self, at: &Moment, message: &Message) {
+        match message.kind() {
+            _ if message.src == at.name => {}
+            "read" => {
+                self.requests.receive(at, message);
+            }
+            "fetch" => {
+                let fetch = self.requests.receive(at, message).clone();
+                self.leases.push(Lease { fetch, reply: None });
+            }
+            "write" => {
+                let request = self.requests.receive(at, message).clone();
+                self.writes
+                    .entry(request.text("key"))
+                    .or_default()
+                    .push(Write { request, confirmed: None });
+            }
+            "invalidate_ok" => {
+                let call = (message.src.clone(), message.in_reply_to());
+                let Some(Invalidation { key, sent, acknowledged }) =
+                    self.invalidations.get_mut(&call)
+                else {
+                    return;
+                };
+                *acknowledged = Some(at.event);
+                self.leases.retain(|Lease { fetch, .. }| {
+                    fetch.src != message.src || fetch.text("key") != *key || fetch.id > *sent
+                });
+            }
+            _ => {}
+        }
+    }
+
+    fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
+        if let Some(request) = self.requests.close(message) {
+            return self
+                .check_reply(at, &request, message)
+                .map_err(|it| request.blame(at, &message.body, it));
+        }
+        if let Some(key) = key_of_call(at, message, "invalidate")? {
+            let call = (message.dest.clone(), message.body["msg_id"].as_u64());
+            self.invalidations.entry(call).or_insert(Invalidation {
+                key,
+                sent: at.event,
+                acknowledged: None,
+            });
+        }
+        Ok(())
+    }
+}
