@@ -101,6 +101,7 @@ fn check_every_lab(code_language: CodeLanguage) {
         let began = Instant::now();
         let passed = check(&mut browser, &code(lab, code_language, Version::Solution));
         assert!(passed.starts_with("You have solved"), "{}: {passed}", lab.name);
+        assert!(passed.contains("bytes sent") && passed.contains("our solution"), "{passed}");
         println!("{} in {}: {:.1?}", lab.name, code_language.name(), began.elapsed());
     }
     assert!(!site.server.output().contains(" 404 "), "{}", site.server.output());
