@@ -243,6 +243,19 @@ export class Disk<DiskRecord = unknown> {
     });
   }
 
+  /** Returns the current end of the list, for `dropBefore`. A mark is not valid after a crash. */
+  mark(): number {
+    return this.#appended;
+  }
+
+  /** Deletes the records before a mark, at once and for good, even if those after it are not durable yet. */
+  dropBefore(mark: number): void {
+    if (!Number.isInteger(mark) || mark < 0 || mark > this.#appended) {
+      throw new TypeError(`disk.dropBefore needs a result of disk.mark(), but got ${describe(mark)}`);
+    }
+    this.#node.send("disk", { type: "trim", keep: this.#appended - mark });
+  }
+
   /** Passes all records to `onRecords`, oldest first. No handler runs before that. It may precede `init`. */
   load(onRecords: (records: DiskRecord[]) => void): void {
     requireFunction("disk.load", onRecords);

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""A linearizable key/value store, replicated with Raft: the solution of the labs from raft-vote to raft-together.
-A § names a section of the Raft paper. docs/lab.md describes the messages. The log is never compacted.
+"""A linearizable key/value store, replicated with Raft: the solution of the labs from raft-vote to raft-snapshots.
+A § names a section of the Raft paper. docs/lab.md describes the messages.
 """
 
 from __future__ import annotations
@@ -24,6 +24,9 @@ HEARTBEAT_S = 0.05
 ELECTION_TIMEOUT_S = (0.15, 0.3)
 ENTRIES_PER_APPEND_MAX = 64
 ENTRIES_SHOWN_MAX = 40
+# <optional raft-snapshots>
+ENTRIES_PER_SNAPSHOT = 16
+# </optional raft-snapshots>
 
 node = Node()
 disk = Disk(node)
@@ -40,20 +43,38 @@ class Store:
     def __init__(self) -> None:
         self.values: dict[str, object] = {}
         # <raft-clients>
-        self.results: dict[str, Body] = {}
+        # <optional raft-snapshots>
+        #: self.results: dict[str, Body] = {}
+        self.sessions: dict[str, Body] = {}
+        # </optional raft-snapshots>
         # </raft-clients>
 
-    def apply(self, op: Body) -> Body:
+    # <optional raft-snapshots>
+    #: def apply(self, op: Body) -> Body:
+    def apply(self, op: Body) -> Body | None:
+    # </optional raft-snapshots>
         """Returns the reply to a committed operation."""
         # <raft-clients>
         #en: The log may hold a request twice. Execute it once, and give every copy the first result.
         #fr: Le journal peut contenir deux fois une requête. Exécutez-la une fois, et rendez toujours ce résultat.
         #: return self.execute(op["request"])
+        # <optional raft-snapshots>
+        #en: Keep only the last request of each client: its `msg_id` and its result. Skip an older request, which
+        #en: gets no reply.
+        #fr: Ne gardez que la dernière requête de chaque client : son `msg_id` et son résultat. Ignorez une requête
+        #fr: plus ancienne, qui reste sans réponse.
+        #: # A request that is in the log twice takes effect once (§8).
+        #: request_id = f"{op['client']} {op['request'].get('msg_id')}"
+        #: if request_id not in self.results:
+        #:     self.results[request_id] = self.execute(op["request"])
+        #: return self.results[request_id]
         # A request that is in the log twice takes effect once (§8).
-        request_id = f"{op['client']} {op['request'].get('msg_id')}"
-        if request_id not in self.results:
-            self.results[request_id] = self.execute(op["request"])
-        return self.results[request_id]
+        client, msg_id = op["client"], op["request"]["msg_id"]
+        if client not in self.sessions or msg_id > self.sessions[client]["msg_id"]:
+            self.sessions[client] = {"msg_id": msg_id, "result": self.execute(op["request"])}
+        session = self.sessions[client]
+        return session["result"] if msg_id == session["msg_id"] else None
+        # </optional raft-snapshots>
         # </raft-clients>
 
     def execute(self, request: Body) -> Body:
@@ -86,11 +107,29 @@ class Raft:
         self.match_index: dict[str, int] = {}  # In a leader: the last entry that each node has acknowledged.
         self.commit = 0  # The entries up to this index are committed and applied.
         self.store = Store()
+        # <optional raft-snapshots>
+        self.base = 0  # The index of log[0]. A snapshot replaces the entries up to this one.
+        # </optional raft-snapshots>
         self.shown: Body = {}
 
     @property
     def last_index(self) -> int:
-        return len(self.log) - 1
+        # <optional raft-snapshots>
+        #en: The list will lose its beginning. Keep the index of its first item in `base`, and allow for it
+        #en: wherever you use a position in the list, or its length.
+        #fr: La liste va perdre son début. Gardez dans `base` l'index de son premier élément, et tenez-en compte
+        #fr: partout où vous utilisez une position dans la liste, ou sa longueur.
+        #: return len(self.log) - 1
+        return self.base + len(self.log) - 1
+
+    def entry(self, index: int) -> Body:
+        assert index >= self.base, "a deleted entry is never read"
+        return self.log[index - self.base]
+
+    def has_entry(self, index: int, term: int) -> bool:
+        """A deleted entry was committed, so the leader has the same one."""
+        return index < self.base or (index <= self.last_index and self.entry(index)["term"] == term)
+        # </optional raft-snapshots>
 
     @property
     def majority(self) -> int:
@@ -105,8 +144,12 @@ class Raft:
 
     def show(self) -> None:
         """Shows the state in the player, with the terms of the last entries."""
-        first = max(1, len(self.log) - ENTRIES_SHOWN_MAX)
-        terms = [entry["term"] for entry in self.log[first:]]
+        # <optional raft-snapshots>
+        #: first = max(1, len(self.log) - ENTRIES_SHOWN_MAX)
+        #: terms = [entry["term"] for entry in self.log[first:]]
+        terms = [entry["term"] for entry in self.log[1:][-ENTRIES_SHOWN_MAX:]]
+        first = self.last_index + 1 - len(terms)
+        # </optional raft-snapshots>
         state = {"role": self.role, "term": self.term, "commit": self.commit, "first_index": first, "log": terms}
         if state != self.shown:
             self.shown = state
@@ -123,8 +166,18 @@ class Raft:
 
     def recover(self, records: list[Body]) -> None:
         for record in records:
-            if "entries" in record:
-                self.log[record["index"] :] = record["entries"]
+            # <optional raft-snapshots>
+            #en: Load snapshots too. After a crash, older records may still come before one.
+            #fr: Chargez aussi les instantanés. Après une panne, d'anciens enregistrements peuvent encore les
+            #fr: précéder.
+            #: if "entries" in record:
+            #:     self.log[record["index"] :] = record["entries"]
+            if "snapshot" in record:
+                self.term, self.voted_for = record["term"], record["voted_for"]
+                self.restore(record["snapshot"], record["entries"])
+            elif "entries" in record:
+                self.log[record["index"] - self.base :] = record["entries"]
+            # </optional raft-snapshots>
             else:
                 self.term, self.voted_for = record["term"], record["voted_for"]
         self.become_follower()
@@ -140,7 +193,10 @@ class Raft:
 
     def save_entries(self, index: int, entries: list[Body]) -> None:
         """Replaces the log from this index on."""
-        self.log[index:] = entries
+        # <optional raft-snapshots>
+        #: self.log[index:] = entries
+        self.log[index - self.base :] = entries
+        # </optional raft-snapshots>
         # <raft-disk>
         #en: Append a record of this change to the disk. It may replace entries.
         #fr: Ajoutez au disque un enregistrement de ce changement. Il peut remplacer des entrées.
@@ -169,6 +225,9 @@ class Raft:
         # </raft-vote>
         handlers = {"request_vote": self.on_request_vote, "vote": self.on_vote}
         handlers |= {"append": self.on_append, "appended": self.on_appended}
+        # <optional raft-snapshots>
+        handlers["snapshot"] = self.on_snapshot
+        # </optional raft-snapshots>
         handlers[body["type"]](peer, body)
         self.show()
 
@@ -339,8 +398,17 @@ class Raft:
         #: entries: list[Body] = []
         #: previous = {"prev_index": 0, "prev_term": 0}
         first = self.next_index[peer]
-        entries = self.log[first : first + ENTRIES_PER_APPEND_MAX]
-        previous = {"prev_index": first - 1, "prev_term": self.log[first - 1]["term"]}
+        # <optional raft-snapshots>
+        #en: If you have deleted the entry that the peer needs next, send `snapshot` instead.
+        #fr: Si vous avez supprimé la prochaine entrée dont le pair a besoin, envoyez plutôt `snapshot`.
+        #: entries = self.log[first : first + ENTRIES_PER_APPEND_MAX]
+        #: previous = {"prev_index": first - 1, "prev_term": self.log[first - 1]["term"]}
+        if first <= self.base:
+            self.send_snapshot(peer)
+            return
+        entries = self.log[first - self.base :][:ENTRIES_PER_APPEND_MAX]
+        previous = {"prev_index": first - 1, "prev_term": self.entry(first - 1)["term"]}
+        # </optional raft-snapshots>
         # </raft-log>
         node.send(peer, {"type": "append", "term": self.term, **previous, "entries": entries, "commit": self.commit})
 
@@ -357,7 +425,12 @@ class Raft:
         #en: Answer a refusal with the smaller of `previous - 1` and your last index.
         #fr: (Séance 10, étape 2) Refusez si votre journal n'a pas, à l'index `previous`, une entrée de mandat
         #fr: `prev_term`. Répondez alors par le plus petit de `previous - 1` et de votre dernier index.
-        if previous > self.last_index or self.log[previous]["term"] != body["prev_term"]:
+        # <optional raft-snapshots>
+        #en: A late `append` may begin among the entries that you have deleted. They are committed, so they match.
+        #fr: Un `append` tardif peut commencer parmi les entrées supprimées. Elles sont validées, donc concordent.
+        #: if previous > self.last_index or self.log[previous]["term"] != body["prev_term"]:
+        if not self.has_entry(previous, body["prev_term"]):
+        # </optional raft-snapshots>
             return False, min(previous - 1, self.last_index)
         # </short raft-log>
         # <short raft-log>
@@ -369,7 +442,10 @@ class Raft:
         #fr: `self.save_entries`. N'effacez rien d'autre.
         # The log is cut only where it conflicts. Otherwise a late `append` would delete acknowledged entries.
         for index, entry in enumerate(entries, previous + 1):
-            if index > self.last_index or self.log[index]["term"] != entry["term"]:
+            # <optional raft-snapshots>
+            #: if index > self.last_index or self.log[index]["term"] != entry["term"]:
+            if not self.has_entry(index, entry["term"]):
+            # </optional raft-snapshots>
                 self.save_entries(index, entries[index - previous - 1 :])
                 break
         # </short raft-log>
@@ -427,7 +503,10 @@ class Raft:
         #en: A majority is not enough for an entry of an earlier term.
         #fr: Une majorité ne suffit pas pour une entrée d'un mandat antérieur.
         # An entry of an earlier term can still be replaced, even if a majority has it (§5.4.2, figure 8).
-        if self.log[index]["term"] != self.term:
+        # <optional raft-snapshots>
+        #: if self.log[index]["term"] != self.term:
+        if index <= self.commit or self.entry(index)["term"] != self.term:
+        # </optional raft-snapshots>
             return
         # </raft-leaders>
         self.commit_through(index)
@@ -440,12 +519,68 @@ class Raft:
         #fr: Passez chaque `op` autre que None à store.apply. Si son `node` est vous, appelez reply avec le résultat.
         while self.commit < index:
             self.commit += 1
-            op = self.log[self.commit].get("op")
+            # <optional raft-snapshots>
+            #: op = self.log[self.commit].get("op")
+            op = self.entry(self.commit).get("op")
+            # </optional raft-snapshots>
             if op is not None:
                 result = self.store.apply(op)
-                if op["node"] == node.id:
+                # <optional raft-snapshots>
+                #: if op["node"] == node.id:
+                if op["node"] == node.id and result is not None:
+                # </optional raft-snapshots>
                     self.reply(op, result)
         # </raft-log>
+        # <optional raft-snapshots>
+        #en: From time to time, save a snapshot, and delete the entries and the records that it replaces.
+        #fr: De temps en temps, enregistrez un instantané, et supprimez les entrées et les enregistrements qu'il
+        #fr: remplace.
+        if self.commit - self.base >= ENTRIES_PER_SNAPSHOT:
+            self.compact()
+
+    # Snapshots (§7).
+
+    def snapshot(self) -> Body:
+        """Returns the state after the last applied entry."""
+        last = {"last_index": self.commit, "last_term": self.entry(self.commit)["term"]}
+        values = [[json.loads(key), value] for key, value in self.store.values.items()]
+        return {**last, "values": values, "sessions": self.store.sessions}
+
+    def restore(self, snapshot: Body, entries: list[Body]) -> None:
+        """Replaces the store and the log by a snapshot and the entries that follow it."""
+        self.store.values = {canonical(key): value for key, value in snapshot["values"]}
+        self.store.sessions = snapshot["sessions"]
+        self.base = self.commit = snapshot["last_index"]
+        self.log = [{"term": snapshot["last_term"], "op": None}, *entries]
+
+    def compact(self) -> None:
+        """Replaces the applied entries by a snapshot, in memory and on the disk."""
+        self.log = self.log[self.commit - self.base :]
+        self.base = self.commit
+        mark = disk.mark()
+        # One record holds everything, so a crash leaves all of it or nothing.
+        vote = {"term": self.term, "voted_for": self.voted_for}
+        disk.append({"snapshot": self.snapshot(), "entries": self.log[1:], **vote})
+        # Until it is durable, the older records are the only copy.
+        disk.after_flush(lambda: disk.drop_before(mark))
+
+    def send_snapshot(self, peer: str) -> None:
+        node.send(peer, {"type": "snapshot", "term": self.term, **self.snapshot()})
+        # A snapshot is too large to repeat with each heartbeat. If it is lost, the peer rejects the next `append`.
+        self.next_index[peer] = self.commit + 1
+
+    def on_snapshot(self, leader: str, body: Body) -> None:
+        success = body["term"] == self.term
+        if success:
+            self.leader = leader
+            self.become_follower()
+            # A log that has the snapshot's last entry needs nothing from it, and may be further ahead.
+            if not self.has_entry(body["last_index"], body["last_term"]):
+                self.restore(body, [])
+                self.compact()
+        answer = {"type": "appended", "term": self.term, "success": success, "index": body["last_index"]}
+        self.send_after_flush(leader, answer)
+        # </optional raft-snapshots>
 
     # Clients (§8). Every request goes through the log, also a read.
 
@@ -484,4 +619,9 @@ for kind in ("read", "write", "cas"):
 #fr: Traitez `forward`. Il ne porte pas de mandat, et le nœud qui le reçoit n'est peut-être plus leader.
 node.on("forward")(raft.on_forward)
 # </raft-clients>
+# <optional raft-snapshots>
+#en: Handle `snapshot` like an `append`, and answer with `appended`. It may be older than your own state.
+#fr: Traitez `snapshot` comme un `append`, et répondez par `appended`. Il peut être plus ancien que votre état.
+node.on("snapshot")(raft.on_peer_message)
+# </optional raft-snapshots>
 node.run()

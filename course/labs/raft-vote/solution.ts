@@ -1,5 +1,5 @@
-// A linearizable key/value store, replicated with Raft: the solution of the labs from raft-vote to raft-together.
-// A § names a section of the Raft paper. docs/lab.md describes the messages. The log is never compacted.
+// A linearizable key/value store, replicated with Raft: the solution of the labs from raft-vote to raft-snapshots.
+// A § names a section of the Raft paper. docs/lab.md describes the messages.
 
 import {
   type Body,
@@ -16,6 +16,9 @@ const HEARTBEAT_S = 0.05;
 const ELECTION_TIMEOUT_S = { min: 0.15, max: 0.3 };
 const ENTRIES_PER_APPEND_MAX = 64;
 const ENTRIES_SHOWN_MAX = 40;
+// <optional raft-snapshots>
+const ENTRIES_PER_SNAPSHOT = 16;
+// </optional raft-snapshots>
 
 /** A client's request, and the node that owes the reply. */
 type Op = { request: Body; client: string; node: string };
@@ -25,9 +28,19 @@ type RequestVote = { type: "request_vote"; term: number; last_index: number; las
 type Vote = { type: "vote"; term: number; granted: boolean };
 type Append = { type: "append"; term: number; prev_index: number; prev_term: number; entries: Entry[]; commit: number };
 type Appended = { type: "appended"; term: number; success: boolean; index: number };
-type PeerBody = RequestVote | Vote | Append | Appended;
+// <optional raft-snapshots>
+//: type PeerBody = RequestVote | Vote | Append | Appended;
+type Sessions = Record<string, { msg_id: number; result: Body }>;
+type Snapshot = { last_index: number; last_term: number; values: [unknown, unknown][]; sessions: Sessions };
+type InstallSnapshot = { type: "snapshot"; term: number } & Snapshot;
+type PeerBody = RequestVote | Vote | Append | Appended | InstallSnapshot;
+// </optional raft-snapshots>
 // <raft-disk>
-type DiskRecord = { term: number; voted_for: string | null } | { index: number; entries: Entry[] };
+// <optional raft-snapshots>
+//: type DiskRecord = { term: number; voted_for: string | null } | { index: number; entries: Entry[] };
+type SnapshotRecord = { snapshot: Snapshot; entries: Entry[]; term: number; voted_for: string | null };
+type DiskRecord = { term: number; voted_for: string | null } | { index: number; entries: Entry[] } | SnapshotRecord;
+// </optional raft-snapshots>
 // </raft-disk>
 
 const node = new Node();
@@ -49,20 +62,39 @@ function canonical(value: unknown): string {
 class Store {
   values = new Map<string, unknown>();
   // <raft-clients>
-  results = new Map<string, Body>();
+  // <optional raft-snapshots>
+  //: results = new Map<string, Body>();
+  sessions: Sessions = {};
+  // </optional raft-snapshots>
   // </raft-clients>
 
   /** Returns the reply to a committed operation. */
-  apply(op: Op): Body {
+  // <optional raft-snapshots>
+  //: apply(op: Op): Body {
+  apply(op: Op): Body | null {
+  // </optional raft-snapshots>
     // <raft-clients>
     //en: The log may hold a request twice. Execute it once, and give every copy the first result.
     //fr: Le journal peut contenir deux fois une requête. Exécutez-la une fois, et rendez toujours ce résultat.
     //: return this.execute(op.request);
+    // <optional raft-snapshots>
+    //en: Keep only the last request of each client: its `msg_id` and its result. Skip an older request, which gets
+    //en: no reply.
+    //fr: Ne gardez que la dernière requête de chaque client : son `msg_id` et son résultat. Ignorez une requête
+    //fr: plus ancienne, qui reste sans réponse.
+    //: // A request that is in the log twice takes effect once (§8).
+    //: const requestId = `${op.client} ${op.request.msg_id}`;
+    //: const result = this.results.get(requestId) ?? this.execute(op.request);
+    //: this.results.set(requestId, result);
+    //: return result;
     // A request that is in the log twice takes effect once (§8).
-    const requestId = `${op.client} ${op.request.msg_id}`;
-    const result = this.results.get(requestId) ?? this.execute(op.request);
-    this.results.set(requestId, result);
-    return result;
+    const [client, msgId] = [op.client, op.request.msg_id as number];
+    if (!(client in this.sessions) || msgId > this.sessions[client].msg_id) {
+      this.sessions[client] = { msg_id: msgId, result: this.execute(op.request) };
+    }
+    const session = this.sessions[client];
+    return msgId === session.msg_id ? session.result : null;
+    // </optional raft-snapshots>
     // </raft-clients>
   }
 
@@ -95,14 +127,36 @@ class Raft {
   matchIndex: Record<string, number> = {}; // In a leader: the last entry that each node has acknowledged.
   commit = 0; // The entries up to this index are committed and applied.
   store = new Store();
+  // <optional raft-snapshots>
+  base = 0; // The index of log[0]. A snapshot replaces the entries up to this one.
+  // </optional raft-snapshots>
   shown = "";
 
   get lastIndex(): number {
-    return this.log.length - 1;
+    // <optional raft-snapshots>
+    //en: The list will lose its beginning. Keep the index of its first item in `base`, and allow for it wherever
+    //en: you use a position in the list, or its length.
+    //fr: La liste va perdre son début. Gardez dans `base` l'index de son premier élément, et tenez-en compte
+    //fr: partout où vous utilisez une position dans la liste, ou sa longueur.
+    //: return this.log.length - 1;
+    return this.base + this.log.length - 1;
+    // </optional raft-snapshots>
   }
 
   get lastTerm(): number {
-    return this.log[this.lastIndex].term;
+    // <optional raft-snapshots>
+    //: return this.log[this.lastIndex].term;
+    return this.entry(this.lastIndex).term;
+  }
+
+  entry(index: number): Entry {
+    return this.log[index - this.base];
+  }
+
+  /** A deleted entry was committed, so the leader has the same one. */
+  hasEntry(index: number, term: number): boolean {
+    return index < this.base || (index <= this.lastIndex && this.entry(index).term === term);
+    // </optional raft-snapshots>
   }
 
   get majority(): number {
@@ -118,8 +172,12 @@ class Raft {
 
   /** Shows the state in the player, with the terms of the last entries. */
   show(): void {
-    const first = Math.max(1, this.log.length - ENTRIES_SHOWN_MAX);
-    const terms = this.log.slice(first).map((entry) => entry.term);
+    // <optional raft-snapshots>
+    //: const first = Math.max(1, this.log.length - ENTRIES_SHOWN_MAX);
+    //: const terms = this.log.slice(first).map((entry) => entry.term);
+    const first = this.base + Math.max(1, this.log.length - ENTRIES_SHOWN_MAX);
+    const terms = this.log.slice(first - this.base).map((entry) => entry.term);
+    // </optional raft-snapshots>
     const state = { role: this.role, term: this.term, commit: this.commit, first_index: first, log: terms };
     if (JSON.stringify(state) !== this.shown) node.show(state);
     this.shown = JSON.stringify(state);
@@ -139,7 +197,17 @@ class Raft {
 
   recover(records: DiskRecord[]): void {
     for (const record of records) {
-      if ("entries" in record) this.log.splice(record.index, Infinity, ...record.entries);
+      // <optional raft-snapshots>
+      //en: Load snapshots too. After a crash, older records may still come before one.
+      //fr: Chargez aussi les instantanés. Après une panne, d'anciens enregistrements peuvent encore les précéder.
+      //: if ("entries" in record) this.log.splice(record.index, Infinity, ...record.entries);
+      if ("snapshot" in record) {
+        [this.term, this.votedFor] = [record.term, record.voted_for];
+        this.restore(record.snapshot, record.entries);
+        continue;
+      }
+      if ("entries" in record) this.log.splice(record.index - this.base, Infinity, ...record.entries);
+      // </optional raft-snapshots>
       else [this.term, this.votedFor] = [record.term, record.voted_for];
     }
     this.becomeFollower();
@@ -158,7 +226,10 @@ class Raft {
 
   /** Replaces the log from this index on. */
   saveEntries(index: number, entries: Entry[]): void {
-    this.log.splice(index, Infinity, ...entries);
+    // <optional raft-snapshots>
+    //: this.log.splice(index, Infinity, ...entries);
+    this.log.splice(index - this.base, Infinity, ...entries);
+    // </optional raft-snapshots>
     // <raft-disk>
     //en: Append a record of this change to the disk. It may replace entries.
     //fr: Ajoutez au disque un enregistrement de ce changement. Il peut remplacer des entrées.
@@ -189,6 +260,9 @@ class Raft {
     if (body.type === "request_vote") this.onRequestVote(peer, body);
     else if (body.type === "vote") this.onVote(peer, body);
     else if (body.type === "append") this.onAppend(peer, body);
+    // <optional raft-snapshots>
+    else if (body.type === "snapshot") this.onSnapshot(peer, body);
+    // </optional raft-snapshots>
     else this.onAppended(peer, body);
     this.show();
   }
@@ -373,8 +447,18 @@ class Raft {
     //: const entries: Entry[] = [];
     //: const previous = { prev_index: 0, prev_term: 0 };
     const first = this.nextIndex[peer];
-    const entries = this.log.slice(first, first + ENTRIES_PER_APPEND_MAX);
-    const previous = { prev_index: first - 1, prev_term: this.log[first - 1].term };
+    // <optional raft-snapshots>
+    //en: If you have deleted the entry that the peer needs next, send `snapshot` instead.
+    //fr: Si vous avez supprimé la prochaine entrée dont le pair a besoin, envoyez plutôt `snapshot`.
+    //: const entries = this.log.slice(first, first + ENTRIES_PER_APPEND_MAX);
+    //: const previous = { prev_index: first - 1, prev_term: this.log[first - 1].term };
+    if (first <= this.base) {
+      this.sendSnapshot(peer);
+      return;
+    }
+    const entries = this.log.slice(first - this.base).slice(0, ENTRIES_PER_APPEND_MAX);
+    const previous = { prev_index: first - 1, prev_term: this.entry(first - 1).term };
+    // </optional raft-snapshots>
     // </raft-log>
     node.send(peer, { type: "append", term: this.term, ...previous, entries, commit: this.commit } satisfies Append);
   }
@@ -392,7 +476,12 @@ class Raft {
     //en: a refusal with the smaller of `previous - 1` and your last index.
     //fr: (Séance 10, étape 2) Refusez si votre journal n'a pas, à l'index `previous`, une entrée de mandat
     //fr: `prev_term`. Répondez alors par le plus petit de `previous - 1` et de votre dernier index.
-    if (previous > this.lastIndex || this.log[previous].term !== body.prev_term) {
+    // <optional raft-snapshots>
+    //en: A late `append` may begin among the entries that you have deleted. They are committed, so they match.
+    //fr: Un `append` tardif peut commencer parmi les entrées supprimées. Elles sont validées, donc concordent.
+    //: if (previous > this.lastIndex || this.log[previous].term !== body.prev_term) {
+    if (!this.hasEntry(previous, body.prev_term)) {
+    // </optional raft-snapshots>
       return { success: false, index: Math.min(previous - 1, this.lastIndex) };
     }
     // </short raft-log>
@@ -404,7 +493,10 @@ class Raft {
     //fr: votre journal n'a pas, ou a avec un autre mandat. Enregistrez-la, avec les suivantes, par
     //fr: `this.saveEntries`. N'effacez rien d'autre.
     // The log is cut only where it conflicts. Otherwise a late `append` would delete acknowledged entries.
-    const firstNew = entries.findIndex((entry, offset) => this.log[previous + 1 + offset]?.term !== entry.term);
+    // <optional raft-snapshots>
+    //: const firstNew = entries.findIndex((entry, offset) => this.log[previous + 1 + offset]?.term !== entry.term);
+    const firstNew = entries.findIndex((entry, offset) => !this.hasEntry(previous + 1 + offset, entry.term));
+    // </optional raft-snapshots>
     if (firstNew >= 0) this.saveEntries(previous + 1 + firstNew, entries.slice(firstNew));
     // </short raft-log>
     // Entries after `confirmed` may be those of an earlier leader.
@@ -464,7 +556,10 @@ class Raft {
     //en: A majority is not enough for an entry of an earlier term.
     //fr: Une majorité ne suffit pas pour une entrée d'un mandat antérieur.
     // An entry of an earlier term can still be replaced, even if a majority has it (§5.4.2, figure 8).
-    if (this.log[index].term !== this.term) return;
+    // <optional raft-snapshots>
+    //: if (this.log[index].term !== this.term) return;
+    if (index <= this.commit || this.entry(index).term !== this.term) return;
+    // </optional raft-snapshots>
     // </raft-leaders>
     this.commitThrough(index);
   }
@@ -477,13 +572,73 @@ class Raft {
     //fr: Passez chaque `op` autre que null à store.apply. Si son `node` est vous, appelez reply avec le résultat.
     while (this.commit < index) {
       this.commit += 1;
-      const { op } = this.log[this.commit];
+      // <optional raft-snapshots>
+      //: const { op } = this.log[this.commit];
+      const { op } = this.entry(this.commit);
+      // </optional raft-snapshots>
       if (op) {
         const result = this.store.apply(op);
-        if (op.node === node.id) this.reply(op, result);
+        // <optional raft-snapshots>
+        //: if (op.node === node.id) this.reply(op, result);
+        if (op.node === node.id && result !== null) this.reply(op, result);
+        // </optional raft-snapshots>
       }
     }
     // </raft-log>
+    // <optional raft-snapshots>
+    //en: From time to time, save a snapshot, and delete the entries and the records that it replaces.
+    //fr: De temps en temps, enregistrez un instantané, et supprimez les entrées et les enregistrements qu'il
+    //fr: remplace.
+    if (this.commit - this.base >= ENTRIES_PER_SNAPSHOT) this.compact();
+  }
+
+  // Snapshots (§7).
+
+  /** Returns the state after the last applied entry. */
+  snapshot(): Snapshot {
+    const values = [...this.store.values].map(([key, value]): [unknown, unknown] => [JSON.parse(key), value]);
+    return { last_index: this.commit, last_term: this.entry(this.commit).term, values, sessions: this.store.sessions };
+  }
+
+  /** Replaces the store and the log by a snapshot and the entries that follow it. */
+  restore(snapshot: Snapshot, entries: Entry[]): void {
+    this.store.values = new Map(snapshot.values.map(([key, value]) => [canonical(key), value]));
+    this.store.sessions = snapshot.sessions;
+    this.base = snapshot.last_index;
+    this.commit = snapshot.last_index;
+    this.log = [{ term: snapshot.last_term, op: null }, ...entries];
+  }
+
+  /** Replaces the applied entries by a snapshot, in memory and on the disk. */
+  compact(): void {
+    this.log = this.log.slice(this.commit - this.base);
+    this.base = this.commit;
+    const mark = disk.mark();
+    // One record holds everything, so a crash leaves all of it or nothing.
+    disk.append({ snapshot: this.snapshot(), entries: this.log.slice(1), term: this.term, voted_for: this.votedFor });
+    // Until it is durable, the older records are the only copy.
+    disk.afterFlush(() => disk.dropBefore(mark));
+  }
+
+  sendSnapshot(peer: string): void {
+    node.send(peer, { type: "snapshot", term: this.term, ...this.snapshot() } satisfies InstallSnapshot);
+    // A snapshot is too large to repeat with each heartbeat. If it is lost, the peer rejects the next `append`.
+    this.nextIndex[peer] = this.commit + 1;
+  }
+
+  onSnapshot(leader: string, body: InstallSnapshot): void {
+    const success = body.term === this.term;
+    if (success) {
+      this.leader = leader;
+      this.becomeFollower();
+      // A log that has the snapshot's last entry needs nothing from it, and may be further ahead.
+      if (!this.hasEntry(body.last_index, body.last_term)) {
+        this.restore(body, []);
+        this.compact();
+      }
+    }
+    this.sendAfterFlush(leader, { type: "appended", term: this.term, success, index: body.last_index });
+    // </optional raft-snapshots>
   }
 
   // Clients (§8). Every request goes through the log, also a read.
@@ -522,4 +677,9 @@ for (const kind of ["read", "write", "cas"]) node.on(kind, (message) => raft.onR
 //fr: Traitez `forward`. Il ne porte pas de mandat, et le nœud qui le reçoit n'est peut-être plus leader.
 node.on("forward", (message) => raft.onForward(message.body.op as Op));
 // </raft-clients>
+// <optional raft-snapshots>
+//en: Handle `snapshot` like an `append`, and answer with `appended`. It may be older than your own state.
+//fr: Traitez `snapshot` comme un `append`, et répondez par `appended`. Il peut être plus ancien que votre état.
+node.on("snapshot", (message) => raft.onPeerMessage(message.src, message.body as PeerBody));
+// </optional raft-snapshots>
 node.run();

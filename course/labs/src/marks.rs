@@ -16,12 +16,17 @@
 //!
 //!   # <short quorums>            what is left to do in the short starter, which has all other code of the file
 //!   # </short quorums>
+//!
+//!   # <optional raft-snapshots>  like the first mark, but the short starters of earlier labs lack this code too
+//!   # </optional raft-snapshots>
 //! ```
 
 use tester::language::Language;
 
 /// The beginning of a mark that only the short starter of a lab heeds.
 pub(crate) const SHORT: &str = "short ";
+/// The beginning of a mark whose code is in no program of an earlier lab.
+pub(crate) const OPTIONAL: &str = "optional ";
 
 /// How far the learner is with the lab of a marked region.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -81,9 +86,8 @@ pub(crate) fn check(
     for (number, line) in (1..).zip(source.lines()) {
         match Line::parse(line, comment) {
             Line::Open(name) => {
-                let lab =
-                    name.strip_prefix("from ").or_else(|| name.strip_prefix(SHORT)).unwrap_or(name);
-                check_lab(lab).map_err(|message| (number, message))?;
+                let lab = ["from ", SHORT, OPTIONAL].iter().find_map(|it| name.strip_prefix(it));
+                check_lab(lab.unwrap_or(name)).map_err(|message| (number, message))?;
                 open.push((number, name));
             }
             Line::Close(name) => match open.pop() {

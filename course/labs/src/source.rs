@@ -9,7 +9,7 @@ use crate::{
     FolderError, Lab, LabFolder, StarterFailure, catalog,
     document::Document,
     fill_numbers,
-    marks::{self, Region, SHORT},
+    marks::{self, OPTIONAL, Region, SHORT},
     outline,
 };
 
@@ -95,7 +95,7 @@ impl Lab {
     pub(crate) fn source_in(&self, code_language: CodeLanguage) -> Option<&str> {
         let text = self.source.get(code_language)?;
         let lacks = |lab: &String| {
-            let mark = format!("<{lab}>");
+            let mark = format!("{lab}>");
             !text.contains(&mark) && self.source.0.iter().any(|(_, other)| other.contains(&mark))
         };
         let mut labs = self.continues.iter().chain(&self.variant_of).chain([&self.name]);
@@ -260,10 +260,11 @@ impl Lab {
         language: Language,
     ) -> Vec<(usize, String)> {
         let state = |mark: &str| {
-            let name = mark.trim_start_matches(SHORT);
+            let name = mark.trim_start_matches(SHORT).trim_start_matches(OPTIONAL);
             let is_own = name == self.name || self.variant_of.as_deref() == Some(name);
             let is_earlier = self.continues.iter().any(|lab| lab == name);
             match (version, mark.starts_with(SHORT)) {
+                _ if mark.starts_with(OPTIONAL) && !is_own && !is_earlier => Region::Later,
                 // The short regions of later labs are open too, so that the next session continues in the same file.
                 (Version::ShortStarter, true) if !is_earlier => Region::Current,
                 (Version::ShortSolution, true) if !is_earlier && !is_own => Region::Current,

@@ -33,7 +33,7 @@ pub(crate) struct DiskFile {
     /// The offset of the next frame.
     end: usize,
     has_unflushed: bool,
-    _lock: File,
+    lock: File,
 }
 
 impl DiskFile {
@@ -49,7 +49,7 @@ impl DiskFile {
         })?;
         let header = format!("{MAGIC}{node}\n");
         if !path.try_exists().map_err(failed)? {
-            create(folder, &path, &header).map_err(failed)?;
+            create(folder, &path, header.as_bytes()).map_err(failed)?;
         }
         let bytes = fs::read(&path).map_err(failed)?;
         if !bytes.starts_with(header.as_bytes()) {
@@ -75,7 +75,7 @@ impl DiskFile {
         // After `kill -9`, records may be only in the system's cache. The program will rely on all that it loads.
         let has_unflushed = end > header.len() && !is_mark(&bytes, end - FRAME_HEAD_BYTES);
         file.sync_all().map_err(failed)?;
-        let mut disk = Self { path, file, start: header.len(), end, has_unflushed, _lock: lock };
+        let mut disk = Self { path, file, start: header.len(), end, has_unflushed, lock };
         disk.flush().map_err(failed)?;
         Ok(disk)
     }
@@ -99,29 +99,59 @@ impl DiskFile {
 
     /// All records, as the text of a JSON array.
     pub(crate) fn load(&self) -> io::Result<Vec<u8>> {
+        let bytes = self.read()?;
+        Ok([b"[", &self.records_in(&bytes)?.join(&b',')[..], b"]"].concat())
+    }
+
+    /// Deletes all records but the last `keep`, by replacing the file. The remaining ones become durable.
+    pub(crate) fn trim(&mut self, keep: usize) -> io::Result<()> {
+        let old = self.read()?;
+        let records = self.records_in(&old)?;
+        let mut bytes = old[..self.start].to_vec();
+        for record in &records[records.len().saturating_sub(keep)..] {
+            bytes.extend(frame(bytes.len(), record));
+        }
+        bytes.extend(frame(bytes.len(), &[]));
+        // Some file systems of Windows cannot replace an open file, so this closes it.
+        self.file = self.lock.try_clone()?;
+        create(self.path.parent().expect("the file is in a folder"), &self.path, &bytes)?;
+        self.file = File::options().read(true).write(true).open(&self.path)?;
+        (self.end, self.has_unflushed) = (bytes.len(), false);
+        Ok(())
+    }
+
+    fn read(&self) -> io::Result<Vec<u8>> {
         let mut bytes = vec![0; self.end];
         self.file.read_exact_at(&mut bytes, 0)?;
-        let (records, end) = valid_records(&bytes, self.start);
+        Ok(bytes)
+    }
+
+    fn records_in<'a>(&self, bytes: &'a [u8]) -> io::Result<Vec<&'a [u8]>> {
+        let (records, end) = valid_records(bytes, self.start);
         if end != self.end {
             return Err(io::Error::other(format!("the record at byte {end} has changed")));
         }
-        Ok([b"[", &records.join(&b',')[..], b"]"].concat())
+        Ok(records)
     }
 
     fn write_frame(&mut self, record: &[u8]) -> io::Result<()> {
-        let length = u32::try_from(record.len()).expect("a line is far below 4 GiB").to_le_bytes();
-        let frame = [&length, &checksum(self.end, length, record), record].concat();
+        let frame = frame(self.end, record);
         self.file.write_all_at(&frame, self.end as u64)?;
         self.end += frame.len();
         Ok(())
     }
 }
 
-/// Creates the file under another name first, so that a crash cannot leave half a header.
-fn create(folder: &Path, path: &Path, header: &str) -> io::Result<()> {
+fn frame(offset: usize, record: &[u8]) -> Vec<u8> {
+    let length = u32::try_from(record.len()).expect("a line is far below 4 GiB").to_le_bytes();
+    [&length, &checksum(offset, length, record), record].concat()
+}
+
+/// Creates the file under another name first, so that a crash cannot leave half of it.
+fn create(folder: &Path, path: &Path, bytes: &[u8]) -> io::Result<()> {
     let unfinished = path.with_extension("new");
     let mut file = host_io::create_private_file(&unfinished)?;
-    file.write_all(header.as_bytes())?;
+    file.write_all(bytes)?;
     file.sync_all()?;
     fs::rename(unfinished, path)?;
     host_io::flush_folder(folder)
@@ -244,6 +274,23 @@ mod tests {
         assert_eq!(recovered.len(), ends[3] + FRAME_HEAD_BYTES);
         recovered[ends[3] - 1] ^= 1;
         assert!(matches!(open_with(folder.path(), &recovered), Err(ServeError::Damaged { .. })));
+    }
+
+    #[test]
+    fn a_trim_keeps_the_last_records_also_after_an_interrupted_one() {
+        let folder = Folder::new("lab-trim");
+        let (bytes, ..) = example(folder.path());
+        for keep in 0..=5 {
+            fs::write(folder.path().join("disk.new"), &bytes).unwrap();
+            let mut disk = open_with(folder.path(), &bytes).unwrap();
+            disk.trim(keep).unwrap();
+            disk.append(b"5").unwrap();
+            drop(disk);
+            assert_holds(
+                &DiskFile::open(folder.path(), "n0", Language::English).unwrap(),
+                &[&RECORDS[RECORDS.len().saturating_sub(keep)..], &["5"]].concat(),
+            );
+        }
     }
 
     #[test]

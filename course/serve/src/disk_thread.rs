@@ -39,7 +39,9 @@ fn serve_batch(file: &mut DiskFile, batch: &[Message], router: &Router) -> io::R
             ("load", _) => reply(router, load_reply(file, request, router)?)?,
             // The simulated disk words the errors, so that both say the same.
             _ => {
-                if let DiskReply::Now(error) = Disk::default().handle(request) {
+                if let Some(keep) = disk::records_to_keep(request) {
+                    file.trim(keep)?;
+                } else if let DiskReply::Now(error) = Disk::default().handle(request) {
                     reply(router, router.line_of(&error))?;
                 }
             }

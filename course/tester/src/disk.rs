@@ -5,6 +5,7 @@
 //! | `append {record}` | none |
 //! | `flush` | `flush_ok`, after 1 to 8 ms: the records that were appended before it are durable |
 //! | `load` | `load_ok {records}`: all records, in order |
+//! | `trim {keep}` | none: all records but the last `keep` are deleted, and no crash brings them back |
 
 use kernel::Rng;
 use serde_json::{Value, json};
@@ -21,6 +22,8 @@ pub const NAME: &str = "disk";
 #[derive(Clone, Debug, Default)]
 pub struct Disk {
     records: Vec<Value>,
+    /// The number of records that `trim` has deleted. All counts include them, so a record keeps its position.
+    deleted: usize,
     /// The number of records that no crash can take.
     durable: usize,
 }
@@ -58,39 +61,72 @@ impl Disk {
                 DiskReply::Now(request.error(code::MALFORMED_REQUEST, "`append` needs a `record`"))
             }
             ("flush", _) => DiskReply::Flush {
-                through: self.records.len(),
+                through: self.record_count(),
                 reply: request.reply(json!({ "type": "flush_ok" })),
             },
             ("load", _) => {
                 DiskReply::Now(request.reply(json!({ "type": "load_ok", "records": self.records })))
             }
-            _ => DiskReply::Now(
-                request.error(code::NOT_SUPPORTED, "the disk takes `append`, `flush` and `load`"),
-            ),
+            ("trim", _) => {
+                let Some(keep) = records_to_keep(request) else {
+                    let text = "`trim` needs a number of records to `keep`";
+                    return DiskReply::Now(request.error(code::MALFORMED_REQUEST, text));
+                };
+                let count = self.records.len().saturating_sub(keep);
+                self.records.drain(..count);
+                self.deleted += count;
+                self.durable = self.durable.max(self.deleted);
+                DiskReply::None
+            }
+            _ => {
+                DiskReply::Now(request.error(
+                    code::NOT_SUPPORTED,
+                    "the disk takes `append`, `flush`, `load` and `trim`",
+                ))
+            }
         }
     }
 
     /// Makes the first `through` records durable.
     pub fn finish_flush(&mut self, through: usize) {
-        assert!(through <= self.records.len(), "a crash cancels the flushes before it");
+        assert!(through <= self.record_count(), "a crash cancels the flushes before it");
         self.durable = self.durable.max(through);
     }
 
-    /// The number of records, flushed or not.
+    /// The number of records, flushed or not, with the deleted ones.
     #[must_use]
     pub const fn record_count(&self) -> usize {
-        self.records.len()
+        self.deleted + self.records.len()
+    }
+
+    /// The number of records that the node has deleted.
+    #[must_use]
+    pub const fn deleted(&self) -> usize {
+        self.deleted
+    }
+
+    /// The size of the remaining records, as JSON without spaces.
+    #[must_use]
+    pub fn bytes(&self) -> usize {
+        self.records.iter().map(|record| record.to_string().len()).sum()
     }
 
     /// The number of records that a crash can take.
     #[must_use]
     pub const fn unflushed(&self) -> usize {
-        self.records.len() - self.durable
+        self.record_count() - self.durable
     }
 
     /// Loses power: of the records that were not flushed, only the first `kept` remain.
     pub fn crash(&mut self, kept: usize) {
-        self.records.truncate(self.durable + kept);
-        self.durable = self.records.len();
+        self.records.truncate(self.durable - self.deleted + kept);
+        self.durable = self.record_count();
     }
+}
+
+/// The field `keep`, if this is a well-formed `trim`.
+#[must_use]
+pub fn records_to_keep(request: &Message) -> Option<usize> {
+    let keep = request.body["keep"].as_u64().filter(|_| request.kind() == "trim")?;
+    Some(usize::try_from(keep).unwrap_or(usize::MAX))
 }

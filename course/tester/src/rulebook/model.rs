@@ -41,6 +41,12 @@ pub trait Model: Any + Send {
         Ok(())
     }
 
+    /// In the invariants: what the model of a node is shown in place of this message. So a lab can add a message whose
+    /// meaning depends on what other nodes have sent.
+    fn restate(&self, _at: &Moment, _message: &Message) -> Option<Message> {
+        None
+    }
+
     /// The node starts again after the last of its [`Moment::power_cuts`].
     fn restart(&mut self, _at: &Moment) {}
 
@@ -84,10 +90,12 @@ pub struct Moment {
     pub now_ns: u64,
     /// The number of the last message that was shown to a model, by which a violation cites it. The numbers grow.
     pub event: usize,
-    /// The number of records on its disk.
+    /// The number of records on its disk, with the deleted ones.
     pub appended: usize,
     /// How many of them are flushed.
     pub durable: usize,
+    /// How many of them it has deleted.
+    pub deleted: usize,
     /// Its power cuts so far, the earliest first.
     pub power_cuts: Vec<PowerCut>,
     /// True if one of its timers may run in this turn.
@@ -112,6 +120,7 @@ impl Moment {
             event: 0,
             appended: 0,
             durable: 0,
+            deleted: 0,
             power_cuts: Vec::new(),
             is_timer_due: false,
             is_real_time: false,

@@ -90,7 +90,7 @@ impl Referee {
             let erased_since_ns = node.appended_ns.get(turn.disk.record_count()).copied();
             node.at.power_cuts.push(PowerCut { restarted_ns: turn.now_ns, erased_since_ns });
             node.wake_ns = None;
-            return self.consult(turn, |model, at| {
+            return self.consult(turn, None, |model, at, _| {
                 model.restart(at);
                 Ok(())
             });
@@ -116,9 +116,9 @@ impl Referee {
         let input = input.filter(|(_, message)| is_judged(&message.src));
         node.input = input.map(|(event, _)| event);
         self.common.event = input.map_or(self.common.event, |(event, _)| event);
-        self.consult(turn, |model, at| {
+        self.consult(turn, input.map(|(_, message)| message), |model, at, message| {
             model.begin_turn(at);
-            input.inspect(|(_, message)| model.receive(at, message));
+            message.inspect(|message| model.receive(at, message));
             Ok(())
         });
     }
@@ -127,14 +127,16 @@ impl Referee {
         if is_judged(&message.dest) {
             self.common.event = event;
             let input = self.nodes.get(&turn.node).and_then(|node| node.input);
-            self.consult(turn, |model, at| {
-                model.send(at, message).map_err(|it| it.citing([event]).citing(input))
+            self.consult(turn, Some(message), |model, at, shown| {
+                model
+                    .send(at, shown.unwrap_or(message))
+                    .map_err(|it| it.citing([event]).citing(input))
             });
         }
     }
 
     pub(crate) fn end_turn(&mut self, turn: Turn<'_>, wake_ns: Option<u64>) {
-        self.consult(turn, |model, at| model.end_turn(at));
+        self.consult(turn, None, |model, at, _| model.end_turn(at));
         if let Some(node) = self.nodes.get_mut(&turn.node) {
             (node.wake_ns, node.at.is_timer_due) = (wake_ns, node.at.is_real_time);
         }
@@ -144,7 +146,8 @@ impl Referee {
     fn consult(
         &mut self,
         turn: Turn<'_>,
-        mut ask: impl FnMut(&mut dyn Model, &Moment) -> Result<(), RuleViolation>,
+        message: Option<&Message>,
+        mut ask: impl FnMut(&mut dyn Model, &Moment, Option<&Message>) -> Result<(), RuleViolation>,
     ) {
         let is_judging = self.is_judging();
         let Some(JudgedNode { at, models, appended_ns, .. }) =
@@ -156,8 +159,11 @@ impl Referee {
         at.appended = turn.disk.record_count();
         at.durable = at.appended - turn.disk.unflushed();
         appended_ns.resize(at.appended, at.now_ns);
-        let mut all = models.iter_mut().chain(&mut self.invariants);
-        let result = all.try_for_each(|model| ask(model.as_mut(), at));
+        at.deleted = turn.disk.deleted();
+        let restated = message.and_then(|message| self.invariants.as_ref()?.restate(at, message));
+        let own = models.iter_mut().map(|model| (model, restated.as_ref().or(message)));
+        let mut all = own.chain(self.invariants.iter_mut().map(|model| (model, message)));
+        let result = all.try_for_each(|(model, message)| ask(model.as_mut(), at, message));
         self.found = result.err().map(|violation| (at.clone(), violation));
     }
 }

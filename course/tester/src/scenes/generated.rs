@@ -355,6 +355,12 @@ impl Generator {
         }
     }
 
+    /// The same, with only the first scenes in a check.
+    #[must_use]
+    pub const fn first(self, scene_count: u64) -> Self {
+        Self { scene_count, ..self }
+    }
+
     /// The size of the cluster in the scene with this number, and the index of the node under test.
     pub(super) fn cluster(&self, number: u64) -> (usize, usize) {
         let index = usize::try_from(number.saturating_sub(1)).unwrap_or_default();

@@ -157,6 +157,12 @@ impl<'a> Stage<'a> {
         self.referee.model(self.position)
     }
 
+    /// The disk of the node.
+    #[must_use]
+    pub const fn disk(&self) -> &Disk {
+        &self.disk
+    }
+
     /// The number of records that a power cut would erase.
     #[must_use]
     pub const fn unflushed(&self) -> usize {

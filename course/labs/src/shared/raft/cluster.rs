@@ -22,6 +22,7 @@ use super::{
     peers::describe_received,
     rules,
 };
+use crate::registry::raft_snapshots;
 
 pub(crate) const HEARTBEAT_MS: u64 = 50;
 pub(crate) const ELECTION_TIMEOUT_MIN_MS: u64 = 150;
@@ -52,6 +53,8 @@ pub(crate) struct Peer {
     pub is_cut_off: bool,
     /// It stores and acknowledges no entry of this term, as if those were still waiting for its disk.
     pub withheld_term: Option<u64>,
+    /// What the node has sent to it, if a script counts that.
+    pub received_bytes: Option<usize>,
 }
 
 impl Peer {
@@ -161,7 +164,10 @@ impl<'s, 'n> Cluster<'s, 'n> {
     /// Takes the node's next message and its receiver, and lets a connected follower answer it.
     fn next(&mut self, deadline_ns: u64) -> Result<Option<(String, Sent)>, Stop> {
         let Some(message) = self.stage.receive(deadline_ns)? else { return Ok(None) };
-        let sent = Sent::parse(&message, self.language()).unwrap_or(Sent::Other);
+        let sent = raft_snapshots::peers::parse(self.stage, &message).unwrap_or(Sent::Other);
+        if let Some(Peer { received_bytes: Some(bytes), .. }) = self.peers.get_mut(&message.dest) {
+            *bytes += message.body.to_string().len();
+        }
         self.term = self.term.max(sent.term().unwrap_or(0));
         match &sent {
             Sent::Append(append) if !self.peer(&message.dest).is_cut_off => {

@@ -54,7 +54,7 @@ struct Commit {
 
 /// What the nodes have promised and announced so far.
 #[derive(Default)]
-pub(super) struct Invariants {
+pub(crate) struct Invariants {
     votes: Facts<NodeInTerm, Vote>,
     /// The end of each candidate's log. A power cut ends a campaign, and may erase its vote for itself.
     campaigns: Facts<NodeInTerm, LogEnd>,

@@ -10,7 +10,7 @@
 //! next `request_vote`, or by electing it.
 
 pub(crate) mod cluster;
-mod invariants;
+pub(crate) mod invariants;
 pub(crate) mod messages;
 pub(crate) mod model;
 pub(crate) mod peers;

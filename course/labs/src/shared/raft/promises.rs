@@ -28,18 +28,24 @@ impl Promise {
     }
 }
 
-/// For each power cut of one node: the last event before it, and the number of records that it has left.
+/// The power cuts of one node.
 #[derive(Default)]
-pub(super) struct PowerCuts(Vec<(usize, usize)>);
+pub(super) struct PowerCuts {
+    /// For each: the last event before it, and the number of records that it has left.
+    cuts: Vec<(usize, usize)>,
+    /// True if the node had deleted records before the last one.
+    has_deleted: bool,
+}
 
 impl PowerCuts {
     pub(super) fn add(&mut self, at: &Moment) {
-        self.0.push((at.event, at.appended));
+        self.cuts.push((at.event, at.appended));
+        self.has_deleted = at.deleted > 0;
     }
 
     /// The records that the first power cut after this promise has left, if there was one.
     pub(super) fn records_after(&self, promise: Promise) -> Option<usize> {
-        self.0.iter().find(|(event, _)| *event >= promise.event).map(|(_, records)| *records)
+        self.cuts.iter().find(|(event, _)| *event >= promise.event).map(|(_, records)| *records)
     }
 
     /// Cites the promise that a violation breaks. If the power has failed since, the broken rule is `durable`.
@@ -52,7 +58,17 @@ impl PowerCuts {
         let violation = violation.citing([promise.event]);
         let Some(records) = self.records_after(promise) else { return violation };
         let kind = promise.kind;
-        let cause = if records < promise.records && kind == "append" && durable == DURABLE_VOTE {
+        let cause = if self.has_deleted {
+            translate!(
+                language,
+                "Your `{kind}` promised that before a power cut, and you had deleted old records. Do the remaining \
+                 ones hold all that was promised? Were they flushed before you answered, and before you deleted the \
+                 others? Do you load them all?",
+                "Votre `{kind}` l'avait promis avant une coupure, et vous aviez supprimé d'anciens enregistrements. \
+                 Ceux qui restent contiennent-ils tout ce qui était promis ? Étaient-ils durables avant votre réponse, \
+                 et avant la suppression des autres ? Les rechargez-vous tous ?"
+            )
+        } else if records < promise.records && kind == "append" && durable == DURABLE_VOTE {
             translate!(
                 language,
                 "You had begun to lead while some of your records were not flushed, and a power cut erased them. Your \

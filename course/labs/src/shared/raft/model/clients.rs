@@ -39,6 +39,8 @@ struct Relay {
 
 #[derive(Default)]
 pub(super) struct Ledger {
+    /// True in the lab `raft-snapshots`, where a store keeps only the last request of each client.
+    pub has_snapshots: bool,
     pub requests: BTreeMap<RequestId, Request>,
     /// What peers have forwarded to this node.
     forwarded: BTreeMap<RequestId, Vec<Op>>,
@@ -145,6 +147,13 @@ impl Ledger {
         self.forwarded.get(&id_of(op)).is_some_and(|ops| ops.iter().any(|sent| is_same(op, sent)))
     }
 
+    /// True if the entry at this index is skipped, because an earlier one holds a later request of the same client.
+    pub(super) fn is_superseded(&self, log: &Log, index: usize) -> bool {
+        let Some(op) = self.op_at(log, index).filter(|_| self.has_snapshots) else { return false };
+        let mut earlier = log.through(index).filter_map(|entry| self.op_of(entry));
+        earlier.any(|other| other.client == op.client && id_of(other) > id_of(op))
+    }
+
     /// The result of a request after these entries have been applied in order.
     pub(super) fn result(
         &self,
@@ -153,7 +162,16 @@ impl Ledger {
         skips_copies: bool,
     ) -> Value {
         let (mut value, mut applied) = (None, BTreeSet::new());
+        let mut sessions = BTreeMap::new();
         for op in entries.filter_map(|entry| self.op_of(entry)) {
+            if self.has_snapshots && skips_copies {
+                let (last, msg_id) =
+                    (sessions.entry(&op.client).or_default(), op.request["msg_id"].as_u64());
+                if msg_id < *last {
+                    continue;
+                }
+                *last = msg_id;
+            }
             if op.request["key"] == request["key"] && (applied.insert(id_of(op)) || !skips_copies) {
                 match op.request["type"].as_str() {
                     Some("write") => value = Some(&op.request["value"]),

@@ -100,8 +100,25 @@ pub(crate) struct Raft {
 
 impl Raft {
     pub(crate) fn create(level: Level, at: &Moment) -> Option<Box<dyn Model>> {
-        let facts = Facts::new(level, at)?;
-        Some(Box::new(Self {
+        Some(Box::new(Self::new(Facts::new(level, at)?, at)))
+    }
+
+    /// The model of the lab `raft-snapshots`, which shows it each snapshot as an `append`.
+    pub(crate) fn with_snapshots(at: &Moment) -> Option<Self> {
+        let mut facts = Facts::new(Level::Clients, at)?;
+        facts.ledger.has_snapshots = true;
+        Some(Self::new(facts, at))
+    }
+
+    /// The node has got a snapshot that ends at this index. It may never apply those entries, and so owes no reply.
+    pub(crate) fn excuse_replies(&mut self, last_index: usize) {
+        self.change(|state, _| {
+            state.settle(|debt| matches!(debt, Debt::Result(_, index) if *index <= last_index));
+        });
+    }
+
+    fn new(facts: Facts, at: &Moment) -> Self {
+        Self {
             states: vec![State::start((0, None), Log::default(), 0, &facts)],
             facts,
             durability: DurabilityTracker::default(),
@@ -111,7 +128,7 @@ impl Raft {
             idle_records: None,
             promise: Promise::default(),
             late: None,
-        }))
+        }
     }
 
     pub(crate) const fn level(&self) -> Level {

@@ -204,6 +204,17 @@ impl State {
         facts: &Facts,
     ) -> Result<(), RuleViolation> {
         let (Op { client, request, .. }, ledger, first) = (op, &facts.ledger, indexes[0]);
+        if request["type"] != "read" && ledger.is_superseded(&self.log, first) {
+            let said = format_body(reply);
+            return Err(violation!(
+                facts,
+                rules::ONCE,
+                "You answered {client} with {said}. Its request is entry {first}, which must be skipped: an earlier \
+                 entry has a higher `msg_id` of that client.",
+                "Vous avez répondu à {client} par {said}. Sa requête est l'entrée {first}, qu'il faut ignorer : une \
+                 entrée antérieure porte un `msg_id` plus grand de ce client."
+            ));
+        }
         let result =
             |index: usize, skips| ledger.result(self.log.through(index - 1), request, skips);
         let gives = |indexes: &[usize], skips_copies| {

@@ -406,8 +406,8 @@ impl State {
         let (term, index, previous) = (self.term, append.last_index(), append.previous);
         self.log.store(previous, &append.entries);
         self.stored.write_log(&self.log);
-        // One answer may stand for several.
-        let mut highest = index;
+        // One answer may stand for several. With snapshots, it may also name what is committed, which always matches.
+        let mut highest = if facts.ledger.has_snapshots { index.max(self.commit) } else { index };
         self.permits.retain(|permit| match &permit.item {
             Permit::Acknowledgement { term: of, index, .. } if *of == term => {
                 highest = highest.max(*index);
@@ -450,7 +450,9 @@ impl State {
         for index in (self.commit + 1..=commit).filter(|_| facts.is_scene) {
             let op = facts.ledger.op_at(&self.log, index).filter(|op| op.node == facts.name());
             let is_waiting = |id: &_| facts.ledger.requests.get(id).is_some_and(|it| it.is_waiting);
-            if let Some(id) = op.map(id_of).filter(is_waiting) {
+            if let Some(id) = op.map(id_of).filter(is_waiting)
+                && !facts.ledger.is_superseded(&self.log, index)
+            {
                 self.owe(Debt::Result(id, index), facts);
             }
         }

@@ -21,10 +21,11 @@ use super::{
     cluster::{Leader, Peer},
     messages::{Append, Entry, LogEnd, Op, Sent, appended, request_vote, vote},
     model::{
-        Level, Raft, View,
+        Level, View,
         clients::{RequestId, id_of},
     },
 };
+use crate::registry::raft_snapshots::peers as snapshots;
 
 const NAMES: [&str; 5] = ["n0", "n1", "n2", "n3", "n4"];
 
@@ -143,7 +144,7 @@ impl<const POWER_CUTS: u64> Peers for World<POWER_CUTS> {
         let members = names.iter().map(member).collect();
         story::tell_beginning(play);
         Self {
-            level: play.model::<Raft>().level(),
+            level: snapshots::model(play).level(),
             own,
             members,
             reigns: Vec::new(),
@@ -172,9 +173,12 @@ impl<const POWER_CUTS: u64> Peers for World<POWER_CUTS> {
     }
 
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {
-        let Ok(sent) = Sent::parse(message, play.language()) else { return Ok(()) };
+        let Ok(sent) = snapshots::parse(play.stage, message) else { return Ok(()) };
         let to = NAMES.iter().position(|name| *name == message.dest).unwrap_or_default();
-        self.tell_sent(play, to, message, &sent);
+        match snapshots::describe_sent(play.stage, message) {
+            Some(sentence) => play.tell(sentence),
+            None => self.tell_sent(play, to, message, &sent),
+        }
         match sent {
             Sent::RequestVote { term, end } => self.answer_request_vote(play, to, term, end),
             Sent::Append(append) => self.answer_append(play, to, &append),
@@ -207,7 +211,7 @@ impl<const POWER_CUTS: u64> Peers for World<POWER_CUTS> {
     }
 
     fn is_before_flush(&self, play: &Play<'_, '_>) -> bool {
-        play.model::<Raft>().is_before_flush()
+        snapshots::model(play).is_before_flush()
     }
 
     /// A rival finds out whether the term and the vote have survived, and the next campaign shows the end of the log.
@@ -241,7 +245,7 @@ impl<const POWER_CUTS: u64> Peers for World<POWER_CUTS> {
 }
 
 fn view(play: &Play<'_, '_>) -> View {
-    play.model::<Raft>().view()
+    snapshots::model(play).view()
 }
 
 /// The network.
@@ -264,7 +268,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         if is_stale && self.level < Level::Leaders {
             return;
         }
-        let sentence = describe_received(play.stage, NAMES[from], &body);
+        let sentence = snapshots::describe_received(play.language(), NAMES[from], &body)
+            .unwrap_or_else(|| describe_received(play.stage, NAMES[from], &body));
         match self.unless_told(("received", from), sentence) {
             Some(sentence) => play.stage.send_told(NAMES[from], body.clone(), sentence),
             None => play.stage.send(NAMES[from], body.clone()),
@@ -272,7 +277,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         self.delivered.push((from, body.clone()));
         // The copy of a request finds the state that the original has changed, and which is not flushed yet.
         let period = match body["type"].as_str() {
-            Some("request_vote") => 3,
+            Some("request_vote" | "snapshot") => 3,
             Some("append") => 10,
             _ => 0,
         };
@@ -459,6 +464,13 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         previous: usize,
         count: usize,
     ) {
+        if let Some(snapshot) = snapshots::draw_snapshot(play, &self.reigns[reign].leader, previous)
+        {
+            self.deliver(play, self.reigns[reign].node, snapshot);
+            if count < usize::MAX {
+                return;
+            }
+        }
         let mut append = self.reigns[reign].leader.append_after(previous);
         append.entries.truncate(count);
         self.deliver(play, self.reigns[reign].node, append.to_json());
@@ -488,6 +500,10 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         *msg_id += 1;
         request["msg_id"] = json!(*msg_id);
         let op = Op::new(request, (*client).to_owned(), NAMES[node]);
+        if snapshots::are_used(play.stage) {
+            // If this request overtakes an earlier one of its client, that one gets no reply.
+            self.open.retain(|(client, _), _| *client != op.client);
+        }
         self.ops.push(op.clone());
         op
     }

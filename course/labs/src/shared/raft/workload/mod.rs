@@ -29,13 +29,14 @@ use tester::{
 
 use super::{invariants::Invariants, rules};
 
-pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&CustomWorkload {
+pub(crate) const KIND: WorkloadKind = WorkloadKind::Custom(&WORKLOAD);
+pub(crate) const WORKLOAD: CustomWorkload = CustomWorkload {
     name: "raft",
     create: |options| Ok(Box::new(Raft::new(options))),
     invariants: Some(|_| Some(Box::new(Invariants::default()))),
     reply_fields: ReplyFields::Only(&[]),
     has_refusals: true,
-});
+};
 
 /// The time after the last fault within which a majority must follow one leader.
 const ELECTION_NS_MAX: u64 = 2 * SECOND_NS;

@@ -1,0 +1,342 @@
+//! Scenes about log compaction and snapshots (§7).
+
+use serde_json::json;
+use tester::{disk::Disk, fail, scenes::Stop, tell};
+
+use super::{
+    budgets::{await_catch_up, await_small_disk, long_write},
+    peers::{describe_received, snapshot},
+};
+use crate::shared::raft::{
+    cluster::{Cluster, HEARTBEAT_MS, LONG_WAIT_MS, Leader, cas, read, write},
+    messages::{LogEnd, Op, Sent},
+    rules,
+};
+
+/// The long writes that arrive together.
+const BATCH: usize = 10;
+/// So many long writes exceed the budget of the disk.
+const MANY_WRITES: usize = 70;
+/// So many exceed the budget for catching up.
+const MISSED_WRITES: usize = 250;
+
+scenes! {
+    "long-log", 3, long_log:
+        "You follow, and clients overwrite the same three keys again and again.",
+        "Vous êtes suiveur, et des clients réécrivent sans cesse les trois mêmes clés.";
+    "crash-in-compaction", 3, crash_in_compaction:
+        "The power fails while you compact your log.",
+        "Le courant est coupé pendant que vous compactez votre journal.";
+    "compacted-vote", 3, compacted_vote:
+        "You vote, compact your log, and crash.",
+        "Vous votez, compactez votre journal, puis tombez en panne.";
+    "install-snapshot", 5, install_snapshot:
+        "A snapshot contradicts your entries.",
+        "Un instantané contredit vos entrées.";
+    "crash-after-snapshot", 5, crash_after_snapshot:
+        "A snapshot replaces your entries, and then the power fails.",
+        "Un instantané remplace vos entrées, puis le courant est coupé.";
+    "old-snapshot", 3, old_snapshot:
+        "Snapshots and entries arrive when you are already further ahead.",
+        "Des instantanés et des entrées arrivent alors que vous êtes déjà plus avancé.";
+    "only-snapshots", 3, only_snapshots:
+        "For a while, your leader sends you nothing but snapshots.",
+        "Pendant un moment, votre leader ne vous envoie que des instantanés.";
+    "copy-after-snapshot", 3, copy_after_snapshot:
+        "A request is in a snapshot, and its copy is in the log.",
+        "Une requête figure dans un instantané, et sa copie dans le journal.";
+    "far-behind", 3, far_behind:
+        "You lead, and a follower returns after a long absence.",
+        "Vous êtes leader, et un suiveur revient après une longue absence.";
+}
+
+/// Returns the length that the log had before.
+fn add_long_writes(leader: &mut Leader, count: usize) -> usize {
+    let length = leader.log.len();
+    (length..length + count).for_each(|number| leader.push(long_write(number, leader.name)));
+    length
+}
+
+fn tell_load(cluster: &mut Cluster<'_, '_>) {
+    tell!(
+        cluster,
+        "The leader n1 kept sending you entries and committing them. Each wrote 200 characters to one of three keys.",
+        "Le leader n1 vous envoyait des entrées et les validait. Chacune écrivait 200 caractères dans l'une des \
+         trois clés."
+    );
+}
+
+/// Returns at the moment when the node acknowledges the snapshot. The model reports an answer that does not come.
+fn send_snapshot(cluster: &mut Cluster<'_, '_>, leader: &Leader, index: usize) -> Result<(), Stop> {
+    let body = snapshot(cluster.stage, leader, index);
+    let sentence = describe_received(cluster.language(), leader.name, &body).unwrap_or_default();
+    cluster.stage.send_told(leader.name, body, sentence);
+    let answer = cluster.watch(2 * LONG_WAIT_MS, |_, sent| match sent {
+        Sent::Acknowledgement { term, index: last } if term == leader.term && last >= index => {
+            Some(last)
+        }
+        _ => None,
+    })?;
+    if let Some(last) = answer {
+        tell!(cluster, "You acknowledged index {last}.", "Vous avez acquitté l'index {last}.");
+        return Ok(());
+    }
+    fail!(
+        cluster,
+        rules::ACKNOWLEDGE,
+        "No `appended` confirmed its `last_index`.",
+        "Aucun `appended` n'a confirmé son `last_index`."
+    )
+}
+
+/// The node takes over from the leader, and so shows the end of its log and its data.
+fn elect_and_read(
+    cluster: &mut Cluster<'_, '_>,
+    leader: &Leader,
+    voters: &[&str],
+) -> Result<(), Stop> {
+    cluster.spread(leader, voters);
+    cluster.connect_only(voters);
+    cluster.elect(voters)?;
+    cluster.call(&read())
+}
+
+fn long_log(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    let mut leader = cluster.new_leader("n1", &[]);
+    tell_load(cluster);
+    while leader.log.len() < MISSED_WRITES {
+        let previous = add_long_writes(&mut leader, BATCH);
+        leader.commit = leader.log.len();
+        cluster.replicate(&leader, previous)?;
+        await_small_disk(cluster, Some(&leader), leader.commit)?;
+    }
+    tell!(
+        cluster,
+        "You acknowledged {MISSED_WRITES} entries, and kept your disk small.",
+        "Vous avez acquitté {MISSED_WRITES} entrées, et votre disque est resté petit."
+    );
+    cluster.offer("n1", &leader.heartbeat())?;
+    cluster.stage.cut_power()?;
+    elect_and_read(cluster, &leader, &["n2"])
+}
+
+/// Waits for one heartbeat at most, and returns true as soon as the disk is in this state.
+fn watch_disk(cluster: &mut Cluster<'_, '_>, holds: fn(&Disk) -> bool) -> Result<bool, Stop> {
+    for _ in 0..HEARTBEAT_MS {
+        cluster.wait(1)?;
+        if holds(cluster.stage.disk()) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// True if a power cut could leave nothing, because the node has deleted all its durable records.
+const fn has_deleted_all(disk: &Disk) -> bool {
+    disk.deleted() > 0 && disk.deleted() + disk.unflushed() == disk.record_count()
+}
+
+/// Cuts the power when the first `kept` of the records that are not flushed have reached the disk.
+fn interrupt_write(
+    cluster: &mut Cluster<'_, '_>,
+    leader: &Leader,
+    kept: usize,
+) -> Result<(), Stop> {
+    let (disk, commit, length) = (cluster.stage.disk(), leader.commit, leader.log.len());
+    let (new, kept) = (disk.unflushed(), kept.min(disk.unflushed()));
+    let old = disk.record_count() - disk.deleted() - new;
+    tell!(
+        cluster,
+        "With {commit} of {length} entries committed, you were writing. Flushed records that you had not deleted: \
+         {old}. New records: {new}, of which {kept} had reached the disk.",
+        "Avec {commit} entrées validées sur {length}, vous écriviez. Enregistrements durables non supprimés : {old}. \
+         Nouveaux enregistrements : {new}, dont {kept} déjà sur le disque."
+    );
+    cluster.stage.cut_power_for(0, kept)?;
+    cluster.replicate(leader, length)
+}
+
+/// Entries and their `commit` arrive apart. What a node writes after the `commit` is probably a snapshot.
+fn crash_in_compaction(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    let mut leader = cluster.new_leader("n1", &[]);
+    tell_load(cluster);
+    let mut kept = 0;
+    while leader.log.len() < 2 * MISSED_WRITES {
+        let previous = add_long_writes(&mut leader, 2 * BATCH);
+        cluster.send_append("n1", &leader.append_after(previous));
+        if watch_disk(cluster, has_deleted_all)? {
+            interrupt_write(cluster, &leader, 0)?;
+        }
+        leader.commit = leader.log.len() - 2;
+        cluster.send_append("n1", &leader.heartbeat());
+        if watch_disk(cluster, |disk| disk.unflushed() > 0)? {
+            // Each cut keeps one record more, and the last one keeps all.
+            let count = cluster.stage.unflushed();
+            let is_last = kept >= count.min(3);
+            interrupt_write(cluster, &leader, if is_last { count } else { kept })?;
+            if is_last {
+                break;
+            }
+            kept += 1;
+        }
+    }
+    // The records that follow an interrupted compaction must be loaded correctly too.
+    let previous = add_long_writes(&mut leader, 1);
+    cluster.replicate(&leader, previous)?;
+    tell!(cluster, "You acknowledged one more entry.", "Vous avez acquitté une entrée de plus.");
+    cluster.stage.cut_power()?;
+    elect_and_read(cluster, &leader, &["n2"])
+}
+
+fn compacted_vote(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    let mut leader = cluster.new_leader("n1", &[]);
+    add_long_writes(&mut leader, MANY_WRITES);
+    cluster.replicate(&leader, 0)?;
+    let end = LogEnd::of(&leader.log);
+    (leader.term, leader.commit) = (cluster.obtain_vote("n1", end)?, end.index);
+    cluster.offer("n1", &leader.heartbeat())?;
+    await_small_disk(cluster, Some(&leader), MANY_WRITES)?;
+    if cluster.stage.disk().deleted() > 0 {
+        tell!(cluster, "You deleted old records.", "Vous avez supprimé d'anciens enregistrements.");
+    }
+    cluster.stage.cut_power()?;
+    cluster.ask_for_vote(LONG_WAIT_MS, "n2", leader.term, end).map(drop)
+}
+
+/// Returns the leader whose snapshot the node has just acknowledged.
+fn replace_entries(cluster: &mut Cluster<'_, '_>) -> Result<Leader, Stop> {
+    let mut first = cluster.new_leader("n1", &[]);
+    cluster.add_writes(&mut first, &[1, 2, 3]);
+    cluster.offer("n1", &first.append_after(0))?;
+    let mut second = cluster.new_leader("n2", &[]);
+    cluster.add_writes(&mut second, &[4, 5]);
+    second.commit = 2;
+    tell!(
+        cluster,
+        "No other node got them. The others elected n2, and committed writes of 4 and 5 in their place.",
+        "Aucun autre nœud ne les a reçues. Les autres ont élu n2, et validé à leur place les écritures de 4 et de 5."
+    );
+    send_snapshot(cluster, &second, 2)?;
+    Ok(second)
+}
+
+fn install_snapshot(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    let leader = replace_entries(cluster)?;
+    elect_and_read(cluster, &leader, &["n3", "n4"])
+}
+
+fn crash_after_snapshot(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    let leader = replace_entries(cluster)?;
+    cluster.stage.cut_power()?;
+    elect_and_read(cluster, &leader, &["n3", "n4"])
+}
+
+fn old_snapshot(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    let mut leader = cluster.new_leader("n1", &[]);
+    cluster.add_writes(&mut leader, &[1, 2, 3, 4]);
+    leader.commit = 4;
+    tell!(
+        cluster,
+        "The leader n1 committed writes of 1, 2, 3 and 4 without you. Its messages then arrived out of order.",
+        "Le leader n1 a validé sans vous les écritures de 1, 2, 3 et 4. Ses messages sont arrivés dans le désordre."
+    );
+    send_snapshot(cluster, &leader, 4)?;
+    send_snapshot(cluster, &leader, 2)?;
+    cluster.offer("n1", &leader.heartbeat())?;
+    // Reads change nothing, so the last one still shows which snapshot has won.
+    for _ in 0..2 {
+        leader.push(cluster.new_op("n1", read()));
+    }
+    cluster.offer("n1", &leader.append_after(2))?;
+    leader.commit = 5;
+    send_snapshot(cluster, &leader, 5)?;
+    cluster.offer("n1", &leader.heartbeat())?;
+    send_snapshot(cluster, &leader, 3)?;
+    elect_and_read(cluster, &leader, &["n2"])
+}
+
+/// Snapshots alone must keep a follower from campaigning, and tell it where to forward requests.
+fn only_snapshots(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    let mut leader = cluster.new_leader("n1", &[]);
+    for value in 1..=5 {
+        cluster.add_writes(&mut leader, &[value]);
+        leader.commit += 1;
+        send_snapshot(cluster, &leader, leader.commit)?;
+        cluster.wait(HEARTBEAT_MS + 20)?;
+    }
+    let client = cluster.stage.request(read());
+    tell!(
+        cluster,
+        "The client {client} sent you a read.",
+        "Le client {client} vous a envoyé une lecture."
+    );
+    cluster.wait(HEARTBEAT_MS)
+}
+
+fn copy_after_snapshot(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    let mut leader = cluster.new_leader("n1", &[]);
+    let first = cluster.new_op("n2", write(1));
+    let mut request = write(2);
+    request["msg_id"] = json!(2);
+    let copied = [first.clone(), Op::new(request, first.client, "n2")];
+    copied.iter().for_each(|op| leader.push(op.clone()));
+    cluster.add_writes(&mut leader, &[3]);
+    leader.commit = 3;
+    tell!(
+        cluster,
+        "Without you, n1 committed three entries: the client c1 wrote 1 and then 2, and c2 wrote 3.",
+        "Sans vous, n1 a validé trois entrées : le client c1 a écrit 1 puis 2, et c2 a écrit 3."
+    );
+    send_snapshot(cluster, &leader, 3)?;
+    cluster.stage.cut_power()?;
+    copied.into_iter().for_each(|op| leader.push(op));
+    cluster.offer("n1", &leader.append_after(3))?;
+    elect_and_read(cluster, &leader, &["n2"])
+}
+
+fn far_behind(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    cluster.elect(&["n1"])?;
+    cluster.commit_write(1)?;
+    cluster.call(&cas(2, 3))?;
+    cluster.connect_only(&["n1"]);
+    tell!(
+        cluster,
+        "Then n2 was cut off. n1 kept forwarding writes of 200 characters to three keys, and acknowledged your entries.",
+        "Puis n2 a été isolé. n1 vous transmettait des écritures de 200 caractères dans trois clés, et acquittait vos \
+         entrées."
+    );
+    for count in 1..=MISSED_WRITES {
+        let op = long_write(count - 1, "n1");
+        cluster.stage.send("n1", json!({ "type": "forward", "op": op.to_json() }));
+        let is_replicated = |cluster: &mut Cluster<'_, '_>| {
+            let last = cluster.peer("n1").log.iter().rev().find_map(|entry| entry.op.as_ref());
+            last.is_some_and(|last| last.request["value"] == op.request["value"])
+        };
+        if !cluster.wait_until(is_replicated)? {
+            return fail!(
+                cluster,
+                rules::REPLICATE,
+                "You sent n1 no entry with write number {count}.",
+                "Vous n'avez envoyé à n1 aucune entrée avec l'écriture numéro {count}."
+            );
+        }
+        if count % BATCH == 0 {
+            await_small_disk(cluster, None, count)?;
+        }
+    }
+    cluster.wait(2 * HEARTBEAT_MS)?;
+    tell!(
+        cluster,
+        "After {MISSED_WRITES} writes, your messages reached n2 again.",
+        "Après {MISSED_WRITES} écritures, vos messages sont de nouveau parvenus à n2."
+    );
+    let length = cluster.peer("n1").log.len();
+    await_catch_up(cluster, "n2", length)?;
+    cluster.connect_only(&["n2"]);
+    tell!(
+        cluster,
+        "n2 caught up, and n1 was cut off.",
+        "n2 a rattrapé son retard, et n1 a été isolé."
+    );
+    cluster.call(&read())
+}
