@@ -74,6 +74,7 @@ fn probe(cluster: &mut Cluster<'_, '_>, count: usize) -> Result<Vec<usize>, Stop
         "Dix secondes plus tard, un client vous a envoyé un `find` puis un `read` pour une clé de chaque autre nœud."
     );
     cluster.ring.is_quiet = true;
+    cluster.ring.values.extend((1..count).map(|owner| (key_of(owner, count), json!("jazz"))));
     // The replies to `find` show the node every contact, of which it may use only a few.
     for kind in ["find", "read"] {
         for owner in 1..count {

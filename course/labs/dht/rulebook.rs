@@ -28,8 +28,8 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
 
 rules! {
     OWNER = "owner":
-        "A node answers for the keys of its arc, and for no others. It has no arc until `handover_ok` arrives.",
-        "Un nœud répond pour les clés de son arc, et pour aucune autre. Il n'a pas d'arc avant de recevoir \
+        "A node answers for the keys of its arc, and for no others. A newcomer has no arc before `handover_ok`.",
+        "Un nœud répond pour les clés de son arc, et pour aucune autre. Un nouveau venu n'a pas d'arc avant \
          `handover_ok`.";
     LATEST_VALUE = "latest-value":
         "The owner of a key returns its latest value, whether that came in a `write` or in a handover.",
