@@ -79,6 +79,7 @@ fn a_compiler_error_and_a_panic_show_the_learners_line() {
     expect(&learner, "my lab", "lab debug", 2, &["--verbose"]);
     let told = check("int{}", "int(nil)", 1, &["nil map", "In main.go, line 17:", "] = balance"]);
     assert!(!told.contains("node.go") && !told.contains("lab debug"), "{told}");
+    check("go func() {", "panic(7); go func() {", 1, &["line 9:", "It was handling this message"]);
 }
 
 #[test]

@@ -91,7 +91,7 @@ impl Lab {
         self.code_languages().chain(outlined)
     }
 
-    /// Its solution with the marks. Labs that continue each other share it, and the one in Go may end at an earlier lab.
+    /// Its solution with the marks. A series of labs shares it, and the one in Go may end at an earlier lab.
     pub(crate) fn source_in(&self, code_language: CodeLanguage) -> Option<&str> {
         let text = self.source.get(code_language)?;
         let lacks = |lab: &String| {

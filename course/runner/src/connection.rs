@@ -21,6 +21,7 @@ use tester::{
 };
 
 use crate::{
+    go,
     limits::{Allowance, CHECK_INTERVAL, Limits},
     machine,
     os::{
@@ -389,7 +390,10 @@ impl Connection {
         if misbehaviour.traceback.is_some() {
             misbehaviour.sentence = format!("n{} {}", self.node, blame::crashed(language));
         } else if status.success() && !self.has_sent_message {
-            misbehaviour.sentence += &format!(" {}", language.choose(advice::RUN_IS_MISSING));
+            let is_go =
+                self.program.toolchain().is_some_and(|it| it.language == go::TOOLCHAIN.language);
+            let advice = if is_go { go::RUN_IS_MISSING } else { advice::RUN_IS_MISSING };
+            misbehaviour.sentence += &format!(" {}", language.choose(advice));
         }
         misbehaviour
     }

@@ -20,6 +20,8 @@ const READ_WRITE_AND_POLL_RIGHTS = (1 << 1) | (1 << 3) | (1 << 6) | (1 << 27);
 // A real sleep lasts a little longer than was asked, and programs test whether their deadline has passed.
 const OVERSLEEP_NS = 1000;
 const TIMEOUT_MAX_NS = 1e15;
+// Before Go reports a panic, it sleeps up to seven times for a millisecond, to let other threads stop.
+const [PANIC_SLEEP_NS, PANIC_SLEEPS_MAX] = [1e6, 7];
 const LINE_BREAK = 10;
 const PIECES_MAX = 256;
 const YIELDS_WITHOUT_READING_MAX = 100_000;
@@ -181,8 +183,9 @@ function parseSubscription(bytes, world) {
   return { tag, kind, dueNs: timeoutNs > 0 ? nowNs + Number(timeoutNs) + OVERSLEEP_NS : nowNs };
 }
 
-/** @type {(memory: Memory, world: World) => Calls} */
-function timeCalls(memory, world) {
+/** @type {(memory: Memory, world: World, isGo: boolean) => Calls} */
+function timeCalls(memory, world, isGo) {
+  let skippedSleeps = 0;
   return {
     clock_res_get(_clock, result) {
       memory(result, 8).writeBigUInt64LE(BigInt(1000));
@@ -203,7 +206,11 @@ function timeCalls(memory, world) {
       const isReady = ({ kind, dueNs }) =>
         kind === CLOCK_EVENT ? dueNs <= world.monotonicNs() : kind !== READ_EVENT || world.input.length > 0;
       const firstNs = Math.min(...subscriptions.map(({ dueNs }) => dueNs));
+      // A panic belongs to the turn that has caused it. If this sleep is for a timer instead, Go asks again.
+      const mayPanic = isGo && count === 1 && firstNs === world.monotonicNs() + PANIC_SLEEP_NS + OVERSLEEP_NS;
+      if (mayPanic && skippedSleeps++ < PANIC_SLEEPS_MAX) subscriptions[0].dueNs = 0;
       while (!subscriptions.some(isReady)) {
+        skippedSleeps = 0;
         flushLog();
         world.wait(firstNs === Infinity ? undefined : firstNs);
       }
@@ -225,9 +232,10 @@ function timeCalls(memory, world) {
  * @param {string[]} command
  * @param {string[]} environment
  * @param {() => ArrayBuffer} wholeMemory It is replaced whenever it grows.
+ * @param {boolean} isGo
  * @returns {Calls}
  */
-function createCalls(world, command, environment, wholeMemory) {
+function createCalls(world, command, environment, wholeMemory, isGo) {
   unwritten.length = 0;
   /** @type {Memory} */
   const memory = (address, length) => Buffer.from(wholeMemory(), address >>> 0, length);
@@ -236,7 +244,7 @@ function createCalls(world, command, environment, wholeMemory) {
     ...listCalls(memory, "environ", environment),
     ...streamCalls(memory, world),
     ...fileCalls(memory),
-    ...timeCalls(memory, world),
+    ...timeCalls(memory, world, isGo),
     random_get(address, length) {
       world.fillRandomly(memory(address, length));
       return SUCCESS;

@@ -40,10 +40,11 @@ function run(command) {
   // These variables differ between two runs of a seed.
   const variables = Object.entries(process.env).filter(([name]) => !/^(ARCHIPEL_LAB_|PWD$)/.test(name));
   const environment = variables.map(([name, value]) => `${name}=${value}`);
+  const isGo = WebAssembly.Module.customSections(compiled, "go:buildid").length > 0;
   let start = process.env.ARCHIPEL_LAB_SHIM;
   for (;;) {
     const world = start === undefined ? realWorld() : virtualWorld(start);
-    const calls = createCalls(world, command, environment, () => instance.exports.memory.buffer);
+    const calls = createCalls(world, command, environment, () => instance.exports.memory.buffer, isGo);
     const functions = imports.map(({ name }) => [name, calls[name] ?? (() => NOT_IMPLEMENTED)]);
     /** @type {any} */
     const instance = new WebAssembly.Instance(compiled, { [WASI]: Object.fromEntries(functions) });

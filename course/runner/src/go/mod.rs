@@ -20,6 +20,10 @@ use crate::{
 pub(crate) const TOOLCHAIN: &Toolchain = Toolchain::of(CodeLanguage::Go);
 pub(crate) const DOES_NOT_COMPILE: [&str; 2] =
     ["The program does not compile.", "Le programme ne compile pas."];
+pub(crate) const RUN_IS_MISSING: [&str; 2] = [
+    "If you use the library, the function `main` must end with `node.Run()`.",
+    "Si vous utilisez la bibliothèque, la fonction `main` doit se terminer par `node.Run()`.",
+];
 
 /// A build that fails with one of these texts says nothing about the program.
 const INSTALLATION_ERRORS: [&str; 7] = [

@@ -26,8 +26,15 @@ const TURN_LINES_MAX: usize = 30;
 const ERROR_LINES_MAX: usize = 5;
 const FRAMES_MAX: usize = 4;
 /// Parts of the paths of files that the program's author has not written.
-const FOREIGN_PATHS: [&str; 6] =
-    ["/shims/python/", "/shims/node/", "/lib/python", "/lib64/python", "/Lib/", "/node_modules/"];
+const FOREIGN_PATHS: [&str; 7] = [
+    "/shims/python/",
+    "/shims/node/",
+    "/shims/wasi/",
+    "/lib/python",
+    "/lib64/python",
+    "/Lib/",
+    "/node_modules/",
+];
 
 /// A traceback as an interpreter has written it.
 #[derive(Debug, PartialEq, Eq)]
