@@ -106,15 +106,18 @@ fn goroutines_that_sleep_repeat_with_their_seed() {
 fn each_starter_compiles_and_fails_where_its_comment_says() {
     let learner = Learner::new();
     for (lab, expected) in labs::labs().filter_map(|it| Some((it, it.starter_failure.as_ref()?))) {
-        let (name, line) = (&lab.name, format!("lab check --json --scene {}", expected.scene));
+        let (name, line) = (&lab.name, "lab check --json");
         expect(&learner, ".", &format!("lab new {name} --go --fresh --lang fr"), 0, &[]);
-        let result: Value = serde_json::from_str(&expect(&learner, name, &line, 1, &[])).unwrap();
+        let result: Value = serde_json::from_str(&expect(&learner, name, line, 1, &[])).unwrap();
         let rule = &result["failure"]["rule"];
         match lab.outlined_from(CodeLanguage::Go) {
             Some(_) => {
                 assert!(rule != "exit" && !result.to_string().contains("no handler"), "{result}")
             }
-            None => assert_eq!(rule, &expected.rule, "{result}"),
+            None => assert!(
+                rule == &expected.rule && result["failure"]["scene"] == expected.scene,
+                "{result}"
+            ),
         }
         if lab.has_short_starter_in(CodeLanguage::Go) {
             for (version, code) in [(Version::ShortStarter, 1), (Version::ShortSolution, 0)] {
