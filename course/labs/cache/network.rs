@@ -38,6 +38,8 @@ pub(super) struct Network {
     pub(super) open: Vec<Message>,
     /// The replies on slow links.
     pub(super) held: Vec<Message>,
+    /// The number of requests that the node has sent on cut links.
+    pub(super) lost_count: u64,
     /// The data of the store, if the node is a cache.
     values: BTreeMap<String, Value>,
     last_id: u64,
@@ -123,7 +125,10 @@ impl Network {
                 );
                 self.held.push(reply);
             }
-            Some(Link::Cut) => tell!(stage, "That message was lost.", "Ce message s'est perdu."),
+            Some(Link::Cut) => {
+                self.lost_count += 1;
+                tell!(stage, "That message was lost.", "Ce message s'est perdu.");
+            }
         }
     }
 

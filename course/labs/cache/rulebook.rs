@@ -31,13 +31,16 @@ rules! {
          ultérieure.";
     BUDGET = "budget":
         "A cache spares the store: unless a key is invalidated or replies are late, it fetches that key at most three \
-         times a second.",
+         times a second. The store invalidates no key that nobody has written.",
         "Un cache ménage la base : sauf invalidation ou réponse en retard, il demande une même clé au plus trois fois \
-         par seconde.";
+         par seconde. La base n'invalide aucune clé que personne n'a écrite.";
     STAMPEDE = "stampede":
         "Reads that miss the same key share one `fetch`. Otherwise a popular key floods the store.",
         "Les lectures qui attendent la même clé partagent un seul `fetch`. Sinon, une clé très demandée submerge la \
          base.";
+    RETRY = "retry":
+        "A cache repeats a `fetch` that gets no reply, after a timeout of 0.2 to 1 second.",
+        "Un cache renvoie un `fetch` resté sans réponse, après un délai de 0,2 à 1 seconde.";
     INVALIDATE = "invalidate":
         "After `invalidate_ok`, a cache answers no new read from the copy that it had.",
         "Après `invalidate_ok`, un cache ne sert plus son ancienne copie à aucune nouvelle lecture.";

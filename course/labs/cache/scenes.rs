@@ -2,11 +2,13 @@
 
 use serde_json::json;
 use tester::{
+    fail,
     scenes::{Stage, Stop},
     tell,
 };
 
 use super::{
+    RETRY,
     messages::{KEYS, LEASE_MS, STORE, elapsed_ms, request},
     network::{Link, Network, RECOVERY_MS, REPLY_MS},
 };
@@ -137,7 +139,15 @@ fn stampede(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 
 fn lost_fetch(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.begin_as_cache()?;
-    cluster.link(STORE, Link::Cut).read(KEY).read(KEY).read(KEY).wait(1200)?;
+    cluster.link(STORE, Link::Cut).read(KEY).read(KEY).read(KEY).wait(1800)?;
+    if cluster.network.lost_count == 1 {
+        return Err(fail!(
+            cluster.stage,
+            RETRY,
+            "You had still not repeated your `fetch`.",
+            "Vous n'aviez toujours pas renvoyé votre `fetch`."
+        ));
+    }
     cluster.heal().finish(RECOVERY_MS)
 }
 
@@ -173,6 +183,7 @@ fn lease_ends(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 
 fn two_copies(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.begin_as_store()?;
+    cluster.network.send(cluster.stage, "n2", request("fetch", KEYS[1]));
     cluster.fetch("n2").finish(REPLY_MS)?;
     cluster.write(400).finish(REPLY_MS)?;
     cluster.fetch("n1").read(KEY).read(KEYS[1]).finish(REPLY_MS)

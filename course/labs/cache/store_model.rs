@@ -12,7 +12,7 @@ use tester::{
 };
 
 use super::{
-    CONFIRM, FRESH, SERVE,
+    BUDGET, CONFIRM, FRESH, SERVE,
     messages::{LEASE_MS, elapsed_ms, key_of_call, tolerance_ms},
 };
 use crate::shared::{
@@ -198,6 +198,14 @@ impl Model for Store {
                 .map_err(|it| request.blame(at, &message.body, it));
         }
         if let Some(key) = key_of_call(at, message, "invalidate")? {
+            if self.writes.get(&key).is_none_or(Vec::is_empty) {
+                return Err(violation!(
+                    at,
+                    BUDGET,
+                    "You invalidated {key}, which nobody has written. That only causes another `fetch`.",
+                    "Vous avez invalidé {key}, que personne n'a écrite. Cela ne fait que provoquer un autre `fetch`."
+                ));
+            }
             let call = (message.dest.clone(), message.body["msg_id"].as_u64());
             self.invalidations.entry(call).or_insert(Invalidation {
                 key,

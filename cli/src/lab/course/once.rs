@@ -100,6 +100,9 @@ impl CheckOnce {
             "\n{}",
             text::conclusion(&grade, &self.command(), check.own.can_be_replayed())
         ));
+        if let Some(table) = grade.cost_table() {
+            println!("\n{}\n", table.text());
+        }
         if grade.is_solved() {
             say(&text::next_steps(&grade, &folder));
         }

@@ -33,7 +33,6 @@ pub(super) fn conclusion(grade: &Grade, command: &str, has_debugger: bool) -> St
         let notes =
             grade.report.iter().flat_map(|report| report.undecided.iter().chain(&report.notes));
         let notes = notes.cloned().chain(grade.advice_text());
-        let notes = notes.chain(grade.cost_table().map(|table| format!("\n{}\n", table.text())));
         return notes.fold(counts, |text, note| format!("{text}\n{note}"));
     };
     let option = place_options(grade, failure.place).join(" ");
