@@ -1,5 +1,5 @@
-// A linearizable key/value store, replicated with Raft: the solution of the labs from raft-vote to raft-together.
-// A § names a section of the Raft paper. docs/lab.md describes the messages. The log is never compacted.
+// A linearizable key/value store, replicated with Raft: the solution of the labs from raft-vote to raft-snapshots.
+// A § names a section of the Raft paper. docs/lab.md describes the messages.
 
 package main
 
@@ -17,6 +17,11 @@ const (
 	electionTimeoutMax  = 300 * time.Millisecond
 	entriesPerAppendMax = 64
 	entriesShownMax     = 40
+	// <optional raft-snapshots>
+
+	entriesPerSnapshot = 16
+
+// </optional raft-snapshots>
 )
 
 var (
@@ -59,6 +64,11 @@ type PeerBody struct {
 	Success   bool    `json:"success"`    // `appended`
 	Index     int     `json:"index"`      // `appended`
 	Op        *Op     `json:"op"`         // `forward`
+	// <optional raft-snapshots>
+
+	Values   [][2]json.RawMessage `json:"values"`   // `snapshot`
+	Sessions map[string]Session   `json:"sessions"` // `snapshot`
+	// </optional raft-snapshots>
 }
 
 // Returns the same text for equal JSON values.
@@ -82,14 +92,25 @@ type Store struct {
 	values map[string]json.RawMessage
 	// <raft-clients>
 
-	results map[string]Body
+	// <optional raft-snapshots>
+	// : results map[string]Body
+	sessions map[string]Session
+}
+
+type Session struct {
+	MsgID  int64 `json:"msg_id"`
+	Result Body  `json:"result"`
+	// </optional raft-snapshots>
 	// </raft-clients>
 }
 
 func newStore() *Store {
 	store := &Store{values: map[string]json.RawMessage{}}
 	// <raft-clients>
-	store.results = map[string]Body{}
+	// <optional raft-snapshots>
+	//: store.results = map[string]Body{}
+	store.sessions = map[string]Session{}
+	// </optional raft-snapshots>
 	// </raft-clients>
 	return store
 }
@@ -100,12 +121,29 @@ func (s *Store) apply(op *Op) Body {
 	//en: The log may hold a request twice. Execute it once, and give every copy the first result.
 	//fr: Le journal peut contenir deux fois une requête. Exécutez-la une fois, et rendez toujours ce résultat.
 	//: return s.execute(op.Request)
+	// <optional raft-snapshots>
+	//en: Keep only the last request of each client: its `msg_id` and its result. Skip an older request, which
+	//en: gets no reply. `MsgID.Int64()` gives you a number to compare.
+	//fr: Ne gardez que la dernière requête de chaque client : son `msg_id` et son résultat. Ignorez une requête
+	//fr: plus ancienne, qui reste sans réponse. `MsgID.Int64()` donne un nombre à comparer.
+	//: // A request that is in the log twice takes effect once (§8).
+	//: requestID := op.Client + " " + op.Request.MsgID.String()
+	//: if s.results[requestID] == nil {
+	//: 	s.results[requestID] = s.execute(op.Request)
+	//: }
+	//: return s.results[requestID]
 	// A request that is in the log twice takes effect once (§8).
-	requestID := op.Client + " " + op.Request.MsgID.String()
-	if s.results[requestID] == nil {
-		s.results[requestID] = s.execute(op.Request)
+	msgID, _ := op.Request.MsgID.Int64()
+	session, isKnown := s.sessions[op.Client]
+	if !isKnown || msgID > session.MsgID {
+		session = Session{msgID, s.execute(op.Request)}
+		s.sessions[op.Client] = session
 	}
-	return s.results[requestID]
+	if msgID < session.MsgID {
+		return nil
+	}
+	return session.Result
+	// </optional raft-snapshots>
 	// </raft-clients>
 }
 
@@ -142,6 +180,10 @@ type Raft struct {
 	commit     int             // The entries up to this index are committed and applied.
 	store      *Store
 	shown      []any
+	// <optional raft-snapshots>
+
+	base int // The index of log[0]. A snapshot replaces the entries up to this one.
+	// </optional raft-snapshots>
 }
 
 func newRaft() *Raft {
@@ -156,7 +198,23 @@ func newRaft() *Raft {
 }
 
 func (r *Raft) lastIndex() int {
-	return len(r.log) - 1
+	// <optional raft-snapshots>
+	// en: The slice will lose its beginning. Keep the index of its first item in `base`, and allow for it
+	// en: wherever you use a position in the slice, or its length.
+	// fr: La slice va perdre son début. Gardez dans `base` l'index de son premier élément, et tenez-en compte
+	// fr: partout où vous utilisez une position dans la slice, ou sa longueur.
+	// : return len(r.log) - 1
+	return r.base + len(r.log) - 1
+}
+
+func (r *Raft) entry(index int) Entry {
+	return r.log[index-r.base]
+}
+
+// A deleted entry was committed, so the leader has the same one.
+func (r *Raft) hasEntry(index, term int) bool {
+	return index < r.base || (index <= r.lastIndex() && r.entry(index).Term == term)
+	// </optional raft-snapshots>
 }
 
 func (r *Raft) lastTerm() int {
@@ -183,10 +241,11 @@ func (r *Raft) show() {
 		return
 	}
 	r.shown = summary
-	first, terms := max(1, len(r.log)-entriesShownMax), []int{}
-	for _, entry := range r.log[first:] {
+	terms := []int{}
+	for _, entry := range r.log[max(1, len(r.log)-entriesShownMax):] {
 		terms = append(terms, entry.Term)
 	}
+	first := r.lastIndex() + 1 - len(terms)
 	node.Show(Body{"role": r.role, "term": r.term, "commit": r.commit, "first_index": first, "log": terms})
 }
 
@@ -207,10 +266,24 @@ func (r *Raft) recover(records []Record) {
 			VotedFor string  `json:"voted_for"`
 			Index    int     `json:"index"`
 			Entries  []Entry `json:"entries"`
+			// <optional raft-snapshots>
+
+			Snapshot *PeerBody `json:"snapshot"`
+			// </optional raft-snapshots>
 		}
 		record.Decode(&change)
+		// <optional raft-snapshots>
+		// en: Load snapshots too. After a crash, older records may still come before one.
+		// fr: Chargez aussi les instantanés. Après une panne, d'anciens enregistrements peuvent encore les précéder.
+		if change.Snapshot != nil {
+			r.restore(*change.Snapshot, change.Entries)
+		}
+		// </optional raft-snapshots>
 		if change.Index > 0 {
-			r.log = append(r.log[:change.Index], change.Entries...)
+			// <optional raft-snapshots>
+			// : r.log = append(r.log[:change.Index], change.Entries...)
+			r.log = append(r.log[:change.Index-r.base], change.Entries...)
+			// </optional raft-snapshots>
 		} else {
 			r.term, r.votedFor = change.Term, change.VotedFor
 		}
@@ -235,7 +308,10 @@ func (r *Raft) saveVote(term int, votedFor string) {
 
 // Replaces the log from this index on.
 func (r *Raft) saveEntries(index int, entries []Entry) {
-	r.log = append(r.log[:index], entries...)
+	// <optional raft-snapshots>
+	// : r.log = append(r.log[:index], entries...)
+	r.log = append(r.log[:index-r.base], entries...)
+	// </optional raft-snapshots>
 	// <raft-disk>
 	//en: Append a record of this change to the disk. It may replace entries.
 	//fr: Ajoutez au disque un enregistrement de ce changement. Il peut remplacer des entrées.
@@ -269,6 +345,10 @@ func (r *Raft) onPeerMessage(message Message) {
 		r.onAppend(message.Src, body)
 	case "appended":
 		r.onAppended(message.Src, body)
+	// <optional raft-snapshots>
+	case "snapshot":
+		r.onSnapshot(message.Src, body)
+		// </optional raft-snapshots>
 	}
 	r.show()
 }
@@ -458,8 +538,18 @@ func (r *Raft) sendAppend(peer string) {
 	//: entries := []Entry{}
 	//: prevIndex, prevTerm := 0, 0
 	first := r.nextIndex[peer]
-	entries := r.log[first:min(first+entriesPerAppendMax, len(r.log))]
-	prevIndex, prevTerm := first-1, r.log[first-1].Term
+	// <optional raft-snapshots>
+	// en: If you have deleted the entry that the peer needs next, send `snapshot` instead.
+	// fr: Si vous avez supprimé la prochaine entrée dont le pair a besoin, envoyez plutôt `snapshot`.
+	// : entries := r.log[first:min(first+entriesPerAppendMax, len(r.log))]
+	// : prevIndex, prevTerm := first-1, r.log[first-1].Term
+	if first <= r.base {
+		r.sendSnapshot(peer)
+		return
+	}
+	entries := r.log[first-r.base : min(first-r.base+entriesPerAppendMax, len(r.log))]
+	prevIndex, prevTerm := first-1, r.entry(first-1).Term
+	// </optional raft-snapshots>
 	// </raft-log>
 	node.Send(peer, Body{
 		"type": "append", "term": r.term, "commit": r.commit,
@@ -480,7 +570,12 @@ func (r *Raft) acceptEntries(body PeerBody) (bool, int) {
 	//en: Answer a refusal with the smaller of `previous - 1` and your last index.
 	//fr: (Séance 10, étape 2) Refusez si votre journal n'a pas, à l'index `previous`, une entrée de mandat
 	//fr: `body.PrevTerm`. Répondez alors par le plus petit de `previous - 1` et de votre dernier index.
-	if previous > r.lastIndex() || r.log[previous].Term != body.PrevTerm {
+	// <optional raft-snapshots>
+	//en: A late `append` may begin among the entries that you have deleted. They are committed, so they match.
+	//fr: Un `append` tardif peut commencer parmi les entrées supprimées. Elles sont validées, donc concordent.
+	//: if previous > r.lastIndex() || r.log[previous].Term != body.PrevTerm {
+	if !r.hasEntry(previous, body.PrevTerm) {
+		// </optional raft-snapshots>
 		return false, min(previous-1, r.lastIndex())
 	}
 	// </short raft-log>
@@ -494,7 +589,10 @@ func (r *Raft) acceptEntries(body PeerBody) (bool, int) {
 	// The log is cut only where it conflicts. Otherwise a late `append` would delete acknowledged entries.
 	for offset, entry := range entries {
 		index := previous + 1 + offset
-		if index > r.lastIndex() || r.log[index].Term != entry.Term {
+		// <optional raft-snapshots>
+		// : if index > r.lastIndex() || r.log[index].Term != entry.Term {
+		if !r.hasEntry(index, entry.Term) {
+			// </optional raft-snapshots>
 			r.saveEntries(index, entries[offset:])
 			break
 		}
@@ -564,7 +662,10 @@ func (r *Raft) advanceCommit() {
 	//en: A majority is not enough for an entry of an earlier term.
 	//fr: Une majorité ne suffit pas pour une entrée d'un mandat antérieur.
 	// An entry of an earlier term can still be replaced, even if a majority has it (§5.4.2, figure 8).
-	if r.log[index].Term != r.term {
+	// <optional raft-snapshots>
+	//: if r.log[index].Term != r.term {
+	if index <= r.commit || r.entry(index).Term != r.term {
+		// </optional raft-snapshots>
 		return
 	}
 	// </raft-leaders>
@@ -579,14 +680,86 @@ func (r *Raft) commitThrough(index int) {
 	//fr: Passez chaque `Op` autre que nil à store.apply. Si son `Node` est vous, appelez reply avec le résultat.
 	for r.commit < index {
 		r.commit++
-		if op := r.log[r.commit].Op; op != nil {
+		// <optional raft-snapshots>
+		// : if op := r.log[r.commit].Op; op != nil {
+		if op := r.entry(r.commit).Op; op != nil {
+			// </optional raft-snapshots>
 			result := r.store.apply(op)
-			if op.Node == node.ID {
+			// <optional raft-snapshots>
+			// : if op.Node == node.ID {
+			if op.Node == node.ID && result != nil {
+				// </optional raft-snapshots>
 				r.reply(op, result)
 			}
 		}
 	}
 	// </raft-log>
+	// <optional raft-snapshots>
+	//en: From time to time, save a snapshot, and delete the entries and the records that it replaces.
+	//fr: De temps en temps, enregistrez un instantané, et supprimez les entrées et les enregistrements qu'il
+	//fr: remplace.
+	if r.commit-r.base >= entriesPerSnapshot {
+		r.compact()
+	}
+}
+
+// Snapshots (§7).
+
+// Returns the state after the last applied entry.
+func (r *Raft) snapshot() Body {
+	values := [][2]json.RawMessage{}
+	for key, value := range r.store.values {
+		values = append(values, [2]json.RawMessage{json.RawMessage(key), value})
+	}
+	lastTerm := r.entry(r.commit).Term
+	return Body{"last_index": r.commit, "last_term": lastTerm, "values": values, "sessions": r.store.sessions}
+}
+
+// Replaces the store and the log by a snapshot and the entries that follow it.
+func (r *Raft) restore(snapshot PeerBody, entries []Entry) {
+	r.store = newStore()
+	for _, pair := range snapshot.Values {
+		r.store.values[canonical(pair[0])] = pair[1]
+	}
+	for client, session := range snapshot.Sessions {
+		r.store.sessions[client] = session
+	}
+	r.base, r.commit = snapshot.LastIndex, snapshot.LastIndex
+	r.log = append([]Entry{{Term: snapshot.LastTerm}}, entries...)
+}
+
+// Replaces the applied entries by a snapshot, in memory and on the disk.
+func (r *Raft) compact() {
+	r.log = r.log[r.commit-r.base:]
+	r.base = r.commit
+	mark := disk.Mark()
+	// One record holds everything, so a crash leaves all of it or nothing.
+	disk.Append(Body{"snapshot": r.snapshot(), "entries": r.log[1:], "term": r.term, "voted_for": r.votedFor})
+	// Until it is durable, the older records are the only copy.
+	disk.AfterFlush(func() { disk.DropBefore(mark) })
+}
+
+func (r *Raft) sendSnapshot(peer string) {
+	body := r.snapshot()
+	body["type"], body["term"] = "snapshot", r.term
+	node.Send(peer, body)
+	// A snapshot is too large to repeat with each heartbeat. If it is lost, the peer rejects the next `append`.
+	r.nextIndex[peer] = r.commit + 1
+}
+
+func (r *Raft) onSnapshot(leader string, body PeerBody) {
+	success := body.Term == r.term
+	if success {
+		r.leader = leader
+		r.becomeFollower()
+		// A log that has the snapshot's last entry needs nothing from it, and may be further ahead.
+		if !r.hasEntry(body.LastIndex, body.LastTerm) {
+			r.restore(body, nil)
+			r.compact()
+		}
+	}
+	r.sendAfterFlush(leader, Body{"type": "appended", "term": r.term, "success": success, "index": body.LastIndex})
+	// </optional raft-snapshots>
 }
 
 // Clients (§8). Every request goes through the log, also a read.
@@ -638,5 +811,10 @@ func main() {
 	//fr: Traitez `forward`. Il ne porte pas de mandat, et le nœud qui le reçoit n'est peut-être plus leader.
 	node.On("forward", raft.onForward)
 	// </raft-clients>
+	// <optional raft-snapshots>
+	//en: Handle `snapshot` like an `append`, and answer with `appended`. It may be older than your own state.
+	//fr: Traitez `snapshot` comme un `append`, et répondez par `appended`. Il peut être plus ancien que votre état.
+	node.On("snapshot", raft.onPeerMessage)
+	// </optional raft-snapshots>
 	node.Run()
 }

@@ -101,7 +101,7 @@ func (n *Node) After(delay time.Duration, action func()) *Timer {
 	return &Timer{} // TODO (stage 2)
 }
 
-func (n *Node) Show(state any) {
+func (n *Node) Show(state Body) {
 	// TODO (stage 2)
 }
 
@@ -111,6 +111,7 @@ func (n *Node) Send(dest string, body Body) {
 
 func (n *Node) Reply(request Message, body Body) {
 	// TODO (stage 4)
+	// The "value" of a read is still JSON: a json.RawMessage, which json.Unmarshal turns into a string.
 }
 
 // TODO (stage 7): keep the records in a file. Until then, this disk forgets everything.
