@@ -81,7 +81,8 @@ impl Comments {
             };
             let (comment, after) = inside.split_once(end).unwrap_or((inside, ""));
             let lines = comment.lines().map(|line| line.trim_start_matches([' ', '*']).trim_end());
-            texts.extend(lines.filter(|line| !line.is_empty()));
+            // A build constraint of Go only looks like a comment.
+            texts.extend(lines.filter(|line| !line.is_empty() && !line.starts_with("go:build ")));
             rest = after;
         }
         texts
