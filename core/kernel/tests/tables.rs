@@ -10,7 +10,7 @@ use std::{
 use archipel_kernel::{
     Budget, Bytes, ClusterTime, DurableView, EntryId, FatalError, Index, ReadView, Rng, TableId,
     Tables, TablesMeta, Term,
-    tables::{Flush, pair_hash},
+    tables::{Flush, HotKey, pair_hash},
 };
 
 type Map = BTreeMap<Bytes, Bytes>;
@@ -81,13 +81,38 @@ impl TablesTest {
 
     /// Few and short keys, so that layers often hide each other and some keys are prefixes of others.
     fn key(&mut self) -> Vec<u8> {
+        if self.rng.ratio(1, 3) {
+            return self.hot_key().1;
+        }
         let length = self.rng.between(1, 3);
         (0..length)
             .map(|_| [0, b'a', b'b', 255][usize::try_from(self.rng.below(4)).expect("small")])
             .collect()
     }
 
+    /// A key that can be hot, and its bytes. Those of different tables share a bucket.
+    fn hot_key(&mut self) -> (HotKey, Vec<u8>) {
+        let key = HotKey { table: self.table(), object: 7, number: self.rng.ratio(1, 2).into() };
+        (key, [&key.object.to_be_bytes()[..], &key.number.to_be_bytes()].concat())
+    }
+
+    fn edit(&mut self) {
+        let (key, name) = self.hot_key();
+        if self.tables.make_hot(key) {
+            let value = self.model.get_mut(&full_key(key.table, &name)).expect("a hot row exists");
+            let mut up_to =
+                |max: usize| usize::try_from(self.rng.below(max as u64 + 1)).expect("small");
+            let end = up_to(value.len());
+            let (start, length) = (up_to(end), up_to(8));
+            let new = &self.rng.next().to_le_bytes()[..length];
+            self.tables.edit(key, start..end, new);
+            *value = [&value[..start], new, &value[end..]].concat().into();
+            assert_eq!(self.tables.get(key.table, &name), Ok(Some(value.clone())));
+        }
+    }
+
     fn step(&mut self) {
+        self.edit();
         match self.rng.below(22) {
             0..=8 => self.put(),
             9..=11 => self.delete(),
@@ -143,6 +168,7 @@ impl TablesTest {
     fn write_some(&mut self) {
         let writes = if self.rng.ratio(1, 100) { 5_000 } else { self.rng.below(6) };
         for _ in 0..writes {
+            self.edit();
             if self.rng.ratio(1, 2) { self.put() } else { self.delete() }
         }
     }
@@ -161,6 +187,11 @@ impl TablesTest {
 
     fn finish_flush(&mut self) {
         if let Some((flush, model)) = self.flushing.take() {
+            let bytes = flush
+                .changes
+                .iter()
+                .map(|write| write.key().len() + write.value().map_or(0, <[u8]>::len));
+            assert_eq!(flush.changes.pair_bytes(), bytes.sum::<usize>() as u64);
             let storage = self.durable.0.with(&flush);
             self.tables.finish_flush(Arc::new(storage.clone()));
             self.durable = (storage, flush.meta, model);
@@ -190,11 +221,11 @@ impl TablesTest {
     }
 
     fn compare_all(&self) {
-        let digest = self
-            .model
-            .iter()
-            .fold(0u128, |sum, (key, value)| sum.wrapping_add(pair_hash(key, value)));
-        assert_eq!(self.tables.meta().digest, digest, "the digest is the sum over all pairs");
+        assert_eq!(
+            self.tables.digest(),
+            digest(&self.model),
+            "the digest is the sum over all pairs"
+        );
         for table in (16..=18).map(TableId) {
             let all = self.tables.scan(table, &[], None, usize::MAX).expect("a map can be read");
             assert_eq!(all, scan(&self.model, table, &[], None, usize::MAX));
@@ -210,10 +241,15 @@ impl TablesTest {
     /// Checks that views have not changed since they were made.
     fn compare_views(&self) {
         for (view, model) in &self.views {
+            assert_eq!(view.digest(), digest(model));
             for table in (16..=18).map(TableId) {
                 let all = view.scan(table, &[], None, usize::MAX).expect("a map can be read");
                 assert_eq!(all, scan(model, table, &[], None, usize::MAX));
                 for (key, value) in all {
+                    assert_eq!(
+                        view.with_value(table, &key, |found| found == Some(&value[..])),
+                        Ok(true)
+                    );
                     assert_eq!(view.get(table, &key), Ok(Some(value)));
                 }
             }
@@ -225,6 +261,10 @@ fn tables(storage: &MapStorage, meta: TablesMeta) -> Tables {
     let mut tables = Tables::new(Arc::new(storage.clone()), meta);
     tables.pin(&[PINNED]).expect("a map can be read");
     tables
+}
+
+fn digest(model: &Map) -> u128 {
+    model.iter().map(|(key, value)| pair_hash(key, value)).fold(0, u128::wrapping_add)
 }
 
 fn full_key(table: TableId, key: &[u8]) -> Bytes {
@@ -398,7 +438,7 @@ fn an_entry_cannot_exceed_its_work_limit() {
     for key in 0..100 {
         tables.put(TABLE, &[key], &[0; 10]).expect("there is no bound");
     }
-    let (digest, grown) = (tables.meta().digest, tables.growth_bytes());
+    let (digest, grown) = (tables.digest(), tables.growth_bytes());
 
     let entry = tables.begin_entry(100);
     tables.put(TABLE, &[1], &[1; 600]).expect("a long row that counts thrice");
@@ -414,7 +454,7 @@ fn an_entry_cannot_exceed_its_work_limit() {
     assert_eq!(tables.get(TABLE, &[8]), Err(FatalError::TooMuchWork), "it stays so");
     assert!(tables.remove_work_limit());
     tables.rollback_to(entry).expect("memory can be read");
-    assert_eq!((tables.meta().digest, tables.growth_bytes()), (digest, grown));
+    assert_eq!((tables.digest(), tables.growth_bytes()), (digest, grown));
     assert_eq!(tables.get(TABLE, &[7]), Ok(Some(Bytes::from_static(&[0; 10]))));
 
     // A scan reads only one row more than the limit allows.

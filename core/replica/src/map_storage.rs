@@ -25,7 +25,8 @@ impl MapStorage {
                 pairs.insert(kernel::tables::full_key(TableId(table), &key), value);
             }
         }
-        Self { pairs, meta: view.meta().clone(), scans: Arc::default() }
+        let meta = TablesMeta { digest: view.digest(), ..view.meta().clone() };
+        Self { pairs, meta, scans: Arc::default() }
     }
 
     /// Stores a flush in one transaction.

@@ -130,10 +130,10 @@ impl<M: StateMachine> SingleReplica<M> {
         let entry = Entry::new(head, data);
         let mut responses = AppliedResponses::default();
         let work_max = if self.applies_twice { index.0 % 100 } else { u64::MAX };
-        let before = (self.tables.meta().digest, self.tables.growth_bytes());
+        let before = (self.tables.digest(), self.tables.growth_bytes());
         let results = (&mut self.tables, &mut responses);
         if !apply_with_limit(&mut self.machine, &entry, work_max, results)? {
-            assert_eq!((self.tables.meta().digest, self.tables.growth_bytes()), before);
+            assert_eq!((self.tables.digest(), self.tables.growth_bytes()), before);
             self.machine.apply(&entry, &mut self.tables, &mut responses)?;
         }
         self.tables.advance(entry.id(), entry.cluster_time());

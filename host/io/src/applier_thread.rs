@@ -172,7 +172,7 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
             && self.shared.log_disk.is_responsive(self.shared.clock)
     }
 
-    /// Does the first items of `work` that fit into `budget`, and removes them.
+    /// Does the first items of `work` that fit into `budget`, and removes them. Adds a flush that does not fit.
     pub(crate) fn perform_short(&mut self, work: &mut Vec<ApplierWork>, budget: &Budget) {
         let mut count = 0;
         while let Some(item) = work.get_mut(count)
@@ -181,7 +181,11 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
             count += 1;
         }
         work.drain(..count);
-        self.begin_flush(false);
+        if self.applier.is_flush_long(self.must_force_flush()) {
+            work.push(ApplierWork::Flush);
+        } else {
+            self.begin_flush(false);
+        }
         self.deliver_outputs();
     }
 
@@ -409,10 +413,15 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
             && self.shared.metrics.tables_lack_space.get() == 0
     }
 
+    /// True if the next flush must not wait for more writes.
+    fn must_force_flush(&self) -> bool {
+        self.should_flush
+            || self.should_rewrite
+            || self.has_filled_flush_space(self.applier.active_writes())
+    }
+
     fn begin_flush(&mut self, force: bool) {
-        let force =
-            force || self.should_flush || self.has_filled_flush_space(self.applier.active_writes());
-        if let Some(flush) = self.applier.flush(force || self.should_rewrite) {
+        if let Some(flush) = self.applier.flush(force || self.must_force_flush()) {
             (self.should_flush, self.flush_growth_bytes) = (false, flush.growth_bytes);
             let (database, rewrite) =
                 (Arc::clone(&self.database), std::mem::take(&mut self.should_rewrite));

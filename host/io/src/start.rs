@@ -93,7 +93,8 @@ where
     let me = PeerId { node: config.node, incarnation: contents.incarnation };
     let (node, machine) = boot(boot_state(me, clock, &contents));
     let base = contents.tables.begin_read().map_err(|error| StartError::Tables { error })?;
-    let tables = Tables::new(base, contents.tables_meta.clone());
+    let mut tables = Tables::new(base, contents.tables_meta.clone());
+    tables.set_hot_bytes_max(config.limits.tables_cache_bytes / 4);
     let mut applier =
         Applier::new(me, machine, tables).map_err(|error| StartError::Tables { error })?;
     applier.set_flush_bytes(config.limits.flush_bytes);

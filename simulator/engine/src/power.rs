@@ -177,10 +177,12 @@ impl<C: SimulatedSystem> Simulation<C> {
         let machine = self.system.new_state_machine();
         let (flush_bytes, small_bounds) =
             (self.settings.flush_bytes, self.settings.small_bounds_one_in);
+        let hot_bytes_max = self.settings.hot_bytes_max(me);
         let rng = &mut self.rngs.disk;
         let computer = &mut self.computers[me.node];
         let tables = &mut computer.tables;
-        let opened = tables.open(recovered.generation).and_then(|tables| {
+        let opened = tables.open(recovered.generation).and_then(|mut tables| {
+            tables.set_hot_bytes_max(hot_bytes_max);
             let fit = check_tables_match_log(recovered, tables.meta());
             Ok((fit, Applier::new(me, machine, tables)?))
         });

@@ -136,6 +136,13 @@ pub struct ClientSettings {
 }
 
 impl Settings {
+    /// The memory for hot rows: none, enough for two, or plenty. It differs from node to node and from start to start,
+    /// because no result may depend on it.
+    pub(crate) const fn hot_bytes_max(&self, peer: kernel::PeerId) -> usize {
+        let turn = self.seed.wrapping_add(peer.node.0).wrapping_add(peer.incarnation.0);
+        [0, 6_000, 1 << 20][(turn % 3) as usize]
+    }
+
     /// Draws the settings of a seed.
     #[must_use]
     pub fn draw(seed: u64) -> Self {

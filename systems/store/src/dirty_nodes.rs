@@ -1,55 +1,79 @@
-//! [`DirtyNodes`]: a write-back cache of tree nodes that the commands of an entry have changed. They are written to the
-//! tables once, at the end of the entry.
+//! [`DirtyNodes`]: the tree nodes that the commands of an entry have changed. Each counts as one write, at the end of
+//! the entry or when another node takes its slot.
+//!
+//! A node that is hot in the tables is edited there. Any other one is copied, and stored when its write is counted. The
+//! slots are used alike in both cases, so the work of an entry does not depend on which nodes are hot.
 
 use alloc::vec::Vec;
 use core::ops::Deref;
 
 use bytes::Bytes;
 
-/// The number of slots. Several nodes share a slot, and only one of them is cached.
+/// The number of slots. Several nodes share a slot, and only one of them is dirty. This decides the work of an
+/// entry, so a change needs a new format.
 const SLOTS: usize = 256;
 
-/// Changed rows. They are newer than those in the tables.
+/// Changed rows whose writes are not counted yet.
 #[derive(Debug, Default)]
 pub(crate) struct DirtyNodes {
     /// Tree nodes. Empty until the first one is inserted.
     slots: Vec<Option<DirtyNode>>,
     /// The name and the row of the key whose tree was changed last.
     pub(crate) key: Option<(Vec<u8>, Bytes)>,
+    /// The sum of [`DirtyNode::grown_bytes`] over all nodes whose writes are not counted yet.
+    pub(crate) grown_bytes: i64,
 }
 
 #[derive(Debug)]
 pub(crate) struct DirtyNode {
     pub(crate) object: u64,
     pub(crate) number: u32,
-    pub(crate) node: Vec<u8>,
+    /// The new bytes; `None` if the node is edited in the tables.
+    pub(crate) copy: Option<Vec<u8>>,
+    /// By how much its edits have let the tables grow.
+    pub(crate) grown_bytes: i64,
 }
 
-/// The bytes of a node, borrowed from the cache or read from the tables.
+/// The bytes of a node, and where they are.
 #[derive(Debug)]
 pub(crate) enum NodeBytes<'r> {
+    Root(&'r Bytes),
     Dirty(&'r [u8]),
+    Hot(&'r [u8]),
+    Stored(Bytes),
+}
+
+/// A node that was read and is not dirty.
+#[derive(Debug)]
+pub(crate) enum CleanNode {
+    Hot,
     Stored(Bytes),
 }
 
 impl DirtyNodes {
-    pub(crate) fn node(&self, object: u64, number: u32) -> Option<&[u8]> {
-        let dirty = self.slots.get(slot(object, number))?.as_ref()?;
-        dirty.is(object, number).then_some(&dirty.node)
+    pub(crate) fn node(&self, object: u64, number: u32) -> Option<&DirtyNode> {
+        self.slots.get(slot(object, number))?.as_ref().filter(|dirty| dirty.is(object, number))
     }
 
-    pub(crate) fn node_mut(&mut self, object: u64, number: u32) -> Option<&mut Vec<u8>> {
-        let dirty = self.slots.get_mut(slot(object, number))?.as_mut()?;
-        dirty.is(object, number).then_some(&mut dirty.node)
+    pub(crate) fn node_mut(&mut self, object: u64, number: u32) -> Option<&mut DirtyNode> {
+        self.slots.get_mut(slot(object, number))?.as_mut().filter(|dirty| dirty.is(object, number))
     }
 
     /// Inserts a node. Returns the one that it displaced, which must be written to the tables.
-    pub(crate) fn insert(&mut self, new: DirtyNode) -> Option<DirtyNode> {
+    pub(crate) fn insert(
+        &mut self,
+        object: u64,
+        number: u32,
+        copy: Option<Vec<u8>>,
+    ) -> Option<DirtyNode> {
+        if let Some(dirty) = self.node_mut(object, number) {
+            dirty.copy = copy;
+            return None;
+        }
         if self.slots.is_empty() {
             self.slots.resize_with(SLOTS, || None);
         }
-        let displaced = self.slots[slot(new.object, new.number)].replace(new);
-        displaced.filter(|displaced| self.node(displaced.object, displaced.number).is_none())
+        self.slots[slot(object, number)].replace(DirtyNode { object, number, copy, grown_bytes: 0 })
     }
 
     pub(crate) fn remove(&mut self, object: u64, number: u32) -> Option<DirtyNode> {
@@ -82,7 +106,8 @@ impl Deref for NodeBytes<'_> {
 
     fn deref(&self) -> &[u8] {
         match self {
-            Self::Dirty(node) => node,
+            Self::Root(node) => node,
+            Self::Dirty(node) | Self::Hot(node) => node,
             Self::Stored(node) => node,
         }
     }
@@ -91,15 +116,25 @@ impl Deref for NodeBytes<'_> {
 impl NodeBytes<'_> {
     pub(crate) fn into_bytes(self) -> Bytes {
         match self {
-            Self::Dirty(node) => Bytes::copy_from_slice(node),
+            Self::Root(node) => node.clone(),
+            Self::Dirty(node) | Self::Hot(node) => Bytes::copy_from_slice(node),
             Self::Stored(node) => node,
         }
     }
 
-    /// Copies a part of the node, or shares it if it was read from the tables.
+    pub(crate) fn into_clean(self) -> Option<CleanNode> {
+        match self {
+            Self::Root(_) | Self::Dirty(_) => None,
+            Self::Hot(_) => Some(CleanNode::Hot),
+            Self::Stored(node) => Some(CleanNode::Stored(node)),
+        }
+    }
+
+    /// Shares a part of the node, or copies it if the node is edited in place.
     pub(crate) fn slice(&self, part: &[u8]) -> Bytes {
         match self {
-            Self::Dirty(_) => Bytes::copy_from_slice(part),
+            Self::Root(node) => node.slice_ref(part),
+            Self::Dirty(_) | Self::Hot(_) => Bytes::copy_from_slice(part),
             Self::Stored(node) => node.slice_ref(part),
         }
     }

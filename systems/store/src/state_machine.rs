@@ -600,7 +600,7 @@ mod tests {
             let batch = Batch { commands: (0..100).map(command).collect(), ..Batch::default() };
             apply(machine, tables, &Command::Batch(batch));
         }
-        assert_eq!((tables.meta().digest % 1_000_000_000, tables.work()), (494_188_204, 2_104_363));
+        assert_eq!((tables.digest() % 1_000_000_000, tables.work()), (494_188_204, 2_104_363));
     }
 
     #[test]

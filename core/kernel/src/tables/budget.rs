@@ -138,7 +138,12 @@ impl Budget {
     ///
     /// # Errors
     /// [`FatalError::TooMuchWork`] if the budget is exhausted.
+    #[inline]
     pub fn reserve(&self, work: u64) -> Result<(), FatalError> {
+        if self.0.is_some() { self.reserve_limited(work) } else { Ok(()) }
+    }
+
+    fn reserve_limited(&self, work: u64) -> Result<(), FatalError> {
         match (&self.0, self.left()) {
             (Some(budget), Some(left)) if work > left => {
                 self.count(left);

@@ -4,17 +4,27 @@ use alloc::{
     sync::{Arc, Weak},
     vec::Vec,
 };
+use core::ops::Range;
 
-use super::{KeyStart, TableId, TablesMeta, tree::Tree, write::Write};
+use bytes::Bytes;
+
+use super::{
+    HOT_VALUE_BYTES_MAX, HotKey, KeyStart, TableId, TablesMeta, hot_rows::HotRows, pair_hash,
+    tree::Tree, write::Write,
+};
 
 /// The memory of a write besides its bytes.
 const OVERHEAD_BYTES: u64 = 112;
+
+const HAS_WRITE: &str = "a hot row has a write";
 
 /// The last write of each key.
 #[derive(Clone, Debug, Default)]
 pub struct MemTable {
     /// A tree for each table with writes, so that small tables stay fast beside large ones.
     trees: Arc<Vec<(u8, Tree)>>,
+    /// Newer values for some writes in the trees. Only the active layer has any.
+    hot: HotRows,
     writes: usize,
     bytes: u64,
 }
@@ -112,9 +122,71 @@ impl MemTable {
         }
     }
 
-    /// The write of a full key, if there is one.
+    /// The write of a full key, if there is one. It lacks the edits of a hot row.
     pub(super) fn get(&self, key: &[u8]) -> Option<&Write> {
         self.tree(key)?.get(key)
+    }
+
+    /// The current value of a full key, if it has a write; `Some(None)` if it was deleted.
+    pub(super) fn shared_value(&self, key: &[u8]) -> Option<Option<Bytes>> {
+        match self.hot_value(key) {
+            Some(value) => Some(Some(Bytes::copy_from_slice(value))),
+            None => self.get(key).map(Write::shared_value),
+        }
+    }
+
+    pub(super) const fn hot(&self) -> &HotRows {
+        &self.hot
+    }
+
+    #[inline]
+    pub(super) fn hot_value(&self, key: &[u8]) -> Option<&[u8]> {
+        self.hot.get(HotKey::parse(key)?)
+    }
+
+    /// Makes a row hot that is not. Returns false if it has no write with a short value.
+    pub(super) fn make_hot(&mut self, key: HotKey) -> bool {
+        let tree = self.trees.iter().find(|(number, _)| *number == key.table.0);
+        let value = tree.and_then(|(_, tree)| tree.get(&key.full_key())?.value());
+        let Some(value) = value.filter(|value| value.len() <= HOT_VALUE_BYTES_MAX) else {
+            return false;
+        };
+        self.hot.insert(key, value);
+        true
+    }
+
+    /// Replaces a range of a hot row, after passing its bytes to `save`.
+    pub(super) fn edit(
+        &mut self,
+        key: HotKey,
+        range: Range<usize>,
+        new: &[u8],
+        save: impl FnOnce(&[u8]),
+    ) {
+        let row = self.hot.get_mut(key).expect("only hot rows are edited");
+        save(&row.value()[range.clone()]);
+        self.bytes = self.bytes + new.len() as u64 - range.len() as u64;
+        row.edit(range, new);
+    }
+
+    /// What the edits of hot rows add to the digest.
+    pub(super) fn digest_of_edits(&self) -> u128 {
+        self.hot.iter().fold(0, |sum: u128, row| {
+            let key = row.key.full_key();
+            let old = self.get(&key).expect(HAS_WRITE);
+            sum.wrapping_add(pair_hash(&key, row.value())).wrapping_sub(old.hash())
+        })
+    }
+
+    /// Moves all hot rows into their writes. Returns what that adds to the digest.
+    pub(super) fn write_back(&mut self) -> u128 {
+        core::mem::take(&mut self.hot).iter().fold(0, |sum: u128, row| {
+            let key = row.key.full_key();
+            let write = Write::put(&key, row.value());
+            let sum = sum.wrapping_add(write.hash());
+            let old = self.tree_mut(row.key.table.0).insert(&key, write).expect(HAS_WRITE);
+            sum.wrapping_sub(old.hash())
+        })
     }
 
     /// As [`Tree::prefetch`], in the table of the first key.
@@ -124,10 +196,19 @@ impl MemTable {
         }
     }
 
-    /// Stores a write and returns the one that it replaces.
+    /// Stores a write and returns the one that it replaces. If that was a hot row, storing it again makes it hot again.
     pub(super) fn set(&mut self, key: &[u8], write: Write) -> Option<Write> {
         self.bytes += write.bytes() + OVERHEAD_BYTES;
-        let before = self.tree_mut(table_of(key)).insert(key, write);
+        let hot_key = HotKey::parse(key);
+        let hot_row = hot_key.and_then(|key| self.hot.remove(key));
+        if write.was_hot {
+            let (key, value) = hot_key.zip(write.value()).expect("the row was hot before");
+            self.hot.insert(key, value);
+        }
+        let mut before = self.tree_mut(table_of(key)).insert(key, write);
+        if let Some(row) = hot_row {
+            before = Some(before.expect(HAS_WRITE).with_hot_value(row.value()));
+        }
         match &before {
             Some(before) => self.bytes -= before.bytes() + OVERHEAD_BYTES,
             None => self.writes += 1,

@@ -18,8 +18,8 @@ pub(super) struct Layers<'a> {
 
 impl Layers<'_> {
     pub(super) fn get(self, key: &[u8]) -> Result<Option<Bytes>, FatalError> {
-        match self.active.get(key) {
-            Some(write) => Ok(write.shared_value()),
+        match self.active.shared_value(key) {
+            Some(value) => Ok(value),
             None => self.get_below_active(key),
         }
     }
@@ -39,7 +39,7 @@ impl Layers<'_> {
         with: impl FnOnce(Option<&[u8]>) -> T,
     ) -> Result<T, FatalError> {
         match self.active.get(key) {
-            Some(write) => Ok(with(write.value())),
+            Some(write) => Ok(with(self.active.hot_value(key).or_else(|| write.value()))),
             None => self.with_value_below_active(key, with),
         }
     }

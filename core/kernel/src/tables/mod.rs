@@ -1,7 +1,7 @@
 //! The ordered tables that contain the state of every system: recent writes in memory over durable storage.
 //!
 //! ```text
-//!   active   writes since the last freeze            in memory, a persistent tree
+//!   active   writes since the last freeze            in memory, a persistent tree; some are edited in place: edit.rs
 //!   frozen   writes that are being flushed           in memory, until they are in the storage
 //!   storage  everything older                        a file on a host; in the simulator a map or a file
 //!   pinned   a copy of the small tables in storage   in memory, because almost every entry reads them
@@ -18,6 +18,8 @@
 
 mod budget;
 mod digest;
+mod edit;
+mod hot_rows;
 mod key;
 mod last_read;
 mod memtable;
@@ -51,6 +53,7 @@ pub use budget::{
 };
 use digest::PairTotals;
 pub use digest::{pair_bytes, pair_hash};
+pub use hot_rows::{HOT_VALUE_BYTES_MAX, HotKey};
 pub use key::{Key, KeyRef};
 use last_read::LastRead;
 pub use memtable::{Flush, MemTable};
@@ -76,7 +79,8 @@ pub struct TablesMeta {
     pub cluster_time: ClusterTime,
     /// The membership as of that entry. It rarely changes, and is shared.
     pub membership: Arc<Membership>,
-    /// The sum of [`pair_hash`] over all pairs, modulo 2^128.
+    /// The sum of [`pair_hash`] over all pairs, modulo 2^128. Between flushes it lacks the edits of hot rows, which
+    /// [`Tables::digest`] and [`ReadView::digest`] include.
     pub digest: u128,
 }
 
@@ -125,6 +129,7 @@ pub struct Tables {
     work: Meter,
     budget: Budget,
     last_read: LastRead,
+    hot_bytes_max: usize,
 }
 
 /// The state of the tables within an entry, to roll back to.
@@ -152,6 +157,7 @@ impl Tables {
             work,
             budget: Budget::default(),
             last_read: LastRead::default(),
+            hot_bytes_max: edit::DEFAULT_HOT_BYTES_MAX,
         }
     }
 
@@ -183,10 +189,11 @@ impl Tables {
     /// A [`FatalError`] if the storage cannot be read, or [`FatalError::TooMuchWork`]. This holds for all functions
     /// below.
     pub fn get(&self, table: TableId, key: &[u8]) -> Result<Option<Bytes>, FatalError> {
-        let value = with_full_key(table, key, |full_key| match self.active.get(full_key) {
-            Some(write) => Ok(write.shared_value()),
-            None => self.last_read.get(self.layers(), full_key),
-        })?;
+        let value =
+            with_full_key(table, key, |full_key| match self.active.shared_value(full_key) {
+                Some(value) => Ok(value),
+                None => self.last_read.get(self.layers(), full_key),
+            })?;
         self.count_read(key, value.as_ref().map_or(0, Bytes::len))?;
         Ok(value)
     }
@@ -213,7 +220,12 @@ impl Tables {
         self.layers().prefetch(keys);
     }
 
-    fn count_read(&self, key: &[u8], value_bytes: usize) -> Result<(), FatalError> {
+    /// Counts what [`Tables::get`] counts for a row.
+    ///
+    /// # Errors
+    /// [`FatalError::TooMuchWork`] beyond the limit.
+    #[inline]
+    pub fn count_read(&self, key: &[u8], value_bytes: usize) -> Result<(), FatalError> {
         let within_budget = self.budget.read(key.len() + value_bytes);
         self.work.read(value_bytes).and(within_budget)
     }
@@ -232,7 +244,7 @@ impl Tables {
             self.undo.record(full_key, before, &self.active);
             self.count_replaced(old);
             self.replace_totals(new, old);
-            self.work.count_result(full_key, Some(value));
+            self.work.count_result(full_key, Some(value.len()));
             Ok(())
         })
     }
@@ -252,7 +264,7 @@ impl Tables {
             assert!(is_new, "an inserted key is not in the table yet");
             self.undo.record(full_key, before, &self.active);
             self.replace_totals(new, None);
-            self.work.count_result(full_key, Some(value));
+            self.work.count_result(full_key, Some(value.len()));
         });
     }
 
@@ -304,6 +316,8 @@ impl Tables {
                 self.count_replaced(old);
                 self.budget.reserve(write_cost(key.len()))?;
                 let before = self.active.set(full_key, Write::deletion(full_key));
+                // Only this has the current size of a hot row.
+                let old = before.as_ref().map_or(old, Write::totals);
                 self.undo.record(full_key, before, &self.active);
                 self.replace_totals(None, old);
                 self.work.count_result(full_key, None);
@@ -466,6 +480,7 @@ impl Tables {
                 Step::Replaced(write) => {
                     self.active.set(&write.shared_key(), write);
                 }
+                Step::Edited { key, range, old } => self.active.edit(key, range, &old, |_| {}),
                 // The layer cannot forget a write, so the older value is written again.
                 Step::New(full_key) => {
                     let write = self.layers().with_value_below_active(&full_key, |value| {
@@ -523,6 +538,7 @@ impl Tables {
         assert!(self.frozen.is_none(), "only one flush is in progress at a time");
         self.undo.end();
         self.last_read.clear();
+        self.write_back();
         let changes = core::mem::take(&mut self.active);
         self.frozen = Some(changes.clone());
         let meta = TablesMeta::clone(&self.meta);
@@ -548,6 +564,7 @@ impl Tables {
         let older = self.frozen.take().expect("a flush is in progress");
         self.undo.end();
         self.last_read.clear();
+        self.write_back();
         let newer = core::mem::replace(&mut self.active, older);
         for write in newer.iter() {
             self.active.set(write.key(), write.clone());

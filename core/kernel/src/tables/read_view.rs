@@ -5,7 +5,8 @@ use alloc::{sync::Arc, vec::Vec};
 use bytes::Bytes;
 
 use super::{
-    Budget, DurableView, KeyStart, MemTable, TableId, TablesMeta, merge, scan, with_full_key,
+    Budget, DurableView, HotKey, KeyStart, MemTable, TableId, TablesMeta, merge, scan,
+    with_full_key,
 };
 use crate::outcome::FatalError;
 
@@ -56,6 +57,21 @@ impl ReadView {
     #[must_use]
     pub fn meta(&self) -> &TablesMeta {
         &self.meta
+    }
+
+    /// As [`Tables::digest`](super::Tables::digest).
+    #[must_use]
+    pub fn digest(&self) -> u128 {
+        self.meta.digest.wrapping_add(self.active.digest_of_edits())
+    }
+
+    /// The value of a row without copying it, if the row is hot.
+    ///
+    /// # Errors
+    /// [`FatalError::TooMuchWork`] if the budget is exhausted.
+    pub fn get_hot(&self, key: HotKey) -> Result<Option<&[u8]>, FatalError> {
+        let value = self.active.hot().get(key);
+        value.map(|value| self.budget.read(value.len()).map(|()| value)).transpose()
     }
 
     /// The value of `key`.

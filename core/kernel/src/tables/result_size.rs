@@ -24,8 +24,8 @@ impl ResultSize {
         self.bytes
     }
 
-    pub(super) fn put(&mut self, full_key: &[u8], value: &[u8]) {
-        let row_bytes = super::pair_bytes(full_key, value) + ROW_OVERHEAD_BYTES;
+    pub(super) fn put(&mut self, full_key: &[u8], value_bytes: usize) {
+        let row_bytes = (full_key.len() + value_bytes) as u64 + ROW_OVERHEAD_BYTES;
         self.bytes += row_bytes;
         if self.bytes > UNTRACKED_BYTES || !self.rows.is_empty() {
             self.bytes -= self.rows.insert(xxh3_64(full_key), row_bytes).unwrap_or(0);
@@ -45,10 +45,10 @@ mod tests {
 
     #[test]
     fn a_row_counts_once_and_not_after_its_deletion() {
-        let (mut size, value) = (ResultSize::default(), [0; 1000]);
+        let mut size = ResultSize::default();
         let row_bytes = 1002 + ROW_OVERHEAD_BYTES;
         for _ in 0..10 {
-            (0..500_u16).for_each(|key| size.put(&key.to_be_bytes(), &value));
+            (0..500_u16).for_each(|key| size.put(&key.to_be_bytes(), 1000));
         }
         assert!((500 * row_bytes..=500 * row_bytes + UNTRACKED_BYTES).contains(&size.bytes()));
         (0..500_u16).for_each(|key| size.delete(&key.to_be_bytes()));

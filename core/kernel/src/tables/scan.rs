@@ -58,6 +58,7 @@ fn scan_full(
     while rows.len() < limit
         && let Some((mut key, value)) = all.next(budget)?
     {
+        let value = layers.active.hot_value(&key).map_or(value, Bytes::copy_from_slice);
         budget.spend(1 + copy_cost(key.len() + value.len()))?;
         key.advance(1);
         rows.push((key, value));

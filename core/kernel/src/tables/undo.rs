@@ -1,8 +1,9 @@
 //! [`UndoLog`]: what the writes of an entry have replaced, to roll them back.
 
 use alloc::vec::Vec;
+use core::ops::Range;
 
-use super::{memtable::MemTable, write::Write};
+use super::{HotKey, memtable::MemTable, write::Write};
 
 /// After this many steps, a clone of the layer is stored instead. It shares all that does not change, so an entry with
 /// many writes does not fill the memory with undo steps.
@@ -18,6 +19,8 @@ pub(super) enum Step {
     Replaced(Write),
     /// Removes the write of a key that the layer did not contain.
     New(Vec<u8>),
+    /// Restores the bytes that an edit has replaced by those in `range`.
+    Edited { key: HotKey, range: Range<usize>, old: Vec<u8> },
     /// Restores the whole layer.
     Layer(MemTable),
 }
@@ -27,8 +30,8 @@ pub(super) enum Step {
 pub(super) struct UndoLog {
     is_recording: bool,
     steps: Vec<StoredStep>,
-    /// The keys of all new writes in one buffer, so that most entries need no further memory for them.
-    keys: Vec<u8>,
+    /// The keys of new writes and the old bytes of edits. With one buffer, most entries need no further memory.
+    buffer: Vec<u8>,
     replaced_bytes: u64,
 }
 
@@ -45,8 +48,14 @@ pub(super) enum Mark {
 #[derive(Debug)]
 enum StoredStep {
     Replaced(Write),
-    /// The position in `keys` at which the key starts. It is the last one.
+    /// The position in `buffer` at which the key starts. It is the last one.
     New(usize),
+    /// The old bytes are the last ones in `buffer`, from `start` on.
+    Edited {
+        key: HotKey,
+        range: Range<usize>,
+        start: usize,
+    },
     Layer(MemTable),
 }
 
@@ -60,7 +69,7 @@ impl UndoLog {
     pub(super) fn end(&mut self) {
         self.is_recording = false;
         self.steps.clear();
-        self.keys.clear();
+        self.buffer.clear();
         self.replaced_bytes = 0;
     }
 
@@ -73,11 +82,25 @@ impl UndoLog {
         self.steps.push(match replaced {
             Some(write) => StoredStep::Replaced(write),
             None => {
-                self.keys.extend_from_slice(key);
-                StoredStep::New(self.keys.len() - key.len())
+                self.buffer.extend_from_slice(key);
+                StoredStep::New(self.buffer.len() - key.len())
             }
         });
-        if self.steps.len() >= STEPS_MAX || self.replaced_bytes > REPLACED_BYTES_MAX {
+        self.limit_steps(layer);
+    }
+
+    /// Records that an edit replaces `old` by the bytes in `range`. [`UndoLog::limit_steps`] follows the edit.
+    pub(super) fn record_edit(&mut self, key: HotKey, range: Range<usize>, old: &[u8]) {
+        if self.is_recording && !self.ends_with_layer() {
+            self.steps.push(StoredStep::Edited { key, range, start: self.buffer.len() });
+            self.buffer.extend_from_slice(old);
+        }
+    }
+
+    /// Ends the steps with a clone of the layer once they take too much memory.
+    pub(super) fn limit_steps(&mut self, layer: &MemTable) {
+        let is_full = self.steps.len() >= STEPS_MAX || self.replaced_bytes > REPLACED_BYTES_MAX;
+        if is_full && !self.ends_with_layer() {
             self.steps.push(StoredStep::Layer(layer.clone()));
         }
     }
@@ -101,7 +124,10 @@ impl UndoLog {
                 self.replaced_bytes -= write.bytes();
                 Step::Replaced(write)
             }
-            StoredStep::New(key_start) => Step::New(self.keys.split_off(key_start)),
+            StoredStep::New(key_start) => Step::New(self.buffer.split_off(key_start)),
+            StoredStep::Edited { key, range, start } => {
+                Step::Edited { key, range, old: self.buffer.split_off(start) }
+            }
             StoredStep::Layer(layer) => Step::Layer(layer),
         })
     }

@@ -53,10 +53,10 @@ impl Meter {
     }
 
     /// Adds a write to the result; `None` is a deletion. Without a limit there is no entry, as in a restore.
-    pub(super) fn count_result(&mut self, full_key: &[u8], value: Option<&[u8]>) {
-        match value {
+    pub(super) fn count_result(&mut self, full_key: &[u8], value_bytes: Option<usize>) {
+        match value_bytes {
             _ if self.limit == u64::MAX => {}
-            Some(value) => self.result.put(full_key, value),
+            Some(bytes) => self.result.put(full_key, bytes),
             None => self.result.delete(full_key),
         }
     }
@@ -106,6 +106,7 @@ impl Meter {
     }
 
     /// Adds the work of reading a row of so many bytes.
+    #[inline]
     pub(super) fn read(&self, bytes: usize) -> Result<(), FatalError> {
         self.add(1 + (bytes / READ_BYTES_PER_UNIT) as u64)
     }

@@ -20,6 +20,8 @@ pub struct Write {
     row: Bytes,
     key_bytes: u32,
     is_deletion: bool,
+    /// True for a hot row that was replaced. Its hash is that from before its edits.
+    pub(super) was_hot: bool,
 }
 
 impl Write {
@@ -33,7 +35,13 @@ impl Write {
         row.extend_from_slice(value);
         let hash = xxh3_128(&row[size_of::<u64>()..]);
         row[..HASH_BYTES].copy_from_slice(&hash.to_le_bytes());
-        Self { row: row.into(), key_bytes, is_deletion: false }
+        Self { row: row.into(), key_bytes, is_deletion: false, was_hot: false }
+    }
+
+    /// This write with the value of its hot row. The hash stays, because that is the one in the digest.
+    pub(super) fn with_hot_value(&self, value: &[u8]) -> Self {
+        let row = [&self.row[..HASH_BYTES], self.key(), value].concat();
+        Self { row: row.into(), was_hot: true, ..*self }
     }
 
     /// Deletes `key`.
@@ -69,9 +77,12 @@ impl Write {
 
     /// What the pair contributes to the tables; `None` if the key was deleted.
     pub(super) fn totals(&self) -> Option<PairTotals> {
-        let hash =
-            u128::from_le_bytes(*self.row.first_chunk().expect("a row begins with its hash"));
-        (!self.is_deletion).then(|| PairTotals { hash, bytes: self.bytes().cast_signed() })
+        (!self.is_deletion)
+            .then(|| PairTotals { hash: self.hash(), bytes: self.bytes().cast_signed() })
+    }
+
+    pub(super) fn hash(&self) -> u128 {
+        u128::from_le_bytes(*self.row.first_chunk().expect("a row begins with its hash"))
     }
 
     /// The key, then the value.

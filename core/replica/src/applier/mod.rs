@@ -278,11 +278,7 @@ impl<S: StateMachine> Applier<S> {
         if self.stopped.is_some() || self.flushing.is_some() {
             return None;
         }
-        // Entries with few writes count too, because the log keeps them until they are flushed.
-        let enough = force
-            || self.tables.active_bytes() >= self.flush_bytes
-            || self.entry_bytes / LOG_TO_TABLES >= self.flush_bytes;
-        if self.waiting_flush.is_none() && enough && self.applied().index > self.durable {
+        if self.must_freeze(force) {
             let hashed_table = S::HASHED.filter(|_| self.format >= HAS_SORTED_RUNS);
             self.waiting_flush = Some(Flush { hashed_table, ..self.tables.start_flush() });
             self.entry_bytes = 0;
@@ -293,6 +289,15 @@ impl<S: StateMachine> Applier<S> {
         assert!(flush.meta.applied.index > self.durable, "a flush contains new entries");
         self.flushing = Some((flush.meta.applied.index, flush.growth_bytes));
         Some(flush)
+    }
+
+    /// True if the active writes are due to be frozen for a flush.
+    fn must_freeze(&self, force: bool) -> bool {
+        // Entries with few writes count too, because the log keeps them until they are flushed.
+        let enough = force
+            || self.tables.active_bytes() >= self.flush_bytes
+            || self.entry_bytes / LOG_TO_TABLES >= self.flush_bytes;
+        !self.tables.is_flushing() && enough && self.applied().index > self.durable
     }
 
     /// True while a flush waits until the log is durable that far.
@@ -373,7 +378,8 @@ impl<S: StateMachine> Applier<S> {
             };
             applier.durable = meta.applied.index;
             applier.flush_limit = applier.flush_limit.max(applier.durable);
-            applier.tables = Tables::new(storage, meta);
+            let previous = core::mem::replace(&mut applier.tables, Tables::new(storage, meta));
+            applier.tables.set_hot_bytes_max(previous.hot_bytes_max());
             applier.entry_bytes = 0;
             applier.waiting_flush = None;
             (applier.flushing, applier.durable_growth_bytes) = (None, 0);
@@ -403,7 +409,7 @@ impl<S: StateMachine> Applier<S> {
     /// The digest of the tables. It is equal on all replicas that have applied the same entries.
     #[must_use]
     pub fn digest(&self) -> u128 {
-        self.tables.meta().digest
+        self.tables.digest()
     }
 
     /// The bytes of writes in memory that are not being flushed. If they are several times [`FLUSH_BYTES`], the disk is

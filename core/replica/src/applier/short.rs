@@ -15,6 +15,9 @@ const ENTRY_COST: u64 = 8;
 /// The cost of checking and updating a session.
 const SESSION_COST: u64 = 32;
 
+/// The start of a flush hashes so many bytes of hot rows in about a millisecond.
+const SHORT_HOT_BYTES_MAX: usize = 1 << 20;
+
 /// When entries are no longer short.
 #[derive(Clone, Copy, Debug)]
 pub struct ShortLimits<'a> {
@@ -66,6 +69,12 @@ impl<S: StateMachine> Applier<S> {
     #[must_use]
     pub const fn was_last_entry_long(&self) -> bool {
         self.tables.work() > SHORT_WORK_MAX
+    }
+
+    /// True if [`Applier::flush`] would take long now, because it would hash many hot rows.
+    #[must_use]
+    pub fn is_flush_long(&self, force: bool) -> bool {
+        self.tables.hot_bytes() > SHORT_HOT_BYTES_MAX && self.must_freeze(force)
     }
 
     /// As [`Applier::finish_batch`]. Reports no deadline and returns false if the search for it exhausts the budget.

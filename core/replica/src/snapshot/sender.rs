@@ -256,7 +256,7 @@ impl PairSource {
             last: meta.applied,
             cluster_time: meta.cluster_time,
             membership: (*meta.membership).clone(),
-            digest: meta.digest,
+            digest: self.view.digest(),
         }
     }
 

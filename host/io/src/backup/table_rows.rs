@@ -51,7 +51,7 @@ impl TableRows {
                 page.push((table, key, value));
             }
         }
-        if page.is_empty() && self.digest != self.view.meta().digest {
+        if page.is_empty() && self.digest != self.view.digest() {
             return Err(FatalError::Corrupt("the tables do not match their digest".into()));
         }
         Ok((!page.is_empty()).then_some(page))

@@ -12,7 +12,7 @@ use kernel::tables::copy_cost;
 use super::{
     CHANGES_WITH_ONE_SEARCH, NODE_BYTES_MAX, NODE_BYTES_MIN, NewItem, Position, Tree, TreeError,
     are_in_order,
-    node::{Child, Cursor, encoded_length, is_leaf, overwrite_number, put_item},
+    node::{Child, Cursor, encode_number, encoded_length, is_leaf, put_item},
     splice::is_underfull,
 };
 use crate::tables::StoreTables;
@@ -63,7 +63,7 @@ impl Tree {
         position: Position,
         new: Option<NewItem<'_>>,
     ) -> Result<(), TreeError> {
-        let Position { index, is_there, path, stored_leaf, previous } = position;
+        let Position { index, is_there, path, clean_leaf, previous } = position;
         let change = Change { index: previous.is_some().into(), removes: is_there, new };
         let range = index..index + u64::from(change.removes);
         if let Some(number) = end_of(&path)
@@ -72,10 +72,8 @@ impl Tree {
             && path.iter().all(|step| change.fits(step))
         {
             tables.budget().reserve(copy_cost(self.root.len()))?;
-            if let Some(stored) = stored_leaf {
-                let mut leaf = Vec::with_capacity(NODE_BYTES_MAX);
-                leaf.extend_from_slice(&stored);
-                tables.put_node(self.object, number, leaf)?;
+            if let Some(leaf) = clean_leaf {
+                tables.make_dirty(self.object, number, leaf)?;
             }
             let leaf = tables.node(self.object, number)?;
             if let Some(edit) = change.edit_leaf(tables, (&leaf, previous), false) {
@@ -124,15 +122,15 @@ impl Tree {
         path: &[Step],
         (bytes, new): (Range<usize>, Vec<u8>),
     ) -> Result<(), TreeError> {
-        self.change_node(tables, end_of(path), |leaf| replace(leaf, bytes, &new))?;
+        self.change_node(tables, end_of(path), bytes, &new)?;
         if change.removes == change.new.is_some() && tables.writes_format(CHANGES_WITH_ONE_SEARCH) {
             return Ok(());
         }
         path.iter().try_for_each(|step| {
-            let count = change.count_after(step.count);
-            self.change_node(tables, step.node, |node| {
-                overwrite_number(&mut node[step.offset..], count);
-            })
+            let mut buffer = Default::default();
+            let count = encode_number(&mut buffer, change.count_after(step.count));
+            let end = step.offset + encoded_length(step.count) as usize;
+            self.change_node(tables, step.node, step.offset..end, count)
         })
     }
 
@@ -140,14 +138,15 @@ impl Tree {
         &mut self,
         tables: &mut StoreTables<'_>,
         number: Option<u32>,
-        change: impl FnOnce(&mut Vec<u8>),
+        range: Range<usize>,
+        new: &[u8],
     ) -> Result<(), TreeError> {
         if let Some(number) = number {
-            return tables.node_mut(self.object, number).map(change);
+            return tables.edit_node((self.object, number), range, new);
         }
         // After the first change of a command nothing shares the root, and this copies nothing.
         let mut root = Vec::from(core::mem::take(&mut self.root));
-        change(&mut root);
+        replace_range(&mut root, range, new);
         self.root = Bytes::from(root);
         Ok(())
     }
@@ -220,10 +219,13 @@ impl Change<'_> {
     }
 }
 
-fn replace(node: &mut Vec<u8>, range: Range<usize>, new: &[u8]) {
+/// Replaces a range of a node's bytes.
+pub(crate) fn replace_range(node: &mut Vec<u8>, range: Range<usize>, new: &[u8]) {
     let (end, length) = (node.len(), node.len() - range.len() + new.len());
-    node.resize(length.max(end), 0);
-    node.copy_within(range.end..end, range.start + new.len());
-    node.truncate(length);
+    if length != end {
+        node.resize(length.max(end), 0);
+        node.copy_within(range.end..end, range.start + new.len());
+        node.truncate(length);
+    }
     node[range.start..range.start + new.len()].copy_from_slice(new);
 }

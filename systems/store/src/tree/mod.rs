@@ -32,11 +32,13 @@ use bytes::Bytes;
 use kernel::{DecodeError, FatalError, FormatVersion, Reader, Wire, Writer};
 
 use crate::tables::StoreTables;
+pub(crate) use edit::replace_range;
 pub(crate) use search::Position;
 pub(crate) use walk::Direction;
 
 /// A node with more bytes is split, unless it has only one item.
-const NODE_BYTES_MAX: usize = 2048;
+pub(crate) const NODE_BYTES_MAX: usize = 2048;
+const _: () = assert!(NODE_BYTES_MAX <= kernel::tables::HOT_VALUE_BYTES_MAX);
 
 /// An inner node with more children is split, since each change below it reads all of them.
 const CHILDREN_MAX: usize = 32;

@@ -9,8 +9,12 @@
 
 use alloc::vec::Vec;
 
+use super::NODE_BYTES_MAX;
+
 pub(super) const LEAF: u8 = 0;
 pub(super) const INNER: u8 = 1;
+
+const CACHE_LINE_BYTES: usize = 64;
 
 const WHOLE: &str = "a node of a tree is whole";
 
@@ -38,6 +42,13 @@ pub(super) struct Cursor<'n> {
 
 pub(super) fn is_leaf(node: &[u8]) -> bool {
     node.first().is_none_or(|kind| *kind == LEAF)
+}
+
+/// Loads a node into the processor's cache. Here the cache misses overlap, while a cursor waits for each in turn.
+pub(super) fn prefetch(node: &[u8]) {
+    let (lines, rest) = node[..node.len().min(NODE_BYTES_MAX)].as_chunks::<CACHE_LINE_BYTES>();
+    let last = rest.last().copied().unwrap_or_default();
+    core::hint::black_box(lines.iter().fold(last, |sum, line| sum ^ line[0]));
 }
 
 impl<'n> Cursor<'n> {
@@ -92,6 +103,57 @@ impl<'n> Cursor<'n> {
             return Some(Item { key, value });
         }
         self.long_item()
+    }
+
+    /// Passes items whose first eight bytes are below `first_bytes`, as long as they are short and their values have
+    /// this length, as in any set. Each step then waits for one length instead of two. Returns how many there were, and
+    /// sets `last` to the offset of the last one.
+    #[inline(never)]
+    pub(super) fn skip_items(
+        &mut self,
+        first_bytes: u64,
+        value_bytes: usize,
+        last: &mut usize,
+    ) -> u64 {
+        let Ok(value_length @ ..0x80) = u8::try_from(value_bytes) else { return 0 };
+        let (mut rest, mut count) = (&self.node[self.offset..], 0_u64);
+        while let Some([key_length @ 8..0x80, first @ ..]) = rest.first_chunk::<9>()
+            && u64::from_be_bytes(*first) < first_bytes
+            && let Some((item, after)) =
+                rest.split_at_checked(usize::from(*key_length) + (value_bytes + 2))
+            && item[1 + usize::from(*key_length)] == value_length
+        {
+            *last = self.node.len().wrapping_sub(rest.len());
+            (rest, count) = (after, count.wrapping_add(1));
+        }
+        self.offset = self.node.len() - rest.len();
+        count
+    }
+
+    /// Moves to the last child whose first eight bytes are below `first_bytes`, or stops earlier at an unusual length.
+    /// Returns the number of items below the children that it has passed.
+    #[inline(never)]
+    pub(super) fn skip_children(&mut self, first_bytes: u64) -> u64 {
+        let (mut rest, mut passed, mut total) = (&self.node[self.offset..], 0, 0_u64);
+        while let Some(head) = rest.first_chunk::<16>() {
+            let bits = |byte: usize| u64::from(head[4 + byte] & 0x7f) << (7 * byte);
+            let (count, key_start) = match head[4..] {
+                [..0x80, ..] => (bits(0), 6),
+                [_, ..0x80, ..] => (bits(0) | bits(1), 7),
+                [_, _, ..0x80, ..] => (bits(0) | bits(1) | bits(2), 8),
+                _ => break,
+            };
+            let (key_length, first) = (head[key_start - 1], head[key_start..].first_chunk());
+            if !(8..0x80).contains(&key_length)
+                || first.is_none_or(|first| u64::from_be_bytes(*first) >= first_bytes)
+            {
+                break;
+            }
+            self.offset = self.node.len().wrapping_sub(rest.len());
+            (passed, total) = (total, total.wrapping_add(count));
+            rest = &rest[key_start + usize::from(key_length)..];
+        }
+        passed
     }
 
     #[inline(never)]
@@ -186,15 +248,13 @@ pub(super) const fn encoded_length(number: u64) -> u32 {
     (u64::BITS - (number | 1).leading_zeros()).div_ceil(7)
 }
 
-/// Overwrites a number with one of the same encoded length.
-pub(super) fn overwrite_number(bytes: &mut [u8], mut number: u64) {
-    for byte in bytes {
-        let is_last = *byte < 0x80;
-        *byte = number.to_le_bytes()[0] & 0x7f | *byte & 0x80;
-        number >>= 7;
-        if is_last {
-            assert_eq!(number, 0, "the new number has the length of the old one");
-            return;
-        }
+/// Encodes a number into a buffer.
+pub(super) fn encode_number(buffer: &mut [u8; 10], mut number: u64) -> &[u8] {
+    let mut last = 0;
+    while number >= 0x80 {
+        buffer[last] = number.to_le_bytes()[0] | 0x80;
+        (last, number) = (last + 1, number >> 7);
     }
+    buffer[last] = number.to_le_bytes()[0];
+    &buffer[..=last]
 }

@@ -9,9 +9,12 @@ use kernel::tables::{KeyRef, copy_cost};
 use super::{
     Tree, TreeError,
     edit::Step,
-    node::{Cursor, is_leaf},
+    node::{Cursor, is_leaf, prefetch},
 };
-use crate::{dirty_nodes::NodeBytes, tables::StoreTables};
+use crate::{
+    dirty_nodes::{CleanNode, NodeBytes},
+    tables::StoreTables,
+};
 
 /// Where a key is or belongs, until the tree changes. With it, [`Tree::change_at`] needs no second search.
 pub(crate) struct Position {
@@ -21,7 +24,7 @@ pub(crate) struct Position {
     /// From the root to the leaf.
     pub(super) path: Vec<Step>,
     /// The leaf, unless the entry has already changed it.
-    pub(super) stored_leaf: Option<Bytes>,
+    pub(super) clean_leaf: Option<CleanNode>,
     /// The offset of the previous item, if it is in the same leaf.
     pub(super) previous: Option<usize>,
 }
@@ -82,12 +85,13 @@ impl Tree {
     ) -> Result<(Position, Option<T>), TreeError> {
         tables.add_search()?;
         let (mut node, mut index, target) = (self.root(), 0, Target::new(key));
-        let mut path = Vec::new();
+        let (mut path, first_bytes) = (Vec::new(), target.first_bytes.unwrap_or(0));
         while !is_leaf(&node) {
             if path.len() >= Self::height_max(tables) {
                 return Err(TreeError::Damaged);
             }
             let mut cursor = Cursor::new(&node);
+            index += cursor.skip_children(first_bytes);
             let (mut offset, mut child) =
                 (cursor.offset, cursor.child().expect("an inner node has children"));
             while let (next_offset, Some(next_child)) = (cursor.offset, cursor.child())
@@ -98,18 +102,26 @@ impl Tree {
             }
             path.push(Step::after(&path, &node, offset, child));
             node = tables.node(self.object, child.node)?;
+            if !matches!(node, NodeBytes::Dirty(_)) {
+                prefetch(&node);
+            }
         }
         tables.budget().reserve(copy_cost(node.len()))?;
         let (mut cursor, mut previous) = (Cursor::new(&node), None);
         let value = loop {
-            let (offset, Some(item)) = (cursor.offset, cursor.item()) else { break None };
+            let (mut offset, Some(item)) = (cursor.offset, cursor.item()) else { break None };
             match target.order_of(item.key) {
-                Ordering::Less => (index, previous) = (index + 1, Some(offset)),
+                Ordering::Less => {
+                    if previous.is_none() {
+                        index += cursor.skip_items(first_bytes, item.value.len(), &mut offset);
+                    }
+                    (index, previous) = (index + 1, Some(offset));
+                }
                 Ordering::Equal => break Some(read(&node, item.value)),
                 Ordering::Greater => break None,
             }
         };
-        let stored_leaf = if let NodeBytes::Stored(leaf) = node { Some(leaf) } else { None };
-        Ok((Position { index, is_there: value.is_some(), path, stored_leaf, previous }, value))
+        let clean_leaf = node.into_clean();
+        Ok((Position { index, is_there: value.is_some(), path, clean_leaf, previous }, value))
     }
 }

@@ -20,7 +20,7 @@ pub(crate) enum Direction {
 
 impl Tree {
     pub(super) fn root(&self) -> NodeBytes<'_> {
-        NodeBytes::Stored(self.root.clone())
+        NodeBytes::Root(&self.root)
     }
 
     pub(crate) fn item_at(

@@ -6,6 +6,7 @@ mod extra_args;
 mod field_expiry;
 mod full_memory;
 mod functions;
+mod hot_nodes;
 mod large_collections;
 mod large_databases;
 mod memory_limits;

@@ -24,14 +24,14 @@ fn execute(replica: &mut Replica, commands: Vec<CommandArgs>) -> Option<Bytes> {
     };
     let batch = Batch { commands, is_transaction: true, ..Batch::default() };
     let entry = Entry::new(head, &Command::Batch(batch).to_bytes());
-    let (digest, mut responses) = (replica.tables.meta().digest, AppliedResponses::default());
+    let (digest, mut responses) = (replica.tables.digest(), AppliedResponses::default());
     let is_applied = apply_with_limit(
         &mut replica.machine,
         &entry,
         WORK_MAX,
         (&mut replica.tables, &mut responses),
     );
-    assert!(is_applied.expect("the tables are whole") || replica.tables.meta().digest == digest);
+    assert!(is_applied.expect("the tables are whole") || replica.tables.digest() == digest);
     replica.tables.advance(entry.id(), entry.cluster_time());
     responses.take().pop().map(|(_, reply)| reply)
 }

@@ -17,6 +17,8 @@
 //! ```
 //! Numbers in keys are big-endian.
 
+mod nodes;
+
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -27,13 +29,12 @@ use kernel::{
 
 use crate::{
     broadcast_log::BroadcastLog,
-    dirty_nodes::{DirtyNode, DirtyNodes, NodeBytes},
+    dirty_nodes::DirtyNodes,
     memory_meter::MemoryMeter,
     metadata::StoreMetadata,
     overhead::Overhead,
     pubsub::{MessagesMark, PublishedMessages},
     reply::Reply,
-    tree::TreeError,
     value::Value,
 };
 
@@ -236,20 +237,25 @@ impl<'t> StoreTables<'t> {
     }
 
     fn write_row(&mut self, table: TableId, key: &[u8], value: &[u8]) -> Result<(), FatalError> {
-        let bytes = self.count_write(table, key, value)?;
+        let bytes = self.count_write(table, key, value.len())?;
         self.replacing((table, key), bytes, |tables| tables.put(table, key, value))
     }
 
     /// Adds a timer that does not exist yet, without searching the disk for it.
     pub(crate) fn insert_timer(&mut self, timer: &[u8]) -> Result<(), FatalError> {
-        self.count_write(TIMERS, timer, &[])?;
+        self.count_write(TIMERS, timer, 0)?;
         self.writable().insert(TIMERS, timer, &[]);
         Ok(())
     }
 
     /// Counts the memory of a row that is about to be written, and returns its bytes.
-    fn count_write(&self, table: TableId, key: &[u8], value: &[u8]) -> Result<u64, FatalError> {
-        let bytes = (key.len() + value.len()) as u64;
+    fn count_write(
+        &self,
+        table: TableId,
+        key: &[u8],
+        value_bytes: usize,
+    ) -> Result<u64, FatalError> {
+        let bytes = (key.len() + value_bytes) as u64;
         self.require_room(bytes)?;
         self.memory.count_write(table, key, bytes);
         Ok(bytes)
@@ -277,7 +283,10 @@ impl<'t> StoreTables<'t> {
     pub(crate) fn require_room(&self, bytes: u64) -> Result<(), FatalError> {
         let grown = match &self.source {
             Source::Read(_) => 0,
-            Source::Write(tables) => tables.growth_bytes() - self.grown_before,
+            // Dirty nodes are left out, because only those that are hot have changed the tables yet.
+            Source::Write(tables) => {
+                tables.growth_bytes() - self.grown_before - self.dirty_nodes.grown_bytes
+            }
         };
         if self.memory.has_room(bytes, grown) { Ok(()) } else { Err(self.too_much_memory()) }
     }
@@ -315,6 +324,7 @@ impl<'t> StoreTables<'t> {
     }
 
     /// Adds work that is no operation on the tables.
+    #[inline]
     pub(crate) fn add_work(&self, work: u64) -> Result<(), FatalError> {
         match &self.source {
             Source::Read(view) => view.budget().reserve(work),
@@ -427,53 +437,6 @@ impl<'t> StoreTables<'t> {
         part: &[u8],
     ) -> Result<(), FatalError> {
         self.put(NODES, &node_key(object, number), part)
-    }
-
-    pub(crate) fn node(&self, object: u64, number: u32) -> Result<NodeBytes<'_>, TreeError> {
-        if let Some(node) = self.dirty_nodes.node(object, number) {
-            self.add_work(1)?;
-            return Ok(NodeBytes::Dirty(node));
-        }
-        let node = self.get(NODES, &node_key(object, number))?;
-        node.map(NodeBytes::Stored).ok_or(TreeError::Damaged)
-    }
-
-    /// A tree node that can be changed in place.
-    pub(crate) fn node_mut(&mut self, object: u64, number: u32) -> Result<&mut Vec<u8>, TreeError> {
-        self.add_work(1)?;
-        if self.dirty_nodes.node(object, number).is_none() {
-            let node = self.node(object, number)?.to_vec();
-            self.put_node(object, number, node)?;
-        }
-        Ok(self.dirty_nodes.node_mut(object, number).expect("the node was just inserted"))
-    }
-
-    pub(crate) fn put_node(
-        &mut self,
-        object: u64,
-        number: u32,
-        node: Vec<u8>,
-    ) -> Result<(), FatalError> {
-        let displaced = self.dirty_nodes.insert(DirtyNode { object, number, node });
-        displaced.map_or(Ok(()), |displaced| self.write_node(&displaced))
-    }
-
-    pub(crate) fn delete_node(&mut self, object: u64, number: u32) -> Result<(), TreeError> {
-        let was_dirty = self.dirty_nodes.remove(object, number).is_some();
-        let was_there = self.delete(NODES, &node_key(object, number))?;
-        if was_dirty || was_there { Ok(()) } else { Err(TreeError::Damaged) }
-    }
-
-    /// Writes all cached changes to the tables.
-    pub(crate) fn flush_dirty_nodes(&mut self) -> Result<(), FatalError> {
-        if let Some((name, row)) = self.dirty_nodes.key.take() {
-            self.write_row(KEYS, &name, &row)?;
-        }
-        self.dirty_nodes.drain().try_for_each(|dirty| self.write_node(&dirty))
-    }
-
-    fn write_node(&mut self, dirty: &DirtyNode) -> Result<(), FatalError> {
-        self.put(NODES, &node_key(dirty.object, dirty.number), &dirty.node)
     }
 
     /// The size of an object's rows.
