@@ -313,6 +313,20 @@ impl Wire for WatchedKey {
     }
 }
 
+/// The first command of the first batch in an encoded [`Command`], without decoding the others.
+pub(crate) fn first_command(data: &Bytes) -> Option<CommandArgs> {
+    let mut reader = Reader::new(data.clone());
+    match reader.take_u8().ok()? {
+        1 => {}
+        6 if reader.take_u32().ok()? > 0 => {}
+        _ => return None,
+    }
+    reader.take(3, "the version, the database and the flags").ok()?;
+    reader.take_list::<WatchedKey>().ok()?;
+    reader.take_u32().ok().filter(|commands| *commands > 0)?;
+    CommandArgs::decode(&mut reader).ok()
+}
+
 /// The kind of a command if this build does not know it.
 pub(crate) fn unknown_kind(data: &Bytes) -> Option<u8> {
     data.first().copied().filter(|kind| !(1..=7).contains(kind))

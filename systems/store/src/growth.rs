@@ -1,9 +1,9 @@
 //! Which commands a nearly full disk accepts: about those that Redis accepts when its memory is full.
 
-use kernel::Growth;
+use kernel::{Bytes, Growth, Wire};
 
 use crate::{
-    command::{Batch, Command, CommandArgs},
+    command::{Batch, Command, CommandArgs, first_command},
     commands::{CommandSpec, lookup_command},
 };
 
@@ -12,22 +12,31 @@ const REMOVING: &str = "blmpop blpop brpop bzmpop bzpopmax bzpopmin del delex fl
                         lmpop lpop lrem ltrim rpop spop srem unlink xack xackdel xdel xdelex xtrim zmpop zpopmax \
                         zpopmin zrem zremrangebylex zremrangebyrank zremrangebyscore eval_ro evalsha_ro fcall_ro";
 
-impl Command {
-    /// How much the command can add to the tables.
-    pub(crate) fn growth(&self) -> Growth {
-        match self {
-            Self::Batch(batch) => batch_growth(batch),
-            Self::Batches(batches) => {
-                batches.iter().map(batch_growth).max().unwrap_or(Growth::None)
-            }
-            Self::Chunk { .. } => Growth::Unbounded,
-            Self::Configure(_) | Self::Clock { .. } | Self::Track | Self::Report(_) => Growth::None,
+/// How much an encoded [`Command`] can add to the tables.
+pub(crate) fn growth(data: &Bytes) -> Growth {
+    // The first command usually decides, and then a long pipeline need not be decoded a second time.
+    if first_command(data).is_some_and(|first| command_growth(&first) == Growth::Unbounded) {
+        return Growth::Unbounded;
+    }
+    match Command::from_bytes(data.clone()) {
+        Ok(Command::Batch(batch)) => largest_growth(&[batch]),
+        Ok(Command::Batches(batches)) => largest_growth(&batches),
+        Ok(Command::Chunk { .. }) | Err(_) => Growth::Unbounded,
+        Ok(Command::Configure(_) | Command::Clock { .. } | Command::Track | Command::Report(_)) => {
+            Growth::None
         }
     }
 }
 
-fn batch_growth(batch: &Batch) -> Growth {
-    batch.commands.iter().map(command_growth).max().unwrap_or(Growth::None)
+fn largest_growth(batches: &[Batch]) -> Growth {
+    let mut largest = Growth::None;
+    for command in batches.iter().flat_map(|batch| &batch.commands) {
+        largest = largest.max(command_growth(command));
+        if largest == Growth::Unbounded {
+            break;
+        }
+    }
+    largest
 }
 
 fn command_growth(CommandArgs(args): &CommandArgs) -> Growth {
@@ -54,7 +63,35 @@ fn command_growth(CommandArgs(args): &CommandArgs) -> Growth {
 mod tests {
     use kernel::{Bytes, Growth};
 
-    use super::{CommandArgs, REMOVING, command_growth, lookup_command};
+    use super::{
+        Batch, Command, CommandArgs, REMOVING, command_growth, first_command, growth,
+        lookup_command,
+    };
+
+    #[test]
+    fn an_entry_has_the_largest_growth_of_its_commands() {
+        let batch = |names: &'static str| Batch {
+            commands: names
+                .split_whitespace()
+                .map(|name| CommandArgs([name.into()].into()))
+                .collect(),
+            ..Batch::default()
+        };
+        for (batches, expected) in [
+            (&[batch("set del")][..], Growth::Unbounded),
+            (&[batch("del set")], Growth::Unbounded),
+            (&[batch("del expire"), batch("get")], Growth::Small),
+            (&[batch(""), batch("del")], Growth::None),
+            (&[], Growth::None),
+        ] {
+            let data = Command::encode_batches(batches);
+            assert_eq!(growth(&data), expected, "{batches:?}");
+            assert_eq!(
+                first_command(&data).as_ref(),
+                batches.first().and_then(|batch| batch.commands.first())
+            );
+        }
+    }
 
     #[test]
     fn commands_that_remove_data_need_no_space() {

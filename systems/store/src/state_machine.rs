@@ -168,7 +168,7 @@ impl StateMachine for StoreMachine {
     }
 
     fn growth(command: &Bytes) -> Growth {
-        Command::from_bytes(command.clone()).map_or(Growth::Unbounded, |command| command.growth())
+        crate::growth::growth(command)
     }
 
     /// The names of the commands, without their arguments.
