@@ -168,7 +168,7 @@ impl StateMachine for StoreMachine {
     }
 
     fn growth(command: &Bytes) -> Growth {
-        Command::from_bytes(command.clone()).map_or(Growth::Unbounded, |command| command.growth())
+        crate::growth::growth(command)
     }
 
     /// The names of the commands, without their arguments.
@@ -600,7 +600,7 @@ mod tests {
             let batch = Batch { commands: (0..100).map(command).collect(), ..Batch::default() };
             apply(machine, tables, &Command::Batch(batch));
         }
-        assert_eq!((tables.meta().digest % 1_000_000_000, tables.work()), (494_188_204, 2_104_363));
+        assert_eq!((tables.digest() % 1_000_000_000, tables.work()), (494_188_204, 2_104_363));
     }
 
     #[test]
