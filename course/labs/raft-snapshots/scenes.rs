@@ -45,6 +45,12 @@ scenes! {
     "copy-after-snapshot", 3, copy_after_snapshot:
         "A request is in a snapshot, and its copy is in the log.",
         "Une requête figure dans un instantané, et sa copie dans le journal.";
+    "overtaken-request", 3, overtaken_request:
+        "You lead, and a client's request arrives after its next one.",
+        "Vous êtes leader, et la requête d'un client arrive après sa suivante.";
+    "just-behind", 5, just_behind:
+        "You lead, and a follower lacks only the last entry of your snapshot.",
+        "Vous êtes leader, et il ne manque à un suiveur que la dernière entrée de votre instantané.";
     "far-behind", 3, far_behind:
         "You lead, and a follower returns after a long absence.",
         "Vous êtes leader, et un suiveur revient après une longue absence.";
@@ -66,11 +72,15 @@ fn tell_load(cluster: &mut Cluster<'_, '_>) {
     );
 }
 
-/// Returns at the moment when the node acknowledges the snapshot. The model reports an answer that does not come.
-fn send_snapshot(cluster: &mut Cluster<'_, '_>, leader: &Leader, index: usize) -> Result<(), Stop> {
+fn offer_snapshot(cluster: &mut Cluster<'_, '_>, leader: &Leader, index: usize) {
     let body = snapshot(cluster.stage, leader, index);
     let sentence = describe_received(cluster.language(), leader.name, &body).unwrap_or_default();
     cluster.stage.send_told(leader.name, body, sentence);
+}
+
+/// Returns at the moment when the node acknowledges the snapshot. The model reports an answer that does not come.
+fn send_snapshot(cluster: &mut Cluster<'_, '_>, leader: &Leader, index: usize) -> Result<(), Stop> {
+    offer_snapshot(cluster, leader, index);
     let answer = cluster.watch(2 * LONG_WAIT_MS, |_, sent| match sent {
         Sent::Acknowledgement { term, index: last } if term == leader.term && last >= index => {
             Some(last)
@@ -292,6 +302,48 @@ fn copy_after_snapshot(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     copied.into_iter().for_each(|op| leader.push(op));
     cluster.offer("n1", &leader.append_after(3))?;
     elect_and_read(cluster, &leader, &["n2"])
+}
+
+fn overtaken_request(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    cluster.elect(&["n1"])?;
+    cluster.commit_write(0)?;
+    let client = cluster.stage.new_client();
+    for number in [2, 1, 2] {
+        let mut request = write(number);
+        request["msg_id"] = json!(number);
+        cluster.stage.send(&client, request);
+        tell!(
+            cluster,
+            "The request of {client} with `msg_id` {number} arrived: a write of {number}.",
+            "La requête de {client} au `msg_id` {number} est arrivée : une écriture de {number}."
+        );
+        cluster.wait(LONG_WAIT_MS)?;
+        cluster.call(&read())?;
+        cluster.commit_write(0)?;
+    }
+    Ok(())
+}
+
+fn just_behind(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    let mut leader = cluster.new_leader("n1", &[]);
+    cluster.add_writes(&mut leader, &[1, 2]);
+    cluster.spread(&leader, &["n2"]);
+    cluster.add_writes(&mut leader, &[3]);
+    cluster.spread(&leader, &["n3", "n4"]);
+    leader.commit = 3;
+    send_snapshot(cluster, &leader, 3)?;
+    cluster.connect_only(&["n2", "n3"]);
+    tell!(
+        cluster,
+        "Then n1 and n4 were cut off. n2 had only two entries.",
+        "Puis n1 et n4 ont été isolés. n2 n'avait que deux entrées."
+    );
+    cluster.elect(&["n2", "n3"])?;
+    await_catch_up(cluster, "n2", 3)?;
+    // The term of this copy is over, so the node must go on leading.
+    offer_snapshot(cluster, &leader, 3);
+    cluster.wait(LONG_WAIT_MS)?;
+    cluster.call(&read())
 }
 
 fn far_behind(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {

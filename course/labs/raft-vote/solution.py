@@ -144,11 +144,10 @@ class Raft:
 
     def show(self) -> None:
         """Shows the state in the player, with the terms of the last entries."""
+        first = max(1, len(self.log) - ENTRIES_SHOWN_MAX)
+        terms = [entry["term"] for entry in self.log[first:]]
         # <optional raft-snapshots>
-        #: first = max(1, len(self.log) - ENTRIES_SHOWN_MAX)
-        #: terms = [entry["term"] for entry in self.log[first:]]
-        terms = [entry["term"] for entry in self.log[1:][-ENTRIES_SHOWN_MAX:]]
-        first = self.last_index + 1 - len(terms)
+        first += self.base
         # </optional raft-snapshots>
         state = {"role": self.role, "term": self.term, "commit": self.commit, "first_index": first, "log": terms}
         if state != self.shown:
