@@ -353,7 +353,8 @@ fn far_behind(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.connect_only(&["n1"]);
     tell!(
         cluster,
-        "Then n2 was cut off. n1 kept forwarding writes of 200 characters to three keys, and acknowledged your entries.",
+        "Then n2 was cut off. n1 kept forwarding writes of 200 characters to three keys, and acknowledged your \
+         entries.",
         "Puis n2 a été isolé. n1 vous transmettait des écritures de 200 caractères dans trois clés, et acquittait vos \
          entrées."
     );
