@@ -13,6 +13,7 @@ mod foreign;
 mod fuzz;
 mod kubernetes;
 mod lab_modules;
+mod lab_times;
 mod long;
 mod next_version;
 mod nextest;
@@ -99,6 +100,8 @@ Development tasks of this project.
                                --room N, --json; see --help
   cargo xtask versus growth    time and memory with ten times the keys, members, connections, watchers and rooms:
                                --only A,B, --divide N, --json; see --help
+  cargo xtask lab-times        how long `archipel lab check` takes in each lab and language: [LAB...], --rounds N,
+                               --program FILE, --python, --typescript, --go
   cargo xtask play             build the cluster of `archipel play` and the labs for browsers; programs that are built
                                afterwards include them
   cargo xtask site [FOLDER]    build the whole course for any web server, by default in target/site
@@ -133,6 +136,7 @@ fn main() -> ExitCode {
         ["versus", "chat", rest @ ..] => versus::chat(&root, rest),
         ["versus", "growth", rest @ ..] => versus::growth(&root, rest),
         ["versus", rest @ ..] => versus::all(&root, rest),
+        ["lab-times", rest @ ..] => lab_times::run(&root, rest),
         ["play"] => play::build(&root),
         ["site"] => site::build(&root, None),
         ["site", folder] if !folder.starts_with('-') => site::build(&root, Some(folder)),

@@ -302,3 +302,18 @@ fn lab_check_accepts_every_solution_in_python() {
 fn lab_check_accepts_every_solution_in_typescript() {
     check_every_solution("--typescript", "main.ts");
 }
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn the_scene_that_has_failed_is_played_first_in_the_same_folder() {
+    let learner = Learner::new();
+    learner.run(".", "lab new pay-once --python").success();
+    learner.run(".", "lab new pay-once --python --dir other").success();
+    let check = |folder| learner.run(folder, "lab check").stdout;
+    let [first, second, other] = ["pay-once", "pay-once", "other"].map(check);
+    assert!(first.contains("\n\n  ok      two-payments"), "{first}");
+    assert!(second.contains("\n\n  FAILED  lost-reply"), "{second}");
+    assert_eq!(other, first);
+    let counts = "1 of 7 scenes passed, 5 failed, and 1 was not played.";
+    assert_eq!(first.split_once(counts).unwrap().1, second.split_once(counts).unwrap().1);
+}

@@ -352,7 +352,7 @@ impl Grade {
         is_whole && self.verdict() == Verdict::Passed
     }
 
-    /// The scenes that have failed, in the lab's order. The simpler ones come first there, whichever was played first.
+    /// The scenes that have failed, in the lab's order. So the story does not depend on which was played first.
     pub fn failed_scenes(&self) -> impl Iterator<Item = &(&'static Scene, Outcome)> {
         let mut failed: Vec<_> =
             self.scenes.iter().filter(|(_, outcome)| outcome.stop.is_some()).collect();
@@ -488,14 +488,14 @@ mod tests {
     }
 
     #[test]
-    fn the_last_failure_is_played_first_but_the_simplest_one_is_told() {
-        let (simplest, written) = (plan().scenes[0].name, plan().scenes[2].name);
+    fn the_last_failure_is_played_first_but_the_story_follows_the_order_of_the_lab() {
+        let (earliest, written) = (plan().scenes[0].name, plan().scenes[2].name);
         for name in [written, "random-2:3.9"] {
             let plan = || Plan { first_scene: plan().lab.scene_named(name), ..plan() };
-            let (failed, _) = grade(plan(), &format!("{name} {simplest}"), 0);
+            let (failed, _) = grade(plan(), &format!("{name} {earliest}"), 0);
             assert_eq!(failed.scenes[0].0.name, name);
             assert_eq!(failed.plan.scenes.len(), plan().scenes.len());
-            assert_eq!(failed.first_failure().unwrap().place.scene(), Some(simplest));
+            assert_eq!(failed.first_failure().unwrap().place.scene(), Some(earliest));
             assert_eq!(grade(plan(), name, 0).0.verdict(), Verdict::Failed);
             assert_eq!(grade(plan(), "random-2", 0).0.verdict(), Verdict::Failed);
             assert!(grade(plan(), "", 0).0.is_solved());

@@ -6,14 +6,16 @@ use std::fs;
 use archipel_labs::{CodeLanguage, Lab, LabFolder, Version};
 use tester::language::Language;
 
-use crate::judge::{assert_alternative_passes, assert_passes, root};
+use crate::judge::{assert_alternative_passes, assert_passes, has_other_short_solution, root};
 
 /// Learners have programs and libraries from this commit.
 const RELEASE: &str = "aec5d000";
 
 pub(crate) fn assert_other_programs_pass(name: &str) {
     let lab = Lab::named(name).unwrap();
-    for code_language in CodeLanguage::IN_BOOK.into_iter().filter(|_| lab.has_short_starter()) {
+    for code_language in
+        CodeLanguage::IN_BOOK.into_iter().filter(|it| has_other_short_solution(lab, *it))
+    {
         let text = lab.program(code_language, Version::ShortSolution, Language::English).unwrap();
         assert_passes(lab, code_language, &text, "the short solution");
     }

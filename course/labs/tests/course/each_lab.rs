@@ -3,7 +3,7 @@
 use archipel_labs::{CodeLanguage, Plan, Version};
 use tester::language::Language;
 
-use crate::judge::{self, assert_fails, assert_passes, assert_passes_a_sample};
+use crate::judge::{self, assert_fails, assert_passes_a_sample};
 
 macro_rules! lab_tests {
     ($module:ident, $name:literal) => {
@@ -61,25 +61,22 @@ fn assert_only_the_solution_passes(name: &str, code_language: CodeLanguage) {
     } else if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
         return crate::cost::record(lab, &solution);
     } else {
-        crate::cost::assert_is_recorded(&assert_passes(
-            lab,
-            code_language,
-            &solution,
-            "the solution",
-        ));
+        crate::cost::assert_is_recorded(&judge::assert_python_solution_passes(lab));
     }
     if let Some(expected) = &lab.starter_failure {
         let failure = assert_fails(lab, code_language, &text(Version::Starter), "the starter");
         let found = (failure.place.scene(), failure.rule);
         assert_eq!(found, (Some(&*expected.scene), &*expected.rule), "{}", failure.story);
     }
-    if lab.has_short_starter() {
+    if judge::has_other_short_solution(lab, code_language) {
         assert_passes_a_sample(
             lab,
             code_language,
             &text(Version::ShortSolution),
             "the short solution",
         );
+    }
+    if lab.has_short_starter() {
         let failure =
             assert_fails(lab, code_language, &text(Version::ShortStarter), "the short starter");
         assert_ne!(failure.rule, "exit", "{}", failure.story);

@@ -9,7 +9,7 @@ use std::{
 
 use archipel_labs::{
     CodeLanguage, Failure, Grade, Lab, LabFolder, Mistake, Plan, SCENE_SEED, Step, Verdict,
-    Version, rulebook_of,
+    Version, labs, rulebook_of,
 };
 use harness::Folder;
 use runner::{Lockstep, Program};
@@ -46,6 +46,12 @@ pub(crate) fn mistake(lab: &str, name: &str) -> String {
 
 pub(crate) fn solution(lab: &str, code_language: CodeLanguage) -> String {
     Lab::named(lab).unwrap().program(code_language, Version::Solution, Language::English).unwrap()
+}
+
+/// True if the lab has a short solution that is not simply its solution, and so needs a check of its own.
+pub(crate) fn has_other_short_solution(lab: &Lab, code_language: CodeLanguage) -> bool {
+    let code = |version| lab.code(code_language, version, Language::English);
+    lab.has_short_starter() && code(Version::ShortSolution) != code(Version::Solution)
 }
 
 /// The solution in Python, in which each first text stands once and is replaced by the second.
@@ -172,6 +178,18 @@ pub(crate) fn assert_alternative_passes(
     let mut plan = plan_for_correct_programs(lab);
     plan.scenes = crate::sweep::sample(text, plan.scenes);
     assert_plan_passes(plan, code_language, text, companions, what);
+}
+
+/// It leaves out the scenes that the test of an earlier lab plays with the same solution.
+pub(crate) fn assert_python_solution_passes(lab: &'static Lab) -> Grade {
+    let code = |lab: &Lab| lab.code(CodeLanguage::Python, Version::Solution, Language::English);
+    let mut plan = plan_for_correct_programs(lab);
+    let mut earlier = labs().take_while(|other| other.name != lab.name);
+    if let Some(same) = earlier.find(|other| code(other) == code(lab)) {
+        plan.scenes.retain(|scene| same.scene_named(scene.name).is_none());
+    }
+    let text = solution(&lab.name, CodeLanguage::Python);
+    assert_plan_passes(plan, CodeLanguage::Python, &text, &[], "the solution")
 }
 
 fn plan_for_correct_programs(lab: &'static Lab) -> Plan {

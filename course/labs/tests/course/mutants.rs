@@ -95,6 +95,7 @@ fn accepted<'a>(lab: &'static Lab, programs: &[&'a (String, String)]) -> Vec<&'a
         let grade = judge::grade_with(plan.clone(), CodeLanguage::Python, program, |program, _| {
             program.limits.stall = STALL;
         });
+        plan.first_scene = None;
         let Some(failure) = grade.first_failure() else {
             if is_verbose {
                 println!("ACCEPTED {name}");

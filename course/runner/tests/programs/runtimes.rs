@@ -7,6 +7,7 @@ use harness::Folder;
 use serde_json::json;
 use tester::{
     MILLISECOND_NS,
+    language::CodeLanguage,
     message::Message,
     turn::{Clock, Nodes},
 };
@@ -87,5 +88,47 @@ fn python_pickles_dates_gives_threads_their_context_and_pauses_for_a_signal() {
         let shown = lockstep.turn(0, Clock::at(0), Some(&request())).unwrap().shown;
         let all = json!({ "pickles_dates": true, "thread_has_context": true, "pause_lets_threads_run": true });
         assert_eq!(shown, Some(all), "{}", python.display());
+    }
+}
+
+/// What a program logs while it starts. The first file is the program.
+fn log_of(interpreter: &Path, files: &[(&str, &str)]) -> Vec<String> {
+    let folder = Folder::new("runtimes");
+    files.iter().for_each(|(name, text)| fs::write(folder.join(name), text).unwrap());
+    let program = Program::new(vec![interpreter.into(), folder.join(files[0].0).into()]).unwrap();
+    let mut lockstep = Lockstep::new(vec![program]).unwrap();
+    lockstep.start(0, 1, Clock::at(0)).unwrap();
+    lockstep.turn(0, Clock::at(0), None).unwrap().log
+}
+
+#[test]
+fn python_runs_the_library_that_lies_beside_the_program() {
+    let main = "import node\nprint(node.TIMEOUT, node.Node.run.__code__.co_filename == node.__file__)\ninput()";
+    let (name, library) = CodeLanguage::Python.companions()[0];
+    let changed = library.replace("TIMEOUT = 0", "TIMEOUT = 7");
+    for python in pythons() {
+        assert_eq!(log_of(&python, &[("main.py", main), (name, library)]), ["0 True"]);
+        assert_eq!(log_of(&python, &[("main.py", main), (name, &changed)]), ["7 True"]);
+    }
+}
+
+#[test]
+#[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
+fn the_modules_of_node_are_patched_however_a_program_first_reaches_them() {
+    let ways = [
+        ("main.mjs", "import { randomUUID } from 'crypto'; const value = randomUUID()"),
+        ("main.mjs", "const value = (await import('node:crypto')).randomUUID()"),
+        ("main.cjs", "const value = require('node:crypto').randomUUID()"),
+        ("main.cjs", "const value = require('crypto').randomUUID()"),
+        ("main.mjs", "const value = process.getBuiltinModule?.('crypto').randomUUID()"),
+        ("main.mjs", "const value = globalThis.crypto?.randomUUID()"),
+        ("main.mjs", "const value = globalThis.performance?.now()"),
+    ];
+    for node in nodes() {
+        for (file, code) in ways {
+            let text = format!("{code}; console.error(value); process.stdin.resume()");
+            let [first, second] = [(); 2].map(|()| log_of(&node, &[(file, &text)]));
+            assert_eq!((first.len(), &first), (1, &second), "{code} in {}", node.display());
+        }
     }
 }

@@ -1,6 +1,6 @@
 //! [`Log`]: what is known about the log of a node, and [`Stored`]: what a power cut may leave of its state.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::sync::Arc;
 
 use crate::shared::raft::messages::{Entry, LogEnd};
 
@@ -112,13 +112,29 @@ pub(super) type Ballot = (u64, Option<usize>);
 /// Records are the program's own business, so a ballot may meet any of the logs, and a log may be written in parts.
 #[derive(Clone, Debug)]
 pub(super) struct Stored {
-    pub ballots: BTreeSet<Ballot>,
+    /// Sorted. A long outage adds hundreds, which are copied for each message: a tree would be too slow.
+    pub ballots: Vec<Ballot>,
     pub logs: Vec<Log>,
 }
 
 impl Stored {
     pub(super) fn new(ballot: Ballot, log: Log) -> Self {
-        Self { ballots: [ballot].into(), logs: vec![log] }
+        Self { ballots: vec![ballot], logs: vec![log] }
+    }
+
+    pub(super) fn write_ballot(&mut self, ballot: Ballot) {
+        if let Err(position) = self.ballots.binary_search(&ballot) {
+            self.ballots.insert(position, ballot);
+        }
+    }
+
+    /// Adds the ballots of another state, most of which it has already.
+    pub(super) fn merge_ballots(&mut self, other: &Self) {
+        for (position, ballot) in other.ballots.iter().enumerate() {
+            if self.ballots.get(position) != Some(ballot) {
+                self.write_ballot(*ballot);
+            }
+        }
     }
 
     pub(super) fn write_log(&mut self, log: &Log) {

@@ -190,7 +190,7 @@ impl State {
             for (own, other) in self.debts.iter_mut().zip(&other.debts) {
                 own.until_ns = own.until_ns.max(other.until_ns);
             }
-            self.stored.ballots.extend(&other.stored.ballots);
+            self.stored.merge_ballots(&other.stored);
             let (own, other) = (&mut self.timer, other.timer);
             own.earliest_ns = own.earliest_ns.min(other.earliest_ns);
             own.latest_ns = own.latest_ns.max(other.latest_ns);
@@ -223,7 +223,7 @@ impl State {
 
     fn set_ballot(&mut self, term: u64, vote: Option<usize>) {
         (self.term, self.vote) = (term, vote);
-        self.stored.ballots.insert((term, vote));
+        self.stored.write_ballot((term, vote));
     }
 
     fn restart_timer(&mut self, cause: Rule, facts: &Facts) {
