@@ -38,6 +38,10 @@ const SHIM_MARK: u8 = 0x1e;
 /// How long a line may stay without its end, in virtual time. The shim for Python allows as much for a flush.
 const UNFINISHED_NS_MAX: u64 = 900 * MILLISECOND_NS;
 
+/// A node with short turns is measured so many times less often while it uses less than this fraction of its memory.
+/// Each measurement reads all processes, and on a busy machine most of a turn is spent waiting for a processor.
+const SMALL_NODE_RATIO: u32 = 8;
+
 /// The nodes of a cluster in virtual time. It can be used for many runs.
 #[derive(Debug)]
 pub struct Lockstep {
@@ -57,6 +61,8 @@ struct Node {
     held: String,
     /// The wall time of its turns since it was last measured. Measuring is too slow for every turn.
     unchecked: Duration,
+    /// True if it was far below its limit of memory then.
+    is_small: bool,
     now_ns: u64,
     /// The beginning of a line that an earlier turn has written, and when its end is due.
     unfinished: Option<(Vec<u8>, u64)>,
@@ -111,6 +117,7 @@ impl Nodes for Lockstep {
             message_count: 0,
             held: String::new(),
             unchecked: Duration::ZERO,
+            is_small: false,
             now_ns: clock.monotonic_ns,
             unfinished: None,
         });
@@ -179,7 +186,7 @@ impl Node {
     }
 
     fn finish_turn(&mut self) -> Result<Output, Misbehaviour> {
-        let mut stall = Stall::default();
+        let (mut stall, turn_began_at) = (Stall::default(), Instant::now());
         loop {
             let began_at = Instant::now();
             let is_closed = self.connection.is_stdout_closed();
@@ -196,7 +203,8 @@ impl Node {
             // The log is read second, so it is complete if the turn has ended.
             self.connection.read_log()?;
             self.unchecked += began_at.elapsed();
-            if self.unchecked >= CHECK_INTERVAL {
+            let can_wait = self.is_small && turn_began_at.elapsed() < CHECK_INTERVAL;
+            if self.unchecked >= CHECK_INTERVAL * if can_wait { SMALL_NODE_RATIO } else { 1 } {
                 self.check(&mut stall, end.is_some())?;
             }
             if let Some(Idle { wake_ns }) = end {
@@ -286,6 +294,8 @@ impl Node {
     fn check(&mut self, stall: &mut Stall, has_turn_ended: bool) -> Result<(), Misbehaviour> {
         let usage = Usage::of(&self.connection.process);
         self.unchecked = Duration::ZERO;
+        self.is_small =
+            usage.memory_bytes < self.connection.limits.memory_bytes / u64::from(SMALL_NODE_RATIO);
         self.connection.check(&usage)?;
         stall.extend(&usage);
         let limit = self.connection.limits.stall * if self.turn_count == 1 { 2 } else { 1 };
