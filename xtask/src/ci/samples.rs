@@ -6,6 +6,7 @@ use std::{path::Path, process::Command};
 use crate::{
     cores, debian, foreign,
     nextest::{self, Tests},
+    scripts,
 };
 
 pub(super) const LABS: &[&str] = &[
@@ -25,6 +26,7 @@ pub(super) const LABS: &[&str] = &[
     // What a learner is told after a slip
     "slips_in_python_get_their_advice",
     "slips_in_typescript_get_their_advice",
+    "a_compiler_error_and_a_panic_show_the_learners_line",
     "node_inspect_stops_before_the_turn_that_broke_the_rule_and_an_edit_is_noticed",
 ];
 
@@ -117,6 +119,11 @@ pub(super) fn command(root: &Path, names: &[&str]) -> Result<Command, String> {
 pub(super) fn needs_node(root: &Path) -> Result<(), String> {
     nextest::needs(root)?;
     foreign::install_environments(root, &["node"])
+}
+
+pub(super) fn needs_languages(root: &Path) -> Result<(), String> {
+    needs_node(root)?;
+    scripts::go::install(root)
 }
 
 pub(super) fn needs_clients(root: &Path) -> Result<(), String> {

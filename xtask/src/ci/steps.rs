@@ -109,7 +109,8 @@ pub(super) const STEPS: &[Step] = &[
         work: Tests(workspace::chores) },
 
     Step { name: "labs", holds: "the solution of every lab passes and its starter fails, in both languages",
-        levels: QUICK, lane: Clusters, after: &[TEST, TOOLS], needs: samples::needs_node, work: Sample(samples::LABS) },
+        levels: QUICK, lane: Clusters, after: &[TEST, TOOLS], needs: samples::needs_languages,
+        work: Sample(samples::LABS) },
     Step { name: "faults", holds: "no system loses anything when nodes are killed under load, cut off or damaged",
         levels: QUICK, lane: Clusters, after: &[TEST, TOOLS], needs: samples::needs_clients,
         work: Sample(samples::FAULTS) },

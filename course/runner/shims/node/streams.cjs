@@ -120,7 +120,7 @@ function installDescriptors() {
   });
 }
 
-/** `console.log` of a single text skips the console's formatting and the stream, which are slower than most handlers. */
+/** `console.log` of a single text skips the console's formatting and the stream, which cost more than a handler. */
 function installDirectLog() {
   const { stdout } = process;
   const [realWrite, realLog] = [stdout.write, console.log];
