@@ -15,7 +15,8 @@ use serde_json::Value;
 
 use crate::{foreign, output_of, python, succeed::succeed};
 
-const USAGE: &str = "Usage: cargo xtask lab-times [--program FILE] [--rounds N] [--python] [--typescript] [--go] [LAB...]";
+const USAGE: &str = "Usage: cargo xtask lab-times [--program FILE] [--rounds N] \
+                     [--python] [--typescript] [--go] [LAB...]";
 /// The flag and the name of each language.
 const LANGUAGES: [(&str, &str); 3] =
     [("--python", "Python"), ("--typescript", "TypeScript"), ("--go", "Go")];
