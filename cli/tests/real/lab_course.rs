@@ -95,7 +95,7 @@ fn a_starter_fails_where_its_comment_says_and_a_solution_counts_as_progress() {
         learner
             .run(".", "lab check pay-once")
             .success()
-            .contains("archipel lab new work-queue --python")
+            .contains("The next lab:           archipel lab new work-queue --python")
     );
     assert!(learner.has_solved("pay-once"));
 }
@@ -211,6 +211,7 @@ fn a_watched_folder_is_checked_again_when_it_is_saved() {
     assert!(watching.output().contains("FAILED"));
     fs::write(learner.0.join("echo/main.py"), learner.solution("echo")).unwrap();
     watching.wait_for_line("You have solved the lab echo");
+    watching.wait_for_line("cd ..; archipel lab new pay-once");
 }
 
 #[test]

@@ -1,6 +1,9 @@
 //! The labs and projects in Go.
 
-use std::{env, fs, os::unix::fs::symlink};
+use std::{
+    env, fs,
+    os::unix::fs::{PermissionsExt, symlink},
+};
 
 use harness::{foreign, run, run_within};
 use labs::{CodeLanguage, Version};
@@ -156,7 +159,7 @@ fn each_project_has_a_starter_that_compiles_and_the_queue_has_a_solution() {
     write(&learner, "queue-server/main.go", "package main\n\nfunc main() { listen() }\n");
     expect(&learner, "queue-server", "lab check", 1, &["undefined: listen", "In main.go, line 3:"]);
     expect(&learner, ".", "lab solution queue-server --go --write ours", 0, &[]);
-    expect(&learner, "ours", "lab check", 0, &["all stages"]);
+    expect(&learner, "ours", "lab check", 0, &["all stages", "Compose:\n  README.md"]);
 }
 
 #[test]
@@ -183,6 +186,17 @@ fn run_without_tools(learner: &Learner, folder: &str, line: &str) -> harness::Co
         symlink("/usr/bin/env", learner.0.join("env")).unwrap();
     }
     run(learner.command(folder, line).env("PATH", learner.0.path()))
+}
+
+#[test]
+fn a_damaged_cache_of_go_is_no_verdict() {
+    let learner = Learner::new();
+    run_without_tools(&learner, ".", "lab new echo --go").success();
+    let error = "./node.go:4:2: could not import fmt (open /a/go-build/1f/1f-d: no such file)";
+    let go = format!("#!/bin/sh\necho go version go1.22.0\necho '{error}' >&2\n[ $1 = version ]\n");
+    write(&learner, "go", &go);
+    fs::set_permissions(learner.0.join("go"), fs::Permissions::from_mode(0o755)).unwrap();
+    run_without_tools(&learner, "echo", "lab check").expect(2, "does not work on this machine");
 }
 
 #[test]

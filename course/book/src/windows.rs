@@ -13,7 +13,7 @@ use tester::translate;
 use crate::Language;
 
 /// The commands of `archipel` that run on Windows.
-pub const NATIVE: [&str; 7] = ["learn", "lab", "play", "sim", "exercise", "check", "docs"];
+pub const NATIVE: [&str; 8] = ["learn", "lab", "play", "sim", "exercise", "check", "chaos", "docs"];
 /// The commands that keep running, while the reader types in another terminal.
 const SERVERS: [&str; 3] = ["archipel up", "archipel shop", "archipel dht up"];
 /// A block without a kind has commands if it begins with one of these.
@@ -223,6 +223,7 @@ mod tests {
             ("docker kill \"$(curl -s a:1)\"", "docker kill \"$(curl.exe -s a:1)\""),
             ("echo 'a: [b]' > c.yaml", "Set-Content c.yaml 'a: [b]'"),
             ("python3 -c \"print('a')\"  # b", "py -c \"print('a')\""),
+            ("archipel chaos a.toml", "archipel chaos a.toml"),
             ("archipel lab serve --peers a,b", "archipel lab serve --peers 'a,b'"),
         ] {
             assert_eq!(in_powershell(bash).as_deref(), Some(powershell));

@@ -10,6 +10,7 @@ use command::{
     table::{escape_line, print_json},
 };
 use folder::LearnerFolder;
+use labs::CodeLanguage;
 use projects::Project;
 use serde_json::json;
 use tester::{language::Language, translate};
@@ -90,15 +91,25 @@ pub(super) fn run(once: &CheckOnce, project: &'static Project) -> CommandResult<
     arguments.extend(
         partner.iter().flat_map(|path| ["--partner".to_owned(), path.display().to_string()]),
     );
-    say(&format!("\n{}", conclusion(&check, &outcome, &text::check_command(&arguments))));
+    let command = text::check_command(&arguments);
+    say(&format!("\n{}", conclusion(&check, &outcome, &once.folder(), &command)));
     Ok(outcome.result)
 }
 
 /// What has happened, and the commands that help. `command` repeats the whole check.
-fn conclusion(check: &ProjectCheck, outcome: &ProjectOutcome, command: &str) -> String {
+fn conclusion(
+    check: &ProjectCheck,
+    outcome: &ProjectOutcome,
+    folder: &LearnerFolder,
+    command: &str,
+) -> String {
     let ProjectCheck { project, language, .. } = *check;
     let (name, page) = (&project.name, book::project_page(project).how_to_read());
     let Some((index, stop)) = &outcome.stop else {
+        // The book has no Dockerfile for Go.
+        let readme = folder.file("README.md");
+        let is_in_readme = folder.code_language() == Some(CodeLanguage::Go) && readme.is_file();
+        let page = if is_in_readme { readme.display().to_string() } else { page };
         return match check.only {
             Some(_) => translate!(
                 language,

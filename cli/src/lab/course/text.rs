@@ -1,5 +1,7 @@
 //! The result of a check in sentences. The caller escapes the text.
 
+use std::fs;
+
 use book::Session;
 use command::shell::quote;
 use folder::LearnerFolder;
@@ -96,11 +98,13 @@ pub(super) fn next_steps(grade: &Grade, folder: &LearnerFolder) -> String {
             + session_steps(own, Version::ShortStarter, language).as_deref().unwrap_or(all);
     }
     let solved = solved + &session_steps(lab, Version::Starter, language).unwrap_or_default();
+    let is_inside = fs::canonicalize(folder.path()).ok() == fs::canonicalize(".").ok();
+    let leave = if is_inside { "cd ..; " } else { "" };
     match lab.number().and_then(|number| Lab::numbered(number + 1)).map(|next| &next.name) {
         Some(next) => translate!(
             language,
-            "{solved}\nThe next lab:           cd ..; archipel lab new {next} {flag}",
-            "{solved}\nLe TP suivant :             cd ..; archipel lab new {next} {flag}"
+            "{solved}\nThe next lab:           {leave}archipel lab new {next} {flag}",
+            "{solved}\nLe TP suivant :             {leave}archipel lab new {next} {flag}"
         ),
         None => solved,
     }

@@ -26,8 +26,12 @@ pub(crate) const RUN_IS_MISSING: [&str; 2] = [
 ];
 
 /// A build that fails with one of these texts says nothing about the program.
-const INSTALLATION_ERRORS: [&str; 7] = [
+const INSTALLATION_ERRORS: [&str; 11] = [
     "build cache",
+    "/go-build/",
+    "\\go-build\\",
+    "not enough space on the disk",
+    "runtime: out of memory",
     "creating work dir",
     "dial tcp",
     "go: download go",
