@@ -36,7 +36,7 @@ fn read(file: &Path) -> String {
 fn select(main: &Path) -> (Vec<String>, bool) {
     let own = read(main);
     let (mut names, mut is_whole) = (Vec::new(), !is_ignored(&own));
-    for entry in folder_listing::read_dir(&main.with_file_name(".")).into_iter().flatten().flatten()
+    for entry in folder_listing::read_dir(main.with_file_name(".")).into_iter().flatten().flatten()
     {
         let name = entry.file_name().to_string_lossy().into_owned();
         let is_own = main.file_name().is_some_and(|own| own.eq_ignore_ascii_case(&name));
