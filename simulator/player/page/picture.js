@@ -6,7 +6,9 @@ import { element, onEnter, svgElement } from "./elements.js";
 import { valueLengthMax } from "./names.js";
 import { arrangePlaces, bordersOfRing, crackPath, drawCable, drawPlace, isSevered } from "./places.js";
 import { describeStoreNode, drawPlacement, drawReplicas } from "./replicas.js";
-import { currentLookup, drawBits, drawHashTable, markHalves, markTarget, ringPositions, visibleLinks } from "./ring.js";
+import {
+  currentLookup, distinctBits, drawBits, drawHashTable, markHalves, markTarget, ringPositions, visibleLinks,
+} from "./ring.js";
 import { texts } from "./texts.js";
 import { viewTexts } from "./view-texts.js";
 
@@ -175,7 +177,7 @@ export class Picture {
       && places.flatMap(({ clients }) => clients).length >= this.clientCount && places.length > 0;
     this.hasCopies = Boolean(this.view.describeCopy) || (hasPlaces && isLeaderlessStore(nodes));
     this.copyWidth = Math.max(COPY_WIDTH, Math.min(124, valueLengthMax() * (CHARACTER_WIDTH + 1.5) + 14));
-    this.bitsShown = this.view.hidesIds ? 0 : width < 500 ? 4 : 6;
+    this.bitsShown = !isDht || this.view.hidesIds ? 0 : width < 500 ? 4 : distinctBits(nodes);
     if (hasPlaces) this.placeInBoxes(width);
     else this.placeOnRing(nodes, width);
     this.drawnGaps = null;

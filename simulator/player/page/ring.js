@@ -52,6 +52,12 @@ export function visibleLinks(chosen, nodes, faultyLinks) {
   return [...new Map(ordered.map((pair) => [pair.join("-"), pair])).values()];
 }
 
+/** How many bits tell all nodes apart: at least six, and at most the eight that the cluster reports. */
+export function distinctBits(nodes) {
+  const isEnough = (count) => new Set(nodes.map(({ look }) => look.id.slice(0, count))).size === nodes.length;
+  return [6, 7].find(isEnough) ?? 8;
+}
+
 /** The first bits of an id. Those that it shares with the id that is looked up are in bold. */
 export function drawBits(id, lookup, count) {
   const bits = id.slice(0, count);

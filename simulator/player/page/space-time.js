@@ -35,6 +35,9 @@ function arrow([x1, y1], [x2, y2]) {
   return `M${x1} ${y1}L${x2} ${y2}M${one}L${x2} ${y2}L${other}`;
 }
 
+/** @type {(message: Message, now: number) => boolean} */
+const isInFlight = ([, , , , , , end], now) => end === null || end > now;
+
 export class SpaceTime {
   /**
    * @param {HTMLElement} host
@@ -54,6 +57,8 @@ export class SpaceTime {
     this.shapes = /** @type {Map<string, SVGElement>} */ (new Map());
     /** The left and right ends and the baselines of the labels that are drawn. */
     this.labels = /** @type {number[][]} */ ([]);
+    /** Where the messages in flight are. */
+    this.dots = /** @type {Point[]} */ ([]);
     this.width = 0;
     this.clientCount = 0;
     this.electionTimeoutMax = 1;
@@ -160,6 +165,7 @@ export class SpaceTime {
     const firstKnown = messages.length < MESSAGES_DRAWN ? 0 : messages[0][5];
     this.from = Math.max(Math.min(from, now), this.to - Math.max(SCROLLING_PERIOD, 2 * (to - from)), firstKnown);
     this.labels = [];
+    this.dots = messages.filter((message) => isInFlight(message, now)).map((message) => this.pointOf(message, now));
     const shapes = [...this.drawAxis(now), ...this.drawLanes(moment, now), ...this.drawMessages(moment, now),
       ...this.drawRequests(moment, now)].filter(Boolean);
     // Labels come last, so that no arrow covers them.
@@ -173,13 +179,15 @@ export class SpaceTime {
   }
 
   /**
-   * A label that begins at a point, or as near to it as the edge allows; null if it would cover an earlier one.
+   * A label that begins at a point, or as near to it as the edge and the dots allow; null if it would cover another.
    * @param {string} text
    * @param {Point} point
    */
   label(text, [wantedX, y], className = "") {
     const width = labelWidth(text);
-    const x = Math.max(LEFT, Math.min(wantedX, this.width - width));
+    let x = Math.max(LEFT, Math.min(wantedX, this.width - width));
+    const dot = this.dots.find(([dotX, dotY]) => Math.abs(dotY + 4 - y) < 13 && x - 9 < dotX && dotX < x + width + 9);
+    if (dot) x = dot[0] + 12 + width < this.width ? dot[0] + 12 : Math.max(0, dot[0] - 12 - width);
     const covers = this.labels.some(([left, right, line]) => Math.abs(line - y) < 13 && x < right && left < x + width);
     if (covers) return null;
     this.labels.push([x, x + width, y]);
@@ -223,6 +231,18 @@ export class SpaceTime {
   }
 
   /**
+   * Where a message is at a moment.
+   * @param {Message} message
+   * @param {number} at
+   * @returns {Point}
+   */
+  pointOf([, from, to, , , sent, end, fate], at) {
+    const share = end === null ? 0.5 * (1 - Math.exp((sent - at) / 100000)) : (at - sent) / Math.max(1, end - sent);
+    const way = (this.nodeY(to) - this.nodeY(from)) * (fate === "arrives" ? 1 : LOST_SHARE);
+    return [this.x(at), this.nodeY(from) + share * way];
+  }
+
+  /**
    * The messages between nodes. Those in flight end in a dot with the number of their sender, which can be clicked.
    * @param {Moment} moment
    * @param {number} now
@@ -233,14 +253,9 @@ export class SpaceTime {
     const [labels, inFlight] = [/** @type {SVGElement[]} */ ([]), new Set()];
     for (const message of history.messages.filter(([, , , , , , end]) => end === null || end > this.from)) {
       const [id, from, to, kind, , sent, end, fate] = message;
-      /** @type {(at: number) => Point} */
-      const pointAt = (at) => {
-        const share = end === null ? 0.5 * (1 - Math.exp((sent - at) / 100000)) : (at - sent) / Math.max(1, end - sent);
-        const way = (this.nodeY(to) - this.nodeY(from)) * (fate === "arrives" ? 1 : LOST_SHARE);
-        return [this.x(at), this.nodeY(from) + share * way];
-      };
-      const [start, tip] = [pointAt(Math.max(sent, this.from)), pointAt(Math.min(now, end ?? now))];
-      const [group, hasEnded] = [messageGroup(kind), end !== null && end <= now];
+      const [start, tip] = [Math.max(sent, this.from), Math.min(now, end ?? now)]
+        .map((at) => this.pointOf(message, at));
+      const [group, hasEnded] = [messageGroup(kind), !isInFlight(message, now)];
       paths[group] = (paths[group] ?? "") + (hasEnded && fate === "arrives" ? arrow(start, tip) : `M${start}L${tip}`);
       if (hasEnded && fate !== "arrives") paths.lost = `${paths.lost ?? ""}M${tip}m-3-3l6 6m0-6l-6 6`;
       if (hasEnded) continue;
@@ -249,9 +264,7 @@ export class SpaceTime {
         transform: `translate(${tip})`, "aria-label": `${from} → ${to}: ${name}` }, () =>
         (group === "heartbeats" ? [svgElement("circle", { r: 3.5 })]
           : [svgElement("circle", { r: 8 }), svgElement("text", { y: 4 }, `${from}`)])));
-      const fitsRight = tip[0] + 12 + labelWidth(name) < this.width;
-      const labelX = fitsRight ? tip[0] + 12 : tip[0] - 12 - labelWidth(name);
-      if (group !== "heartbeats") labels.push(this.label(name, [labelX, tip[1] + 4]));
+      if (group !== "heartbeats") labels.push(this.label(name, [tip[0], tip[1] + 4]));
     }
     for (const [key, shape] of this.shapes) {
       if (!key.startsWith("message") || inFlight.has(shape)) continue;
