@@ -40,6 +40,7 @@ pub(super) fn check(root: &Path, program: &Program, packages: &Path) -> Result<(
     run(with_pip.command(venv.join("bin/pip")).args(["install", "--no-index"]).arg(&wheel))
         .success();
     with_pip.begin_course("pip", &|| with_pip.command(venv.join("bin/archipel")), "python");
+    with_pip.begin_project(&venv.join("bin/archipel"));
 
     let with_module = learner();
     let module = || {
@@ -111,5 +112,17 @@ impl Learner {
 
         smoke_test::run(archipel);
         println!("package: {way}: `lab new`, `lab check`, `learn` and `up` work");
+    }
+
+    fn begin_project(&self, archipel: &Path) {
+        let lab = |args: &[&str]| run(self.command(archipel).arg("lab").args(args));
+        lab(&["new", "queue-server", "--python"]).success();
+        let verdict = lab(&["check", "queue-server"]);
+        assert_eq!(verdict.code, Some(1), "the project's starter fails: {verdict:?}");
+        let solution = lab(&["solution", "queue-server", "--python"]).success();
+        fs::write(self.home.join("queue-server/main.py"), solution)
+            .expect("the project's folder exists");
+        lab(&["check", "queue-server", "--stage", "1"]).success();
+        println!("package: `lab new` and `lab check` work for a project");
     }
 }
