@@ -106,7 +106,7 @@ Development tasks of this project.
                                afterwards include them
   cargo xtask site [FOLDER]    build the whole course for any web server, by default in target/site
   cargo xtask book             build the course with mdBook, and check its links
-  cargo xtask picture          convert a terminal, captured by `tmux capture-pane -e -p`, or a page to SVG";
+  cargo xtask picture          convert a page that a browser test has recorded to an animated SVG";
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = env::args().skip(1).collect();

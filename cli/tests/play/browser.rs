@@ -207,15 +207,20 @@ impl Browser {
 
     /// Saves a screenshot if `ARCHIPEL_PICTURES` names a folder.
     pub(crate) fn save_screenshot(&mut self, name: &str) {
+        self.save_screenshot_as(name, "png");
+    }
+
+    /// Like [`Self::save_screenshot`], in the format `png` or the smaller `webp`.
+    pub(crate) fn save_screenshot_as(&mut self, name: &str, format: &str) {
         let Some(folder) = env::var_os("ARCHIPEL_PICTURES") else {
             return;
         };
-        let taken = self.call("Page.captureScreenshot", json!({ "format": "png" }));
+        let taken = self.call("Page.captureScreenshot", json!({ "format": format }));
         let packed = taken["data"].as_str().expect("a picture was taken");
         let folder = Path::new(&folder);
         fs::create_dir_all(folder).unwrap();
         fs::write(
-            folder.join(format!("{name}.png")),
+            folder.join(format!("{name}.{format}")),
             base64::Engine::decode(&base64::prelude::BASE64_STANDARD, packed).unwrap(),
         )
         .unwrap();

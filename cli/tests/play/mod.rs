@@ -24,6 +24,7 @@ mod learn_site;
 mod learn_walk;
 mod mutants;
 mod origins;
+mod readme_picture;
 mod rebinding;
 mod reports;
 mod served;
