@@ -14,7 +14,7 @@ use super::World;
 use crate::shared::raft::messages::{Append, Entry, LogEnd, Op, Sent};
 
 /// The entries of one `append` that a sentence lists.
-const ENTRIES_TOLD_MAX: usize = 4;
+const ENTRIES_TOLD_MAX: usize = 6;
 
 pub(super) fn tell_beginning(play: &mut Play<'_, '_>) {
     let (name, count) = (play.stage.name().to_owned(), play.stage.names().len());
@@ -69,8 +69,11 @@ fn describe_append(append: &Append, language: Language) -> String {
             "\n    entrée {index}, mandat {term} : {op}"
         )
     };
-    let lines: String =
-        (previous + 1..).zip(entries).map(describe_entry).take(ENTRIES_TOLD_MAX).collect();
+    let mut lines: Vec<String> = (previous + 1..).zip(entries).map(describe_entry).collect();
+    if lines.len() > ENTRIES_TOLD_MAX {
+        lines.splice(ENTRIES_TOLD_MAX - 2..lines.len() - 1, ["\n    ...".to_owned()]);
+    }
+    let lines = lines.concat();
     match entries.len() {
         0 => translate!(
             language,
