@@ -8,6 +8,7 @@ mod conda;
 mod cores;
 mod cross;
 mod debian;
+mod earlier_build;
 mod files;
 mod foreign;
 mod fuzz;
@@ -88,7 +89,7 @@ Development tasks of this project.
   cargo xtask compose          build the images, start the compose files and run the course's exercises, which needs
                                a Docker engine: --build-in-docker; --course PROGRAM tries only those for learners
   cargo xtask versus           all systems beside their peers, with ratios of requests per second, of the 99th
-                               percentile and of CPU time: --only kv,mixes, --rounds N, --archipel FILE; see --help
+                               percentile and of CPU time: --only kv,mixes, --rounds N, --earlier COMMIT; see --help
   cargo xtask versus etcd      benchmark ours, etcd and a server that does almost nothing, in turns, on this
                                machine: --rounds N, --seconds N, --json, --plot FILE; see --help
   cargo xtask versus queue     benchmark our work queue, beanstalkd, Redis and NATS, in turns: --rounds N,

@@ -4,7 +4,7 @@
 
 use std::{env, path::Path, process::Command};
 
-use crate::{conda, debian, python, succeed::succeed};
+use crate::{conda, debian, earlier_build, python, succeed::succeed};
 
 /// Prints tables of all systems beside their peers; `archipel-compare all --help` explains the arguments.
 ///
@@ -12,7 +12,26 @@ use crate::{conda, debian, python, succeed::succeed};
 /// As for [`etcd`].
 pub(crate) fn all(root: &Path, args: &[&str]) -> Result<(), String> {
     debian::install(&["beanstalkd", "ngircd"])?;
-    run_beside_redis(root, &["all", "--etcd", &newest_etcd(root)?], args)
+    let mut args = args.to_vec();
+    let earlier;
+    if let Some(value) = args.iter_mut().skip_while(|arg| **arg != "--earlier").nth(1) {
+        earlier = earlier_program(root, value)?;
+        *value = &earlier;
+    }
+    run_beside_redis(root, &["all", "--etcd", &newest_etcd(root)?], &args)
+}
+
+/// The path of the program that `--earlier` names: a file, or else a commit, which is built.
+fn earlier_program(root: &Path, name: &str) -> Result<String, String> {
+    let program = match Path::new(name).canonicalize() {
+        Ok(file) if file.is_file() => file,
+        _ => {
+            let commit = earlier_build::commit_id(root, name)
+                .map_err(|error| format!("--earlier: there is no file {name}. {error}"))?;
+            earlier_build::program(root, &commit, "release")?
+        }
+    };
+    Ok(program.to_string_lossy().into_owned())
 }
 
 /// Runs `versus etcd` with these arguments; `archipel-compare --help` explains them.

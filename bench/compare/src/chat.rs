@@ -3,7 +3,7 @@
 
 use std::{
     fs,
-    path::PathBuf,
+    path::{Path, PathBuf},
     process::{Command, Stdio},
     thread,
     time::Duration,
@@ -18,8 +18,8 @@ use crate::{
     },
     options::{Options, split},
     process,
-    summary::{Row, Speed},
-    table::{Table, median, number},
+    speed::{Sample, Speed},
+    table::{Table, number},
 };
 
 const HELP: &str = "\
@@ -40,6 +40,9 @@ const CPU_TIME: &str = "/cpuMicrosecondsPerMessage";
 
 /// Longer than an election takes.
 const ELECTION: Duration = Duration::from_secs(2);
+
+/// Longer than a single server takes to start.
+const START: Duration = Duration::from_millis(300);
 
 /// The names of the contestants in tables and on the command line.
 const CONTESTANTS: [&str; 4] = ["ngircd", "redis", "one", "three"];
@@ -99,43 +102,33 @@ fn measure_all(plan: &Plan) -> Result<Vec<(&'static str, Value)>, String> {
     let mut results = Vec::new();
     for round in 1..=plan.rounds {
         for name in &plan.contestants {
-            eprintln!("round {round} of {}: {name}", plan.rounds);
-            results.push((*name, measure(plan, name)?));
+            crate::report_round(round, plan.rounds, name);
+            results.push((*name, measure(plan, name, &plan.archipel)?));
         }
     }
     Ok(results)
 }
 
-/// Measures ours and ngircd, as the arguments ask for, for the table of all systems.
+/// Measures the server that the arguments name, for the table of all systems. Its clients are those of `clients`, a
+/// program of ours, so that two builds get the same load.
 ///
 /// # Errors
 /// As for [`run`].
-pub(crate) fn rows(args: &[String]) -> Result<Vec<Row>, String> {
+pub(crate) fn samples(args: &[String], clients: &Path) -> Result<Vec<Sample>, String> {
     let plan = parse_args(args)?;
-    let results = measure_all(&plan)?;
-    let median = |server: &str, path: &str| {
-        let of_server = results.iter().filter(|(name, _)| *name == server);
-        median(of_server.filter_map(|(_, result)| result.pointer(path)?.as_f64()))
+    let result = measure(&plan, plan.contestants[0], clients)?;
+    let figure = |path: &str| result.pointer(path).and_then(Value::as_f64).unwrap_or(f64::NAN);
+    let speed = |step: usize| Speed {
+        per_second: figure(&format!("/steps/{step}/heardPerSecond")),
+        p50_ms: figure(&format!("/steps/{step}/microseconds/p50")) / 1000.0,
+        p99_ms: figure(&format!("/steps/{step}/microseconds/p99")) / 1000.0,
+        cpu_us: figure(CPU_TIME),
     };
-    let speed = |server, step: usize| Speed {
-        per_second: median(server, &format!("/steps/{step}/heardPerSecond")),
-        p50_ms: median(server, &format!("/steps/{step}/microseconds/p50")) / 1000.0,
-        p99_ms: median(server, &format!("/steps/{step}/microseconds/p99")) / 1000.0,
-        cpu_us: median(server, CPU_TIME),
-    };
-    let row = |(step, load): (usize, &str)| Row {
-        system: "chat",
-        peer: "ngircd",
-        what: load.to_owned(),
-        clients: plan.speakers,
-        pipeline: 1,
-        ours: speed("one", step),
-        theirs: speed("ngircd", step),
-    };
-    Ok([(0, "messages, full load"), (1, "messages, half load")].into_iter().map(row).collect())
+    let steps = [(0, "messages, full load"), (1, "messages, half load")];
+    Ok(steps.map(|(step, what)| Sample::new(what, plan.speakers, speed(step))).to_vec())
 }
 
-fn measure(plan: &Plan, name: &str) -> Result<Value, String> {
+fn measure(plan: &Plan, name: &str, clients: &Path) -> Result<Value, String> {
     let folder = create_empty_folder(&plan.folder, &format!("chat-{name}"))?;
     let count = if name == "three" { 3 } else { 1 };
     let members = (1..=count).map(|number| new_member(&folder, number));
@@ -150,8 +143,8 @@ fn measure(plan: &Plan, name: &str) -> Result<Value, String> {
         _ => archipel_commands(&plan.archipel, &members, ["chat", "--irc-address"])?,
     };
     let result = start_members(&mut members, commands, name).and_then(|()| {
-        thread::sleep(ELECTION);
-        let mut result = run_benchmark(plan, name, &members)?;
+        thread::sleep(if count > 1 { ELECTION } else { START });
+        let mut result = run_benchmark(plan, clients, name, &members)?;
         let cpu_time: Duration = members.iter().map(|member| process::cpu_time(member.pid())).sum();
         let heard = |step: &Value| step.pointer("/heardPerSecond")?.as_f64();
         let steps = result.pointer("/steps").and_then(Value::as_array);
@@ -167,15 +160,19 @@ fn measure(plan: &Plan, name: &str) -> Result<Value, String> {
     result
 }
 
-fn run_benchmark(plan: &Plan, name: &str, members: &[Member]) -> Result<Value, String> {
+fn run_benchmark(
+    plan: &Plan,
+    program: &Path,
+    name: &str,
+    members: &[Member],
+) -> Result<Value, String> {
     let addresses: Vec<String> =
         members.iter().map(|member| format!("127.0.0.1:{}", member.client_port)).collect();
     let option = if name == "redis" { "--redis" } else { "--irc" };
-    let mut bench = Command::new(&plan.archipel);
+    let mut bench = Command::new(program);
     bench.args(["bench", "chat", "--json", option, &addresses.join(",")]).args(&plan.load);
     let output = bench.stderr(Stdio::inherit()).output();
-    let output =
-        output.map_err(|error| format!("{} did not start: {error}", plan.archipel.display()))?;
+    let output = output.map_err(|error| format!("{} did not start: {error}", program.display()))?;
     let text = String::from_utf8_lossy(&output.stdout);
     if !output.status.success() {
         return Err(format!("{name} could not be measured: {text}"));

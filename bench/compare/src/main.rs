@@ -8,7 +8,7 @@
 //! ```
 //! `cargo xtask versus etcd` builds what is needed and runs this program. The same works with `queue` for work queues
 //! (`queue/`), `redis` for the replicated store (`store/`) and `chat` for the chat (`chat.rs`). Without a name, it
-//! prints one table of all of them (`summary.rs`), and `growth` measures ours at two sizes (`growth/`). The null server
+//! prints the tables of all of them (`summary/`), and `growth` measures ours at two sizes (`growth/`). The null server
 //! uses the same gRPC library, flushes each batch of puts, and does nothing else.
 //!
 //! All of them read their command line with `options.rs`, and print their results with `table.rs`.
@@ -28,6 +28,7 @@ mod process;
 mod queue;
 mod redis_commands;
 mod rounds;
+mod speed;
 mod store;
 mod summary;
 mod table;
@@ -60,6 +61,14 @@ fn main() -> ExitCode {
             ExitCode::FAILURE
         }
     }
+}
+
+/// Says whose turn it is.
+fn report_round(round: u32, rounds: u32, name: &str) {
+    if rounds > 1 {
+        eprint!("round {round} of {rounds}: ");
+    }
+    eprintln!("{name}");
 }
 
 fn compare_with_etcd(args: &[String]) -> Result<(), String> {

@@ -7,7 +7,7 @@ use crate::{
     options::Options,
     outcome::LoadResult,
     rounds,
-    summary::{Row, Speed},
+    speed::{Sample, Speed},
 };
 
 const HELP: &str = "\
@@ -67,27 +67,16 @@ pub(crate) fn read(args: &[String]) -> Result<Plan, String> {
     })
 }
 
-/// Measures ours and etcd, as the arguments ask for, for the table of all systems.
+/// Measures the cluster that the arguments name, for the table of all systems.
 ///
 /// # Errors
-/// If an argument is wrong or a cluster cannot be measured.
-pub(crate) fn rows(args: &[String]) -> Result<Vec<Row>, String> {
-    let outcome = rounds::run(&read(args)?)?;
-    let [theirs, ours] = &outcome.results[..] else {
-        return Err("two clusters are compared".to_owned());
+/// If an argument is wrong or the cluster cannot be measured.
+pub(crate) fn samples(args: &[String]) -> Result<Vec<Sample>, String> {
+    let sample = |result: &LoadResult| {
+        let speed = Speed::of(&result.measured, result.member_cpu_times.iter().sum());
+        Sample::new(result.load.kind.name(), result.load.clients, speed)
     };
-    let speed =
-        |result: &LoadResult| Speed::of(&result.measured, result.member_cpu_times.iter().sum());
-    let row = |(ours, theirs): (&LoadResult, &LoadResult)| Row {
-        system: "kv",
-        peer: "etcd",
-        what: ours.load.kind.name().to_owned(),
-        clients: ours.load.clients,
-        pipeline: 1,
-        ours: speed(ours),
-        theirs: speed(theirs),
-    };
-    Ok(ours.loads.iter().zip(&theirs.loads).map(row).collect())
+    Ok(rounds::run(&read(args)?)?.results[0].loads.iter().map(sample).collect())
 }
 
 #[cfg(test)]

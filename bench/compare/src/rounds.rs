@@ -35,7 +35,7 @@ pub(crate) fn run(plan: &Plan) -> Result<Outcome, String> {
     let mut outcome = Outcome::new(&plan.contestants);
     for round in 1..=plan.rounds {
         for (kind, result) in plan.contestants.iter().zip(&mut outcome.results) {
-            eprintln!("round {round} of {}: {}", plan.rounds, kind.name());
+            crate::report_round(round, plan.rounds, kind.name());
             measure_contestant(&runtime, plan, *kind, result)?;
         }
     }

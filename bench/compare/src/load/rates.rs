@@ -14,7 +14,7 @@ use crate::plan::Plan;
 /// The number of keys that are written and read in turn.
 const KEYS: usize = 10_000;
 /// Connections and caches warm up before the measurement.
-const WARM_UP: Duration = Duration::from_secs(1);
+const WARM_UP: Duration = Duration::from_millis(300);
 
 /// What clients request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

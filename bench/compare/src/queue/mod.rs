@@ -17,16 +17,14 @@ mod redis;
 mod rounds;
 mod worker;
 
-use engine::EngineKind;
+use crate::speed::Sample;
 
-use crate::summary::Row;
-
-/// Measures ours and beanstalkd, as the arguments ask for, for the table of all systems.
+/// Measures the queue that the arguments name, for the table of all systems.
 ///
 /// # Errors
 /// As for [`run`].
-pub(crate) fn rows(args: &[String]) -> Result<Vec<Row>, String> {
-    Ok(rounds::run(&plan::read(args)?)?.rows([EngineKind::One, EngineKind::Beanstalkd]))
+pub(crate) fn samples(args: &[String]) -> Result<Vec<Sample>, String> {
+    Ok(rounds::run(&plan::read(args)?)?.samples())
 }
 
 /// Measures what the arguments ask for.

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::{engine::EngineKind, plan::Plan};
 use crate::{
-    summary::{Row, Speed},
+    speed::{Sample, Speed},
     table::{Table, number},
 };
 
@@ -101,12 +101,8 @@ impl Outcome {
         }
     }
 
-    /// All loads, measured on ours and on a peer.
-    pub(crate) fn rows(&self, [ours, peer]: [EngineKind; 2]) -> Vec<Row> {
-        let loads = |kind| {
-            let index = self.kinds.iter().position(|other| *other == kind);
-            index.map_or(&[][..], |index| &self.measured[index])
-        };
+    /// All loads of the first queue.
+    pub(crate) fn samples(&self) -> Vec<Sample> {
         let speed = |measured: &Measured| Speed {
             per_second: measured.rate(),
             p50_ms: measured.latency_ms(0.5),
@@ -114,16 +110,9 @@ impl Outcome {
             cpu_us: measured.work.cpu_time.as_secs_f64() * 1e6
                 / measured.work.tasks.latencies.len().max(1) as f64,
         };
-        let row = |(ours, theirs): (&Measured, &Measured)| Row {
-            system: "queue",
-            peer: peer.name(),
-            what: "put, take, complete".to_owned(),
-            clients: ours.load.connections,
-            pipeline: 1,
-            ours: speed(ours),
-            theirs: speed(theirs),
-        };
-        loads(ours).iter().zip(loads(peer)).map(row).collect()
+        let sample =
+            |it: &Measured| Sample::new("put, take, complete", it.load.connections, speed(it));
+        self.measured[0].iter().map(sample).collect()
     }
 
     /// One row for each measure, one column for each queue.

@@ -18,7 +18,7 @@ use super::{
 use crate::process;
 
 /// Connections and caches warm up before the measurement.
-const WARM_UP: Duration = Duration::from_millis(500);
+const WARM_UP: Duration = Duration::from_millis(300);
 
 /// How many tasks a connection puts before it waits for the responses, while it fills the backlog.
 const FILL_BATCH_TASKS: usize = 500;
@@ -38,7 +38,7 @@ pub(crate) fn run(plan: &Plan) -> Result<Outcome, String> {
     let mut outcome = Outcome::new(plan);
     for round in 1..=plan.rounds {
         for (index, kind) in plan.contestants.iter().enumerate() {
-            eprintln!("round {round} of {}: {}", plan.rounds, kind.name());
+            crate::report_round(round, plan.rounds, kind.name());
             let engine = Engine::start(plan, *kind)?;
             for load in Load::without_backlog() {
                 let work = runtime.block_on(measure(&engine, load, plan));

@@ -7,7 +7,7 @@ use load::{ClosedLoop, Measurement};
 use super::{mixes::Mix, server::Server};
 use crate::{
     redis_commands::{connect, pipeline},
-    summary::Speed,
+    speed::Speed,
 };
 
 /// The size of a value, in bytes.
@@ -23,12 +23,19 @@ pub(super) struct Load {
     pub(super) pipeline: usize,
     /// The number of different keys, from which each request draws at random.
     keys: u64,
-    /// Enough for some seconds.
-    pub(super) requests: u64,
+    requests: Requests,
     /// Each client waits for a replica after each write.
     pub(super) waits_for_replica: bool,
     /// The mix that the clients send, instead of `redis-benchmark`.
     pub(super) mix: Option<&'static Mix>,
+}
+
+/// How many requests `redis-benchmark` sends. It has no time limit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Requests {
+    Exactly(u64),
+    /// So many for each second that the load is meant to last.
+    PerSecond(u64),
 }
 
 impl Load {
@@ -38,8 +45,8 @@ impl Load {
     pub(super) const NEW_KEYS: &'static str = "new keys";
 
     pub(super) fn new(test: &'static str, clients: usize, pipeline: usize) -> Self {
-        let reads = if test == "get" { 3 } else { 1 };
-        let requests = 3_000 * (clients.clamp(1, 16) * pipeline.clamp(1, 2)) as u64 * reads;
+        let writes = 3_000 * (clients.clamp(1, 8) * pipeline.clamp(1, 2)) as u64;
+        let requests = Requests::PerSecond(if test == "get" { writes + 9_000 } else { writes });
         Self { test, clients, pipeline, keys: KEYS, requests, waits_for_replica: false, mix: None }
     }
 
@@ -54,23 +61,35 @@ impl Load {
     /// Deep pipelines over keys that fit into the caches. Here the data structures decide, not the kernel.
     pub(super) fn pipelined() -> [Self; 6] {
         let loads = [
-            ("set", 32, 1_000_000),
-            ("get", 32, 3_000_000),
-            ("zadd", 32, 1_000_000),
-            ("mset", 16, 100_000),
-            ("lrange_100", 16, 100_000),
-            ("eval", 16, 500_000),
+            ("set", 32, 200_000),
+            ("get", 32, 400_000),
+            ("zadd", 32, 150_000),
+            ("mset", 16, 20_000),
+            ("lrange_100", 16, 20_000),
+            ("eval", 16, 80_000),
         ];
         loads.map(|(test, pipeline, requests)| Self {
             keys: 100_000,
-            requests,
+            requests: Requests::PerSecond(requests),
             ..Self::new(test, 16, pipeline)
         })
     }
 
     /// Writes of so many keys, of which 99 % are new.
     pub(super) fn new_keys(requests: u64) -> Self {
-        Self { keys: requests.saturating_mul(50), requests, ..Self::new(Self::NEW_KEYS, 16, 32) }
+        Self {
+            keys: requests.saturating_mul(50),
+            requests: Requests::Exactly(requests),
+            ..Self::new(Self::NEW_KEYS, 16, 32)
+        }
+    }
+
+    /// The number of requests of `redis-benchmark`, if loads are meant to last this long.
+    pub(super) const fn requests(&self, duration: Duration) -> u64 {
+        match self.requests {
+            Requests::Exactly(count) => count,
+            Requests::PerSecond(rate) => rate.saturating_mul(duration.as_secs()),
+        }
     }
 
     /// The arguments that tell `redis-benchmark` what to send.
@@ -89,7 +108,7 @@ impl Load {
     }
 }
 
-/// Measures a server under a load. `duration` is for the loads without a number of requests.
+/// Measures a server under a load.
 pub(super) fn run(server: &Server, load: &Load, duration: Duration) -> Result<Speed, String> {
     if load.test == "lrange_100" {
         // The test of this name in `redis-benchmark` pushes an item for each request, which would count as CPU time.
@@ -105,8 +124,9 @@ pub(super) fn run(server: &Server, load: &Load, duration: Duration) -> Result<Sp
     } else if load.waits_for_replica {
         Speed::of(&write_and_wait(server.port(), load.clients, duration)?, cpu_time())
     } else {
-        let speed = redis_benchmark(server, load)?;
-        Speed { cpu_us: cpu_time().as_secs_f64() * 1e6 / load.requests as f64, ..speed }
+        let requests = load.requests(duration);
+        let speed = redis_benchmark(server, load, requests)?;
+        Speed { cpu_us: cpu_time().as_secs_f64() * 1e6 / requests as f64, ..speed }
     };
     let (Load { test, clients, pipeline, .. }, Speed { per_second, cpu_us, .. }) = (load, speed);
     eprintln!(
@@ -115,13 +135,13 @@ pub(super) fn run(server: &Server, load: &Load, duration: Duration) -> Result<Sp
     Ok(speed)
 }
 
-fn redis_benchmark(server: &Server, load: &Load) -> Result<Speed, String> {
+fn redis_benchmark(server: &Server, load: &Load, requests: u64) -> Result<Speed, String> {
     let mut command = Command::new("redis-benchmark");
     command.args(["-p", &server.port().to_string(), "--csv"]);
     for (option, value) in [
         ("-c", load.clients as u64),
         ("-P", load.pipeline as u64),
-        ("-n", load.requests),
+        ("-n", requests),
         ("-d", VALUE_BYTES as u64),
         ("-r", load.keys),
     ] {

@@ -11,7 +11,7 @@ use super::{
     benchmark::{VALUE_BYTES, send_command},
     server::{Server, ServerKind},
 };
-use crate::{plan::Plan, redis_commands::connect, summary::Speed};
+use crate::{plan::Plan, redis_commands::connect, speed::Speed};
 
 /// Connections and caches warm up before the measurement.
 const WARM_UP: Duration = Duration::from_millis(300);

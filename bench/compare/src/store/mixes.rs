@@ -45,7 +45,7 @@ macro_rules! mix {
     };
 }
 
-pub(super) static MIXES: [Mix; 9] = [
+pub(super) static MIXES: [Mix; 11] = [
     mix!("celery", 16, 1),
     mix!("rq", 16, 1),
     mix!("sidekiq", 16, 1),
@@ -55,6 +55,8 @@ pub(super) static MIXES: [Mix; 9] = [
     mix!("hset-hgetall", 1, 200),
     mix!("zadd-zrange", 1, 200),
     mix!("multi-incr", 1, 200),
+    mix!("set-publish", 1, 200),
+    mix!("set-publish-receive", 1, 200),
 ];
 
 impl Mix {
@@ -105,6 +107,12 @@ impl Client {
             let stream = TcpStream::connect(("127.0.0.1", port)).await?;
             stream.set_nodelay(true)?;
             connections.push(Connection { stream, received: BytesMut::new(), missing: 0 });
+        }
+        for (role, channel) in &template.subscriptions {
+            let connection = &mut connections[*role];
+            connection.stream.write_all(format!("SUBSCRIBE {channel}\r\n").as_bytes()).await?;
+            connection.missing += 1;
+            connection.skip_replies().await?;
         }
         Ok(Self { number, template: template.clone(), connections })
     }

@@ -22,6 +22,8 @@ use outcome::Outcome;
 use plan::Plan;
 use server::{Server, ServerKind};
 
+use crate::speed::Sample;
+
 /// Measures what the arguments ask for.
 ///
 /// # Errors
@@ -40,19 +42,25 @@ pub(crate) fn run(args: &[String]) -> Result<(), String> {
     Ok(())
 }
 
-/// Measures ours and its peers, as the arguments ask for, for the table of all systems.
+/// Measures the server that the arguments name, for the table of all systems.
 ///
 /// # Errors
 /// As for [`run`].
-pub(crate) fn outcome(args: &[String]) -> Result<Outcome, String> {
-    measure(&plan::read(args)?)
+pub(crate) fn samples(args: &[String]) -> Result<Vec<Sample>, String> {
+    let plan = plan::read(args)?;
+    Ok(measure(&plan)?.samples(plan.contestants[0]))
+}
+
+/// The names of the mixes.
+pub(crate) fn mix_names() -> Vec<&'static str> {
+    mixes::MIXES.iter().map(|mix| mix.name).collect()
 }
 
 fn measure(plan: &Plan) -> Result<Outcome, String> {
     let mut outcome = Outcome::default();
     for round in 1..=plan.rounds {
         for kind in &plan.contestants {
-            eprintln!("round {round} of {}: {}", plan.rounds, kind.name());
+            crate::report_round(round, plan.rounds, kind.name());
             let start = || Server::start((&plan.archipel, &plan.folder), *kind);
             let loads: Vec<_> = plan.loads.iter().filter(|load| load.applies_to(*kind)).collect();
             // Each application has a server of its own. The loads of `redis-benchmark` read each other's keys.

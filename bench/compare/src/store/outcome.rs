@@ -1,6 +1,6 @@
 //! The results, as tables and as JSON.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use serde_json::{Value, json};
 
@@ -9,7 +9,7 @@ use super::{
     server::{ServerKind, Usage},
 };
 use crate::{
-    summary::{Row, Speed},
+    speed::{Sample, Speed},
     table::{Table, number, ratio},
 };
 
@@ -19,7 +19,7 @@ const PAIRS: [(ServerKind, ServerKind); 2] =
 
 /// The results of all servers.
 #[derive(Debug, Default)]
-pub(crate) struct Outcome {
+pub(super) struct Outcome {
     /// The loads of a test are neighbours. Each has a result for each server and round.
     speeds: Vec<(Load, BTreeMap<ServerKind, Vec<Speed>>)>,
     /// After the new keys.
@@ -76,9 +76,9 @@ impl Outcome {
     }
 
     /// What each server has needed for the new keys, if they were written.
-    pub(crate) fn new_keys_table(&self) -> Option<Table> {
+    pub(super) fn new_keys_table(&self) -> Option<Table> {
         let (load, speeds) = self.medians().find(|(load, _)| load.test == Load::NEW_KEYS)?;
-        let title = format!("{} new keys", load.requests);
+        let title = format!("{} new keys", load.requests(Duration::ZERO));
         let mut table = Table::new([
             &*title,
             "per second",
@@ -88,32 +88,21 @@ impl Outcome {
             "written, MiB",
         ]);
         for (kind, usage) in &self.usage {
-            let [memory, disk, written] =
-                [usage.resident_bytes, usage.disk_bytes, usage.written_bytes]
-                    .map(|bytes| (bytes >> 20) as f64);
+            let [memory, disk, written] = usage.in_mib();
             let figures = [speeds[kind].per_second, speeds[kind].p99_ms, memory, disk, written];
             table.add([kind.name().to_owned()].into_iter().chain(figures.map(number)));
         }
         Some(table)
     }
 
-    /// The loads that were measured on a peer and on one node of ours.
-    pub(crate) fn rows(&self) -> Vec<Row> {
-        let beside = |(kind, peer)| {
-            self.medians().filter_map(move |(load, speeds)| {
-                Some(Row {
-                    system: "store",
-                    peer,
-                    what: load.test.to_owned(),
-                    clients: load.clients,
-                    pipeline: load.pipeline,
-                    ours: *speeds.get(&ServerKind::One)?,
-                    theirs: *speeds.get(&kind)?,
-                })
-            })
+    /// All loads of one server.
+    pub(super) fn samples(&self, kind: ServerKind) -> Vec<Sample> {
+        let sample = |(load, speeds): (&Load, BTreeMap<ServerKind, Speed>)| Sample {
+            pipeline: load.pipeline,
+            usage_mib: (load.test == Load::NEW_KEYS).then(|| self.usage[&kind].in_mib()),
+            ..Sample::new(load.test, load.clients, speeds[&kind])
         };
-        let peers = [(ServerKind::Redis, "Redis"), (ServerKind::Valkey, "Valkey")];
-        peers.into_iter().flat_map(beside).collect()
+        self.medians().map(sample).collect()
     }
 
     pub(super) fn json(&self) -> Value {

@@ -16,9 +16,9 @@ archipel-compare store compares the replicated store with Redis and Valkey, each
   --pipelined          instead of --clients and --pipelines: long runs of 16 clients over 100000 keys, with 32 requests
                        at a time for set, get and zadd, and 16 for mset, lrange_100 and eval
   --mixes              instead of those: the commands of applications. The tests are then celery, rq, sidekiq, django,
-                       limits, window, hset-hgetall, zadd-zrange and multi-incr
+                       limits, window, hset-hgetall, zadd-zrange, multi-incr, set-publish and set-publish-receive
   --rounds N           rounds of measurements (2)
-  --seconds N          how long each mix lasts, and each load with WAIT (3)
+  --seconds N          how long each load lasts (3); redis-benchmark gets a number of requests for about that time
   --keys N             new keys of 256 bytes for an empty server, with its memory and disk (2000000); 0 leaves it out
   --archipel FILE      our program (archipel)
   --folder FOLDER      where the data goes (target/versus)
@@ -30,7 +30,7 @@ pub(super) struct Plan {
     pub(super) contestants: Vec<ServerKind>,
     pub(super) loads: Vec<Load>,
     pub(super) rounds: u32,
-    /// How long the loads last that have no number of requests.
+    /// How long each load lasts.
     pub(super) duration: Duration,
     pub(super) keys: u64,
     pub(super) archipel: PathBuf,

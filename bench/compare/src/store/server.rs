@@ -58,6 +58,13 @@ pub(super) struct Usage {
     pub(super) written_bytes: u64,
 }
 
+impl Usage {
+    /// The memory, the disk space and what was written.
+    pub(super) fn in_mib(self) -> [f64; 3] {
+        [self.resident_bytes, self.disk_bytes, self.written_bytes].map(|bytes| (bytes >> 20) as f64)
+    }
+}
+
 /// A running server. Dropping it kills the processes and removes their data.
 #[derive(Debug)]
 pub(super) struct Server {

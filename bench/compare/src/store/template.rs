@@ -3,6 +3,7 @@
 //! ```text
 //!   # text           a comment
 //!   lua TEXT         a line of the script whose digest is {script}
+//!   subscribe ROLE C the role subscribes to the channel C before the first step
 //!   > ROLE           a packet begins: the role sends the following commands, and waits for all its replies
 //!   >> ROLE          the same without waiting; a later packet of the role waits, and needs no commands
 //!   < ROLE           the role waits for a published message
@@ -19,6 +20,8 @@ use std::{ops::Range, time::SystemTime};
 #[derive(Clone, Debug, Default)]
 pub(super) struct Template {
     pub(super) roles: Vec<&'static str>,
+    /// The index of a role, and its channel.
+    pub(super) subscriptions: Vec<(usize, &'static str)>,
     pub(super) packets: Vec<Packet>,
 }
 
@@ -62,6 +65,12 @@ impl Template {
         for line in text.lines() {
             match line.split_once(' ').unwrap_or((line, "")) {
                 ("" | "#" | "lua", _) => {}
+                ("subscribe", rest) => {
+                    let (role, channel) =
+                        rest.split_once(' ').ok_or_else(|| format!("`{line}` has no channel"))?;
+                    let role = template.index_of(role);
+                    template.subscriptions.push((role, channel));
+                }
                 (mark @ (">" | ">>" | "<"), role) => {
                     let (role, replies) = (template.index_of(role), u64::from(mark == "<"));
                     template.packets.push(Packet {
