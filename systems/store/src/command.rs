@@ -7,7 +7,7 @@
 //! 4    | object u64 | number u32 | bytes    a chunk of an argument that a later batch uses
 //! 5                      starts recording changed keys: changes.rs
 //! 6    | batch *         batches of one or several clients, in their order; the reply is a list as well
-//! 7    | report          address and subscriptions of a node: node_reports.rs, since format 7
+//! 7    | report          address and subscriptions of a node: node_reports/, since format 7
 //!
 //! batch    1 for RESP3 u8 | database u8 | flags u8: 1 transaction, 2 has permissions, 4 has a writer,
 //!          8 traces its scripts

@@ -11,7 +11,7 @@
 //! 57 INVALIDATIONS  number u64                               changed keys: broadcast_log.rs, changes.rs
 //! 58 REMOVALS       bucket u16                               the last entry that deleted a key of it: watch.rs
 //! 59 FUNCTIONS                                               libraries of functions: script/library.rs
-//! 60 NODE_REPORTS   kind u8 | node u64, or a channel          addresses and subscribers of nodes: node_reports.rs
+//! 60 NODE_REPORTS   kind u8 | node u64, or a channel          addresses and subscribers of nodes: node_reports/
 //! 61 SCRIPT_USES                                              which script is evicted next: stored_scripts.rs
 //! 62 CHUNKS         object u64 | number u32                  a part of a long request: chunks.rs
 //! ```
@@ -32,6 +32,7 @@ use crate::{
     dirty_nodes::DirtyNodes,
     memory_meter::MemoryMeter,
     metadata::StoreMetadata,
+    node_reports::Audience,
     overhead::Overhead,
     pubsub::{MessagesMark, PublishedMessages},
     reply::Reply,
@@ -84,6 +85,8 @@ pub(crate) struct StoreTables<'t> {
     pub(crate) overhead: Option<Overhead>,
     /// The messages that this entry has published.
     pub(crate) messages: PublishedMessages,
+    /// What the last of them has read of the reports, until those change.
+    pub(crate) audience: Option<Audience>,
     pub(crate) garbage_cursor: GarbageCursor,
     pub(crate) memory: MemoryMeter,
     /// By how many bytes the tables had grown before this entry.
@@ -123,6 +126,7 @@ impl<'t> StoreTables<'t> {
             memory: MemoryMeter::new(true),
             grown_before: 0,
             overhead: None,
+            audience: None,
             messages: PublishedMessages::default(),
             dirty_nodes: DirtyNodes::default(),
             metadata,
@@ -139,6 +143,7 @@ impl<'t> StoreTables<'t> {
             grown_before: tables.growth_bytes(),
             // Earlier versions do not read this row, and all replicas must count the same work.
             overhead: tables.without_counting(|tables| Overhead::of(tables))?,
+            audience: None,
             messages: PublishedMessages::starting_at(BroadcastLog::Messages.retained(&metadata).1),
             source: Source::Write(tables),
             dirty_nodes: DirtyNodes::default(),
@@ -268,6 +273,9 @@ impl<'t> StoreTables<'t> {
         bytes: u64,
         write: impl FnOnce(&mut Tables) -> T,
     ) -> T {
+        if row.0 == NODE_REPORTS {
+            self.audience = None;
+        }
         let tables = self.writable();
         let before = tables.growth_bytes();
         let result = write(tables);
@@ -321,6 +329,11 @@ impl<'t> StoreTables<'t> {
             Source::Read(view) => view.budget(),
             Source::Write(tables) => tables.budget(),
         }
+    }
+
+    /// The work of the entry so far.
+    pub(crate) fn entry_work(&mut self) -> u64 {
+        self.writable().work()
     }
 
     /// Adds work that is no operation on the tables.
@@ -407,6 +420,7 @@ impl<'t> StoreTables<'t> {
         (self.dirty_nodes, self.garbage_cursor) = Default::default();
         (self.metadata, self.overhead) = (savepoint.metadata, savepoint.overhead);
         self.messages.truncate(savepoint.messages);
+        self.audience = None;
         self.writable().rollback_to(savepoint.rows)
     }
 

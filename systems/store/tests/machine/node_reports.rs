@@ -3,7 +3,7 @@
 use kernel::{Bytes, ClusterTime, FormatVersion, Incarnation, NodeId};
 use store::{Command, NodeReport, REPORT_TIMEOUT_NS, SubscriptionKind};
 
-use crate::replica::Replica;
+use crate::replica::{Replica, parse_commands};
 
 use SubscriptionKind::{Channel, Pattern, Shard};
 
@@ -38,6 +38,25 @@ fn a_message_reaches_the_subscribers_of_all_nodes() {
     assert_eq!(store::redis_addresses(&view).unwrap()[&NodeId(2)], "node2:6379");
     report(&mut replica, (1, 1), &[(Channel, "news", 0)]);
     assert_eq!(replica.run("publish news x"), ":4\r\n");
+}
+
+/// Replicas of earlier versions read the reports again for each message, and must refuse the same entries.
+#[test]
+fn each_message_of_an_entry_is_as_much_work_as_the_first() {
+    let mut replica = Replica::new(FormatVersion::LATEST);
+    report(&mut replica, (1, 1), &[(Channel, "news", 2), (Pattern, "n*", 1), (Shard, "news", 7)]);
+    report(&mut replica, (2, 1), &[(Pattern, "*s", 4)]);
+    let messages = ["spublish news x", "publish news x", "publish name x", "publish other x"];
+    assert_eq!(replica.run_all(parse_commands(&messages)), ":7\r\n:7\r\n:1\r\n:0\r\n");
+    let [none, first, second] = [0, 1, 2].map(|count| {
+        // With a new key, each of these entries writes the metadata.
+        let set = format!("set key{count} x");
+        let requests = [vec![&*set], vec!["publish news x"; count]].concat();
+        replica.run_all(parse_commands(&requests));
+        replica.tables.work()
+    });
+    assert!(first > none);
+    assert_eq!(second - first, first - none);
 }
 
 #[test]

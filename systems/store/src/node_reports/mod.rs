@@ -9,6 +9,8 @@
 //! A session begins with the first report of an incarnation. The counts of earlier sessions are not valid any more, nor
 //! are those of a node that has not reported for a while.
 
+mod receivers;
+
 use alloc::{collections::BTreeMap, string::String, vec::Vec};
 
 use bytes::Bytes;
@@ -17,8 +19,9 @@ use kernel::{
     Wire, Writer, tables::ReadTables,
 };
 
+pub(crate) use receivers::{Audience, count_receivers};
+
 use crate::{
-    glob,
     overhead::OverheadKind,
     tables::{NODE_REPORTS, StoreTables},
 };
@@ -90,6 +93,7 @@ struct NodeSubscribers {
 struct SubscriptionRow(Vec<NodeSubscribers>);
 
 /// The sessions of the nodes that have reported recently.
+#[derive(Debug)]
 struct Sessions(BTreeMap<NodeId, u64>);
 
 impl NodeRow {
@@ -238,31 +242,6 @@ fn check_rows(
     }
 }
 
-/// How many clients of all nodes receive a message of a channel.
-pub(crate) fn count_receivers(
-    tables: &mut StoreTables<'_>,
-    now: ClusterTime,
-    channel: &[u8],
-    is_sharded: bool,
-) -> Result<u64, FatalError> {
-    let sessions = Sessions::of(&nodes(tables)?, now);
-    if sessions.0.is_empty() {
-        return Ok(0);
-    }
-    let kind = if is_sharded { SubscriptionKind::Shard } else { SubscriptionKind::Channel };
-    let row = tables.get(NODE_REPORTS, &subscription_key(kind, channel))?;
-    let mut count = row.map_or(Ok(0), |row| sessions.count(row))?;
-    if !is_sharded {
-        for (pattern, row) in subscriptions(tables, SubscriptionKind::Pattern)? {
-            tables.add_matching(&pattern, channel.len())?;
-            if glob::matches(&pattern, channel) {
-                count += sessions.count(row)?;
-            }
-        }
-    }
-    Ok(count)
-}
-
 /// The subscriptions of a kind at all nodes, each with the number of its subscribers.
 ///
 /// # Errors
@@ -274,7 +253,8 @@ pub fn subscriptions_of(
     let mut tables = StoreTables::read_only(view)?;
     let sessions = Sessions::of(&nodes(&mut tables)?, view.meta().cluster_time);
     let mut found = BTreeMap::new();
-    for (name, row) in subscriptions(&mut tables, kind)? {
+    for (key, row) in subscriptions(&mut tables, kind)? {
+        let name = key.slice(1..);
         let count = sessions.count(row)?;
         if count > 0 {
             found.insert(name, count);
@@ -312,7 +292,14 @@ pub fn redis_addresses(view: &ReadView) -> Result<BTreeMap<NodeId, String>, Fata
 }
 
 fn nodes(tables: &mut StoreTables<'_>) -> Result<Vec<(NodeId, NodeRow)>, FatalError> {
-    let rows = tables.scan(NODE_REPORTS, (&[0], Some(&[1])), ROWS_PER_STEP)?;
+    decode_nodes(node_rows(tables)?)
+}
+
+fn node_rows(tables: &mut StoreTables<'_>) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
+    tables.scan(NODE_REPORTS, (&[0], Some(&[1])), ROWS_PER_STEP)
+}
+
+fn decode_nodes(rows: Vec<(Bytes, Bytes)>) -> Result<Vec<(NodeId, NodeRow)>, FatalError> {
     let decode = |(key, row): (Bytes, Bytes)| {
         let node = key[1..].first_chunk().expect("the key of a node ends with its id");
         Ok((NodeId(u64::from_be_bytes(*node)), decode_row(row)?))
@@ -320,7 +307,7 @@ fn nodes(tables: &mut StoreTables<'_>) -> Result<Vec<(NodeId, NodeRow)>, FatalEr
     rows.into_iter().map(decode).collect()
 }
 
-/// The rows of all subscriptions of a kind, by name.
+/// The rows of all subscriptions of a kind. A key is the kind and the name.
 fn subscriptions(
     tables: &mut StoreTables<'_>,
     kind: SubscriptionKind,
@@ -333,7 +320,7 @@ fn subscriptions(
         if let Some((last, _)) = rows.last() {
             from = kernel::tables::successor(last);
         }
-        found.extend(rows.into_iter().map(|(key, row)| (key.slice(1..), row)));
+        found.extend(rows);
         if is_end {
             return Ok(found);
         }
