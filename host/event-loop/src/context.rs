@@ -3,16 +3,19 @@
 use std::{
     cell::RefCell,
     collections::VecDeque,
-    future::poll_fn,
+    future::{pending, poll_fn},
     mem,
     sync::{Mutex, Weak},
     task::Poll,
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use kernel::Budget;
 
 use super::{Inbox, Task};
+
+/// Some systems refuse to poll for years.
+const SLEEP_MAX: Duration = Duration::from_secs(3600);
 
 thread_local! {
     static CURRENT: RefCell<LoopContext> = RefCell::default();
@@ -110,6 +113,16 @@ pub fn sleep_until(deadline: Instant) -> impl Future<Output = ()> {
         let start_timer = || Box::pin(tokio::time::sleep_until(deadline.into()));
         on_loop.unwrap_or_else(|| timer.get_or_insert_with(start_timer).as_mut().poll(task))
     })
+}
+
+/// As [`sleep_until`], for a deadline that a client has chosen. Waits forever if it is `None`.
+pub async fn sleep_until_deadline(deadline: Option<tokio::time::Instant>) {
+    let Some(deadline) = deadline else { return pending().await };
+    while let now = tokio::time::Instant::now()
+        && now < deadline
+    {
+        sleep_until(deadline.min(now + SLEEP_MAX).into_std()).await;
+    }
 }
 
 /// Lets the other tasks that are ready run first.

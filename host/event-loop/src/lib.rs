@@ -32,7 +32,7 @@ use tokio::sync::{oneshot, watch};
 
 pub use context::{
     budget, is_current, leave, note_submitted_write, number_and_connections, sleep_until,
-    try_spawn, wait_until_quiet, yield_now,
+    sleep_until_deadline, try_spawn, wait_until_quiet, yield_now,
 };
 use scheduler::Scheduler;
 pub use socket::{READ_BYTES_MAX, Socket};

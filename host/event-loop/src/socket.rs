@@ -104,6 +104,20 @@ impl Socket {
         })
     }
 
+    /// Writes the bytes from `sent` on, and flushes them: TLS could keep the end of a long reply. Cancel safe.
+    ///
+    /// # Errors
+    /// If the connection has failed.
+    pub async fn write_all(&self, bytes: &[u8], sent: &mut usize) -> io::Result<()> {
+        while *sent < bytes.len() {
+            match self.write(&bytes[*sent..]).await? {
+                0 => return Err(ErrorKind::WriteZero.into()),
+                count => *sent += count,
+            }
+        }
+        self.flush().await
+    }
+
     /// Sends what TLS has buffered. Cancel safe.
     pub fn flush(&self) -> impl Future<Output = io::Result<()>> {
         poll_fn(|task: &mut Context<'_>| match context::is_current() {

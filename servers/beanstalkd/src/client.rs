@@ -8,25 +8,20 @@ use std::{
 };
 
 use bytes::Bytes;
+use event_loop::{Socket, sleep_until_deadline};
 use queue::{
     Command, ConnectionId, LeaseOwner, Query, Response, TaskId,
     protocol::{Decoder, Reply, Request},
 };
 use queue_service::UnreportedTasks;
 use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
     sync::watch,
     time::{Instant, timeout, timeout_at},
 };
 
 use super::{DEFAULT_TUBE, JOB_BYTES_MAX, Server, proposals::Pending, request_ids::RequestIds};
 use framework::{
-    body::MemoryPermit,
-    connection::set_idle_timeouts,
-    origin::is_http_line,
-    rate_limiter::RateLimiter,
-    server::{sleep_until_deadline, wait_for_stop},
-    stream::{ReadHalf, Stream, WriteTimeout, socket, split},
+    body::MemoryPermit, origin::is_http_line, rate_limiter::RateLimiter, server::wait_for_stop,
 };
 
 /// The bytes to read at a time.
@@ -42,7 +37,7 @@ const IN_FLIGHT_MAX: usize = 512;
 const IN_FLIGHT_BYTES_MAX: usize = 1 << 20;
 
 /// Requests and replies up to this size need no memory permit, in bytes.
-const SMALL_BYTES_MAX: usize = 16 << 10;
+pub(super) const SMALL_BYTES_MAX: usize = 16 << 10;
 
 /// Replies are sent once this many bytes of them are buffered.
 const REPLIES_BYTES: usize = 64 << 10;
@@ -67,6 +62,8 @@ pub(super) struct Client {
     pub(super) last_response_at: Instant,
     pub(super) is_producer: bool,
     pub(super) is_worker: bool,
+    /// The number of short requests in a row.
+    pub(super) short_requests: u64,
     /// The rate limit of the client's address, if there is one. A client above it waits.
     rate_limiter: Option<Arc<RateLimiter>>,
     /// After a take with an unknown outcome, the client may hold a job that it has not been sent.
@@ -113,6 +110,7 @@ impl Client {
             last_response_at: Instant::now(),
             is_producer: false,
             is_worker: false,
+            short_requests: 0,
             rate_limiter,
             request_memory: server.node_server.request_memory_permit(SMALL_BYTES_MAX),
             reply_memory: server.node_server.response_memory_permit(SMALL_BYTES_MAX),
@@ -125,19 +123,14 @@ impl Client {
     /// Serves all requests until the client disconnects or `stop` becomes true.
     pub(super) async fn serve(
         &mut self,
-        stream: Stream,
+        socket: &Socket,
         mut stop: watch::Receiver<bool>,
     ) -> io::Result<()> {
-        socket(&stream).set_nodelay(true)?;
-        let client_timeout = self.server.node_server.limits.client_timeout;
-        set_idle_timeouts(socket(&stream), client_timeout);
-        let (mut input, output) = split(stream);
-        let mut output = WriteTimeout::new(output, client_timeout);
+        socket.set_idle_timeouts(self.server.node_server.limits.client_timeout);
         let mut replies = Vec::new();
         loop {
-            let is_open =
-                self.reply_to_all(&mut input, &mut stop, &mut replies, &mut output).await?;
-            self.send(&mut replies, &mut output).await?;
+            let is_open = self.reply_to_all(socket, &mut stop, &mut replies).await?;
+            self.send(&mut replies, socket).await?;
             if !is_open {
                 return Ok(());
             }
@@ -147,10 +140,11 @@ impl Client {
                 () = self.reserve_request_memory() => {}
                 () = wait_for_stop(&mut stop) => return Ok(()),
             }
+            self.join_loop_if_due(socket).await;
             let read = tokio::select! {
                 () = wait_for_stop(&mut stop) => return Ok(()),
                 () = sleep_until_deadline(deadline) => return Ok(()),
-                read = read_more(&mut self.decoder, &mut input) => read?,
+                read = read_more(&mut self.decoder, socket) => read?,
             };
             if matches!(read, ReadOutcome::Eof) {
                 return Ok(());
@@ -184,14 +178,8 @@ impl Client {
             .map(|started_at| started_at + self.server.node_server.limits.client_timeout)
     }
 
-    async fn send(
-        &mut self,
-        replies: &mut Vec<u8>,
-        output: &mut (impl AsyncWriteExt + Unpin),
-    ) -> io::Result<()> {
-        output.write_all(replies).await?;
-        // TLS could keep the end of a long reply.
-        output.flush().await?;
+    async fn send(&mut self, replies: &mut Vec<u8>, socket: &Socket) -> io::Result<()> {
+        socket.write_all(replies, &mut 0).await?;
         replies.clear();
         replies.shrink_to(SMALL_BYTES_MAX);
         self.reply_memory.resize(0);
@@ -205,6 +193,9 @@ impl Client {
             return reply;
         };
         let length = body.len();
+        if length > SMALL_BYTES_MAX {
+            self.leave_loop().await;
+        }
         if self.reply_memory.resize(length) {
             return reply;
         }
@@ -245,16 +236,17 @@ impl Client {
     /// Replies to all complete requests. False if the client quits or speaks HTTP, or if the node stops.
     async fn reply_to_all(
         &mut self,
-        input: &mut ReadHalf,
+        socket: &Socket,
         stop: &mut watch::Receiver<bool>,
         replies: &mut Vec<u8>,
-        output: &mut (impl AsyncWriteExt + Unpin),
     ) -> io::Result<bool> {
         let mut bytes = 0;
+        self.leave_loop_if_loaded().await;
         while !is_http_line(self.decoder.partial_line())
             && let Some(request) = self.decoder.next_request()
         {
             self.request_started_at = None;
+            self.place_request(request.as_ref().ok()).await;
             if let Some(rate_limiter) = &self.rate_limiter {
                 rate_limiter.wait().await;
             }
@@ -280,9 +272,9 @@ impl Client {
                 }
                 // Earlier replies must be sent before the client waits for a job.
                 if matches!(request, Request::Reserve { .. }) || replies.len() > REPLIES_BYTES {
-                    self.send(replies, output).await?;
+                    self.send(replies, socket).await?;
                 }
-                let Some(reply) = self.reply_to_exclusive(request.clone(), input, stop).await
+                let Some(reply) = self.reply_to_exclusive(request.clone(), socket, stop).await
                 else {
                     return Ok(false);
                 };
@@ -297,11 +289,11 @@ impl Client {
     async fn reply_to_exclusive(
         &mut self,
         request: Request,
-        input: &mut ReadHalf,
+        socket: &Socket,
         stop: &mut watch::Receiver<bool>,
     ) -> Option<Reply> {
         if let Request::Reserve { wait_s } = request {
-            let mut reserving = Box::pin(async move { self.reserve(wait_s, input).await });
+            let mut reserving = Box::pin(async move { self.reserve(wait_s, socket).await });
             return tokio::select! {
                 reply = &mut reserving => reply,
                 () = wait_for_stop(stop) => None,
@@ -317,7 +309,7 @@ impl Client {
     }
 
     /// Releases the jobs of the closed connection.
-    pub(super) async fn disconnect(mut self) {
+    pub(super) async fn disconnect(&mut self) {
         // Takes and releases in flight must finish first.
         self.finish_all(&mut Vec::new()).await;
         let holder = self.connection_id;
@@ -345,23 +337,25 @@ impl Client {
         totals.producers -= u64::from(self.is_producer);
         totals.workers -= u64::from(self.is_worker);
         totals.change(&self.used_tube, |stats| stats.using -= 1);
+        drop(totals);
+        // An event loop may wait for the lock, so it is not held for all tubes.
         for tube in &self.watched_tubes {
-            totals.change(tube, |stats| stats.watching -= 1);
+            self.server.stats.totals().change(tube, |stats| stats.watching -= 1);
         }
     }
 }
 
 /// Buffers what a waiting client sends. False if it disconnects.
-pub(super) async fn wait_for_data(decoder: &mut Decoder, input: &mut ReadHalf) -> bool {
+pub(super) async fn wait_for_data(decoder: &mut Decoder, socket: &Socket) -> bool {
     if decoder.received.len() > BUFFERED_BYTES_MAX {
         return std::future::pending().await;
     }
-    matches!(read_more(decoder, input).await, Ok(ReadOutcome::Data))
+    matches!(read_more(decoder, socket).await, Ok(ReadOutcome::Data))
 }
 
-async fn read_more(decoder: &mut Decoder, input: &mut ReadHalf) -> io::Result<ReadOutcome> {
+async fn read_more(decoder: &mut Decoder, socket: &Socket) -> io::Result<ReadOutcome> {
     let wanted = decoder.missing_bytes().clamp(READ_BYTES, BUFFERED_BYTES_MAX);
     decoder.received.reserve(wanted);
-    let count = input.read_buf(&mut decoder.received).await?;
+    let count = socket.read(&mut decoder.received).await?;
     Ok(if count > 0 { ReadOutcome::Data } else { ReadOutcome::Eof })
 }

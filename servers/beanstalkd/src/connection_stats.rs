@@ -2,11 +2,15 @@
 
 use std::{
     collections::BTreeMap,
+    ops::Bound,
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
 use bytes::Bytes;
 use queue::protocol::CommandName;
+
+/// How many names are copied under one lock, for which an event loop may wait.
+const NAMES_PER_LOCK: usize = 1024;
 
 /// The numbers of clients that use, watch and wait for a tube.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -17,7 +21,7 @@ pub(super) struct TubeStats {
 }
 
 /// The numbers of all clients of this node.
-#[derive(Clone, Debug, Default)]
+#[derive(Debug, Default)]
 pub(super) struct Totals {
     pub(super) connections: u64,
     pub(super) connections_total: u64,
@@ -26,7 +30,7 @@ pub(super) struct Totals {
     pub(super) waiting: u64,
     /// How often each command was received.
     pub(super) commands: BTreeMap<CommandName, u64>,
-    pub(super) tubes: BTreeMap<Bytes, TubeStats>,
+    tubes: BTreeMap<Bytes, TubeStats>,
 }
 
 /// The numbers of clients and commands of this node.
@@ -36,6 +40,26 @@ pub(super) struct ConnectionStats(Mutex<Totals>);
 impl ConnectionStats {
     pub(super) fn totals(&self) -> MutexGuard<'_, Totals> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// A copy of all numbers except those of the tubes.
+    pub(super) fn without_tubes(&self) -> Totals {
+        let totals = self.totals();
+        Totals { commands: totals.commands.clone(), tubes: BTreeMap::new(), ..*totals }
+    }
+
+    /// The tubes that a client of this node uses or watches.
+    pub(super) fn tube_names(&self) -> Vec<Bytes> {
+        let mut names: Vec<Bytes> = Vec::new();
+        loop {
+            let (count, totals) = (names.len(), self.totals());
+            let from = names.last().cloned().map_or(Bound::Unbounded, Bound::Excluded);
+            let next = totals.tubes.range((from, Bound::Unbounded)).take(NAMES_PER_LOCK);
+            names.extend(next.map(|(name, _)| name.clone()));
+            if names.len() < count + NAMES_PER_LOCK {
+                return names;
+            }
+        }
     }
 
     /// The numbers of one tube, if a client of this node uses or watches it.

@@ -102,7 +102,7 @@ impl Client {
 
     /// The names of all tubes that have jobs or that a client of this node uses or watches.
     async fn tubes(&self, view: ReadView) -> Result<Vec<Bytes>, Reply> {
-        let mut tubes: Vec<Bytes> = self.server.stats.totals().tubes.keys().cloned().collect();
+        let mut tubes = self.server.stats.tube_names();
         tubes.push(Bytes::from_static(DEFAULT_TUBE));
         let read = tokio::task::spawn_blocking(move || tubes_with_jobs(&view));
         tubes.extend(read.await.expect("a read does not panic")?);

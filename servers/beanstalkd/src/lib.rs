@@ -12,13 +12,15 @@
 mod client;
 mod connection_stats;
 mod inspect;
+mod placement;
 mod proposals;
 mod request_ids;
 mod reserve;
 mod stats;
 
-use std::{pin::pin, sync::Arc, time::Instant};
+use std::{io, pin::pin, sync::Arc, time::Instant};
 
+use event_loop::{EventLoop, Socket};
 use framework::{
     access::wait_for_change,
     handshake,
@@ -30,7 +32,7 @@ use system_access::queue::QueueServer;
 use tls::Certificate;
 use tokio::{
     net::{TcpListener, TcpStream},
-    sync::watch,
+    sync::{Mutex, watch},
     time::timeout,
 };
 
@@ -54,7 +56,13 @@ pub async fn serve(
     node_server: Arc<QueueServer>,
     stop: watch::Receiver<bool>,
 ) {
-    let server = Server::new(&node_server);
+    let server = match Server::start(&node_server, &stop) {
+        Ok(server) => server,
+        Err(error) => {
+            tracing::error!("Cannot serve beanstalkd clients: {error}.");
+            return;
+        }
+    };
     let serve_connection = |stream, stop| Arc::clone(&server).serve(stream, stop);
     server::serve_separate_port(
         listener,
@@ -71,18 +79,24 @@ pub async fn serve(
 struct Server {
     node_server: Arc<QueueServer>,
     service: Arc<QueueService>,
+    /// Serve clients that only put, reserve and finish jobs.
+    event_loops: Vec<EventLoop>,
     stats: ConnectionStats,
     started: Instant,
 }
 
 impl Server {
-    fn new(node_server: &Arc<QueueServer>) -> Arc<Self> {
-        Arc::new(Self {
+    fn start(
+        node_server: &Arc<QueueServer>,
+        stop: &watch::Receiver<bool>,
+    ) -> io::Result<Arc<Self>> {
+        Ok(Arc::new(Self {
             node_server: Arc::clone(node_server),
             service: Arc::clone(&node_server.system.service),
             stats: ConnectionStats::default(),
             started: Instant::now(),
-        })
+            event_loops: framework::start_event_loops(&node_server.node, stop)?,
+        }))
     }
 
     /// Serves a connection until the client disconnects or `stop` becomes true.
@@ -93,10 +107,20 @@ impl Server {
         let Some((stream, certificate)) = self.accept(stream).await else {
             return;
         };
-        let mut client = Client::new(Arc::clone(&self), address.map(|it| it.ip()), rate_limiter);
+        let client = Client::new(Arc::clone(&self), address.map(|it| it.ip()), rate_limiter);
+        let index = (client.connection_id.connection - 1) % self.event_loops.len() as u64;
+        let event_loop =
+            &self.event_loops[usize::try_from(index).expect("there are few event loops")];
+        // The client outlives its task, which is lost if the socket cannot move.
+        let client = Arc::new(Mutex::new(client));
         let (stop_client, client_stopped) = watch::channel(false);
         {
-            let mut connection = pin!(client.serve(stream, client_stopped));
+            let (mut client, socket) =
+                (Arc::clone(&client).lock_owned().await, Socket::new(stream));
+            let own_socket = socket.clone();
+            let task =
+                Box::pin(async move { drop(client.serve(&own_socket, client_stopped).await) });
+            let mut connection = pin!(EventLoop::run(|| event_loop, &socket, task));
             // However the connection ended, its jobs are released below.
             tokio::select! {
                 _ = &mut connection => {}
@@ -106,7 +130,7 @@ impl Server {
                 }
             }
         }
-        client.disconnect().await;
+        client.lock().await.disconnect().await;
     }
 
     /// Waits until the node stops or the client loses its permission.

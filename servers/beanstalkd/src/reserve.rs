@@ -10,7 +10,7 @@ use super::{
     client::{Client, wait_for_data},
     proposals::error_reply,
 };
-use framework::{server::sleep_until_deadline, stream::ReadHalf};
+use event_loop::{Socket, sleep_until_deadline};
 use queue_service::{
     LeaseOptions, QueueService, TakeFilter, TimedDelivery, WaitGuard, timed_deliveries,
 };
@@ -33,11 +33,7 @@ enum WakeReason {
 
 impl Client {
     /// Reserves a job from a watched tube. `None` if the client disconnects while it waits.
-    pub(super) async fn reserve(
-        &mut self,
-        wait_s: Option<u32>,
-        input: &mut ReadHalf,
-    ) -> Option<Reply> {
+    pub(super) async fn reserve(&mut self, wait_s: Option<u32>, socket: &Socket) -> Option<Reply> {
         self.mark_worker();
         let mut queues = self.watched_tubes.clone();
         queues.sort();
@@ -49,7 +45,7 @@ impl Client {
             user: None,
             filter: Arc::clone(&filter),
         });
-        let reply = self.reserve_from(&filter, wait_s, input).await;
+        let reply = self.reserve_from(&filter, wait_s, socket).await;
         if let Some(Reply::Reserved(job, _)) = &reply {
             let lease = self
                 .reserved_jobs
@@ -64,7 +60,7 @@ impl Client {
         &mut self,
         filter: &Arc<TakeFilter>,
         wait_s: Option<u32>,
-        input: &mut ReadHalf,
+        socket: &Socket,
     ) -> Option<Reply> {
         if let Some(reply) = self.find_unreported_job().await {
             return Some(reply);
@@ -76,7 +72,7 @@ impl Client {
         }
         let timeout = wait_s.map(|wait_s| Instant::now() + Duration::from_secs(wait_s.into()));
         self.count_waiting(true);
-        let reply = self.wait(filter, timeout, input).await;
+        let reply = self.wait(filter, timeout, socket).await;
         self.count_waiting(false);
         reply
     }
@@ -110,12 +106,12 @@ impl Client {
         &mut self,
         filter: &Arc<TakeFilter>,
         timeout: Option<Instant>,
-        input: &mut ReadHalf,
+        socket: &Socket,
     ) -> Option<Reply> {
         let service: Arc<QueueService> = Arc::clone(&self.server.service);
         loop {
             let mut wait_guard = service.wait(filter, self.lease_options());
-            let wake_reason = self.wait_for_wake(&mut wait_guard, timeout, input).await;
+            let wake_reason = self.wait_for_wake(&mut wait_guard, timeout, socket).await;
             let delivery = match wake_reason {
                 WakeReason::Job(delivery) => return Some(self.reserved_reply(delivery)),
                 // A take in flight must finish first: its job belongs to this client.
@@ -144,7 +140,7 @@ impl Client {
         &mut self,
         wait_guard: &mut WaitGuard,
         timeout: Option<Instant>,
-        input: &mut ReadHalf,
+        socket: &Socket,
     ) -> WakeReason {
         loop {
             let next_deadline =
@@ -158,7 +154,7 @@ impl Client {
                     }
                 }
                 () = self.unreported_jobs.suspected() => return WakeReason::UncertainTake,
-                is_open = wait_for_data(&mut self.decoder, input) => {
+                is_open = wait_for_data(&mut self.decoder, socket) => {
                     if !is_open {
                         return WakeReason::Disconnected;
                     }
@@ -224,10 +220,9 @@ impl Client {
 
     fn count_waiting(&self, is_waiting: bool) {
         let change = |count: &mut u64| *count = if is_waiting { *count + 1 } else { *count - 1 };
-        let mut totals = self.server.stats.totals();
-        change(&mut totals.waiting);
+        change(&mut self.server.stats.totals().waiting);
         for tube in &self.watched_tubes {
-            totals.change(tube, |stats| change(&mut stats.waiting));
+            self.server.stats.totals().change(tube, |stats| change(&mut stats.waiting));
         }
     }
 }

@@ -66,7 +66,7 @@ pub(super) fn tube_stats(stats: &QueueStats, clients: TubeStats, now: ClusterTim
 
 /// The page of `stats`. Jobs are counted in the whole cluster, clients and commands on this node.
 pub(super) fn server_stats(server: &Server, counts: &Counts, tubes: usize) -> String {
-    let totals = server.stats.totals().clone();
+    let totals = server.stats.without_tubes();
     let mut page = Dictionary::default()
         .line("current-jobs-urgent", counts.urgent)
         .line("current-jobs-ready", counts.ready)

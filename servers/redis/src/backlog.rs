@@ -102,17 +102,6 @@ async fn read_backlog(
     }
 }
 
-/// Writes the bytes from `sent` on. Without the flush, TLS could keep the end of a long reply. Cancel safe.
-async fn write_all(socket: &Socket, bytes: &[u8], sent: &mut usize) -> io::Result<()> {
-    while *sent < bytes.len() {
-        match socket.write(&bytes[*sent..]).await? {
-            0 => return Err(io::ErrorKind::WriteZero.into()),
-            count => *sent += count,
-        }
-    }
-    socket.flush().await
-}
-
 impl Client {
     /// Writes all replies, and reads ahead meanwhile.
     ///
@@ -132,7 +121,7 @@ impl Client {
             let memory = &mut self.usage.requests;
             tokio::select! {
                 biased;
-                written = write_all(socket, &self.reply.bytes, &mut sent) => break written?,
+                written = socket.write_all(&self.reply.bytes, &mut sent) => break written?,
                 end = read_backlog((decoder, socket), memory, bytes_max, &mut stall), if reads_ahead => {
                     reads_ahead = false;
                     if let BacklogEnd::Refused(text) = end {

@@ -2,10 +2,10 @@
 //!
 //! Clients wait in the service. Here a wait also ends by a timeout, by another client, or with the connection.
 
-use std::{future::pending, io, pin::pin, sync::Arc, time::Duration};
+use std::{io, pin::pin, sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use event_loop::Socket;
+use event_loop::{Socket, sleep_until_deadline};
 use framework::{level::WriteConcern, server::wait_for_stop};
 use host_io::RequestError;
 use store::{
@@ -30,19 +30,6 @@ use super::{
 };
 
 const UNBLOCKED: &str = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
-
-/// Some systems refuse to poll for years.
-const SLEEP_MAX: Duration = Duration::from_secs(3600);
-
-/// Waits until `deadline`, or forever if it is `None`. On an event loop this needs no timer of tokio's threads.
-async fn sleep_until_deadline(deadline: Option<Instant>) {
-    let Some(deadline) = deadline else { return pending().await };
-    while let now = Instant::now()
-        && now < deadline
-    {
-        event_loop::sleep_until(deadline.min(now + SLEEP_MAX).into_std()).await;
-    }
-}
 
 /// How long a command may block: `Some(None)` is without a limit, and `None` is not at all.
 pub(super) fn blocking_timeout(spec: &CommandSpec, args: &[Bytes]) -> Option<Option<Duration>> {
@@ -248,6 +235,7 @@ impl Client {
         let mut event = pin!(event);
         let interruption = loop {
             let push = tokio::select! {
+                biased;
                 result = &mut event => return Ok(Ok(result)),
                 push = self.next_push() => push,
                 () = sleep_until_deadline(call.deadline) => break Interruption::TimedOut,

@@ -64,8 +64,8 @@ const REQUESTS_BEFORE_LOOP: u64 = 8;
 /// A pop counts as so many of them. Only pops that the same executor reads have an exact order.
 const REQUESTS_PER_POP: u64 = REQUESTS_BEFORE_LOOP / 2;
 
-/// A pop with more arguments is too much work for an event loop.
-const LOOP_POP_ARGS_MAX: usize = 32;
+/// A pop with more arguments is too much work for an event loop, and so is watching more keys.
+const LOOP_ARGS_MAX: usize = 32;
 
 /// Lingering close: how long, and how many bytes, are read from a client that is being disconnected. Otherwise it might
 /// not receive the last reply.
@@ -323,6 +323,12 @@ impl Client {
         }
     }
 
+    /// Continues on tokio's threads until the client has sent only short requests for a while.
+    pub(super) async fn leave_loop(&mut self) {
+        self.key_requests = 0;
+        event_loop::leave().await;
+    }
+
     /// True if the client has only used keys for a while, at the default consistency level, and expects no pushes.
     fn may_join_loop(&self) -> bool {
         self.key_requests >= REQUESTS_BEFORE_LOOP
@@ -358,23 +364,20 @@ impl Client {
         let mut time_slice = TimeSlice::default();
         while !self.pipeline.is_empty() {
             // The applier has a budget of its own for the reads in an entry.
-            let is_long = self.pipeline.is_long_running && !self.pipeline.has_writes;
-            if is_long {
-                self.key_requests = 0;
-                event_loop::leave().await;
-            }
+            let may_be_long = self.pipeline.is_long_running && !self.pipeline.has_writes;
             let has_disconnected = Arc::clone(&self.has_disconnected);
             watch_disconnect(pin!(self.execute_pipeline()), &has_disconnected, decoder, socket)
                 .await?;
-            if is_long || !self.pipeline.is_empty() {
-                event_loop::leave().await;
+            if !self.pipeline.is_empty() || may_be_long && self.reply.bytes.len() > SMALL_BYTES_MAX
+            {
+                self.leave_loop().await;
+            }
+            if !event_loop::is_current() && (may_be_long || !self.pipeline.is_empty()) {
                 self.send(decoder, socket).await?;
                 time_slice.yield_if_used().await;
             }
         }
-        if std::mem::take(&mut self.has_unpublished_state) && self.state() != self.published {
-            self.key_requests = 0;
-            event_loop::leave().await;
+        if std::mem::take(&mut self.has_unpublished_state) {
             self.publish_state();
         }
         Ok(())
@@ -464,6 +467,11 @@ impl Client {
             }
             return Ok(next_step);
         }
+        if !is_over_rate && self.is_short_watch(spec, &args) {
+            self.drain_pipeline(decoder, socket).await?;
+            self.key_requests += 1;
+            return self.handle_request(spec, args, decoder, socket, stop).await;
+        }
         let admission = self.admission(spec, &args).filter(|_| !is_over_rate);
         let bytes = admission.map_or(0, |admission| self.admitted_bytes(admission, &args));
         if admission.is_none() || !self.pipeline.has_room_for(bytes) {
@@ -489,6 +497,13 @@ impl Client {
         Ok(NextStep::Continue)
     }
 
+    /// True for a `WATCH` that may stay on an event loop.
+    fn is_short_watch(&self, spec: Option<&'static CommandSpec>, args: &[Bytes]) -> bool {
+        spec.is_some_and(|spec| spec.name == "watch" && !self.needs_only_connection(spec, args))
+            && is_short(args)
+            && self.watched.len() <= LOOP_ARGS_MAX
+    }
+
     /// Handles a pop that has its place. It may wait on the first event loop.
     async fn handle_pop(
         &mut self,
@@ -500,7 +515,7 @@ impl Client {
     ) -> io::Result<NextStep> {
         self.publish_request_count();
         self.control.is_consumer.store(true, Ordering::Relaxed);
-        let is_short = args.len() <= LOOP_POP_ARGS_MAX && bytes_of(&args) <= SMALL_BYTES_MAX;
+        let is_short = is_short(&args);
         if !is_short || !matches!(event_loop::number_and_connections(), Some((0, _))) {
             event_loop::leave().await;
         }
@@ -650,6 +665,11 @@ impl Client {
             self.record_slowness(logged.as_slice(), took);
         }
     }
+}
+
+/// True if an event loop may look up all keys of a request.
+fn is_short(args: &[Bytes]) -> bool {
+    args.len() <= LOOP_ARGS_MAX && bytes_of(args) <= SMALL_BYTES_MAX
 }
 
 /// Closes this side of the connection, and reads on until the client has had time to receive the last reply.

@@ -56,6 +56,8 @@ pub(super) struct ClientControl {
     pub(super) is_blocked: AtomicBool,
     /// True once it has sent a pop that may block.
     pub(super) is_consumer: AtomicBool,
+    /// It has a lock of its own, because an event loop must not wait while all clients are listed.
+    state: Mutex<ClientState>,
     unblock: Mutex<Option<Unblock>>,
     /// The index of the last command in the table.
     last_command: AtomicUsize,
@@ -77,6 +79,7 @@ impl ClientControl {
             is_killed: AtomicBool::new(false),
             is_blocked: AtomicBool::new(false),
             is_consumer: AtomicBool::new(false),
+            state: Mutex::new(ClientState { version: 2, ..ClientState::default() }),
             unblock: Mutex::default(),
             last_command: AtomicUsize::new(usize::MAX),
             last_active_ms: AtomicU64::new(0),
@@ -89,6 +92,14 @@ impl ClientControl {
         self.is_killed.store(true, Ordering::SeqCst);
         self.wake.notify_one();
         self.loop_waker().wake_by_ref();
+    }
+
+    pub(super) fn state(&self) -> ClientState {
+        *self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn set_state(&self, state: ClientState) {
+        *self.state.lock().unwrap_or_else(PoisonError::into_inner) = state;
     }
 
     pub(super) fn is_killed(&self) -> bool {
@@ -190,7 +201,6 @@ pub(super) struct ClientEntry {
     pub(super) since: Instant,
     /// The subcommand of the last command, if it has one.
     pub(super) subcommand: String,
-    pub(super) state: ClientState,
 }
 
 impl ClientEntry {
@@ -208,7 +218,6 @@ impl ClientEntry {
             user: String::new(),
             since: Instant::now(),
             subcommand: String::new(),
-            state: ClientState { version: 2, ..ClientState::default() },
         }
     }
 
@@ -218,12 +227,12 @@ impl ClientEntry {
 
     /// `normal` or `pubsub`.
     pub(super) fn kind(&self) -> &'static str {
-        if self.state.subscriptions == [0; 3] { "normal" } else { "pubsub" }
+        if self.control.state().subscriptions == [0; 3] { "normal" } else { "pubsub" }
     }
 
-    fn flags(&self) -> String {
+    fn flags(&self, state: ClientState) -> String {
         let ClientState { subscriptions, queued, is_monitor, is_tracking, is_broadcast, .. } =
-            self.state;
+            state;
         let flags = [
             (is_monitor, 'O'),
             (subscriptions != [0; 3], 'P'),
@@ -231,7 +240,7 @@ impl ClientEntry {
             (self.control.is_blocked.load(Ordering::Relaxed), 'b'),
             (is_tracking, 't'),
             (is_broadcast, 'B'),
-            (self.state.is_protected, 'e'),
+            (state.is_protected, 'e'),
         ];
         let flags: String = flags.iter().filter(|(is_set, _)| *is_set).map(|flag| flag.1).collect();
         if flags.is_empty() { "N".to_owned() } else { flags }
@@ -251,7 +260,8 @@ impl ClientEntry {
 
     /// The client's line in `CLIENT LIST`.
     pub(super) fn line(&self, number: u64) -> String {
-        let Self { address, local, name, library, state, control, .. } = self;
+        let Self { address, local, name, library, control, .. } = self;
+        let state = control.state();
         let [channels, patterns, shards] = state.subscriptions;
         let active_s = control.last_active_ms.load(Ordering::Relaxed) / 1000;
         let age = self.since.elapsed().as_secs();
@@ -266,7 +276,7 @@ impl ClientEntry {
              psub={patterns} ssub={shards} multi={queued} watch={} qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 \
              rbs=1024 rbp=0 obl=0 oll=0 omem=0 tot-mem=0 events=r cmd={} user={} redir={redirect} resp={}",
             age.saturating_sub(active_s),
-            self.flags(),
+            self.flags(state),
             state.database,
             state.watched,
             self.last_command(),

@@ -97,6 +97,10 @@ impl Client {
             self.respond_at_once(spec, args);
             return Ok(NextStep::Continue);
         };
+        // It may be on an event loop, which must not wait for the list of clients.
+        if spec.name == "watch" {
+            return self.watch(&args[1..]).await;
+        }
         self.record_subcommand(spec, &args);
         let is_help = subcommand_in(spec, &args).is_some_and(|it| short_name(it) == "help");
         let is_in_front = !spec.runs_in_store() || is_about_node(spec, &args);
@@ -105,7 +109,6 @@ impl Client {
             return Ok(NextStep::Continue);
         }
         match spec.name {
-            "watch" => return self.watch(&args[1..]).await,
             "quit" => {
                 self.reply.ok();
                 return Ok(NextStep::Close);
@@ -446,7 +449,7 @@ impl Client {
         let state = self.state();
         if state != self.published {
             self.published = state;
-            self.update_entry(|entry| entry.state = state);
+            self.control.set_state(state);
         }
     }
 

@@ -296,9 +296,10 @@ impl Client {
             self.reply = reply;
             return Ok((calls, short));
         }
-        if event_loop::is_current() {
+        let was_on_loop = event_loop::is_current();
+        self.leave_loop().await;
+        if was_on_loop {
             // Others may have used the budget of the turn, and a short read must not wait behind long ones.
-            event_loop::leave().await;
             self.reply = reply;
             return Ok((calls, short));
         }

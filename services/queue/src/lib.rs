@@ -239,9 +239,14 @@ impl QueueService {
     async fn run(self: Arc<Self>) -> Result<(), FatalError> {
         let (mut applied, mut changes) = (self.node.applied(), ReadyChanges::default());
         loop {
+            // Entries concern only consumers without a take in flight. Whoever becomes one asks for a check.
+            let has_idle = self.wait_queues().has_idle();
+            if !has_idle {
+                changes = ReadyChanges::default();
+            }
             tokio::select! {
                 biased;
-                changed = applied.changed() => match changed {
+                changed = applied.changed(), if has_idle => match changed {
                     Ok(()) => { applied.borrow_and_update(); }
                     Err(_) => return Ok(()),
                 },
@@ -259,7 +264,6 @@ impl QueueService {
         changes: &mut ReadyChanges,
     ) -> Result<(), RequestFailure> {
         if !self.wait_queues().has_idle() {
-            *changes = ReadyChanges::default();
             return Ok(());
         }
         let view = self.local_view().await.inspect_err(|_| self.recheck_soon())?;
@@ -299,7 +303,7 @@ impl QueueService {
             let count = u32::try_from(take.numbers.len()).expect("a batch is small");
             let (taken, service) =
                 (self.take(&take.filter, take.lease_options, count), Arc::clone(self));
-            self.node.spawn(async move { service.finish_take(&take, taken.await) });
+            self.node.spawn_local(Box::pin(async move { service.finish_take(&take, taken.await) }));
         }
     }
 
@@ -318,7 +322,11 @@ impl QueueService {
         for task in unclaimed {
             self.node.spawn(Arc::clone(self).return_task(task));
         }
-        if has_failed { self.recheck_soon() } else { self.recheck.notify_one() }
+        if has_failed {
+            self.recheck_soon();
+        } else if self.wait_queues().has_idle() {
+            self.recheck.notify_one();
+        }
     }
 
     /// Returns a task whose consumer has disconnected. If that fails, the task is ready again when its lease expires.

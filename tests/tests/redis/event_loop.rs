@@ -225,3 +225,28 @@ fn clients_of_a_node_without_a_majority_get_an_error() {
     let mut client = Connection::open(server.ports[0]).unwrap();
     assert!(refused(client.execute(&["get", "a"])));
 }
+
+#[test]
+fn a_client_on_the_loop_watches_keys_and_reads_collections_of_any_size() {
+    let mut server = Server::archipel(1);
+    let (mut client, mut other) = (connect_to_event_loop(&server), server.open(0));
+    assert_eq!(client.execute(&["watch", "list", "other"]).unwrap(), ok());
+    let is_listed = |other: &mut Connection| matches!(other.execute(&["client", "list"]), Ok(Reply::Bulk(list)) if list.contains(" watch=2 "));
+    assert!(is_listed(&mut other));
+    other.execute(&["rpush", "list", "x"]).unwrap();
+    let read_all = ["lrange", "list", "0", "-1"];
+    assert_eq!(client.execute(&read_all).unwrap(), Reply::List(vec![text("x")]));
+    for request in [&["multi"][..], &["del", "list"], &["exec"]] {
+        client.execute(request).unwrap();
+    }
+    assert_eq!(other.execute(&["lpop", "list"]).unwrap(), text("x"), "the transaction has failed");
+    assert!(!is_listed(&mut other));
+
+    let item = "x".repeat(1000);
+    other.execute(&[&["rpush", "list"][..], &[&*item; 400]].concat()).unwrap();
+    client.send_raw(&encode(&read_all).repeat(10)).unwrap();
+    (0..10).for_each(|_| assert!(client.read().unwrap() == Reply::List(vec![text(&item); 400])));
+    let port = server.cluster().client_ports()[0];
+    let work = metric(port, "archipel_consensus_turn_work_max").unwrap();
+    assert!(work <= 3.0 * TURN_WORK_MAX as f64, "{work}");
+}

@@ -167,7 +167,7 @@ impl Server {
             self.clients().values().filter(|it| is_counted(it)).count()
         };
         let (subscribed, watching) =
-            (count(|it| it.kind() == "pubsub"), count(|it| it.state.watched > 0));
+            (count(|it| it.kind() == "pubsub"), count(|it| it.control.state().watched > 0));
         Section::new("clients")
             .with("connected_clients", self.clients().len())
             .with("cluster_connections", 0)

@@ -244,3 +244,44 @@ fn put_without_a_majority(limit: Duration) {
         assert!(start.elapsed() < limit, "they waited one after another");
     }
 }
+
+/// Puts, reserves and deletes jobs until an event loop serves the client.
+fn enter_event_loop(client: &mut Beanstalk) {
+    for _ in 0..4 {
+        let job = client.request("put 0 0 3600 1\r\nx").replace("INSERTED ", "");
+        assert_eq!(client.request("reserve"), format!("RESERVED {job} 1"));
+        assert_eq!(client.line(), "x");
+        assert_eq!(client.request(&format!("delete {job}")), "DELETED");
+    }
+}
+
+#[test]
+fn a_client_on_an_event_loop_can_wait_get_long_replies_and_disconnect() {
+    let mut cluster = Cluster::new("queue-event-loop", 1);
+    let ports = cluster.add_ports("--beanstalkd-address");
+    cluster.start_all_steady(&SYSTEM);
+    let [mut worker, mut producer] = [ports[0]; 2].map(Beanstalk::connect);
+    enter_event_loop(&mut worker);
+    enter_event_loop(&mut producer);
+    assert_eq!(worker.request("reserve-with-timeout 0"), "TIMED_OUT");
+    worker.send("reserve-with-timeout 4000000000");
+    let long = "y".repeat(200_000);
+    let job = producer.request(&format!("put 0 0 3600 200000\r\n{long}")).replace("INSERTED ", "");
+    let reserved = format!("RESERVED {job} 200000");
+    assert_eq!(worker.line(), reserved);
+    assert!(worker.body(&reserved) == long);
+
+    // More tubes than a client has on a loop, and than are listed in one step.
+    enter_event_loop(&mut producer);
+    let watches: Vec<_> = (0..1100).map(|tube| format!("watch t{tube}")).collect();
+    producer.send(&watches.join("\r\n"));
+    (2..1102).for_each(|count| assert_eq!(producer.line(), format!("WATCHING {count}")));
+    enter_event_loop(&mut worker);
+    let head = worker.request("list-tubes");
+    assert_eq!(worker.body(&head).matches("\n- ").count(), 1101);
+
+    enter_event_loop(&mut worker);
+    worker.send("reserve");
+    drop(worker);
+    assert_eq!(producer.request("reserve"), reserved, "the job of a closed connection is released");
+}
