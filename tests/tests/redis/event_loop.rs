@@ -231,7 +231,10 @@ fn a_client_on_the_loop_watches_keys_and_reads_collections_of_any_size() {
     let mut server = Server::archipel(1);
     let (mut client, mut other) = (connect_to_event_loop(&server), server.open(0));
     assert_eq!(client.execute(&["watch", "list", "other"]).unwrap(), ok());
-    let is_listed = |other: &mut Connection| matches!(other.execute(&["client", "list"]), Ok(Reply::Bulk(list)) if list.contains(" watch=2 "));
+    let is_listed = |other: &mut Connection| {
+        let reply = other.execute(&["client", "list"]).unwrap();
+        matches!(reply, Reply::Bulk(list) if list.contains(" watch=2 "))
+    };
     assert!(is_listed(&mut other));
     other.execute(&["rpush", "list", "x"]).unwrap();
     let read_all = ["lrange", "list", "0", "-1"];

@@ -115,8 +115,9 @@ impl Case {
             Self::Kv => "--keys 0 --watchers 0",
             Self::Store => "--keys 0 --clients 1,64,256 --pipelines 1 --tests set,incr,lpush,get",
             Self::Queue => "--backlog 0",
-            // So many speak that their rate limits do not decide the result.
-            Self::Chat => "--people 1000 --room 200 --speakers 200",
+            // So many speak that their rate limits do not decide the result. Nobody is idle: ngircd needs half a
+            // minute for 800 more users who connect and reconnect.
+            Self::Chat => "--people 200 --room 200 --speakers 200",
             Self::Pipelines => &format!("--pipelined --keys {keys}"),
             Self::Mix(name) => &format!("--mixes --tests {name} --keys 0"),
             Self::Waiters(_) => "",
