@@ -34,6 +34,10 @@ enum WakeReason {
 impl Client {
     /// Reserves a job from a watched tube. `None` if the client disconnects while it waits.
     pub(super) async fn reserve(&mut self, wait_s: Option<u32>, socket: &Socket) -> Option<Reply> {
+        // The service takes an invalid filter for a bug, and stops the node.
+        if self.watched_tubes.len() > queue::QUEUES_MAX {
+            return Some(Reply::OutOfMemory);
+        }
         self.mark_worker();
         let mut queues = self.watched_tubes.clone();
         queues.sort();

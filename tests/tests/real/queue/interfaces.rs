@@ -279,9 +279,11 @@ fn a_client_on_an_event_loop_can_wait_get_long_replies_and_disconnect() {
     enter_event_loop(&mut worker);
     let head = worker.request("list-tubes");
     assert_eq!(worker.body(&head).matches("\n- ").count(), 1101);
+    assert_eq!(producer.request("reserve"), "OUT_OF_MEMORY", "a take has at most 1,024 tubes");
 
     enter_event_loop(&mut worker);
     worker.send("reserve");
     drop(worker);
-    assert_eq!(producer.request("reserve"), reserved, "the job of a closed connection is released");
+    let mut next = Beanstalk::connect(ports[0]);
+    assert_eq!(next.request("reserve"), reserved, "the job of a closed connection is released");
 }
