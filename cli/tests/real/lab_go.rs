@@ -115,7 +115,7 @@ fn each_starter_compiles_and_fails_where_its_comment_says() {
         let rule = &result["failure"]["rule"];
         match lab.outlined_from(CodeLanguage::Go) {
             Some(_) => {
-                assert!(rule != "exit" && !result.to_string().contains("no handler"), "{result}")
+                assert!(rule != "exit" && !result.to_string().contains("no handler"), "{result}");
             }
             None => assert!(
                 rule == &expected.rule && result["failure"]["scene"] == expected.scene,

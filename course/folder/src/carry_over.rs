@@ -113,7 +113,7 @@ impl Earlier {
                 None => sources.modules.push((name, content)),
                 Some((_, ours)) if decode(&content).lines().eq(ours.lines()) => {}
                 Some(_) if go::MODULE_FILES.contains(&&*name) => {
-                    sources.modules.push((name, content))
+                    sources.modules.push((name, content));
                 }
                 Some(_) => outdated.push(name),
             }
