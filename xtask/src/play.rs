@@ -27,15 +27,12 @@ pub(crate) const PACKAGE: &str = "simulator/player/module";
 /// The folder from which `cli/build.rs` reads, unless `ARCHIPEL_PLAY_MODULES` names another.
 const BUILT: &str = "simulator/player/built";
 
-/// The modules, each with its options for Cargo and its maximum compressed size in bytes.
+/// The modules, each with its features and its maximum compressed size in bytes.
 const MODULES: [(&str, &[&str], usize); 3] = [
     ("cluster.wasm.gz", &[], 1_850_000),
     ("store.wasm.gz", &["--features", "store"], 2_500_000),
-    ("course.wasm.gz", &["--no-default-features", "--features=course", SMALLEST_CODE], 1_200_000),
+    ("course.wasm.gz", &["--no-default-features", "--features", "course"], 1_250_000),
 ];
-
-/// Optimizes all packages of a module for size.
-const SMALLEST_CODE: &str = "--config=profile.release.opt-level='z'";
 
 /// Builds the modules for all programs that are built afterwards.
 ///
