@@ -103,8 +103,8 @@ const LAYERS: &[Layer] = &[
     },
     Layer {
         name: "page in `docs` with a link",
-        place: "README.md",
-        has_row: |system, text| text.contains(&format!("(docs/{system}.md)")),
+        place: "docs/README.md",
+        has_row: |system, text| text.contains(&format!("({system}.md)")),
         exceptions: &[
             ("bank", "docs/shop.md describes it"),
             ("market", "docs/shop.md describes it"),
