@@ -180,6 +180,13 @@ class Disk:
             self.is_flushed = True
         action()
 
+    # Only a Raft with snapshots calls these two. It also works if the old records are kept.
+    def mark(self) -> int:
+        return 0
+
+    def drop_before(self, mark: int) -> None:
+        pass
+
     def load(self, on_records: Callable[[list[Any]], None]) -> None:
         content = self.path.read_bytes()
         # A crash can leave half a line at the end, to which the next record must not be joined.

@@ -127,6 +127,13 @@ func (d *Disk) AfterFlush(action func()) {
 	action()
 }
 
+// Only a Raft with snapshots calls these two. It also works if the old records are kept.
+func (d *Disk) Mark() int {
+	return 0
+}
+
+func (d *Disk) DropBefore(mark int) {}
+
 func (d *Disk) Load(onRecords func([]Record)) {
 	onRecords(nil)
 }

@@ -68,5 +68,12 @@ class Disk:
     def after_flush(self, action: Action) -> None:
         action()
 
+    # Only a Raft with snapshots calls these two. It also works if the old records are kept.
+    def mark(self) -> int:
+        return 0
+
+    def drop_before(self, mark: int) -> None:
+        pass
+
     def load(self, on_records: Callable[[list[Any]], None]) -> None:
         on_records([])

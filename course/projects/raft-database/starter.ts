@@ -65,6 +65,13 @@ export class Disk<DiskRecord = unknown> {
     action();
   }
 
+  // Only a Raft with snapshots calls these two. It also works if the old records are kept.
+  mark(): number {
+    return 0;
+  }
+
+  dropBefore(_mark: number): void {}
+
   load(onRecords: (records: DiskRecord[]) => void): void {
     onRecords([]);
   }
