@@ -95,15 +95,37 @@ impl Build {
         let result = command.output().map_err(|error| failure(&error.to_string()))?;
         let errors = (!result.status.success())
             .then(|| String::from_utf8_lossy(&result.stderr).into_owned());
-        let is_of_machine = |line: &&str| {
-            machine::is_symptom(line) || INSTALLATION_ERRORS.iter().any(|sign| line.contains(sign))
-        };
-        if let Some(line) = errors.iter().flat_map(|text| text.lines()).find(is_of_machine) {
+        let mut lines = errors.iter().flat_map(|text| text.lines());
+        if let Some(line) = lines.find(|line| is_machine_failure(line)) {
             return Err(failure(line));
         }
         if result.status.code().is_none() {
             return Err(failure(&result.status.to_string()));
         }
         Ok(Self { version, output, errors, _folder: folder })
+    }
+}
+
+/// True if this line of `go build` reports a failure of the machine. Quoted text may come from the program.
+fn is_machine_failure(line: &str) -> bool {
+    line.replace("\\\"", "").split(['"', '`']).step_by(2).any(|unquoted| {
+        machine::is_symptom(unquoted)
+            || INSTALLATION_ERRORS.iter().any(|sign| unquoted.contains(sign))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_machine_failure;
+
+    #[test]
+    fn a_string_of_the_program_is_no_failure_of_the_machine() {
+        for literal in [r#""dial tcp""#, "`no space left on device`", r#""a \"build cache\"""#] {
+            let line = format!("./main.go:5:2: {literal} (untyped string constant) is not used");
+            assert!(!is_machine_failure(&line), "{line}");
+        }
+        assert!(is_machine_failure(
+            r#"main.go:4:2: Get "https://example.org/a.zip": dial tcp: no such host"#
+        ));
     }
 }
