@@ -10,10 +10,9 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 use tester::{
     SECOND_NS,
-    explain::format_body,
     message::{Message, code},
     rulebook::{Model, Moment, Rule, RuleViolation},
-    translate, violation,
+    violation,
 };
 
 use super::{
@@ -311,15 +310,7 @@ impl Model for RingNode {
         if is_reply(message) || *dest == at.name || !at.names.contains(dest) {
             return Ok(());
         }
-        self.judge_call(at, message).map_err(|violation| {
-            let (sent, reason) = (format_body(body), &violation.sentence);
-            let sentence = translate!(
-                at.language,
-                "You sent {sent} to {dest}. {reason}",
-                "Vous avez envoyé {sent} à {dest}. {reason}"
-            );
-            RuleViolation { sentence, ..violation }
-        })
+        self.judge_call(at, message).map_err(|it| it.about_sent(at, message))
     }
 
     fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {

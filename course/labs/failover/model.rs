@@ -13,7 +13,6 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 use tester::{
     SECOND_NS,
-    explain::format_body,
     message::{Message, code},
     rulebook::{Model, Moment, RuleViolation},
     translate, violation,
@@ -317,20 +316,14 @@ impl Model for Replica {
     }
 
     fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
-        let Message { dest, body, .. } = message;
+        let body = &message.body;
         if let Some(request) = self.requests.close(message) {
             return self.judge_reply(at, &request, body).map_err(|it| request.blame(at, body, it));
         }
         match message.kind() {
-            "heartbeat" => self.send_heartbeat(at, message).map_err(|violation| {
-                let (text, reason) = (format_body(body), &violation.sentence);
-                let sentence = translate!(
-                    at.language,
-                    "You sent {text} to {dest}. {reason}",
-                    "Vous avez envoyé {text} à {dest}. {reason}"
-                );
-                RuleViolation { sentence, ..violation }
-            }),
+            "heartbeat" => {
+                self.send_heartbeat(at, message).map_err(|it| it.about_sent(at, message))
+            }
             "write" => {
                 self.forwards.push(Forward {
                     event: at.event,

@@ -6,10 +6,8 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 use tester::{
-    explain::format_body,
     message::Message,
     rulebook::{Model, Moment, RuleViolation},
-    translate,
     workloads::replies::integer,
 };
 
@@ -65,17 +63,8 @@ impl Node {
         let (Message { dest, body, .. }, kind) = (message, message.kind());
         let (key, mut rank) = (text(&body["key"]), Rank::default());
         if kind == "set" {
-            rank = self.keys.entry(key.clone()).or_default().judge_item(at, body).map_err(
-                |violation| {
-                    let (sent, reason) = (format_body(body), &violation.sentence);
-                    let sentence = translate!(
-                        at.language,
-                        "You sent {sent} to {dest}. {reason}",
-                        "Vous avez envoyé {sent} à {dest}. {reason}"
-                    );
-                    RuleViolation { sentence, ..violation }
-                },
-            )?;
+            let state = self.keys.entry(key.clone()).or_default();
+            rank = state.judge_item(at, body).map_err(|it| it.about_sent(at, message))?;
         }
         let id = (dest.clone(), format!("{kind}_ok"), text(&body["msg_id"]));
         self.calls.insert(id, Call { key, rank, event: at.event });

@@ -12,7 +12,7 @@
 use std::{any::Any, collections::BTreeMap};
 
 use super::Rule;
-use crate::{language::Language, message::Message};
+use crate::{explain::format_body, language::Language, message::Message, translate};
 
 /// Creates a model when the first node that it judges starts.
 pub type CreateModel = fn(&Moment) -> Option<Box<dyn Model>>;
@@ -186,6 +186,18 @@ impl RuleViolation {
     pub fn citing_as(mut self, event: usize, sentence: String) -> Self {
         self.citations.insert(event, Some(sentence));
         self
+    }
+
+    /// Begins the sentence with the message that the node has sent.
+    #[must_use]
+    pub fn about_sent(self, at: &Moment, message: &Message) -> Self {
+        let (sent, dest, reason) = (format_body(&message.body), &message.dest, &self.sentence);
+        let sentence = translate!(
+            at.language,
+            "You sent {sent} to {dest}. {reason}",
+            "Vous avez envoyé {sent} à {dest}. {reason}"
+        );
+        Self { sentence, ..self }
     }
 
     /// Marks the message as malformed.
