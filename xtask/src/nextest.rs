@@ -51,6 +51,8 @@ pub(crate) fn command(
     nextest.env("TMPDIR", env::temp_dir());
     // Python would compile third-party libraries at every start.
     nextest.env_remove("PYTHONDONTWRITEBYTECODE");
+    // It is meant for the compiler, but Redis would read it too.
+    nextest.env_remove("MALLOC_CONF");
     Ok(nextest)
 }
 

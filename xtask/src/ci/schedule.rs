@@ -40,6 +40,9 @@ pub(super) fn run(
     fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     let log = |step: &Step| folder.join(format!("{}.log", step.name));
     println!("The output of running steps is in {}.", folder.display());
+    // Once Cargo has built this program again, Linux reports its path as deleted.
+    let xtask =
+        &env::current_exe().map_err(|error| format!("xtask cannot find its own file: {error}"))?;
     let start = Instant::now();
     // A third-party program may have been removed since, without a change of the sources.
     let has_passed = |step: &&Step| {
@@ -60,8 +63,8 @@ pub(super) fn run(
                 println!("== {} begins after {} s", step.name, began.as_secs());
                 let (sender, log, folder) = (sender.clone(), log(step), &folder);
                 scope.spawn(move || {
-                    let status = command(step, steps, tests, &log.with_extension("times"))
-                        .and_then(|command| execute(command, root, folder, &log));
+                    let command = command(xtask, step, steps, tests, &log.with_extension("times"));
+                    let status = execute(command, root, folder, &log);
                     sender.send((step, began, status)).expect("the schedule waits for every step");
                 });
             }
@@ -90,7 +93,7 @@ pub(super) fn run(
 }
 
 /// The command that runs `step` as one of `steps`, and writes its CPU time to the file `times`.
-fn command(step: &Step, steps: &[&Step], tests: &[&str], times: &Path) -> io::Result<Command> {
+fn command(xtask: &Path, step: &Step, steps: &[&Step], tests: &[&str], times: &Path) -> Command {
     let mut command = Command::new("sh");
     command.args(["-c", r#""$@"; status=$?; times > "$0"; exit $status"#]).arg(times);
     command.args(["nice", "-n", step.lane.niceness()]);
@@ -100,15 +103,17 @@ fn command(step: &Step, steps: &[&Step], tests: &[&str], times: &Path) -> io::Re
             crate::without_package_variables(&mut command);
             command.args(tests)
         }
-        TOOLS => command.arg(env::current_exe()?).args(["ci", "--install", &names.join(",")]),
-        name => command.arg(env::current_exe()?).args(["ci", "--only", name]),
+        TOOLS => command.arg(xtask).args(["ci", "--install", &names.join(",")]),
+        name => command.arg(xtask).args(["ci", "--only", name]),
     };
-    Ok(command)
+    command
 }
 
 fn execute(mut command: Command, root: &Path, folder: &Path, log: &Path) -> io::Result<ExitStatus> {
     let log = File::create(log)?;
     command.env(once::RUN_FOLDER, folder).current_dir(root);
+    // rustc allocates with jemalloc, and is faster with transparent huge pages.
+    command.env("MALLOC_CONF", "thp:always,metadata_thp:always");
     command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log).status()
 }
 
