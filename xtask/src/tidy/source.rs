@@ -6,6 +6,8 @@
 pub(crate) struct Source {
     text: Vec<char>,
     code: Vec<char>,
+    /// The offsets of the code's characters, by their lowest byte. The rules search each file for many words.
+    index: Vec<Vec<usize>>,
 }
 
 impl Source {
@@ -13,7 +15,11 @@ impl Source {
     pub(crate) fn new(text: &str) -> Self {
         let text: Vec<char> = text.chars().collect();
         let code = Blanker { text: &text, code: text.clone(), offset: 0 }.run();
-        Self { text, code }
+        let mut index = vec![Vec::new(); 256];
+        for (offset, character) in code.iter().enumerate() {
+            index[lowest_byte(*character)].push(offset);
+        }
+        Self { text, code, index }
     }
 
     /// The original text.
@@ -40,20 +46,14 @@ impl Source {
     /// The offsets of `word` in the code, except within longer words.
     pub(crate) fn offsets_of(&self, word: &str) -> Vec<usize> {
         let word: Vec<char> = word.chars().collect();
-        let starts_as_word = word.first().is_some_and(|first| is_word(*first));
-        let ends_as_word = word.last().is_some_and(|last| is_word(*last));
-        let mut offsets = Vec::new();
-        for (offset, window) in self.code.windows(word.len()).enumerate() {
-            let before = offset.checked_sub(1).map(|offset| self.code[offset]);
-            let after = self.code.get(offset + word.len()).copied();
-            if window == word
-                && !(starts_as_word && before.is_some_and(is_word))
-                && !(ends_as_word && after.is_some_and(is_word))
-            {
-                offsets.push(offset);
-            }
-        }
-        offsets
+        let (Some(&first), Some(&last)) = (word.first(), word.last()) else { return Vec::new() };
+        let is_word_at = |offset: usize| self.code.get(offset).copied().is_some_and(is_word);
+        let is_match = |&offset: &usize| {
+            self.code[offset..].starts_with(&word)
+                && !(is_word(first) && offset.checked_sub(1).is_some_and(is_word_at))
+                && !(is_word(last) && is_word_at(offset + word.len()))
+        };
+        self.index[lowest_byte(first)].iter().copied().filter(is_match).collect()
     }
 
     /// The offset after the bracket that closes the one at `open`, or the end of the text.
@@ -71,6 +71,10 @@ impl Source {
         }
         self.code.len()
     }
+}
+
+const fn lowest_byte(character: char) -> usize {
+    character as usize & 0xff
 }
 
 /// Whether a character can be part of an identifier or number.
