@@ -24,7 +24,9 @@ pub(crate) fn build(root: &Path) -> Result<(), String> {
     let mut cargo = crate::cargo();
     // With an example, Cargo gives all packages the features that they have in tests.
     cargo.args(["build", "--bin", "archipel-next", "--example", "place"]);
-    succeed(cargo.arg("--target-dir").arg(target).current_dir(code))
+    // Inside the copy, Cargo would read both `.cargo/config.toml`, join their flags, and so build all packages again.
+    cargo.arg("--manifest-path").arg(code.join("Cargo.toml")).current_dir(root);
+    succeed(cargo.arg("--target-dir").arg(target))
 }
 
 /// Copies all source files to `code`. Those that the patch changes are patched in `patched` first.
