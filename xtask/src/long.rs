@@ -7,7 +7,7 @@ use std::{path::Path, process::Command};
 use crate::{
     cores, debian, foreign, next_version,
     nextest::{self, NOT_IN_CI, Tests},
-    scripts,
+    release, scripts,
 };
 
 pub(crate) const FOREIGN: &str =
@@ -19,7 +19,8 @@ pub(crate) const PROJECTS: &str = "(package(archipel-projects) | test(/::lab_pro
 const MODELS: &str = "(test(/^(seeds|bugs|images|tables)::/) \
                       | not package(/^archipel(-tests|-host-io|-bbolt|-book|-runner|-labs|-projects)?$/))";
 const PAGES: &str = "test(/^deploy::/)";
-const COURSE: &str = "test(lab_check_accepts_every_solution)";
+/// Tests of `archipel lab` that run whole checks, and so mostly compute.
+const COURSE: &str = "(test(lab_check_accepts_every_solution) | test(/::lab_(go|grading|maelstrom)::/))";
 const LAB_MUTANTS: &str = "test(each_mutant_is_rejected_or_listed)";
 
 /// Installs the programs that the tests use.
@@ -28,7 +29,7 @@ const LAB_MUTANTS: &str = "test(each_mutant_is_rejected_or_listed)";
 /// If one cannot be installed.
 pub(crate) fn needs(root: &Path) -> Result<(), String> {
     foreign::install(root)?;
-    // It compiles a node for the lab to WebAssembly.
+    // The book has programs in Go.
     scripts::go::install(root)?;
     // A copy-on-write file system for full disks, and what readers of the pages use in a network of their own.
     debian::install(&["btrfs-progs", "curl", "iproute2", "zsh"])
@@ -70,12 +71,15 @@ pub(crate) fn models(root: &Path) -> Result<Command, String> {
     Ok(tests)
 }
 
-/// The learner's own check, with all its seeds, on the solutions of all labs.
+/// Whole checks by the released program, whose tester is optimized: every solution, a class, and Maelstrom's tutorial.
 ///
 /// # Errors
-/// If the tests cannot be built.
+/// If a build fails.
 pub(crate) fn course(root: &Path) -> Result<Command, String> {
-    nextest::command(root, Tests::Ignored, COURSE, cores::waiting_tests())
+    let filter = format!("{COURSE} - {NOT_IN_CI}");
+    let mut tests = nextest::command(root, Tests::Ignored, &filter, cores::count())?;
+    tests.env("ARCHIPEL_PROGRAM", release::program(root)?);
+    Ok(tests)
 }
 
 /// Mutation testing of the labs. Each lab prints its numbers of mutants and survivors.

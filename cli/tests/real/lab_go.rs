@@ -63,7 +63,7 @@ fn write(learner: &Learner, path: &str, text: &str) {
 }
 
 #[test]
-#[ignore = "needs Go and Node: `cargo xtask ci --only real` runs it"]
+#[ignore = "needs Go and Node: `cargo xtask ci --only course` runs it"]
 fn a_compiler_error_and_a_panic_show_the_learners_line() {
     let learner = Learner::new();
     expect(&learner, ".", "lab new pay-once --go", 0, &["main.go"]);
@@ -86,7 +86,7 @@ fn a_compiler_error_and_a_panic_show_the_learners_line() {
 }
 
 #[test]
-#[ignore = "needs Go and Node: `cargo xtask ci --only real` runs it"]
+#[ignore = "needs Go and Node: `cargo xtask ci --only course` runs it"]
 fn goroutines_that_sleep_repeat_with_their_seed() {
     let learner = Learner::new();
     write(&learner, "mine.go", CONCURRENT);
@@ -105,7 +105,7 @@ fn goroutines_that_sleep_repeat_with_their_seed() {
 }
 
 #[test]
-#[ignore = "needs Go and Node: `cargo xtask ci --only real` runs it"]
+#[ignore = "needs Go and Node: `cargo xtask ci --only course` runs it"]
 fn each_starter_compiles_and_fails_where_its_comment_says() {
     let learner = Learner::new();
     for (lab, expected) in labs::labs().filter_map(|it| Some((it, it.starter_failure.as_ref()?))) {
@@ -135,7 +135,7 @@ fn each_starter_compiles_and_fails_where_its_comment_says() {
 }
 
 #[test]
-#[ignore = "needs Go and Node: `cargo xtask ci --only real` runs it"]
+#[ignore = "needs Go and Node: `cargo xtask ci --only course` runs it"]
 fn each_solution_passes() {
     let learner = Learner::new();
     let is_due =
@@ -149,7 +149,7 @@ fn each_solution_passes() {
 }
 
 #[test]
-#[ignore = "needs Go: `cargo xtask ci --only real` runs it"]
+#[ignore = "needs Go: `cargo xtask ci --only course` runs it"]
 fn each_project_has_a_starter_that_compiles_and_the_queue_has_a_solution() {
     let learner = Learner::new();
     for name in projects::projects().iter().map(|it| &it.name) {
@@ -163,7 +163,7 @@ fn each_project_has_a_starter_that_compiles_and_the_queue_has_a_solution() {
 }
 
 #[test]
-#[ignore = "needs Go and Node: `cargo xtask ci --only real` runs it"]
+#[ignore = "needs Go and Node: `cargo xtask ci --only course` runs it"]
 fn the_files_of_a_package_are_one_submission() {
     let learner = Learner::new();
     write(&learner, "class/ann/bank.go", &CONCURRENT.replace("(), 1000", "(), opening"));

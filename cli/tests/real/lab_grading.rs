@@ -98,7 +98,7 @@ fn every_submission_of_an_export_gets_a_row() {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+#[ignore = "long: `cargo xtask ci --only course` runs it"]
 fn thirty_submissions_in_mixed_shapes_are_graded() {
     grade_export("all", " --first-seed random");
 }

@@ -37,7 +37,7 @@ fn json(result: &CommandResult) -> Value {
 }
 
 #[test]
-#[ignore = "long: `cargo xtask ci --only real` runs it"]
+#[ignore = "long: `cargo xtask ci --only course` runs it"]
 fn every_command_line_of_the_tutorial_and_of_gossip_glomers_runs() {
     let lines = include_str!("lab_maelstrom.txt").replace("\n  ", " ");
     for line in lines.lines().filter(|line| line.starts_with('-')) {
@@ -209,7 +209,7 @@ fn run_with_node(command: &mut Command) -> CommandResult {
 }
 
 #[test]
-#[ignore = "needs Go and Node: `cargo xtask ci --only real` runs it"]
+#[ignore = "needs Go and Node: `cargo xtask ci --only course` runs it"]
 fn a_program_in_go_runs_in_virtual_time_as_webassembly() {
     let folder = Folder::new("lab-wasi");
     let module = build_module(&folder, &source("course/runner/tests/programs/samples/gossip.go"));
@@ -229,7 +229,7 @@ fn a_program_in_go_runs_in_virtual_time_as_webassembly() {
 }
 
 #[test]
-#[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
+#[ignore = "needs Node: `cargo xtask ci --only course` runs it"]
 fn a_file_that_is_no_program_for_wasi_is_refused_with_the_reason() {
     let folder = Folder::new("lab-wasi");
     let module = folder.join("node.wasm");

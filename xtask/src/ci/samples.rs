@@ -116,7 +116,7 @@ pub(super) fn command(root: &Path, names: &[&str]) -> Result<Command, String> {
     nextest::command(root, Tests::Ignored, &filter, cores::waiting_tests())
 }
 
-pub(super) fn needs_node(root: &Path) -> Result<(), String> {
+fn needs_node(root: &Path) -> Result<(), String> {
     nextest::needs(root)?;
     foreign::install_environments(root, &["node"])
 }

@@ -10,8 +10,8 @@ const SHARDS: [(&str, &[&str]); 6] = [
     ("tests", &["test", "chores", "models", "next", "upgrade"]),
     ("real", &["real"]),
     ("clients", &["clients", "foreign", "protocol"]),
-    ("course", &["course", "projects", "lab-mutants", "runtimes", "pages", "book"]),
-    ("release", &["wasm", "release", "play", "compose", "package", "seeds"]),
+    ("course", &["projects", "lab-mutants", "runtimes", "pages", "book"]),
+    ("release", &["wasm", "release", "play", "course", "compose", "package", "seeds"]),
     ("platforms", &["macos", "arm", "windows"]),
 ];
 
