@@ -7,7 +7,7 @@ use std::{
     process::Command,
 };
 
-use crate::{files, once, output_of, succeed::succeed};
+use crate::{files, once, output_of, python, succeed::succeed};
 
 /// Ignored tests that CI leaves out: too long, dependent on the machine's speed, or a part of another test.
 pub(crate) const NOT_IN_CI: &str = "test(/(^|::)(soak|benchmark|child)_/)";
@@ -47,6 +47,7 @@ pub(crate) fn command(
     nextest.args(["--test-threads", &threads.to_string()]);
     nextest.arg("--binaries-metadata").arg(programs).arg("--cargo-metadata").arg(packages);
     nextest.env("ARCHIPEL_PROGRAM", tested_program(root));
+    nextest.env("PATH", python::path_with_system_python(root)?);
     // Otherwise the tests would keep their data in memory.
     nextest.env("TMPDIR", env::temp_dir());
     // Python would compile third-party libraries at every start.

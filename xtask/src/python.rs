@@ -2,7 +2,8 @@
 //! does not have come from there too.
 
 use std::{
-    fs,
+    env, fs, io,
+    os::unix::fs::symlink,
     path::{Path, PathBuf},
     process::Command,
 };
@@ -15,6 +16,23 @@ const UV: &str = "uv==0.13.15";
 /// The folder of an environment, or of anything else that is installed for tests.
 pub(crate) fn folder(root: &Path, name: &str) -> PathBuf {
     crate::target_folder(root).join("foreign").join(name)
+}
+
+/// A search path on which `python3` is that of the system, if it has one. The tests of the labs start Python thousands
+/// of times, and a version manager's build can take twice as long for that.
+///
+/// # Errors
+/// If the link to it cannot be created.
+pub(crate) fn path_with_system_python(root: &Path) -> Result<String, String> {
+    let links = folder(root, "system-python");
+    match fs::create_dir_all(&links)
+        .and_then(|()| symlink("/usr/bin/python3", links.join("python3")))
+    {
+        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => {
+            Err(format!("{}: {error}", links.display()))
+        }
+        _ => Ok(format!("{}:{}", links.display(), env::var("PATH").unwrap_or_default())),
+    }
 }
 
 /// Creates the environment `name` with these packages, unless it has them, and returns its folder.
