@@ -167,7 +167,7 @@ pub(crate) fn assert_passes(
 }
 
 /// The same for one of the many correct programs that are not our solutions: outside a sweep, it gets a sample of the
-/// scenes. `companions` are other files beside it, each with its name.
+/// scenes and one run. `companions` are other files beside it, each with its name.
 pub(crate) fn assert_alternative_passes(
     lab: &'static Lab,
     code_language: CodeLanguage,
@@ -177,6 +177,7 @@ pub(crate) fn assert_alternative_passes(
 ) {
     let mut plan = plan_for_correct_programs(lab);
     plan.scenes = crate::sweep::sample(text, plan.scenes);
+    plan.seeds = plan.seeds.map(|seeds| crate::sweep::sample_seeds(text, seeds));
     assert_plan_passes(plan, code_language, text, companions, what);
 }
 
