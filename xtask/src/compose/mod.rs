@@ -24,8 +24,9 @@ use std::path::Path;
 
 use cluster::{Cluster, Layout};
 use engine::Engine;
+use harness::Folder;
 
-use crate::{debian, release};
+use crate::{debian, package, release};
 
 /// Where the programs in the images are built.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,7 +62,9 @@ pub(crate) fn needs(root: &Path) -> Result<(), String> {
 /// As [`run`].
 pub(crate) fn run_here(root: &Path) -> Result<(), String> {
     run(root, ProgramSource::LocalCargo)?;
-    course::check(root, &release::program(root)?)
+    // Compose compresses the program for each service that it builds, and most of its size is debug information.
+    let folder = Folder::new("stripped");
+    course::check(root, &package::stripped(&release::program(root)?, &folder)?)
 }
 
 /// The course's key/value clusters.

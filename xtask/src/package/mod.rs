@@ -124,6 +124,14 @@ pub(crate) fn check_tag(tag: &str) -> Result<(), String> {
     ))
 }
 
+/// Copies a program into `folder` as the packages have it, without debug information, and returns the copy's path.
+///
+/// # Errors
+/// If the file is no program, or cannot be copied.
+pub(crate) fn stripped(built: &Path, folder: &Path) -> Result<PathBuf, String> {
+    Ok(Program::strip(built, folder)?.path)
+}
+
 /// Writes `SHA256SUMS` for these files of a folder.
 fn write_checksums(files: &[PathBuf], folder: &Path) -> Result<(), String> {
     let names = files.iter().filter_map(|file| file.file_name());
