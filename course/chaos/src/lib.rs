@@ -5,7 +5,7 @@
 //!                                 ├─▶ Workload ─▶ requests ─▶ Recorder ─▶ Client ─▶ a node's port
 //!                                 └─▶ Workload ─▶ checker ─▶ ScenarioReport
 //! ```
-//! Each scenario is a [`trial`] on a new cluster. One thread decides and records everything, so the order of its
+//! Each scenario is a trial on a new cluster. One thread decides and records everything, so the order of its
 //! records is safe to judge: a request is recorded before it is sent, and its end after the response has arrived.
 //!
 //! A violation never follows from a timeout alone. Where it takes waiting to tell, as for a task that never comes, the
