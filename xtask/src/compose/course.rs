@@ -20,11 +20,13 @@ use crate::{conda, debian, foreign, python};
 /// The book needs Compose 2, which Debian 12 lacks.
 const TOOLS: [&str; 2] = ["docker-compose=2.40.1", "powershell=7.6.6"];
 /// The base images, each with a script that builds a replacement from the folder of installed programs. A replacement
-/// already has the package of the chat's project, so that pip and npm need no network.
+/// already has the package of the chat's project, so that pip and npm need no network. It has no manuals, because
+/// some storage drivers compare all files after each step of a build.
 const BASE_IMAGES: [(&str, &str); 2] = [
     (
         "python:3.13-slim-trixie",
-        "tar -c -C trixie --exclude='*.deb' . | docker import --change 'ENV PIP_BREAK_SYSTEM_PACKAGES=1' - $0",
+        "tar -c -C trixie --exclude='*.deb' --exclude=./usr/share/{doc,locale,man} . | \
+         docker import --change 'ENV PIP_BREAK_SYSTEM_PACKAGES=1' - $0",
     ),
     (
         "node:24-trixie-slim",
@@ -158,7 +160,10 @@ impl Learner {
     }
 
     pub(super) fn run(&self, folder: &str, script: &str) -> String {
-        run_within(10 * TIMEOUT, &mut self.command(folder, script)).success()
+        // Without BuildKit, Compose would build the same steps for each service at once, unless they are in the cache.
+        let start = "docker compose up --build";
+        let script = script.replace(start, &format!("docker build --quiet .\n{start}"));
+        run_within(10 * TIMEOUT, &mut self.command(folder, &script)).success()
     }
 }
 

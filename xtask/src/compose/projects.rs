@@ -30,8 +30,6 @@ pub(super) fn check(learner: &Learner, home: &Path) {
             learner
                 .run(".", &format!("archipel lab solution {name} --{language} --write {folder}"));
             let first = move_ports(&home.join(&folder).join("compose.yaml"));
-            // Compose would build the same steps for each service at once.
-            learner.run(&folder, "docker build .");
             learner.run(&folder, "docker compose up --build --detach");
             match name {
                 "queue-server" => workers_finish_tasks(first),
