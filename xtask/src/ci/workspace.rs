@@ -50,7 +50,13 @@ pub(super) fn chores(root: &Path) -> Result<Command, String> {
 pub(super) fn docs(root: &Path) -> Result<(), String> {
     let mut command = cargo(root);
     command.env("RUSTDOCFLAGS", "-D warnings");
-    succeed(command.args(["doc", "--workspace", "--no-deps", "--document-private-items"]))
+    succeed(command.args([
+        "doc",
+        "--workspace",
+        "--no-deps",
+        "--document-private-items",
+        "--keep-going",
+    ]))
 }
 
 pub(super) fn needs_bare_metal(root: &Path) -> Result<(), String> {
