@@ -214,6 +214,17 @@ mod tests {
     }
 
     #[test]
+    fn a_write_is_lost_only_if_no_read_of_the_review_finds_it() {
+        let write = |value| (json!({ "type": "write", "key": "k", "value": value }), json!({}));
+        let read = |value| (json!({ "type": "read", "key": "k" }), json!({ "value": value }));
+        let rules =
+            |first, second| broken_rules("", &[write("a"), write("b"), read(first), read(second)]);
+        assert_eq!(rules("a", "a"), [Some("lost-write"); 2]);
+        assert_eq!(rules("a", "b"), [Some("stale-read"); 2]);
+        assert_eq!(rules("b", "a"), [Some("stale-read"); 2]);
+    }
+
+    #[test]
     fn a_task_is_lost_only_when_it_is_overdue_and_must_not_come_twice() {
         let put = |task| (json!({ "type": "put", "task": task }), json!({}));
         let take = (json!({ "type": "take" }), json!({ "task": "task-a" }));

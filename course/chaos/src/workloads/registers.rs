@@ -334,9 +334,10 @@ fn explain(
     let Some(&newer) = evidence.iter().rfind(is_newer) else {
         return ("not-linearizable", unexplained, evidence);
     };
+    // The review asks all nodes at once. If any of them still has the write, it is not lost.
     let later: Vec<usize> = reads(of_key)
         .into_iter()
-        .filter(|it| all[read].positions.0 <= all[*it].positions.0)
+        .filter(|it| *it >= review_first || all[read].positions.0 <= all[*it].positions.0)
         .collect();
     let is_reviewed = later.last().is_some_and(|last| *last >= review_first);
     if all[newer].is_acknowledged_write()
