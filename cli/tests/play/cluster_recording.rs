@@ -38,10 +38,13 @@ fn text_of(browser: &mut Browser, selector: &str) -> String {
 }
 
 /// Waits for the replay, whose logs must contain `text`.
+/// Steps back until the logs show an entry with this text. They show only their last entries, and even an idle node
+/// adds some.
 pub(crate) fn wait_for_entry(browser: &mut Browser, text: &str) {
     browser.wait_for("!!document.body?.classList.contains('ready')");
-    let logs = browser.evaluate("document.querySelector('#logs').textContent");
-    assert!(logs.as_str().unwrap().contains(text), "{logs}");
+    browser.wait_for(&format!(
+        "document.querySelector('#logs').textContent.includes({text:?}) || document.querySelector('#back').click()"
+    ));
 }
 
 /// Clicks "What just happened?", which must be refused with this text.
