@@ -6,7 +6,7 @@ use std::{
     time::Instant,
 };
 
-use harness::{Folder, Process, archipel, command};
+use harness::{Folder, Process, TIMEOUT, archipel, command, run_within};
 use labs::{CodeLanguage, Lab, LabFolder, Version, labs};
 use serde_json::{Value, json};
 use tester::language::Language;
@@ -31,7 +31,9 @@ pub(super) struct Site {
 impl Site {
     pub(super) fn start() -> Self {
         let folder = Folder::new("site");
-        harness::run(archipel().args(["learn", "--out"]).arg(folder.join("course"))).success();
+        // It computes for seconds, beside browsers that raise their own priority when they run as root.
+        run_within(10 * TIMEOUT, archipel().args(["learn", "--out"]).arg(folder.join("course")))
+            .success();
         Self::serve(folder)
     }
 

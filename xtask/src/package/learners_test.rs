@@ -7,7 +7,7 @@ use std::{
     process::Command,
 };
 
-use harness::{Folder, Process, Signal, command, run};
+use harness::{Folder, Process, Signal, TIMEOUT, command, run, run_within};
 
 use super::{
     learners::{npm_file, wheel_file},
@@ -108,7 +108,7 @@ impl Learner {
         assert!(page.contains("<article"), "{way}: {page}");
         learn.signal(Signal::TERM);
         // Only a program with the book's modules can write the site.
-        run(archipel().args(["learn", "--out", "site"])).success();
+        run_within(10 * TIMEOUT, archipel().args(["learn", "--out", "site"])).success();
 
         smoke_test::run(archipel);
         println!("package: {way}: `lab new`, `lab check`, `learn` and `up` work");
