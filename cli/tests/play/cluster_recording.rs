@@ -37,7 +37,6 @@ fn text_of(browser: &mut Browser, selector: &str) -> String {
     text.as_str().unwrap_or_default().to_owned()
 }
 
-/// Waits for the replay, whose logs must contain `text`.
 /// Steps back until the logs show an entry with this text. They show only their last entries, and even an idle node
 /// adds some.
 pub(crate) fn wait_for_entry(browser: &mut Browser, text: &str) {
