@@ -66,8 +66,15 @@ impl Browser {
         let (ours, theirs) = UnixStream::pair().unwrap();
         ours.set_read_timeout(Some(TIMEOUT)).unwrap();
         let mut shell = harness::command("sh");
-        shell.args(["-c", "exec chromium \"$@\" 3<&0 4>&0 </dev/null >/dev/null 2>&1", "sh"]);
-        shell.args(OPTIONS).arg(format!("--user-data-dir={}", folder.join("profile").display()));
+        shell.args(["-c", "exec \"$@\" 3<&0 4>&0 </dev/null >/dev/null 2>&1", "sh"]);
+        if cfg!(target_os = "linux") && rustix::process::geteuid().is_root() {
+            // Otherwise Chromium raises its own priority, and starves the tests beside it.
+            shell.args(["setpriv", "--bounding-set=-sys_nice", "--inh-caps=-sys_nice"]);
+        }
+        shell
+            .arg("chromium")
+            .args(OPTIONS)
+            .arg(format!("--user-data-dir={}", folder.join("profile").display()));
         let process =
             Process::start(shell.env("TMPDIR", folder.path()).stdin(OwnedFd::from(theirs)));
         let connection = BufReader::new(ours);
