@@ -80,7 +80,9 @@ pub(crate) fn cargo(root: &Path, action: &str, profile: &str) -> Result<Command,
 }
 
 fn cargo_for(root: &Path, action: &str, target: Target, profile: &str) -> Result<Command, String> {
-    let mut cargo = cross::cargo(root, action, target, &without_local_paths(root))?;
+    // Without these flags, a program that is never shipped shares its libraries with the tests for its system.
+    let flags = if profile == UNOPTIMIZED { Vec::new() } else { without_local_paths(root).into() };
+    let mut cargo = cross::cargo(root, action, target, &flags)?;
     cargo.args(["--locked", "--profile", profile]);
     let modules = match env::var_os(MODULES) {
         Some(folder) => root.join(folder),
