@@ -72,7 +72,7 @@ pub(crate) fn models(root: &Path) -> Result<Command, String> {
     Ok(tests)
 }
 
-/// Whole checks by the released program, whose tester is optimized: every solution, a class, and Maelstrom's tutorial.
+/// Whole checks by the released program, whose tester is optimized: the solutions, a class, and Maelstrom's tutorial.
 ///
 /// # Errors
 /// If a build fails.
@@ -90,19 +90,6 @@ pub(crate) fn course(root: &Path) -> Result<Command, String> {
 pub(crate) fn lab_mutants(root: &Path) -> Result<Command, String> {
     let mut tests = nextest::command(root, Tests::Ignored, LAB_MUTANTS, cores::count())?;
     tests.args(["--profile", "unhurried", "--success-output", "final"]);
-    Ok(tests)
-}
-
-/// The labs' mutants and correct programs in full, where the full level takes a sample.
-///
-/// # Errors
-/// If the tests cannot be built.
-pub(crate) fn lab_sweeps(root: &Path) -> Result<Command, String> {
-    let filter = format!(
-        "{LAB_MUTANTS} | test(alternatives_pass) | test(released_solutions_and_libraries_pass)"
-    );
-    let mut tests = nextest::command(root, Tests::Ignored, &filter, cores::count())?;
-    tests.args(["--profile", "unhurried"]).env("ARCHIPEL_SWEEP", "1");
     Ok(tests)
 }
 

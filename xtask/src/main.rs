@@ -65,8 +65,9 @@ Development tasks of this project.
   cargo xtask ci --install STEP,STEP
                                only install the third-party programs that these steps need
   cargo xtask soak             a hundred kills, clients that stay connected for ten minutes, tests that measure time, an
-                               upgrade, all known bugs, then the fuzzer and new seeds, whose failures are recorded in
-                               simulator/regressions/: --hours N, --minutes N, --kills N, --no-trials, --no-zoo
+                               upgrade, the exhaustive sweeps, all known bugs, then the fuzzer and new seeds, whose
+                               failures are recorded in simulator/regressions/:
+                               --hours N, --minutes N, --kills N, --no-trials, --no-zoo
   cargo xtask soak --upgrade   upgrade clusters from b6905e9 to this version, node by node, under load;
                                ARCHIPEL_OLD names an earlier program that is already built
   cargo xtask fuzz             run a fuzzer on the decoders in docs/fuzzing.md: [TARGET] [--minutes N], or TARGET FILE

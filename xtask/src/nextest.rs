@@ -46,6 +46,9 @@ pub(crate) fn command(
     nextest.args(["--run-ignored", if tests == Tests::All { "all" } else { "only" }]);
     nextest.args(["--test-threads", &threads.to_string()]);
     nextest.arg("--binaries-metadata").arg(programs).arg("--cargo-metadata").arg(packages);
+    if harness::sweep::is_exhaustive() {
+        nextest.env("NEXTEST_PROFILE", "unhurried");
+    }
     nextest.env("ARCHIPEL_PROGRAM", tested_program(root));
     nextest.env("PATH", python::path_with_system_python(root)?);
     // Otherwise the tests would keep their data in memory.

@@ -5,6 +5,8 @@ use std::{
     process::{Command, Output, Stdio},
 };
 
+use harness::sweep;
+
 use crate::{nextest, release};
 
 /// A system that `archipel sim` simulates, and what the tasks of this program run of it.
@@ -15,19 +17,19 @@ pub(crate) struct SimulatedSystem {
     pub(crate) mutant_letter: char,
     /// The number of seeds that must give the same run in every build.
     same_bytes_seeds: &'static str,
-    /// Seeds that CI runs in addition to those of `tests/tests/seeds.rs`: the first one and their number.
-    fixed_seeds: (&'static str, &'static str),
+    /// A sweep of seeds in addition to those of `tests/tests/seeds.rs`: the first one and their number.
+    fixed_seeds: (&'static str, usize),
 }
 
 /// All of them. The first one is the default.
 pub(crate) const SYSTEMS: [SimulatedSystem; 7] = [
-    system("kv", 'b', "40", ("120", "280")),
-    system("queue", 'q', "20", ("230", "100")),
-    system("store", 'r', "8", ("24", "40")),
-    system("chat", 'c', "4", ("24", "24")),
-    system("dht", 'd', "2", ("12", "8")),
-    system("market", 's', "10", ("20", "60")),
-    system("dynamo", 'n', "6", ("40", "40")),
+    system("kv", 'b', "40", ("120", 280)),
+    system("queue", 'q', "20", ("230", 100)),
+    system("store", 'r', "8", ("24", 40)),
+    system("chat", 'c', "4", ("24", 24)),
+    system("dht", 'd', "2", ("12", 8)),
+    system("market", 's', "10", ("20", 60)),
+    system("dynamo", 'n', "6", ("40", 40)),
 ];
 
 /// The systems that `--services` works with.
@@ -37,7 +39,7 @@ const fn system(
     name: &'static str,
     mutant_letter: char,
     same_bytes_seeds: &'static str,
-    fixed_seeds: (&'static str, &'static str),
+    fixed_seeds: (&'static str, usize),
 ) -> SimulatedSystem {
     SimulatedSystem { name, mutant_letter, same_bytes_seeds, fixed_seeds }
 }
@@ -101,7 +103,8 @@ fn first_difference(one: &str, other: &str) -> Option<String> {
 pub(crate) fn seeds(root: &Path) -> Result<(), String> {
     let program = release::program(root)?;
     for SimulatedSystem { name: system, fixed_seeds: (first, count), .. } in SYSTEMS {
-        let args = ["--system", system, "--first", first, "--seeds", count];
+        let count = if sweep::is_exhaustive() { count } else { count.div_ceil(sweep::STRIDE) };
+        let args = ["--system", system, "--first", first, "--seeds", &count.to_string()];
         let output = simulate(root, &program, &args)?;
         print!("{}", String::from_utf8_lossy(&output.stdout));
         if !output.status.success() {

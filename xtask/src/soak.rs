@@ -91,10 +91,8 @@ pub(crate) fn run(root: &Path, plan: Plan) -> Result<(), String> {
     if plan.trials {
         println!("soak: clients that stay connected for ten minutes, and tests that measure time");
         wrong.extend(trials(root).err());
-        println!(
-            "soak: all mutants and correct programs of the labs, and all solutions under Wine"
-        );
-        wrong.extend(long::lab_sweeps(root).and_then(|mut tests| succeed(&mut tests)).err());
+        println!("soak: the sweeps of which the full level runs a sample");
+        wrong.extend(sweeps(root).err());
         wrong.extend(windows::run(root, &["Solutions"]).err());
     }
     if plan.upgrade {
@@ -109,6 +107,18 @@ pub(crate) fn run(root: &Path, plan: Plan) -> Result<(), String> {
         wrong.extend(search(root, plan.simulate)?);
     }
     if wrong.is_empty() { Ok(()) } else { Err(wrong.join("\n")) }
+}
+
+/// Runs the steps of the full level that have sweeps, and leaves nothing out.
+fn sweeps(root: &Path) -> Result<(), String> {
+    let mut steps = crate::cargo();
+    steps.args([
+        "xtask",
+        "ci",
+        "--only",
+        "wasm,release,real,lab-mutants,course,play,compose,seeds",
+    ]);
+    succeed(steps.env(harness::sweep::VARIABLE, "1").current_dir(root))
 }
 
 /// Runs the fuzzer and new seeds for this long, and returns the failures.

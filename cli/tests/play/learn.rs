@@ -29,7 +29,9 @@ fn every_page_of_the_course_fits_on_a_phone() {
     let course = Course::start();
     let mut browser = Browser::start();
     browser.resize(360, 740);
-    for page in site_files().iter().filter(|name| name.contains('/') && name.ends_with(".html")) {
+    let pages =
+        site_files().into_iter().filter(|name| name.contains('/') && name.ends_with(".html"));
+    for page in &harness::sweep::sample("phone", pages) {
         course.open(&mut browser, page);
         let width = browser.evaluate("document.documentElement.scrollWidth").as_u64().unwrap();
         assert!(width <= 360, "{page} is {width} pixels wide");

@@ -83,11 +83,11 @@ fn folder_of(lab: &str) -> PathBuf {
 /// `ARCHIPEL_LABS=echo,bank` chooses some.
 fn check_every_lab(code_language: CodeLanguage) {
     let (site, mut browser) = (Site::start(), Browser::start());
-    let chosen = env::var("ARCHIPEL_LABS").ok();
-    let is_chosen = |lab: &&Lab| {
-        chosen.as_ref().is_none_or(|names| names.split(',').any(|name| name == lab.name))
+    let chosen = match env::var("ARCHIPEL_LABS") {
+        Ok(names) => names.split(',').map(named).collect(),
+        Err(_) => harness::sweep::sample(code_language.extension(), labs()),
     };
-    for lab in labs().filter(is_chosen) {
+    for lab in chosen {
         open_lab(&mut browser, &site.page(lab), code_language);
         let starter = code(lab, code_language, Version::Starter);
         if let Some(failure) = &lab.starter_failure {

@@ -274,11 +274,11 @@ fn the_check_of_a_labs_own_folder_tries_its_solution_its_starter_and_its_mistake
     assert!(unmarked.code == Some(1) && unmarked.stdout.contains("A starter must fail."));
 }
 
-/// Solves each lab as a learner does, and checks it with all its scenes and seeds.
+/// Solves each lab of the sweep as a learner does, and checks it with all its scenes and seeds.
 fn check_every_solution(flag: &str, main: &str) {
     let learner = Learner::new();
     let path = format!("{}:{}", foreign("node/bin").display(), env::var("PATH").unwrap());
-    for lab in labs::labs() {
+    for lab in harness::sweep::sample(flag, labs::labs()) {
         let name = &lab.name;
         learner.run(".", &format!("lab new {name} {flag}")).success();
         let solution = learner.run(".", &format!("lab solution {name} {flag}")).success();

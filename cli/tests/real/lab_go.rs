@@ -140,9 +140,9 @@ fn each_solution_passes() {
     let learner = Learner::new();
     let is_due =
         |name: &str| name.starts_with("raft-") || ["echo", "pay-once", "dht"].contains(&name);
-    for lab in
-        labs::labs().filter(|it| is_due(&it.name) || it.outlined_from(CodeLanguage::Go).is_none())
-    {
+    let solved =
+        labs::labs().filter(|it| is_due(&it.name) || it.outlined_from(CodeLanguage::Go).is_none());
+    for lab in harness::sweep::sample("go", solved) {
         expect(&learner, ".", &format!("lab solution {0} --go --write {0}", lab.name), 0, &[]);
         expect(&learner, &lab.name, "lab check", 0, &["You have solved"]);
     }

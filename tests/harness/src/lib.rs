@@ -6,6 +6,7 @@
 //!   folder    kept if the test fails            up        `archipel up`
 //!   program   the binary under test             foreign   third-party programs and libraries
 //!   pasted    commands that people copy         os        what differs between systems
+//!   sweep     all cases, or a fixed sample
 //! ```
 //! A test does not depend on the speed of the machine. It waits for a condition, and [`TIMEOUT`] only ends a test that
 //! would otherwise hang.
@@ -29,6 +30,7 @@ mod program;
 mod run;
 #[cfg(unix)]
 mod status;
+pub mod sweep;
 #[cfg(unix)]
 mod up;
 mod wait;

@@ -8,7 +8,7 @@ use std::{
     process::Command,
 };
 
-use harness::{Folder, Process, TIMEOUT, command, run, run_within};
+use harness::{Folder, Process, TIMEOUT, command, run, run_within, sweep};
 
 use super::{
     deployed_labs::{self, DEPLOYMENTS},
@@ -91,7 +91,8 @@ pub(crate) fn check(root: &Path, program: &Path) -> Result<(), String> {
     println!("compose: the course's container serves the book, and checks labs in both languages");
     let page =
         |name: &str| learner.run(".", &format!("curl.exe -sf 127.0.0.1:7500/en/{name}.html"));
-    for deployment in DEPLOYMENTS {
+    let chapters = DEPLOYMENTS.chunk_by(|one, other| one[0] == other[0]);
+    for &deployment in chapters.flat_map(|rows| sweep::sample(rows[0][0], rows)) {
         deployed_labs::follow(&learner, &page(&format!("{}/deploy", deployment[0])), deployment);
     }
     start_cluster(&learner, &page("distributed-systems/one-of-many"));

@@ -8,7 +8,7 @@ use std::{
     path::Path,
 };
 
-use harness::{TIMEOUT, command, free_ports, run, wait_for, wait_until};
+use harness::{TIMEOUT, command, free_ports, run, sweep, wait_for, wait_until};
 use serde_json::{Value, json};
 
 use super::course::Learner;
@@ -17,7 +17,7 @@ use super::course::Learner;
 const FIRST_PORT: u16 = 4000;
 const PORT_COUNT: u16 = 4;
 
-/// Tries every project in both languages. `home` is the learner's folder.
+/// Tries every project, in both languages if the sweep is exhaustive. `home` is the learner's folder.
 ///
 /// # Panics
 /// If a system does not start, or does not respond as its page says.
@@ -25,7 +25,7 @@ pub(super) fn check(learner: &Learner, home: &Path) {
     let listed = learner.run(".", "archipel lab list --projects --json");
     let projects: Vec<Value> = serde_json::from_str(&listed).expect("the list is JSON");
     for name in projects.iter().filter_map(|project| project["name"].as_str()) {
-        for language in ["python", "typescript"] {
+        for language in sweep::sample(name, ["python", "typescript"]) {
             let folder = format!("{name}-{language}");
             learner
                 .run(".", &format!("archipel lab solution {name} --{language} --write {folder}"));

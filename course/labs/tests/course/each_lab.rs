@@ -1,6 +1,7 @@
 //! The tests that every lab has. The build script declares them for each folder.
 
 use archipel_labs::{CodeLanguage, Plan, Version};
+use harness::sweep;
 use tester::language::Language;
 
 use crate::judge::{self, assert_fails, assert_passes_a_sample};
@@ -54,7 +55,7 @@ include!(concat!(env!("OUT_DIR"), "/lab_tests.rs"));
 fn assert_only_the_solution_passes(name: &str, code_language: CodeLanguage) {
     let lab = judge::lab(name);
     let text = |version| lab.program(code_language, version, Language::English).unwrap();
-    // The quick level has these tests. The step `course` of the full level gives both solutions the whole check.
+    // The quick level has these tests. The step `course` gives solutions the whole check.
     let solution = text(Version::Solution);
     if code_language != CodeLanguage::Python {
         assert_passes_a_sample(lab, code_language, &solution, "the solution");
@@ -96,7 +97,7 @@ fn assert_only_the_solution_passes(name: &str, code_language: CodeLanguage) {
 
 fn assert_mistakes_are_explained_and_alternatives_pass(name: &str) {
     let (lab, mut catching, mut unexplained) = (judge::lab(name), Vec::new(), Vec::new());
-    for mistake in judge::mistakes(name) {
+    for mistake in sweep::sample(name, judge::mistakes(name)) {
         let what = &mistake.patch.name;
         let failure = assert_fails(lab, CodeLanguage::Python, &mistake.patch.program, what);
         if !mistake.is_explained_by(&failure) {
@@ -104,9 +105,13 @@ fn assert_mistakes_are_explained_and_alternatives_pass(name: &str) {
         }
         catching.extend(failure.place.scene());
     }
-    crate::raft::assert_each_scene_is_the_first_to_catch_a_mistake(name, &catching);
+    if sweep::is_exhaustive() {
+        crate::raft::assert_each_scene_is_the_first_to_catch_a_mistake(name, &catching);
+    }
     let alternatives = lab.alternatives(&judge::folder(name)).unwrap();
-    for alternative in alternatives.into_iter().chain(crate::raft::alternatives(name)) {
+    for alternative in
+        sweep::sample(name, alternatives.into_iter().chain(crate::raft::alternatives(name)))
+    {
         judge::assert_alternative_passes(
             lab,
             CodeLanguage::Python,

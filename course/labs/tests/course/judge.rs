@@ -1,5 +1,5 @@
 //! Grades programs with the loop of `archipel lab check`. A correct program gets one seed for each kind of run;
-//! `cargo xtask ci --only course` checks the solutions with all seeds.
+//! the step `course` checks solutions with all seeds.
 
 use std::{
     env, fs,
@@ -11,7 +11,7 @@ use archipel_labs::{
     CodeLanguage, Failure, Grade, Lab, LabFolder, Mistake, Plan, SCENE_SEED, Step, Verdict,
     Version, labs, rulebook_of,
 };
-use harness::Folder;
+use harness::{Folder, sweep};
 use runner::{Lockstep, Program};
 use tester::{language::Language, run::Run, turn::Misbehaviour};
 
@@ -176,8 +176,11 @@ pub(crate) fn assert_alternative_passes(
     what: &str,
 ) {
     let mut plan = plan_for_correct_programs(lab);
-    plan.scenes = crate::sweep::sample(text, plan.scenes);
-    plan.seeds = plan.seeds.map(|seeds| crate::sweep::sample_seeds(text, seeds));
+    plan.scenes = sweep::sample(text, plan.scenes);
+    if env::var_os("ARCHIPEL_SEEDS").is_none() {
+        let seeds = sweep::one_in(usize::MAX, text, plan.seeds.into_iter().flatten());
+        plan.seeds = seeds.first().zip(seeds.last()).map(|(first, last)| *first..=*last);
+    }
     assert_plan_passes(plan, code_language, text, companions, what);
 }
 

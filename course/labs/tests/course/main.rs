@@ -17,5 +17,4 @@ mod models;
 mod mutants;
 mod raft;
 mod stories;
-mod sweep;
 mod workshop;

@@ -9,14 +9,14 @@ use std::{
 };
 
 use archipel_labs::{CodeLanguage, Lab, Place, Plan, Version};
-use harness::Folder;
+use harness::{Folder, sweep};
 use tester::language::Language;
 use toml::de::{DeTable, DeValue};
 
-use crate::{
-    judge::{self, root},
-    sweep,
-};
+use crate::judge::{self, root};
+
+/// The full level tries one mutant in so many.
+const STRIDE: usize = 20;
 
 /// The time for which a mutant may compute in one turn. Waiting for a processor does not count.
 const STALL: Duration = Duration::from_secs(1);
@@ -136,7 +136,8 @@ pub(crate) fn assert_each_is_rejected_or_listed(name: &str) {
         part => key.contains(part),
     };
     let selected: Vec<_> = mutants.iter().filter(|(key, _)| is_selected(key)).collect();
-    let selected = if selection.is_empty() { sweep::sample(name, selected) } else { selected };
+    let selected =
+        if selection.is_empty() { sweep::one_in(STRIDE, name, selected) } else { selected };
     let survivors = accepted(lab, &selected);
     let untried = last.lines().filter(|line| !selected.iter().any(|(key, _)| key == line));
     let remembered: Vec<&str> = untried.chain(survivors.iter().map(|key| key.as_str())).collect();

@@ -6,7 +6,7 @@ mod clusters;
 use std::{collections::BTreeSet, fs};
 
 use archipel_labs::{CodeLanguage, Lab, LabFolder, Mistake, Patch, Place, Plan, Suite};
-use harness::Folder;
+use harness::{Folder, sweep};
 use runner::{Lockstep, Paced, Program};
 use tester::{
     language::Language,
@@ -15,7 +15,7 @@ use tester::{
 };
 
 use self::alternatives::Combination;
-use crate::{judge, sweep};
+use crate::judge;
 
 fn suite() -> &'static Suite {
     Suite::named("raft").unwrap()
