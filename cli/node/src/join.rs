@@ -13,7 +13,7 @@ use command::{
 use framework::{NodeHandle, NodeKind};
 use kernel::{ClusterId, Index, NodeId};
 use tls::Credentials;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use crate::{
     leaderless,
@@ -32,6 +32,9 @@ const RETRY_PAUSE: Duration = Duration::from_millis(500);
 const NOT_LISTED_ATTEMPTS: u32 = 10;
 /// How long such a node waits between two attempts. Somebody may add it again.
 const NOT_LISTED_PAUSE: Duration = Duration::from_secs(10);
+/// How long a node of the leaderless store waits for the member that it replaces to fall silent. Gossip still relays
+/// the last heartbeat of a node after its death, so it may seem to respond for some seconds.
+const REPLACEMENT_TIMEOUT: Duration = Duration::from_secs(30);
 
 const IS_VOTER: &str = "This node has caught up and is a voter now.";
 
@@ -122,8 +125,9 @@ impl Joiner {
     /// Makes `node` a member, and a voter unless it should stay a learner. A node that was removed is not added again.
     pub(crate) async fn join(&self, node: &NodeKind, addresses: &Addresses) -> CommandResult<()> {
         let (mut has_logged_wait, mut not_listed) = (false, 0);
+        let began_at = Instant::now();
         loop {
-            match self.advance(node, addresses).await {
+            match self.advance(node, addresses, began_at.elapsed()).await {
                 // The response to its promotion may have been lost.
                 Ok(JoinState::Voter) if has_logged_wait => {
                     tracing::info!("{IS_VOTER}");
@@ -180,13 +184,18 @@ impl Joiner {
         }
     }
 
-    /// Takes the next step towards membership.
-    async fn advance(&self, node: &NodeKind, addresses: &Addresses) -> CommandResult<JoinState> {
+    /// Takes the next step towards membership, for which the node has already waited this long.
+    async fn advance(
+        &self,
+        node: &NodeKind,
+        addresses: &Addresses,
+        waited: Duration,
+    ) -> CommandResult<JoinState> {
         let response = self.members().await?;
         let node = match node {
             NodeKind::Replica(node) => node,
             NodeKind::Leaderless(node) => {
-                return self.advance_leaderless(node.id(), addresses, &response).await;
+                return self.advance_leaderless(node.id(), addresses, &response, waited).await;
             }
         };
         let id = node.me().node.to_string();
@@ -216,6 +225,7 @@ impl Joiner {
         node: NodeId,
         addresses: &Addresses,
         response: &Members,
+        waited: Duration,
     ) -> CommandResult<JoinState> {
         let id = node.to_string();
         let members = &response.members;
@@ -232,7 +242,12 @@ impl Joiner {
             peer_address: addresses.peer.clone(),
             client_address: addresses.client.clone(),
         };
-        self.send("POST", "/members", &to_json(&body)).await?;
+        if let Err(mut error) = self.send("POST", "/members", &to_json(&body)).await {
+            if body.replacing.is_some() && waited < REPLACEMENT_TIMEOUT {
+                error.exit = Exit::Unavailable;
+            }
+            return Err(error);
+        }
         tracing::info!(
             "The cluster has added this node. `archipel dynamo ring` shows how much of its data has arrived."
         );

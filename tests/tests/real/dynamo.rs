@@ -156,6 +156,17 @@ fn nodes_join_leave_and_are_replaced_while_carts_are_filled() {
     assert!(lost.is_empty(), "{} of {} items are lost: {lost:?}", lost.len(), acknowledged.len());
 }
 
+#[test]
+fn a_replacement_waits_until_the_old_member_is_silent() {
+    let mut cluster = Cluster::start("dynamo-replacement", 2, &["--system", "dynamo"]);
+    // The first node is asked first, and never takes itself for silent.
+    let mut new = joiner(&cluster, "new", &["--system", "dynamo", "--replace", "node1"]);
+    new.start();
+    wait_until("a refusal", || new.lines().contains("node1 responds"));
+    cluster.nodes[0].kill();
+    wait_for_ring(&mut cluster.client_without_retries(1), &["node2", "new"]);
+}
+
 /// The names of the replicas of all partitions in `ring`, which is `response` or a part of it.
 fn replicas<'a>(response: &'a Value, ring: &Value) -> Vec<&'a Value> {
     let partitions = ring["partitions"].as_array().unwrap().iter();
