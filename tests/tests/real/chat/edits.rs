@@ -20,13 +20,16 @@ async fn all_users_see_edits_and_deletions() {
     let mut post = async |message: Value| anna.send_until(message, "ack").await;
     post(json!({ "type": "message", "room": "den", "content": "helo\r\n  you", "serial": 1 }))
         .await;
+    // A server that lags finds only the latest text of a message, so each change waits for its readers.
+    assert_eq!(bo.next_of("message").await["content"], "helo\n  you");
+    let mut received = dora.read_until("PRIVMSG #den :  you");
     let edit = json!({ "type": "edit", "room": "den", "sequence": 1, "content": "hello\n  you", "serial": 2 });
     let edited = post(edit.clone()).await;
     assert_eq!(post(edit).await["sequence"], edited["sequence"], "a repeated edit counts once");
-    post(json!({ "type": "delete", "room": "den", "sequence": 1, "serial": 3 })).await;
-    assert_eq!(bo.next_of("message").await["content"], "helo\n  you");
     let line = bo.next_of("message").await;
     assert_eq!((&line["kind"], &line["edits"]), (&json!("edit"), &json!(1)), "{line}");
+    received += &dora.read_until("PRIVMSG #den :  you");
+    post(json!({ "type": "delete", "room": "den", "sequence": 1, "serial": 3 })).await;
     let line = bo.next_of("message").await;
     assert_eq!((&line["kind"], &line["edits"]), (&json!("delete"), &json!(1)), "{line}");
     bo.send(json!({ "type": "edit", "room": "den", "sequence": 1, "content": "mine" })).await;
@@ -37,7 +40,7 @@ async fn all_users_see_edits_and_deletions() {
     assert!(!page.to_string().contains("hel"), "{page}");
 
     // Each line is a message for IRC, and a change is told in words.
-    let received = dora.read_until("* deleted a message");
+    received += &dora.read_until("* deleted a message");
     let lines: Vec<&str> = received
         .lines()
         .filter_map(|line| line.split_once("PRIVMSG #den :"))
