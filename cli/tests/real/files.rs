@@ -207,8 +207,11 @@ fn fetch_does_not_overwrite_other_files() {
     let mut fetching = sharer.start_fetching(&output);
     wait_until("it goes on", || fs::read(&part).unwrap() != half);
     fs::write(&output, "mine").unwrap();
+    // A fetch gives up after some seconds without a peer, and a busy machine takes longer to start one.
+    fetching.pause();
     drop(sharer);
     let sharer = Sharer::start(&[&one], &["--port", &port]);
+    fetching.resume();
     assert_eq!(fetching.wait().code(), Some(2));
     assert_eq!(fs::read(&output).unwrap(), b"mine");
     assert!(is_same(&part, &one), "what was fetched is not lost");
