@@ -16,9 +16,7 @@ async fn all_users_see_edits_and_deletions() {
     let mut anna = WebSocketClient::connect_as(ports[0], "anna").await;
     let mut bo = WebSocketClient::connect_as(ports[1], "bo").await;
     anna.join("den").await;
-    bo.join("den").await;
-    // The server reads the history after it has sent `joined`, and a message that it finds there is no `message`.
-    bo.send_until(json!({ "type": "ping" }), "pong").await;
+    bo.join_and_skip_history("den").await;
     let mut post = async |message: Value| anna.send_until(message, "ack").await;
     post(json!({ "type": "message", "room": "den", "content": "helo\r\n  you", "serial": 1 }))
         .await;

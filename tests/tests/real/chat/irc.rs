@@ -95,8 +95,7 @@ async fn irc_and_websocket_clients_share_rooms() {
     anna.read_line_with(" 366 ");
 
     let mut bo = WebSocketClient::connect_as(cluster.client_ports()[1], "bo").await;
-    bo.send(json!({ "type": "join", "room": "kitchen" })).await;
-    bo.next_of("joined").await;
+    bo.join_and_skip_history("kitchen").await;
     assert_eq!(anna.read_line_with(" JOIN "), ":bo!bo@user-bo JOIN #kitchen");
     anna.send("PRIVMSG #kitchen :soup?");
     assert_eq!(bo.next_of("message").await["content"], "soup?");

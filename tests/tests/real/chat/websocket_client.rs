@@ -39,6 +39,13 @@ impl WebSocketClient {
         self.send_until(json!({ "type": "join", "room": room }), "joined").await;
     }
 
+    /// Joins a room and skips its history. The server reads that after it has sent `joined`, so only a post after this
+    /// call is sure to arrive as a `message`.
+    pub(crate) async fn join_and_skip_history(&mut self, room: &str) {
+        self.join(room).await;
+        self.send_until(json!({ "type": "ping" }), "pong").await;
+    }
+
     /// Sends a message, and returns the data of the next message of this type.
     pub(crate) async fn send_until(&mut self, message: Value, kind: &str) -> Value {
         self.send(message).await;
@@ -60,12 +67,15 @@ impl WebSocketClient {
 
     /// Returns the data of the next message of this type. An unexpected error fails the test.
     pub(crate) async fn next_of(&mut self, kind: &str) -> Value {
-        loop {
-            let mut message = self.next().await.expect("the connection stays");
-            assert!(kind == "error" || message["type"] != "error", "{message}");
-            if message["type"] == kind {
-                return message["data"].take();
+        let waiting = async {
+            loop {
+                let mut message = self.next().await.expect("the connection stays");
+                assert!(kind == "error" || message["type"] != "error", "{message}");
+                if message["type"] == kind {
+                    return message["data"].take();
+                }
             }
-        }
+        };
+        timeout(TIMEOUT, waiting).await.unwrap_or_else(|_| panic!("no `{kind}` has arrived"))
     }
 }
