@@ -44,14 +44,25 @@ fn our_systems_pass() {
 }
 
 #[test]
-#[ignore = "needs etcd and beanstalkd: `cargo xtask ci --only real` runs it"]
-fn etcd_beanstalkd_and_the_store_without_a_planted_mistake_pass() {
-    ["etcd", "beanstalkd"].into_iter().for_each(require_program);
+#[ignore = "needs etcd: `cargo xtask ci --only real` runs it"]
+fn etcd_and_the_store_without_a_planted_mistake_pass() {
+    require_program("etcd");
     thread::scope(|scope| {
-        for text in [example("etcd"), example("beanstalkd"), PLANTED.replace(" MISTAKE", "")] {
+        for text in [example("etcd"), PLANTED.replace(" MISTAKE", "")] {
             scope.spawn(move || assert_passes(&text, &BRIEFLY));
         }
     });
+}
+
+/// From the third kill on, beanstalkd can really lose a job. Its example says why.
+#[test]
+#[ignore = "needs beanstalkd: `cargo xtask ci --only real` runs it"]
+fn beanstalkd_passes_with_one_kill_and_with_lost_responses() {
+    require_program("beanstalkd");
+    let text = example("beanstalkd");
+    assert_passes(&text, &["--scenario", "no-fault,failover,restart-all"]);
+    let without_kills = format!("faults = ['lose-response']\n{text}");
+    assert_passes(&without_kills, &["--scenario", "random", "--time", "10s"]);
 }
 
 #[test]
