@@ -1,8 +1,6 @@
 //! Messages that are edited, deleted, searched, or have several lines.
 
-use harness::TIMEOUT;
 use serde_json::{Value, json};
-use tokio::time::timeout;
 
 use super::{irc, start_current, websocket_client::WebSocketClient};
 
@@ -106,6 +104,6 @@ async fn a_client_that_follows_the_list_of_rooms_learns_of_new_ones() {
     anna.send_until(json!({ "type": "rooms", "follow": true }), "rooms").await;
     let mut bo = WebSocketClient::connect_as(ports[1], "bo").await;
     bo.join("attic").await;
-    let opened = timeout(TIMEOUT, anna.next_of("opened")).await.expect("the room is announced");
+    let opened = anna.next_of("opened").await;
     assert_eq!(opened["room"], "attic");
 }
