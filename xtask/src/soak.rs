@@ -116,7 +116,7 @@ fn sweeps(root: &Path) -> Result<(), String> {
         "xtask",
         "ci",
         "--only",
-        "wasm,release,real,lab-mutants,course,play,compose,seeds",
+        "wasm,release,real,lab-mutants,course,play,compose,seeds,models",
     ]);
     succeed(steps.env(harness::sweep::VARIABLE, "1").current_dir(root))
 }

@@ -2,6 +2,7 @@
 
 use std::ops::RangeInclusive;
 
+use harness::sweep;
 use kernel::{Bytes, ClusterTime, FormatVersion, Rng};
 use store::{
     CommandArgs,
@@ -11,7 +12,11 @@ use store::{
 use crate::replica::{Replica, to_model_reply};
 
 const SEEDS: u64 = 16;
+/// The fewest seeds of the sample. It takes further ones until a collection has been large.
+const SAMPLED_SEEDS: u64 = 4;
 const STEPS: u64 = 700;
+/// A large collection has more items than this.
+const LARGE: usize = 3_000;
 
 /// Requests for two keys of each type. `K` is a key, `P` an index, negative from the end, `C` a count, `S` a score, `D`
 /// a score below all others, `M` a member or field, `V` a value, `T` a time, `B` an offset in a long string. What
@@ -170,6 +175,9 @@ fn run(replica: &mut Replica, args: &[Vec<u8>]) -> ModelReply {
 fn large_collections_are_those_of_the_model() {
     let mut largest = 0;
     for seed in 0..SEEDS {
+        if seed >= SAMPLED_SEEDS && largest > LARGE && !sweep::is_exhaustive() {
+            break;
+        }
         let (mut generator, mut model) = (RequestGenerator::new(seed), Model::default());
         let mut replica = Replica::new(FormatVersion::LATEST);
         for step in 0..STEPS {
@@ -190,7 +198,7 @@ fn large_collections_are_those_of_the_model() {
         largest =
             model.keys.values().map(|(value, _)| items(value)).max().max(Some(largest)).unwrap();
     }
-    assert!(largest > 3_000, "there are collections of thousands, not of {largest}");
+    assert!(largest > LARGE, "there are collections of thousands, not of {largest}");
 }
 
 fn items(value: &Value) -> usize {
