@@ -5,6 +5,7 @@ use std::{
     fs,
     path::{Path, PathBuf},
     process::{Command, Stdio},
+    sync::OnceLock,
 };
 
 use crate::{
@@ -53,9 +54,10 @@ pub(crate) fn build(root: &Path) -> Result<(), String> {
 /// # Errors
 /// If the compiler target cannot be installed, the build fails, or a module is too large for a page.
 pub(crate) fn modules(root: &Path) -> Result<PathBuf, String> {
+    // Cargo keeps only one of the modules, so it would link all again for every program of a release.
+    static OUTCOME: OnceLock<Result<(), String>> = OnceLock::new();
     let target = crate::target_folder(root).join("play");
-    // Cargo keeps only one of the modules, so it would link all again at every call.
-    once::in_run("modules", || build_modules(root, &target))?;
+    OUTCOME.get_or_init(|| once::in_run("modules", || build_modules(root, &target))).clone()?;
     Ok(target.join("modules"))
 }
 
