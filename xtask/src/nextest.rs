@@ -7,7 +7,10 @@ use std::{
     process::Command,
 };
 
-use crate::{files, once, output_of, python, succeed::succeed};
+use crate::{conda, files, once, output_of, python};
+
+/// A prebuilt program from conda-forge, so that a new machine need not compile it.
+const PACKAGE: &str = "cargo-nextest=0.9.132";
 
 /// Ignored tests that CI leaves out: too long, dependent on the machine's speed, or a part of another test.
 pub(crate) const NOT_IN_CI: &str = "test(/(^|::)(soak|benchmark|child)_/)";
@@ -16,11 +19,19 @@ pub(crate) const NOT_IN_CI: &str = "test(/(^|::)(soak|benchmark|child)_/)";
 ///
 /// # Errors
 /// If it cannot be installed.
-pub(crate) fn needs(_: &Path) -> Result<(), String> {
-    if output_of(crate::cargo().args(["nextest", "--version"])).is_ok() {
-        return Ok(());
+pub(crate) fn needs(root: &Path) -> Result<(), String> {
+    cargo(root).map(drop)
+}
+
+/// A command that has the subcommand `nextest`: the machine's own Cargo, or else the program from [`PACKAGE`].
+fn cargo(root: &Path) -> Result<Command, String> {
+    if crate::cargo().args(["nextest", "--version"]).output().is_ok_and(|it| it.status.success()) {
+        return Ok(crate::cargo());
     }
-    succeed(crate::cargo().args(["install", "--locked", "cargo-nextest"]))
+    conda::install(root, "nextest", &[PACKAGE])?;
+    let mut nextest = Command::new(python::folder(root, "nextest/bin/cargo-nextest"));
+    crate::without_package_variables(&mut nextest);
+    Ok(nextest)
 }
 
 /// Which tests run besides the ignored ones.
@@ -41,7 +52,7 @@ pub(crate) fn command(
     threads: usize,
 ) -> Result<Command, String> {
     let [programs, packages] = list(root)?;
-    let mut nextest = crate::cargo();
+    let mut nextest = cargo(root)?;
     nextest.args(["nextest", "run", "--filterset", filter]).current_dir(root);
     nextest.args(["--run-ignored", if tests == Tests::All { "all" } else { "only" }]);
     nextest.args(["--test-threads", &threads.to_string()]);
@@ -72,13 +83,12 @@ pub(crate) fn tested_program(root: &Path) -> PathBuf {
 pub(crate) fn list(root: &Path) -> Result<[PathBuf; 2], String> {
     let folder = crate::target_folder(root).join("nextest");
     let lists = ["programs.json", "packages.json"].map(|name| folder.join(name));
-    let commands: [&[&str]; 2] = [
-        &["nextest", "list", "--list-type", "binaries-only", "--message-format", "json"],
-        &["metadata", "--format-version", "1", "--filter-platform", "host-tuple"],
-    ];
     once::in_run("test-list", || {
-        lists.iter().zip(commands).try_for_each(|(list, args)| {
-            let json = output_of(crate::cargo().args(args).current_dir(root))?;
+        let (mut programs, mut packages) = (cargo(root)?, crate::cargo());
+        programs.args(["nextest", "list", "--list-type=binaries-only", "--message-format=json"]);
+        packages.args(["metadata", "--format-version", "1", "--filter-platform", "host-tuple"]);
+        lists.iter().zip([programs, packages]).try_for_each(|(list, mut command)| {
+            let json = output_of(command.current_dir(root))?;
             files::write_if_changed(list, json.as_bytes())
         })
     })?;
