@@ -58,7 +58,8 @@ impl FormatVersion {
     ///     when its modes lapse. A journal has deletions as bitmaps. A compaction can include the current revision.
     /// 16. A tick may have the limits of the leader's disk, which refuse large results and new sessions. A chat room
     ///     that a later operator has closed keeps the messages from before. A long delay takes its timer with it.
-    pub const LATEST: Self = Self(16);
+    /// 17. Nothing yet.
+    pub const LATEST: Self = Self(17);
 
     /// The format that the group writes, according to its tables.
     ///
