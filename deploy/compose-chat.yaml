@@ -26,6 +26,8 @@ x-peers: &peers
   ARCHIPEL_TRUST_NETWORK: "true"
   # Only root may administer the cluster. Until root has a password, nobody can.
   ARCHIPEL_ROOT_PASSWORD: "${ARCHIPEL_ROOT_PASSWORD:-}"
+  # Nodes that lose their volumes must not form a new cluster while a node with data is down.
+  ARCHIPEL_BOOTSTRAP_WITH_ALL: "${ARCHIPEL_BOOTSTRAP_WITH_ALL:-true}"
   ARCHIPEL_NO_BOOTSTRAP: "${ARCHIPEL_NO_BOOTSTRAP:-false}"
   ARCHIPEL_PEERS: node1=chat-node1:3000,node2=chat-node2:3000,node3=chat-node3:3000
 

@@ -28,6 +28,8 @@ x-node: &node
 x-peers: &peers
   # Every client that reaches the published ports may read and change everything.
   ARCHIPEL_TRUST_NETWORK: "true"
+  # Nodes that lose their volumes must not form a new cluster while a node with data is down.
+  ARCHIPEL_BOOTSTRAP_WITH_ALL: "${ARCHIPEL_BOOTSTRAP_WITH_ALL:-true}"
   ARCHIPEL_NO_BOOTSTRAP: "${ARCHIPEL_NO_BOOTSTRAP:-false}"
   ARCHIPEL_PEERS: node1=store-node1:3000,node2=store-node2:3000,node3=store-node3:3000
 

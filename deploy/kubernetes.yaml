@@ -119,6 +119,9 @@ spec:
           env:
             - name: ARCHIPEL_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            # Pods that lose their volumes must not form a new cluster while a pod with data is down.
+            - name: ARCHIPEL_BOOTSTRAP_WITH_ALL
+              value: "true"
             - name: ARCHIPEL_PEERS
               value: >-
                 archipel-0=archipel-0.archipel-nodes:3000,

@@ -124,6 +124,11 @@ pub struct NodeOptions {
     #[arg(long, env = "ARCHIPEL_NO_BOOTSTRAP", help_heading = "Identity")]
     pub(crate) no_bootstrap: bool,
 
+    /// With an empty data folder, wait until all initial members have responded, instead of a majority. Nodes that
+    /// have lost their folders then cannot form a new cluster while one that has its data is down.
+    #[arg(long, env = "ARCHIPEL_BOOTSTRAP_WITH_ALL", help_heading = "Identity")]
+    pub(crate) bootstrap_with_all: bool,
+
     /// With --system dynamo: N, the number of nodes that store each key, from 1 to 7. All initial members need the
     /// same, and it cannot be changed later. Default: as in the data folder or in the cluster to join, otherwise 3.
     #[arg(long, value_name = "COUNT", value_parser = replicas_parser(), help_heading = "Identity")]

@@ -6,9 +6,9 @@ use command::{
     exit::{CommandError, CommandResult},
     peer::{PEER_PORT_OFFSET, Peer, host_in_address},
 };
-use host_io::StartMode;
+use host_io::{StartMode, founder_id};
 use kernel::{ClusterId, DiskId, Member, Membership, NodeId};
-use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
+use xxhash_rust::xxh3::xxh3_128;
 
 use crate::{
     leaderless,
@@ -39,6 +39,8 @@ pub(crate) struct StartPlan {
     pub(crate) node: NodeId,
     /// Whether it resumes, bootstraps a cluster or joins one.
     pub(crate) start_mode: StartMode,
+    /// See [`host_io::HostConfig::varying_cluster_bits`].
+    pub(crate) varying_cluster_bits: u128,
 }
 
 /// The path of the data folder.
@@ -209,9 +211,30 @@ pub(crate) fn first_member(
     }
     // The ids of a chat's rooms and messages depend on that of the cluster, and must not repeat after a start on an
     // empty folder. A random id is possible if no other node has to derive it.
-    let is_random = options.system.name() == "chat" && !names_cluster(options);
-    let cluster = if is_random { host_io::random_cluster_id() } else { cluster };
-    Ok(bootstrap(options, addresses, cluster))
+    let own = if draws_cluster_id(options) { host_io::random_cluster_id() } else { cluster };
+    let varying_cluster_bits = varying_cluster_bits(options, cluster, own);
+    Ok(StartPlan { varying_cluster_bits, ..bootstrap(options, addresses, own) })
+}
+
+fn draws_cluster_id(options: &NodeOptions) -> bool {
+    options.system.name() == "chat" && !names_cluster(options)
+}
+
+/// In which bits the id of an earlier cluster with these options may differ from `own`. A restored cluster replaces the
+/// earlier one on purpose, so it does not look for its members.
+fn varying_cluster_bits(options: &NodeOptions, derived: ClusterId, own: ClusterId) -> u128 {
+    if own == derived {
+        u128::MAX << ORIGIN_SHIFT
+    } else if draws_cluster_id(options) && !has_same_options(own, derived) {
+        u128::MAX
+    } else {
+        0
+    }
+}
+
+/// True if two ids differ at most by a restored backup.
+const fn has_same_options(one: ClusterId, other: ClusterId) -> bool {
+    (one.0 ^ other.0).trailing_zeros() >= ORIGIN_SHIFT
 }
 
 /// How a first member of a restored cluster starts. `origin` identifies the restored data, and is part of the cluster's
@@ -230,16 +253,16 @@ pub(crate) fn restored_member(
 fn bootstrap(options: &NodeOptions, addresses: &Addresses, cluster: ClusterId) -> StartPlan {
     let mut members = BTreeMap::new();
     let own = member(&options.name, &addresses.peer, &addresses.client);
-    members.insert(node_id(cluster, &options.name), own);
+    members.insert(founder_id(cluster, &options.name), own);
     for peer in other_peers(options) {
         let peer_address = format!("{}:{}", peer.host, peer.peer_port);
         let client_address = format!("{}:{}", peer.host, peer.client_port);
-        let id = node_id(cluster, &peer.name);
+        let id = founder_id(cluster, &peer.name);
         members.insert(id, member(&peer.name, &peer_address, &client_address));
     }
     let membership = Membership::of_voters(members);
     let start_mode = StartMode::Bootstrap { cluster, membership };
-    StartPlan { node: node_id(cluster, &options.name), start_mode }
+    StartPlan { node: founder_id(cluster, &options.name), start_mode, varying_cluster_bits: 0 }
 }
 
 /// True if the options say which cluster the node belongs to.
@@ -274,7 +297,7 @@ fn resume(
         )));
     }
     leaderless::check_replicas(options.replicas, identity.cluster)?;
-    let fits_options = (identity.cluster.0 ^ cluster.0).trailing_zeros() >= ORIGIN_SHIFT;
+    let fits_options = has_same_options(identity.cluster, cluster);
     if names_cluster(options) && options.join.is_empty() && !fits_options {
         return Err(CommandError::usage(format!(
             "The data folder {} belongs to another cluster than the one that these options describe. Choose another \
@@ -283,7 +306,8 @@ fn resume(
             folder.display()
         )));
     }
-    Ok(StartPlan { node: identity.node, start_mode: StartMode::Resume })
+    let varying_cluster_bits = varying_cluster_bits(options, cluster, identity.cluster);
+    Ok(StartPlan { node: identity.node, start_mode: StartMode::Resume, varying_cluster_bits })
 }
 
 /// How a node without data joins the running cluster `cluster`. Without a leader, it must know the members from the
@@ -294,7 +318,7 @@ pub(crate) fn joiner(cluster: ClusterId, members: Option<Membership>) -> StartPl
         None => StartMode::Join { cluster },
     };
     // The id is random and not derived from the name: a node that has lost its data must count as another node.
-    StartPlan { node: NodeId(host_io::random_u64().max(1)), start_mode }
+    StartPlan { node: NodeId(host_io::random_u64().max(1)), start_mode, varying_cluster_bits: 0 }
 }
 
 /// The cluster's id, derived from the system, the token and all names, so that all first members get the same.
@@ -305,11 +329,6 @@ fn cluster_id(options: &NodeOptions) -> ClusterId {
     let kind = options.system.spec().cluster_kind;
     let text = format!("{kind}\0{}\0{}", options.cluster_token, names.join("\0"));
     ClusterId(xxh3_128(text.as_bytes()))
-}
-
-/// The id of a first member.
-fn node_id(cluster: ClusterId, name: &str) -> NodeId {
-    NodeId(xxh3_64(format!("node\0{cluster}\0{name}").as_bytes()).max(1))
 }
 
 fn member(name: &str, peer_address: &str, client_address: &str) -> Member {

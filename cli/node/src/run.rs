@@ -180,6 +180,9 @@ async fn until_stopped(
     };
     let mut serving = tokio::spawn(server::serve(listeners.http, server, shared_port, stop_signal));
     tokio::spawn(status_log::log_changes(node.clone()));
+    if options.join.is_empty() && !options.no_bootstrap {
+        tokio::spawn(status_log::log_bootstrap(node.clone(), running.cluster));
+    }
     let own_address = plan::addresses(options)?.client;
     tokio::spawn(addresses_file::keep_current(node.clone(), plan::folder(options), own_address));
     let ended = tokio::select! {
@@ -275,6 +278,8 @@ pub(crate) fn host_config(
     let mut config = HostConfig::new(plan::folder(options), plan.node, plan.start_mode.clone());
     config.name.clone_from(&options.name);
     config.system = options.system.name().to_owned();
+    config.waits_for_all_founders = options.bootstrap_with_all;
+    config.varying_cluster_bits = plan.varying_cluster_bits;
     config.peer_listen.clone_from(&addresses.peer_listen);
     config.peer_advertised.clone_from(&addresses.peer);
     config.peer_routes = options.peer_route.iter().copied().collect();

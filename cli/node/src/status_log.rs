@@ -3,12 +3,15 @@
 use std::{sync::Arc, time::Duration};
 
 use framework::{LeaderlessNode, NodeKind};
-use kernel::{NodeId, Role, Term};
+use kernel::{ClusterId, NodeId, Role, Term};
 use raft::Status;
 use tokio::time::sleep;
 
 /// How often to read the status.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// How often to look at the bootstrap.
+const BOOTSTRAP_INTERVAL: Duration = Duration::from_secs(3);
 
 /// The status as it was logged last.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -57,6 +60,31 @@ async fn log_suspicions(node: Arc<dyn LeaderlessNode>) {
         }
         old = new;
         sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// For a node whose options would create a cluster: logs for whom it waits, and warns once most voters have joined
+/// later. Those can go on without any first member, so erased first members could form a second cluster beside them.
+pub(crate) async fn log_bootstrap(node: NodeKind, cluster: ClusterId) {
+    let mut logged = Vec::new();
+    while !node.is_stopped() {
+        sleep(BOOTSTRAP_INTERVAL).await;
+        let (status, membership) = (node.bootstrap(), node.membership());
+        let name = |node: &NodeId| framework::members::member_name(&membership, *node);
+        if !status.is_serving && !status.is_fenced && status.absent_founders != logged {
+            logged = status.absent_founders;
+            if !logged.is_empty() {
+                let names = Vec::from_iter(logged.iter().map(name)).join(", ");
+                tracing::info!("Before it creates a cluster, this node waits for {names}.");
+            }
+        }
+        let has_joined = |node: &&NodeId| **node != host_io::founder_id(cluster, &name(node));
+        if membership.voters.iter().filter(has_joined).count() > membership.voters.len() / 2 {
+            return tracing::warn!(
+                "The cluster has grown. Add --no-bootstrap to this node's options: if it lost its data folder while \
+                 no member could reach it, it would create a second cluster."
+            );
+        }
     }
 }
 

@@ -139,6 +139,17 @@ fn check_same_cluster(folders: &[PathBuf], identities: &[FolderIdentity]) -> Com
                 folder.display()
             )));
         }
+        let mut others = folder_of.iter().filter(|(node, _)| **node != identity.node);
+        if let Some((_, other)) =
+            others.find(|(_, other)| host_io::are_of_two_bootstraps(other, folder))
+        {
+            return Err(CommandError::usage(format!(
+                "{} and {} belong to different clusters with the same options: one of them began after a data \
+                 folder was lost. Give only folders of one cluster.",
+                other.display(),
+                folder.display()
+            )));
+        }
         if let Some(other) = folder_of.insert(identity.node, folder) {
             return Err(CommandError::usage(format!(
                 "{} and {} are both of the node {}. Give only the one that it used last.",

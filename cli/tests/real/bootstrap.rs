@@ -2,12 +2,178 @@
 
 use std::fs;
 
-use harness::{Cluster, wait_for, wait_until};
+use harness::{Cluster, Node, wait_for, wait_until};
 
 use crate::real::{
-    cluster::{run, start_node},
-    http::{put_key, read_key},
+    cluster::{run, start_node, use_default_timeouts},
+    http::{get, post, put_key, read_key},
 };
+
+fn erase(node: &mut Node) {
+    node.kill();
+    fs::remove_dir_all(&node.folder).unwrap();
+}
+
+/// Starts these nodes, and waits until they serve.
+fn start(cluster: &mut Cluster, indexes: &[usize]) {
+    indexes.iter().for_each(|index| cluster.nodes[*index].start());
+    cluster.wait_until_nodes_are_ready(indexes);
+}
+
+fn wait_until_fenced(node: &Node) {
+    let stored = || node.folder.join("earlier-members").exists();
+    wait_until("the node is fenced", || {
+        node.status().is_some_and(|status| status["bootstrap"]["state"] == "fenced") && stored()
+    });
+    assert_eq!(get(node.client_port, "/ready").code(), "fenced");
+    assert!(node.lines().contains("serves no clients"));
+}
+
+/// The doctor's report, once it has this text.
+fn doctor_reports(addresses: &str, text: &str) -> String {
+    wait_for(text, || {
+        Some(run(&["doctor", "--cluster", addresses]).stdout).filter(|it| it.contains(text))
+    })
+}
+
+/// A cluster that one node has created, and two have joined.
+fn grown_cluster(system: &str) -> Cluster {
+    let (mut cluster, _) = start_node(system, &[]);
+    use_default_timeouts(&mut cluster.nodes[0]);
+    for name in ["node2", "node3"] {
+        let mut node = Node::new(&cluster.folder, name);
+        node.add_options(&["--system", system, "--join", &cluster.nodes[0].address()]);
+        node.start();
+        wait_until("it has joined", || {
+            node.lines().contains("is a voter now") || system == "dynamo"
+        });
+        node.wait_until_ready();
+        cluster.nodes.push(node);
+    }
+    cluster
+}
+
+/// Three first members, of which node2 and node3 have stored a key, and node1 has never run.
+fn cluster_without_node1() -> Cluster {
+    let mut cluster = Cluster::new("late-founder", 3);
+    cluster.connect();
+    start(&mut cluster, &[1, 2]);
+    put_key(cluster.nodes[2].client_port, "a", "old");
+    cluster
+}
+
+#[test]
+fn the_erased_founder_of_a_grown_cluster_is_fenced_until_it_joins_again() {
+    let mut cluster = grown_cluster("kv");
+    let ports = cluster.client_ports();
+    put_key(ports[0], "a", "old");
+    erase(&mut cluster.nodes[0]);
+    cluster.nodes[0].start();
+    wait_until_fenced(&cluster.nodes[0]);
+    doctor_reports(&cluster.nodes[0].address(), "is fenced");
+    put_key(ports[1], "b", "the others go on");
+
+    cluster.kill_all();
+    cluster.nodes[0].start();
+    wait_until_fenced(&cluster.nodes[0]);
+    assert_eq!(post(ports[0], "/kv", r#"{"key": "a", "value": "new"}"#).status, 503);
+
+    erase(&mut cluster.nodes[0]);
+    let member = cluster.nodes[1].address();
+    cluster.nodes[0].add_options(&["--join", &member]);
+    cluster.start_all();
+    assert_eq!(read_key(ports[0], "a"), "old");
+}
+
+#[test]
+fn a_founder_that_nobody_reached_in_time_gives_way_to_two_earlier_members_but_not_to_one() {
+    // The id of a single chat node's cluster is random.
+    for system in ["queue", "chat", "dynamo"] {
+        let mut cluster = grown_cluster(system);
+        cluster.nodes.iter_mut().for_each(|node| _ = node.stop());
+        erase(&mut cluster.nodes[0]);
+        start(&mut cluster, &[0]);
+        cluster.nodes[1].start();
+        doctor_reports(&cluster.nodes[0].address(), "two-clusters");
+        cluster.nodes[0].wait_until_ready();
+        cluster.nodes[2].start();
+        wait_until_fenced(&cluster.nodes[0]);
+    }
+}
+
+#[test]
+fn two_bootstraps_that_share_only_an_erased_node_do_not_mix() {
+    let mut cluster = cluster_without_node1();
+    let ports = cluster.client_ports();
+    cluster.nodes[2].kill();
+    erase(&mut cluster.nodes[1]);
+    start(&mut cluster, &[0, 1]);
+    put_key(ports[0], "b", "new");
+    doctor_reports(&cluster.addresses(), "never-seen");
+
+    cluster.nodes[2].start();
+    for node in &cluster.nodes {
+        wait_until("each log names the conflict", || node.lines().contains("a new, empty cluster"));
+    }
+    doctor_reports(&cluster.addresses(), "node3 has the data");
+    put_key(ports[0], "b", "the stray node stops nothing");
+    assert!(get(ports[2], "/kv/b").status >= 500);
+
+    cluster.kill_all();
+    let [new, _, old] = [0, 1, 2].map(|index| cluster.nodes[index].folder.to_str().unwrap());
+    let backup = cluster.folder.join("backup").display().to_string();
+    run(&["backup", "--dir", new, "--dir", old, &backup]).expect(2, "different clusters");
+}
+
+#[test]
+fn a_first_member_that_starts_late_stands_in_for_one_that_has_failed() {
+    let mut cluster = cluster_without_node1();
+    cluster.nodes[1].kill();
+    start(&mut cluster, &[0]);
+    assert_eq!(read_key(cluster.nodes[0].client_port, "a"), "old");
+}
+
+#[test]
+fn no_write_is_lost_with_the_disk_of_a_first_member_that_another_has_never_met() {
+    let mut cluster = cluster_without_node1();
+    cluster.nodes[2].kill();
+    start(&mut cluster, &[0]);
+    put_key(cluster.nodes[0].client_port, "a", "new");
+    cluster.nodes[1].kill();
+    erase(&mut cluster.nodes[0]);
+    cluster.nodes[0].start();
+    cluster.nodes[2].start();
+    doctor_reports(&cluster.addresses(), "node3 has never met node1");
+    start(&mut cluster, &[1]);
+    assert_eq!(read_key(cluster.nodes[2].client_port, "a"), "new");
+    wait_until_fenced(&cluster.nodes[0]);
+}
+
+#[test]
+fn erased_nodes_that_wait_for_all_form_a_cluster_only_when_no_node_has_data() {
+    let mut cluster = Cluster::start("with-all", 3, &["--bootstrap-with-all"]);
+    wait_until("the third node has stored all disks", || {
+        fs::read_to_string(cluster.nodes[2].folder.join("founders"))
+            .unwrap()
+            .matches("\nfounder ")
+            .count()
+            == 3
+    });
+    cluster.kill_all();
+    for node in &mut cluster.nodes[..2] {
+        erase(node);
+        fs::remove_file(&node.log).unwrap();
+        node.start();
+    }
+    wait_until("they wait", || cluster.nodes[0].lines().contains("waits for node3."));
+    cluster.nodes[2].start();
+    cluster.nodes[..2].iter().for_each(wait_until_fenced);
+    let report = doctor_reports(&cluster.addresses(), "lost-majority");
+    assert!(report.contains("acknowledged writes may be lost"), "{report}");
+
+    erase(&mut cluster.nodes[2]);
+    cluster.start_all();
+}
 
 #[test]
 fn the_data_of_the_third_node_survives_an_empty_cluster_of_the_others() {
@@ -31,10 +197,7 @@ fn the_data_of_the_third_node_survives_an_empty_cluster_of_the_others() {
     for node in &cluster.nodes {
         wait_until("each log names the conflict", || node.lines().contains("a new, empty cluster"));
     }
-    let report = wait_for("the doctor names it", || {
-        let report = run(&["doctor", "--cluster", &cluster.addresses()]).stdout;
-        report.contains("two-clusters").then_some(report)
-    });
+    let report = doctor_reports(&cluster.addresses(), "two-clusters");
     assert!(report.contains("node3 has the data") && !report.contains("replace-disk"), "{report}");
 
     cluster.kill_all();

@@ -262,6 +262,7 @@ responses! {
         /// Partitions whose data it keeps for a replica that it cannot reach.
         kept_partitions: u64,
         members: Vec<RingMember>,
+        bootstrap?: crate::node::Bootstrap,
         /// Its disk, clock and certificate.
         machine: crate::node::Machine,
     }

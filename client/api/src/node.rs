@@ -318,8 +318,28 @@ responses! {
         /// True during a change of voters (joint consensus).
         joint: bool,
         members: Vec<KnownMember>,
+        bootstrap?: Bootstrap,
         /// Its disk, clock and certificate.
         machine: Machine,
+    }
+
+    /// What distinguishes the cluster from others that were created with the same options.
+    struct Bootstrap {
+        /// The first members. Nodes that list different disks for one of them belong to different clusters.
+        founders: Vec<Founder>,
+        /// A node on a new folder first listens for members of an earlier cluster, and is fenced if it finds some.
+        #[schemars(extend("enum" = ["listening", "serving", "fenced"]))]
+        state: String,
+        /// Why it has recently refused other nodes.
+        conflicts: Vec<String>,
+    }
+
+    /// A first member.
+    struct Founder {
+        #[schemars(pattern(DIGITS))]
+        id: String,
+        /// Id of its data folder; null if the cluster has never been in contact with it.
+        disk: Option<String>,
     }
 
     /// The process of a node.

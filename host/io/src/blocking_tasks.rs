@@ -5,7 +5,8 @@ use std::{net::ToSocketAddrs, sync::Arc, thread};
 use kernel::Node;
 
 use crate::{
-    inbox::Event, mailbox::Mailbox, shared::Shared, start::Hosted, transport::BlockingTask,
+    disk_files, inbox::Event, mailbox::Mailbox, shared::Shared, start::Hosted,
+    transport::BlockingTask,
 };
 
 /// Runs blocking tasks on a thread of their own. It is started with the first task: none is needed where all addresses
@@ -53,9 +54,8 @@ fn execute<N: Node>(task: BlockingTask, shared: &Shared<N>) {
             let addresses = address.to_socket_addrs().map(Iterator::collect).unwrap_or_default();
             shared.inbox.push(Event::Resolved { node, addresses });
         }
-        BlockingTask::RememberPeers(text) => {
-            let layout = &shared.layout;
-            if let Err(error) = layout.replace(&layout.peers(), text.as_bytes()) {
+        BlockingTask::StoreDisks { file, text } => {
+            if let Err(error) = disk_files::write(&shared.layout, file, &text) {
                 shared.notices.send(&format!(
                     "Cannot store the disk ids of the other nodes: {error}. This node forgets them when it stops."
                 ));

@@ -138,6 +138,11 @@ pub struct HostConfig {
     pub system: String,
     /// How to start with the folder.
     pub start_mode: StartMode,
+    /// True if a first member with a new folder serves only after all other first members have responded.
+    pub waits_for_all_founders: bool,
+    /// The bits of the cluster's id that may have been different before this node lost its folder. A node of such a
+    /// cluster that expects this one as a first member is an earlier member.
+    pub varying_cluster_bits: u128,
     /// `host:port` to listen on for other nodes; port 0 picks a free one.
     pub peer_listen: String,
     /// `host:port` at which other nodes reach this one; if empty, the address that it listens on.
@@ -166,6 +171,8 @@ impl HostConfig {
             name: format!("node{node}"),
             system: String::new(),
             start_mode,
+            waits_for_all_founders: false,
+            varying_cluster_bits: 0,
             peer_listen: String::from("127.0.0.1:0"),
             peer_advertised: String::new(),
             peer_routes: BTreeMap::new(),

@@ -12,7 +12,7 @@ use std::{
 use bytes::Bytes;
 use kernel::{
     Budget, Effect, Effects, FatalError, Generation, Growth, Input, Instant, LogDiskStatus, Node,
-    NodeId, PersistNumber, Refusal, Role, Term, Wire,
+    NodeId, PersistNumber, Refusal, Role, Term, Ticket, Wire,
 };
 use mio::{Events, Poll};
 use replica::{DurabilityGate, Envelope};
@@ -44,6 +44,9 @@ const TRANSFER_TIMEOUT: Duration = Duration::from_millis(100);
 /// If more than this many bytes wait for the log or the applier, nothing is read from other nodes. The node's own
 /// timeout is suspended as well, because it must not count their silence as a failure.
 const BACKLOG_BYTES_MAX: u64 = 256 << 20;
+
+/// How long a request waits for a node that does not serve. A new node listens for earlier members for half as long.
+const ADMISSION_TIMEOUT: Duration = Duration::from_secs(2);
 
 const EVENTS_MAX: usize = 256;
 
@@ -82,6 +85,10 @@ pub(crate) struct LoopState<N: Node> {
     last_publish: Instant,
     /// The last [`Input::WallClock`].
     wall_start_ns: Option<u64>,
+    /// True once the node has served. Until then it gets no timeouts, so that it cannot elect itself.
+    has_served: bool,
+    /// Requests that wait until the node serves, each with the time at which it is refused.
+    deferred: VecDeque<(Instant, Ticket, N::Request)>,
     end: Option<End>,
     /// When a node stops whose disk has failed, and its error.
     delayed_stop: Option<(Instant, FatalError)>,
@@ -109,6 +116,8 @@ impl<N: Node> Default for LoopState<N> {
             publish_at: Some(Instant(0)),
             last_publish: Instant(0),
             wall_start_ns: None,
+            has_served: false,
+            deferred: VecDeque::new(),
             end: None,
             delayed_stop: None,
         }
@@ -122,7 +131,8 @@ impl<N: Hosted> ConsensusThread<N> {
         let mut arrivals = Arrivals::default();
         let (mut busy_poll, mut has_more) = (BusyPoll::default(), false);
         loop {
-            let (loop_start, earlier_deadline) = (self.shared.clock.now(), self.node.deadline());
+            self.state.has_served |= self.transport.is_serving();
+            let (loop_start, earlier_deadline) = (self.shared.clock.now(), self.node_deadline());
             let is_paused = self.is_paused();
             let wait = if has_more || !self.shared.inbox.try_sleep() {
                 Some(Duration::ZERO)
@@ -155,7 +165,7 @@ impl<N: Hosted> ConsensusThread<N> {
             // arrived since. It waits for another poll. Work that the node has just scheduled need not.
             let has_run_out = earlier_deadline.is_some_and(|at| loop_start < at && at <= now);
             let due_by = if has_run_out { loop_start } else { now };
-            let is_due = self.node.deadline().is_some_and(|deadline| deadline <= due_by);
+            let is_due = self.node_deadline().is_some_and(|deadline| deadline <= due_by);
             if is_due && !has_more && !is_paused {
                 self.handle_input(now, Input::Timeout);
             }
@@ -165,6 +175,10 @@ impl<N: Hosted> ConsensusThread<N> {
             self.poll_task(&turn, None);
             turn.end(self.shared.clock, &self.shared.metrics);
         }
+    }
+
+    fn node_deadline(&self) -> Option<Instant> {
+        self.node.deadline().filter(|_| self.state.has_served)
     }
 
     fn report_wall_clock(&mut self, now: Instant) {
@@ -201,7 +215,8 @@ impl<N: Hosted> ConsensusThread<N> {
     fn wait_time(&self, now: Instant, is_paused: bool) -> Option<Duration> {
         let delayed_stop = self.state.delayed_stop.as_ref().map(|(stop_at, _)| *stop_at);
         let deadlines = [
-            self.node.deadline().filter(|_| !is_paused),
+            self.node_deadline().filter(|_| !is_paused),
+            self.state.deferred.front().map(|(at, ..)| *at),
             self.transport.deadline(),
             self.state.publish_at,
             delayed_stop,
@@ -299,7 +314,25 @@ impl<N: Hosted> ConsensusThread<N> {
         }
     }
 
+    /// Holds requests back while the node does not serve, and returns them to `arrivals` once it does.
+    fn defer_requests(&mut self, now: Instant, arrivals: &mut Arrivals<N>) {
+        let deferred = &mut self.state.deferred;
+        if self.transport.is_serving() {
+            let earlier = deferred.drain(..).map(|(_, ticket, request)| (ticket, request));
+            arrivals.requests.splice(..0, earlier);
+            return;
+        }
+        let refuse_at = now.after(ADMISSION_TIMEOUT);
+        deferred.extend(
+            arrivals.requests.drain(..).map(|(ticket, request)| (refuse_at, ticket, request)),
+        );
+        while let Some((_, ticket, _)) = deferred.pop_front_if(|(at, ..)| *at <= now) {
+            self.shared.tickets.refused(ticket, Refusal::NoLeader);
+        }
+    }
+
     fn handle_requests(&mut self, turn: &Turn, arrivals: &mut Arrivals<N>) {
+        self.defer_requests(turn.start, arrivals);
         if arrivals.requests.is_empty() {
             return;
         }
@@ -433,6 +466,9 @@ impl<N: Hosted> ConsensusThread<N> {
         if let Some(end) = self.state.end.take() {
             self.shared.queues.applier.push_all(&mut self.state.applier_work);
             return Some(end);
+        }
+        if let Some(text) = self.transport.take_unwritten_founders() {
+            self.state.log_work.insert(0, LogWork::StoreFounders(text));
         }
         self.shared.queues.log.push_all(&mut self.state.log_work);
         self.transport.flush(now);

@@ -3,7 +3,9 @@
 //! ```text
 //! identity          the node that owns the folder; without this file there is none
 //! lock              locked by the process that uses the folder
+//! founders          the disk ids of the first members, which identify the bootstrap
 //! peers             the disk id of each other node
+//! earlier-members   the nodes that know this one with another disk; if there are any, it is fenced
 //! joining           whether the node may still ask to join its cluster
 //! last-backup       when the last backup of the cluster was completed, for a metric
 //! log/              the segments of the log, <number, 16 hexadecimal digits>.log
@@ -26,12 +28,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-use kernel::{DiskId, Generation, Incarnation, NodeId};
+use kernel::{Generation, Incarnation};
 use log::SegmentNumber;
 
 pub(crate) use crate::file_system::flush_folder;
 use crate::{
     config::{HostConfig, StartMode},
+    disk_files::{self, FOUNDERS, encode_founders},
     entropy::random_disk_id,
     identity::{FolderIdentity, IdentityFile},
     joining,
@@ -39,12 +42,10 @@ use crate::{
         LOST_AND_FOUND, create_private_file, create_private_folder, make_private, private_options,
     },
     start_error::StartError,
-    transport::KnownPeers,
 };
 
 const IDENTITY: &str = "identity";
 const LOCK: &str = "lock";
-const PEERS: &str = "peers";
 const JOINING: &str = "joining";
 const LOG: &str = "log";
 pub(crate) const TABLES: &str = "tables";
@@ -72,16 +73,6 @@ pub fn read_identity(path: &Path) -> Result<Option<FolderIdentity>, StartError> 
     Ok(file.filter(|file| file.is_complete).map(|file| file.identity))
 }
 
-/// The disk id of the folder's node, and of each other node that it has met. What cannot be read is left out. Does not
-/// lock the folder.
-#[must_use]
-pub fn known_disks(path: &Path) -> BTreeMap<NodeId, DiskId> {
-    let text = fs::read_to_string(path.join(PEERS)).unwrap_or_default();
-    let mut disks = KnownPeers::decode(&text).unwrap_or_default().into_disks();
-    disks.extend(read_identity(path).ok().flatten().map(|own| (own.node, own.disk)));
-    disks
-}
-
 /// The paths in a data folder.
 #[derive(Clone, Debug)]
 pub(crate) struct Layout {
@@ -106,10 +97,6 @@ impl Layout {
 
     pub(crate) fn tables(&self) -> PathBuf {
         self.root.join(TABLES)
-    }
-
-    pub(crate) fn peers(&self) -> PathBuf {
-        self.root.join(PEERS)
     }
 
     pub(crate) fn fatal_entry(&self) -> PathBuf {
@@ -306,6 +293,8 @@ impl Layout {
         };
         let file = IdentityFile { identity, is_complete: false };
         self.write_identity(&file)?;
+        disk_files::write(self, FOUNDERS, &encode_founders(&BTreeMap::new()))
+            .map_err(|error| StartError::cannot_write(self.root.join(FOUNDERS), error))?;
         joining::write_initial_state(self, &config.start_mode)?;
         Ok(file)
     }

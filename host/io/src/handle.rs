@@ -23,7 +23,7 @@ use crate::{
     start::Hosted,
     tickets::Waiter,
     traces::TracedRequest,
-    transport::LinkStatus,
+    transport::{BootstrapStatus, LinkStatus},
 };
 
 /// A request in the node's inbox.
@@ -198,6 +198,12 @@ impl<N: Hosted> Handle<N> {
             link.silent_for = self.shared.metrics.peers.silent_for(link.node, now);
         }
         links
+    }
+
+    /// The bootstrap to which the node belongs, and its conflicts with others.
+    #[must_use]
+    pub fn bootstrap(&self) -> BootstrapStatus {
+        self.shared.published.bootstrap()
     }
 
     /// The host's metrics.

@@ -35,7 +35,7 @@ use crate::{
     space::Space,
     start::Hosted,
     tickets::Tickets,
-    transport::{KnownPeers, NodeIdentity, Transport, TransportLimits, WAKER},
+    transport::{AdmissionState, NodeIdentity, Transport, TransportLimits, WAKER},
 };
 
 /// The parts of a host before its threads run.
@@ -44,7 +44,7 @@ pub(crate) struct HostParts {
     pub(crate) folder: Folder,
     pub(crate) clock: Clock,
     pub(crate) me: PeerId,
-    pub(crate) known_peers: KnownPeers,
+    pub(crate) admission: AdmissionState,
     pub(crate) listener: SystemListener,
     pub(crate) contents: FolderContents,
 }
@@ -74,7 +74,7 @@ impl HostParts {
         let address = self.listener.local_addr()?;
         let identity = self.folder.identity().clone();
         let node_identity = self.node_identity(address);
-        let Self { config, folder, clock, me, known_peers, listener, contents } = self;
+        let Self { config, folder, clock, me, admission, listener, contents } = self;
         let recorded_node = RecordedNode {
             me,
             name: identity.name.clone(),
@@ -85,16 +85,17 @@ impl HostParts {
         let waker = mio::Waker::new(poll.registry(), WAKER)?;
         let metrics = Arc::new(Metrics::default());
         metrics.tables_file_bytes.set(contents.tables.file().bytes());
-        let transport = Transport::new(
+        let mut transport = Transport::new(
             poll.registry().try_clone()?,
             TcpListener::from_std(listener),
             node_identity,
-            known_peers,
+            admission,
             TransportLimits::of(&config.limits),
             (Arc::clone(&metrics), config.notices.clone(), random_u64()),
         )?
         .with_credentials(config.credentials)
         .with_routes(config.peer_routes);
+        transport.start(&contents.membership, clock.now());
         let shared = Arc::new(Shared {
             me,
             clock,
@@ -109,7 +110,7 @@ impl HostParts {
             traces: config.traces,
             metrics,
             generations: Generations::default(),
-            published: PublishedState::new(node.status(), transport.links()),
+            published: PublishedState::new(node.status(), transport.status()),
             has_failed: AtomicBool::new(false),
             has_held_flush: AtomicBool::new(false),
             applier: ApplierSlot::default(),

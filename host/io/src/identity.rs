@@ -33,6 +33,14 @@ pub struct FolderIdentity {
     pub incarnation: Incarnation,
 }
 
+impl FolderIdentity {
+    /// True if the node is one of the first members of its cluster.
+    #[must_use]
+    pub fn is_founder(&self) -> bool {
+        self.node == bootstrap::founder_id(self.cluster, &self.name)
+    }
+}
+
 /// The content of the file `identity`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct IdentityFile {

@@ -35,6 +35,7 @@ mod database;
 mod datagram;
 mod dead_connections;
 mod disk;
+mod disk_files;
 mod entropy;
 mod fatal_entry;
 #[cfg_attr(windows, path = "windows/file_system.rs")]
@@ -79,14 +80,16 @@ mod turn;
 mod write_delay;
 
 pub use ::storage::catches_panics;
+pub use bootstrap::{ANOTHER_DISK, TWO_CLUSTERS, founder_id};
 pub use clock::{wall_ms, wall_us};
 pub use config::{HostConfig, Limits, NoticeSink, StartMode};
 pub use datagram::{DatagramHost, DatagramResponse, DatagramSocket};
 pub use dead_connections::{DETECTS_STALLED_READERS, set_idle_timeouts};
+pub use disk_files::{are_of_two_bootstraps, known_disks};
 pub use entropy::{random_client_id, random_cluster_id, random_secret, random_u64};
 pub use fatal_entry::{FatalEntry, fatal_entry, refuse_fatal_entry};
 pub use file_system::{FileExt, flush_folder};
-pub use folder::{known_disks, read_identity};
+pub use folder::read_identity;
 pub use handle::Handle;
 pub use identity::FolderIdentity;
 pub use joining::{may_ask_to_join, record_joined};
@@ -112,7 +115,7 @@ pub use traces::{
     Span, TraceContext, TracedWork, Traces, current_trace_context, with_trace_context,
 };
 pub use transport::fuzzing;
-pub use transport::{ANOTHER_DISK, LinkState, LinkStatus, MAJORITY_REPLACED, PeerCounts};
+pub use transport::{BootstrapStatus, FENCED, LinkState, LinkStatus, PeerCounts};
 
 /// The only consensus group that a host runs so far.
 pub(crate) const GROUP: kernel::GroupId = kernel::GroupId(1);

@@ -19,6 +19,7 @@ use crate::{
     GROUP,
     applier_thread::bytes_of,
     disk::{Disk, is_full},
+    disk_files::{self, FOUNDERS},
     inbox::Event,
     segment_thread::SegmentOutcome,
     shared::Shared,
@@ -30,6 +31,8 @@ use crate::{
 pub(crate) enum LogWork {
     /// Make these records durable.
     Persist { number: PersistNumber, records: Vec<Record> },
+    /// Replace the file `founders` before any later record is written.
+    StoreFounders(String),
     /// Read entries from the log.
     Fetch { id: FetchId, first: Index, last: Index, bytes_max: u64 },
     /// The segment thread has finished an operation, or it has failed.
@@ -60,6 +63,10 @@ pub(crate) struct LogState {
     lacks_segment: bool,
     /// A batch that did not fit on the disk. No part of it was acknowledged, so it is written again from the start.
     postponed_batch: Option<Vec<DiskOperation>>,
+    /// The new content of the file `founders`.
+    unwritten_founders: Option<String>,
+    /// There is no space for that file.
+    lacks_founders: bool,
     free_space: FreeSpace,
     is_full: bool,
     is_poisoned: bool,
@@ -90,7 +97,7 @@ impl<N: Node> LogThread<N> {
         while self.wait(&mut work) {
             self.accept(&mut work);
             self.check_free_space();
-            while !self.state.is_poisoned && self.write_batch() {
+            while !self.state.is_poisoned && self.write_founders() && self.write_batch() {
                 self.start_segment_work();
                 self.serve_fetch();
                 self.shared.queues.log.take_now(&mut work);
@@ -104,7 +111,8 @@ impl<N: Node> LogThread<N> {
 
     /// Waits for work, but only briefly while the disk is full. Returns false once the queue is closed.
     fn wait(&self, work: &mut Vec<LogWork>) -> bool {
-        if self.state.postponed_batch.is_some() || self.state.free_space.is_low {
+        let LogState { postponed_batch, lacks_founders, free_space, .. } = &self.state;
+        if postponed_batch.is_some() || *lacks_founders || free_space.is_low {
             self.shared.queues.log.take_within(work, FREE_SPACE_POLL)
         } else {
             self.shared.queues.log.take(work)
@@ -122,6 +130,7 @@ impl<N: Node> LogThread<N> {
                     }
                     self.writer.persist(number, GROUP, records);
                 }
+                LogWork::StoreFounders(text) => self.state.unwritten_founders = Some(text),
                 LogWork::Fetch { id, first, last, bytes_max } => {
                     self.state.fetches.push_back((id, first, last, bytes_max));
                 }
@@ -131,6 +140,21 @@ impl<N: Node> LogThread<N> {
                 LogWork::RetrySegment => self.state.is_segment_thread_busy = false,
             }
         }
+    }
+
+    /// Writes the file `founders` if it has changed; false if that fails. The log must not contain records of a
+    /// bootstrap that the node would not recognize after a crash.
+    fn write_founders(&mut self) -> bool {
+        let Some(text) = &self.state.unwritten_founders else { return true };
+        let result = disk_files::write(&self.shared.layout, FOUNDERS, text);
+        self.state.lacks_founders = result.as_ref().is_err_and(is_full);
+        match &result {
+            Ok(()) => self.state.unwritten_founders = None,
+            Err(_) if self.state.lacks_founders => _ = self.shared.make_room(CHECK_INTERVAL_BYTES),
+            Err(error) => self.poison(error),
+        }
+        self.report_disk_full();
+        result.is_ok()
     }
 
     /// Writes and flushes one batch; false if there is nothing to write now.
@@ -245,8 +269,10 @@ impl<N: Node> LogThread<N> {
 
     /// Tells the node when the disk becomes full, and when it no longer is.
     fn report_disk_full(&mut self) {
-        let LogState { lacks_segment, postponed_batch, free_space, .. } = &self.state;
-        let is_full = *lacks_segment || postponed_batch.is_some() || free_space.is_low;
+        let LogState { lacks_segment, lacks_founders, postponed_batch, free_space, .. } =
+            &self.state;
+        let is_full =
+            *lacks_segment || *lacks_founders || postponed_batch.is_some() || free_space.is_low;
         if is_full == self.state.is_full {
             return;
         }

@@ -23,7 +23,7 @@ use crate::{
     space::Space,
     tickets::Tickets,
     traces::Traces,
-    transport::LinkStatus,
+    transport::{BootstrapStatus, LinkStatus, TransportStatus},
 };
 
 /// State that the threads of a host share.
@@ -99,7 +99,7 @@ impl ThreadQueues {
 #[derive(Debug)]
 pub(crate) struct PublishedState<N: Node> {
     status: Mutex<Arc<N::Status>>,
-    links: Arc<Mutex<Vec<LinkStatus>>>,
+    transport: Arc<Mutex<TransportStatus>>,
     /// `None` while the node runs, then its error or `Some(None)` after a clean stop.
     ended: watch::Sender<Option<Option<FatalError>>>,
     /// The last applied entry.
@@ -107,10 +107,10 @@ pub(crate) struct PublishedState<N: Node> {
 }
 
 impl<N: Node> PublishedState<N> {
-    pub(crate) fn new(status: N::Status, links: Arc<Mutex<Vec<LinkStatus>>>) -> Self {
+    pub(crate) fn new(status: N::Status, transport: Arc<Mutex<TransportStatus>>) -> Self {
         Self {
             status: Mutex::new(Arc::new(status)),
-            links,
+            transport,
             ended: watch::Sender::new(None),
             applied: watch::Sender::new(Index(0)),
         }
@@ -125,7 +125,11 @@ impl<N: Node> PublishedState<N> {
     }
 
     pub(crate) fn links(&self) -> Vec<LinkStatus> {
-        lock(&self.links).clone()
+        lock(&self.transport).links.clone()
+    }
+
+    pub(crate) fn bootstrap(&self) -> BootstrapStatus {
+        lock(&self.transport).bootstrap.clone()
     }
 
     pub(crate) fn set_applied(&self, index: Index) {

@@ -1,9 +1,6 @@
 //! [`start()`]: opens the data folder, recovers the node and starts its threads.
 
-use std::{
-    fs, io,
-    net::{TcpListener, ToSocketAddrs},
-};
+use std::net::{TcpListener, ToSocketAddrs};
 
 use bytes::Bytes;
 use kernel::{
@@ -15,6 +12,7 @@ use replica::Applier;
 use crate::{
     clock::Clock,
     config::HostConfig,
+    disk_files::StoredDisks,
     entropy::random_u64,
     fatal_entry::refused_entries,
     folder::Folder,
@@ -23,7 +21,7 @@ use crate::{
     running::Running,
     space::Ballast,
     start_error::StartError,
-    transport::KnownPeers,
+    transport::AdmissionState,
 };
 
 /// A node that a host can run. Its messages, requests and status are passed between threads. It is cloned now and then
@@ -85,7 +83,7 @@ where
     F: FnOnce(Boot) -> (N, S),
 {
     let mut folder = Folder::open(&config)?;
-    let known_peers = read_peers(&folder)?;
+    let disks = StoredDisks::read(folder.layout.root(), folder.identity())?;
     let listener = listen(&config.peer_listen)?;
     Ballast::release_all(folder.layout.root());
     let contents = recover::open(&config, &mut folder)?;
@@ -99,7 +97,13 @@ where
         Applier::new(me, machine, tables).map_err(|error| StartError::Tables { error })?;
     applier.set_flush_bytes(config.limits.flush_bytes);
     applier.refuse(refused_entries(&folder.layout)?);
-    let parts = HostParts { config, folder, clock, me, known_peers, listener, contents };
+    let rules = disks.into_admission(
+        folder.identity(),
+        config.waits_for_all_founders,
+        &contents.membership,
+    );
+    let admission = AdmissionState::new(rules, config.name.clone(), config.varying_cluster_bits);
+    let parts = HostParts { config, folder, clock, me, admission, listener, contents };
     parts.start_threads(node, applier).map_err(|error| StartError::System { error })
 }
 
@@ -135,19 +139,6 @@ fn boot_state(me: PeerId, clock: Clock, contents: &FolderContents) -> Boot {
         entries: contents.entries.clone(),
         applied: contents.tables_meta.applied.index,
         uncertain_until: contents.uncertain_until,
-    }
-}
-
-fn read_peers(folder: &Folder) -> Result<KnownPeers, StartError> {
-    let path = folder.layout.peers();
-    match fs::read_to_string(&path) {
-        Ok(text) => KnownPeers::decode(&text)
-            .map_err(|what| StartError::DamagedFolder { path, what: String::from(what) }),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(KnownPeers::default()),
-        Err(error) if error.kind() == io::ErrorKind::InvalidData => {
-            Err(StartError::DamagedFolder { path, what: String::from("it is not text") })
-        }
-        Err(error) => Err(StartError::cannot_read(path, error)),
     }
 }
 

@@ -10,6 +10,7 @@ use replica::Applier;
 
 use crate::{
     config::HostConfig,
+    disk_files::StoredDisks,
     fatal_entry::{fatal_entry, refused_entries},
     folder::{Folder, Layout},
     recover::{self, StoppedNodeData, last_configuration},
@@ -120,5 +121,6 @@ fn apply_all<S: StateMachine>(
 /// [`StartError::AlreadyRunning`] if the node is running, otherwise the reason why it could not be started.
 pub fn check_folder(config: &HostConfig) -> Result<(), StartError> {
     let folder = Folder::open(config)?;
+    StoredDisks::read(folder.layout.root(), folder.identity())?;
     recover::read_folder(config, &folder).map(drop)
 }

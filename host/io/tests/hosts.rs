@@ -266,13 +266,15 @@ fn missing_foreign_and_damaged_segments_are_distinguished_and_left_unchanged() {
 }
 
 #[test]
-fn a_damaged_file_of_peers_is_reported_as_damage() {
-    let folder = Folder::new("peers");
-    assert_eq!(start_single(&folder).stop(), None);
-    for garbage in [&b"no peers"[..], b"\xff\xfe"] {
-        fs::write(folder.join("peers"), garbage).unwrap();
-        let error = start_error(&folder);
-        assert!(matches!(error, StartError::DamagedFolder { .. }), "{error}");
+fn a_damaged_file_of_disk_ids_is_reported_as_damage() {
+    for file in ["peers", "founders", "earlier-members"] {
+        let folder = Folder::new(file);
+        assert_eq!(start_single(&folder).stop(), None);
+        for garbage in [&b"no peers"[..], b"\xff\xfe", b"archipel peers 1\nchecksum 00000000\n"] {
+            fs::write(folder.join(file), garbage).unwrap();
+            let error = start_error(&folder);
+            assert!(matches!(error, StartError::DamagedFolder { .. }), "{error}");
+        }
     }
 }
 

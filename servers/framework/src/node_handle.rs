@@ -2,7 +2,7 @@
 
 use std::{fmt::Debug, sync::Arc};
 
-use host_io::{HostMetrics, LinkStatus};
+use host_io::{BootstrapStatus, HostMetrics, LinkStatus};
 use kernel::{FatalError, Membership, NodeId};
 pub use runtime::NodeHandle;
 
@@ -36,6 +36,9 @@ pub trait LeaderlessNode: Debug + Send + Sync {
 
     /// The connections to the other nodes.
     fn links(&self) -> Vec<LinkStatus>;
+
+    /// The bootstrap to which the node belongs.
+    fn bootstrap(&self) -> BootstrapStatus;
 
     /// The metrics of its host.
     fn metrics(&self) -> HostMetrics;
@@ -84,6 +87,15 @@ impl NodeKind {
         match self {
             Self::Replica(node) => node.links(),
             Self::Leaderless(node) => node.links(),
+        }
+    }
+
+    /// The bootstrap to which the node belongs.
+    #[must_use]
+    pub fn bootstrap(&self) -> BootstrapStatus {
+        match self {
+            Self::Replica(node) => node.bootstrap(),
+            Self::Leaderless(node) => node.bootstrap(),
         }
     }
 

@@ -7,7 +7,7 @@ use dynamo::{Boot, Dynamo, DynamoMachine, Message, Request, Status};
 use framework::{
     BoxFuture, Exclusion, LeaderlessNode, MetricsPage, backup::NewBackup, error::ApiError,
 };
-use host_io::{HostConfig, HostMetrics, Hosted, LinkStatus, Running, StartError};
+use host_io::{BootstrapStatus, HostConfig, HostMetrics, Hosted, LinkStatus, Running, StartError};
 use kernel::{DiskSpace, Effects, FatalError, Input, Instant, Membership, Node, NodeId};
 
 use super::{LeaderlessStore, REPLICAS_DEFAULT, backup, exclusion, members, metrics, replicas_of};
@@ -83,7 +83,7 @@ impl LeaderlessNode for LeaderlessStore {
     }
 
     fn is_ready(&self) -> bool {
-        self.node.status().is_ready
+        self.node.status().is_ready && self.node.bootstrap().is_serving
     }
 
     fn exclusion(&self) -> Option<Exclusion> {
@@ -98,6 +98,10 @@ impl LeaderlessNode for LeaderlessStore {
 
     fn links(&self) -> Vec<LinkStatus> {
         self.node.links()
+    }
+
+    fn bootstrap(&self) -> BootstrapStatus {
+        self.node.bootstrap()
     }
 
     fn metrics(&self) -> HostMetrics {

@@ -4,7 +4,8 @@ use api::dynamo::{RingMember, StoreStatus};
 use api::node::Formats;
 use dynamo::{Contact, MemberStatus, Status};
 use framework::{
-    doctor::LEADERLESS_ROLE, link_json, machine_json, node_json, response::ApiResponse,
+    bootstrap_json, doctor::LEADERLESS_ROLE, link_json, machine_json, node_json,
+    response::ApiResponse,
 };
 use kernel::FormatVersion;
 
@@ -23,7 +24,7 @@ pub(super) fn status(server: &DynamoServer) -> ApiResponse {
     let status = node.status();
     let role = match exclusion(node) {
         Some(exclusion) => exclusion.role(),
-        None if status.is_ready => LEADERLESS_ROLE,
+        None if status.is_ready && node.bootstrap().is_serving => LEADERLESS_ROLE,
         None => STARTING_ROLE,
     };
     let links = server.node.links();
@@ -43,6 +44,7 @@ pub(super) fn status(server: &DynamoServer) -> ApiResponse {
         operations: status.operations as u64,
         kept_partitions: status.kept_partitions as u64,
         members,
+        bootstrap: Some(bootstrap_json(server)),
         machine: machine_json(server),
     })
 }

@@ -13,6 +13,7 @@
 //!   trace, page   a run as text, and as a page of HTML          trace, page
 //!   Caption       what a client does, in a few words            caption
 //!   speed         measures the simulator                        speed
+//!   erased_disks  Raft alone, with any disks erased at any time  erased_disks
 //!   dht           the hash table, which has no Raft and no log  dht
 //!   dynamo        the store without a leader, each node with its own log  dynamo
 //! ```
@@ -24,6 +25,8 @@ mod caption;
 mod chat;
 pub mod dht;
 pub mod dynamo;
+#[cfg(not(target_family = "wasm"))]
+mod erased_disks;
 mod former_counters;
 mod kv;
 mod market;

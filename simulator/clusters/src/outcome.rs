@@ -210,6 +210,8 @@ impl Scenario {
     #[must_use]
     pub fn run(&self, observer: Option<Box<dyn Observer>>) -> RunOutcome {
         match self.system {
+            #[cfg(not(target_family = "wasm"))]
+            SystemKind::Kv if self.erases_disks() => crate::erased_disks::run(self, observer),
             SystemKind::Kv => self.run_system::<Kv>(observer),
             SystemKind::Queue => self.run_system::<WorkQueue>(observer),
             SystemKind::Store => self.run_system::<Store>(observer),

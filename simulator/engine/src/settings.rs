@@ -61,6 +61,8 @@ pub struct Settings {
     /// Wall clocks are set wrong by years or centuries when they jump and when a process starts, until all faults end.
     /// No seed draws this.
     pub has_absurd_clocks: bool,
+    /// Any disks are erased, and their nodes return with the same ids. No seed draws this.
+    pub erases_disks: bool,
     /// One in so many commands may do only very little work, and is rolled back if it does more.
     pub small_bounds_one_in: Option<u64>,
     /// The time between a leader's heartbeats, in nanoseconds.
@@ -177,6 +179,7 @@ impl Settings {
             memory_flips_one_in: rng.ratio(1, 8).then(|| rng.between(20, 2_000)),
             has_minority_trial: rng.ratio(1, 2),
             has_absurd_clocks: false,
+            erases_disks: false,
             small_bounds_one_in: draw_small_bounds(seed),
             heartbeat_ns: 50 * MILLISECOND,
             election_ns_min: 150 * MILLISECOND,
@@ -245,6 +248,7 @@ impl Settings {
             memory_flips_one_in: None,
             has_minority_trial: false,
             has_absurd_clocks: false,
+            erases_disks: false,
             small_bounds_one_in: None,
             heartbeat_ns: 50 * MILLISECOND,
             election_ns_min: 150 * MILLISECOND,

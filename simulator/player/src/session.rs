@@ -122,6 +122,9 @@ impl PlaySession {
         if scenario.uses_services() {
             return Err("the player cannot show --services: use `archipel sim --trace`".into());
         }
+        if scenario.erases_disks() {
+            return Err("the player cannot show --erase-disks: use `archipel sim --trace`".into());
+        }
         let system = scenario.system;
         self.player = Player::open(scenario, KnownPanic::from_json(panic));
         let player = self

@@ -47,7 +47,12 @@ impl Engine {
         let mut command = Command::new(self.compose[0]);
         command.args(&self.compose[1..]).args(arguments);
         // The exercises test the files as they stand.
-        for variable in ["ARCHIPEL_PUBLISH", "ARCHIPEL_ROOT_PASSWORD", "ARCHIPEL_NO_BOOTSTRAP"] {
+        for variable in [
+            "ARCHIPEL_PUBLISH",
+            "ARCHIPEL_ROOT_PASSWORD",
+            "ARCHIPEL_NO_BOOTSTRAP",
+            "ARCHIPEL_BOOTSTRAP_WITH_ALL",
+        ] {
             command.env_remove(variable);
         }
         command

@@ -171,9 +171,8 @@ fn examine(workspace: &MutantWorkspace, subject: &Subject, plan: &Plan) -> Resul
         return Ok(Row::build_failure(name, &what));
     }
     let numbers = [plan.first, plan.seeds, plan.jobs, RUN.as_secs(), plan.shrink_s];
-    let services =
-        if subject.mutant().is_some_and(Mutant::is_in_service) { " --services" } else { "" };
-    let output = workspace.run(&format!("--system {}{services}", subject.system()), numbers)?;
+    let options = subject.mutant().map_or("", Mutant::scenario_options);
+    let output = workspace.run(&format!("--system {} {options}", subject.system()), numbers)?;
     Row::read(name, plan.seeds, &output, build, started.elapsed().saturating_sub(build))
 }
 

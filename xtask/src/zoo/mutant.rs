@@ -59,9 +59,15 @@ impl Mutant {
         self.simulated_system().unwrap_or(&SYSTEMS[0]).name
     }
 
-    /// True if only runs with `--services` can find the bug: it is in a service, or its description says so.
-    pub(crate) fn is_in_service(&self) -> bool {
-        self.text.contains("\n+++ b/services/") || self.text.contains("`--services`")
+    /// The options without which no run can find the bug. They follow from the patched code or from the description.
+    pub(crate) fn scenario_options(&self) -> &'static str {
+        if self.text.contains("\n+++ b/services/") || self.text.contains("`--services`") {
+            "--services"
+        } else if self.text.contains("\n+++ b/core/bootstrap/") {
+            "--erase-disks"
+        } else {
+            ""
+        }
     }
 
     /// The system whose letter begins the name.

@@ -16,6 +16,9 @@ use kernel::{
 pub(super) const HEAD_BYTES: usize = 8;
 const GROUP_BYTES: usize = 8;
 
+/// The group of a frame that contains a [`Hello`](bootstrap::Hello).
+pub(super) const HELLO_GROUP: GroupId = GroupId(0);
+
 /// Minimum size of the receive buffer.
 const BUFFER_BYTES: usize = 64 << 10;
 
@@ -49,6 +52,11 @@ pub(crate) fn group_payload(body: Bytes) -> Option<(GroupId, Bytes)> {
     let (group, _) = body.split_first_chunk::<GROUP_BYTES>()?;
     let group = GroupId(u64::from_le_bytes(*group));
     Some((group, body.slice(GROUP_BYTES..)))
+}
+
+/// The payload of a frame's body, if it is a hello.
+pub(super) fn hello_payload(body: &Bytes) -> Option<Bytes> {
+    body.starts_with(&HELLO_GROUP.0.to_le_bytes()).then(|| body.slice(GROUP_BYTES..))
 }
 
 /// Splits a stream of bytes into frames.

@@ -6,8 +6,12 @@
 //! body   version u16 | purpose u8 (1: messages between nodes)
 //!        cluster u128 | node u64 | disk u128 | incarnation u64 | intended receiver u64
 //!        address with length | refusal with length        empty: accepted
+//!        hello                                            only in version 2
 //! ```
+//! The node that connects always sends version 1, which every build can read. Builds before format 17 ignore its
+//! refusal, so later ones put the word `hello` there, and get a response of version 2.
 
+use bootstrap::Hello;
 use bytes::Bytes;
 use kernel::{ClusterId, DecodeError, DiskId, Incarnation, NodeId, Reader, Wire, Writer};
 
@@ -15,9 +19,11 @@ use super::frame::{ProtocolError, handshake_checksum};
 
 const MAGIC: &[u8; 8] = b"ARCHIPEL";
 const VERSION: u16 = 1;
+const VERSION_WITH_HELLO: u16 = 2;
+const OFFERS_HELLO: &str = "hello";
 const PURPOSE_MESSAGES: u8 = 1;
 const HEAD_BYTES: usize = MAGIC.len() + 2 + 4;
-const BODY_BYTES_MAX: usize = 2048;
+const BODY_BYTES_MAX: usize = 60_000;
 
 /// The identity of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,9 +44,21 @@ pub(super) struct Handshake {
     pub(super) to: NodeId,
     /// Why the other side is refused; empty if it is accepted.
     pub(super) refusal: String,
+    /// The hello of the node that responds, if the other one can read it.
+    pub(super) hello: Option<Hello>,
 }
 
 impl Handshake {
+    /// The handshake of the node that connects.
+    pub(super) fn request(identity: NodeIdentity, to: NodeId) -> Self {
+        Self { identity, to, refusal: String::from(OFFERS_HELLO), hello: None }
+    }
+
+    /// True if the node that connects can send and read a hello.
+    pub(super) fn offers_hello(&self) -> bool {
+        self.refusal == OFFERS_HELLO
+    }
+
     pub(super) fn to_wire(&self) -> Vec<u8> {
         let body = self.to_bytes();
         let length = u16::try_from(body.len()).expect("a handshake is short");
@@ -87,7 +105,7 @@ impl Handshake {
 
 impl Wire for Handshake {
     fn encode(&self, writer: &mut Writer) {
-        writer.put_u16(VERSION);
+        writer.put_u16(if self.hello.is_some() { VERSION_WITH_HELLO } else { VERSION });
         writer.put_u8(PURPOSE_MESSAGES);
         self.identity.cluster.encode(writer);
         self.identity.node.encode(writer);
@@ -96,11 +114,16 @@ impl Wire for Handshake {
         self.to.encode(writer);
         writer.put_bytes(self.identity.address.as_bytes());
         writer.put_bytes(self.refusal.as_bytes());
+        if let Some(hello) = &self.hello {
+            hello.encode(writer);
+        }
     }
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
-        if reader.take_u16()? != VERSION || reader.take_u8()? != PURPOSE_MESSAGES {
-            return Err(DecodeError("a handshake of version 1 for messages"));
+        let version = reader.take_u16()?;
+        if !matches!(version, VERSION | VERSION_WITH_HELLO) || reader.take_u8()? != PURPOSE_MESSAGES
+        {
+            return Err(DecodeError("a handshake of version 1 or 2 for messages"));
         }
         let cluster = ClusterId::decode(reader)?;
         let node = NodeId::decode(reader)?;
@@ -110,7 +133,8 @@ impl Wire for Handshake {
         let address = reader.take_string()?;
         let refusal = reader.take_string()?;
         let identity = NodeIdentity { cluster, node, disk, incarnation, address };
-        Ok(Self { identity, to, refusal })
+        let hello = (version == VERSION_WITH_HELLO).then(|| Hello::decode(reader)).transpose()?;
+        Ok(Self { identity, to, refusal, hello })
     }
 }
 
@@ -118,7 +142,7 @@ impl Wire for Handshake {
 mod tests {
     use kernel::{ClusterId, DiskId, Incarnation, NodeId};
 
-    use super::{Handshake, NodeIdentity};
+    use super::{Handshake, Hello, NodeIdentity};
 
     fn handshake() -> Handshake {
         let identity = NodeIdentity {
@@ -128,7 +152,12 @@ mod tests {
             incarnation: Incarnation(4),
             address: String::from("127.0.0.1:5"),
         };
-        Handshake { identity, to: NodeId(6), refusal: String::from("no") }
+        Handshake {
+            identity,
+            to: NodeId(6),
+            refusal: String::from("no"),
+            hello: Some(Hello::default()),
+        }
     }
 
     #[test]

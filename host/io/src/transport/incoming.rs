@@ -6,6 +6,7 @@ use std::{
     sync::Arc,
 };
 
+use bootstrap::Hello;
 use bytes::Bytes;
 use kernel::{Instant, NodeId, PeerId};
 use mio::{Interest, Registry, Token, net::TcpStream};
@@ -31,6 +32,16 @@ pub(super) enum End {
     Untrusted(String),
 }
 
+/// The node that has opened a connection.
+#[derive(Debug)]
+pub(super) struct Sender {
+    pub(super) identity: NodeIdentity,
+    /// Its last hello. Versions before format 17 send none.
+    pub(super) hello: Option<Hello>,
+    /// True if its messages are accepted.
+    pub(super) is_admitted: bool,
+}
+
 /// A connection that another node has opened.
 #[derive(Debug)]
 pub(super) struct Incoming {
@@ -38,7 +49,8 @@ pub(super) struct Incoming {
     address: SocketAddr,
     reader: FrameReader,
     handshake: Option<Handshake>,
-    peer: Option<PeerId>,
+    /// The other node, once its handshake has been accepted.
+    pub(super) sender: Option<Sender>,
     deadline: Instant,
 }
 
@@ -54,12 +66,13 @@ impl Incoming {
         registry.register(&mut socket, token, Interest::READABLE)?;
         let stream = Stream::accepted(socket, config)?;
         let reader = FrameReader::new();
-        Ok(Self { stream, address, reader, handshake: None, peer: None, deadline })
+        Ok(Self { stream, address, reader, handshake: None, sender: None, deadline })
     }
 
     /// The other node, once it has identified itself and been accepted.
-    pub(super) const fn peer(&self) -> Option<PeerId> {
-        self.peer
+    pub(super) fn peer(&self) -> Option<PeerId> {
+        let NodeIdentity { node, incarnation, .. } = self.sender.as_ref()?.identity;
+        Some(PeerId { node, incarnation })
     }
 
     pub(super) const fn address(&self) -> SocketAddr {
@@ -68,7 +81,7 @@ impl Incoming {
 
     /// When the connection is closed unless the other node has identified itself.
     pub(super) fn deadline(&self) -> Option<Instant> {
-        self.peer.is_none().then_some(self.deadline)
+        self.sender.is_none().then_some(self.deadline)
     }
 
     /// Reads what has arrived; true if there may be more. After an error, `bodies` still contains the frames that were
@@ -103,7 +116,7 @@ impl Incoming {
         bytes_max: u32,
         bodies: &mut Vec<Bytes>,
     ) -> Result<(), ProtocolError> {
-        if self.peer.is_none() && self.handshake.is_none() {
+        if self.sender.is_none() && self.handshake.is_none() {
             let Some((handshake, length)) = Handshake::parse(self.reader.rest())? else {
                 return Ok(());
             };
@@ -122,9 +135,7 @@ impl Incoming {
     }
 
     /// Answers the handshake.
-    pub(super) fn respond(&mut self, me: &NodeIdentity, to: &NodeIdentity, refusal: &str) {
-        let refusal = String::from(refusal);
-        let response = Handshake { identity: me.clone(), to: to.node, refusal };
+    pub(super) fn respond(&mut self, response: &Handshake) {
         // A new connection can send these few bytes at once. If not, the other node tries again.
         let _ = self.stream.write_all(&response.to_wire());
     }
@@ -135,12 +146,12 @@ impl Incoming {
             return;
         }
         let refusal = String::from(refusal);
-        let response = Handshake { identity: me.clone(), to: NodeId(0), refusal };
+        let response = Handshake { identity: me.clone(), to: NodeId(0), refusal, hello: None };
         let _ = self.stream.socket().write_all(&response.to_wire());
     }
 
-    /// Accepts the connection. From now on its messages are received.
-    pub(super) const fn open(&mut self, peer: PeerId) {
-        self.peer = Some(peer);
+    /// Accepts the connection. From now on its frames are received.
+    pub(super) fn open(&mut self, identity: NodeIdentity) {
+        self.sender = Some(Sender { identity, hello: None, is_admitted: false });
     }
 }

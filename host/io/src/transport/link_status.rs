@@ -1,8 +1,44 @@
-//! The status of connections to other nodes, for people.
+//! The status of connections to other nodes and of the bootstrap, for people.
 
 use std::time::Duration;
 
+use bootstrap::{Admission, Conflict, Disks};
 use kernel::NodeId;
+
+/// What the transport publishes for other threads.
+#[derive(Debug, Default)]
+pub(crate) struct TransportStatus {
+    pub(crate) links: Vec<LinkStatus>,
+    pub(crate) bootstrap: BootstrapStatus,
+}
+
+/// The bootstrap to which a node belongs.
+#[derive(Clone, Debug, Default)]
+pub struct BootstrapStatus {
+    /// The disks of the first members, which identify it.
+    pub founders: Disks,
+    /// The first members with which the cluster has never been in contact.
+    pub absent_founders: Vec<NodeId>,
+    /// False while the node listens for earlier members, and while it is fenced.
+    pub is_serving: bool,
+    /// True if the node has met members of a cluster to which it belonged with another disk.
+    pub is_fenced: bool,
+    /// Why it has recently refused nodes, whether they are members or not.
+    pub conflicts: Vec<Conflict>,
+}
+
+impl BootstrapStatus {
+    pub(super) fn of(admission: &Admission) -> Self {
+        let founders = admission.known().founders.iter();
+        Self {
+            founders: founders.map(|(node, disk)| (*node, disk.id)).collect(),
+            absent_founders: admission.absent_founders().collect(),
+            is_serving: admission.is_serving(),
+            is_fenced: !admission.fenced_by().is_empty(),
+            conflicts: admission.conflicts().collect(),
+        }
+    }
+}
 
 /// State of the connection over which this node sends to another one.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,17 +4,17 @@
 //! ```text
 //! sender                       receiver
 //!   handshake ───────────────▶            identity of the sender, and of the intended receiver
-//!             ◀─────────────── handshake  identity of the receiver, and why it refuses, if it does
-//!   frame frame frame ───────▶            many in each write
+//!             ◀─────────────── handshake  identity and hello of the receiver, and why it refuses, if it does
+//!   hello frame frame ───────▶            many in each write
 //! ```
 //! The consensus thread polls all connections, and none of them ever blocks it. Messages may be lost. Those that arrive
 //! are complete, and in order within a connection.
 
+mod admission;
 mod frame;
 pub mod fuzzing;
 mod handshake;
 mod incoming;
-mod known_peers;
 mod link_status;
 mod outgoing;
 mod peer_metrics;
@@ -46,12 +46,13 @@ use crate::{
 use incoming::Incoming;
 use outgoing::{Outgoing, Progress};
 
+pub(crate) use admission::AdmissionState;
+pub use admission::FENCED;
 pub(crate) use frame::group_payload;
 use handshake::Handshake;
 pub(crate) use handshake::NodeIdentity;
-pub(crate) use known_peers::KnownPeers;
-pub use known_peers::{ANOTHER_DISK, MAJORITY_REPLACED};
-pub use link_status::{LinkState, LinkStatus};
+pub(crate) use link_status::TransportStatus;
+pub use link_status::{BootstrapStatus, LinkState, LinkStatus};
 pub use peer_metrics::PeerCounts;
 pub(crate) use peer_metrics::PeerMetrics;
 
@@ -86,8 +87,8 @@ pub(crate) struct Received {
 pub(crate) enum BlockingTask {
     /// Look up the host name of a node.
     Resolve { node: NodeId, address: String },
-    /// Write the known disk ids to a file.
-    RememberPeers(String),
+    /// Write disk ids to a file.
+    StoreDisks { file: &'static str, text: String },
 }
 
 /// The limits of the transport.
@@ -118,7 +119,7 @@ pub(crate) struct Transport {
     /// The addresses that are dialed in place of others.
     routes: BTreeMap<SocketAddr, SocketAddr>,
     limits: TransportLimits,
-    known_peers: KnownPeers,
+    admission: AdmissionState,
     members: BTreeSet<NodeId>,
     addresses: BTreeMap<NodeId, String>,
     outgoing: BTreeMap<NodeId, Outgoing>,
@@ -135,7 +136,7 @@ pub(crate) struct Transport {
     tasks: Vec<BlockingTask>,
     /// Nodes whose host name is being looked up. A lookup can take minutes, and there is one at a time for each node.
     lookups: BTreeSet<NodeId>,
-    links: Arc<Mutex<Vec<LinkStatus>>>,
+    status: Arc<Mutex<TransportStatus>>,
     metrics: Arc<Metrics>,
     notices: NoticeSink,
 }
@@ -145,7 +146,7 @@ impl Transport {
         registry: Registry,
         mut listener: TcpListener,
         identity: NodeIdentity,
-        known_peers: KnownPeers,
+        admission: AdmissionState,
         limits: TransportLimits,
         (metrics, notices, seed): (Arc<Metrics>, NoticeSink, u64),
     ) -> io::Result<Self> {
@@ -157,7 +158,7 @@ impl Transport {
             credentials: None,
             routes: BTreeMap::new(),
             limits,
-            known_peers,
+            admission,
             members: BTreeSet::new(),
             addresses: BTreeMap::new(),
             outgoing: BTreeMap::new(),
@@ -172,7 +173,7 @@ impl Transport {
             unreachable: BTreeSet::new(),
             tasks: Vec::new(),
             lookups: BTreeSet::new(),
-            links: Arc::default(),
+            status: Arc::default(),
             metrics,
             notices,
         })
@@ -188,22 +189,25 @@ impl Transport {
         Self { routes, ..self }
     }
 
-    /// The status of all links. Other threads can read it.
-    pub(crate) fn links(&self) -> Arc<Mutex<Vec<LinkStatus>>> {
-        Arc::clone(&self.links)
+    /// The status of all links and of the bootstrap. Other threads can read it.
+    pub(crate) fn status(&self) -> Arc<Mutex<TransportStatus>> {
+        Arc::clone(&self.status)
+    }
+
+    /// A node that does not serve yet reports no members, so the transport connects to the `stored` ones.
+    pub(crate) fn start(&mut self, stored: &Membership, now: Instant) {
+        if self.is_serving() { self.apply_admission(now) } else { self.members(stored, now) }
     }
 
     /// Sets the members. The node opens connections to them and to nobody else.
     pub(crate) fn members(&mut self, membership: &Membership, now: Instant) {
         let me = self.identity.node;
         self.members = membership.members.keys().copied().filter(|node| *node != me).collect();
-        self.known_peers.set_voters(&membership.voters);
+        self.admission.rules.set_members(membership);
+        self.apply_admission(now);
         for (node, member) in &membership.members {
             if *node == me || member.peer_address.is_empty() {
                 continue;
-            }
-            if member.disk.0 != 0 && self.known_peers.set_disk(*node, member.disk) {
-                self.tasks.push(BlockingTask::RememberPeers(self.known_peers.encode()));
             }
             self.set_address(*node, &member.peer_address);
         }
@@ -236,7 +240,8 @@ impl Transport {
         {
             self.outgoing.insert(to, Outgoing::new(to, address, self.credentials.clone()));
         }
-        let link = self.outgoing.get_mut(&to);
+        let is_serving = self.is_serving();
+        let link = self.outgoing.get_mut(&to).filter(|_| is_serving);
         let queued = link.is_some_and(|link| link.send(message, limits));
         if queued {
             self.metrics.messages_out.add(1);
@@ -304,11 +309,12 @@ impl Transport {
     pub(crate) fn deadline(&self) -> Option<Instant> {
         let outgoing = self.outgoing.values().filter_map(Outgoing::deadline);
         let incoming = self.incoming.values().filter_map(Incoming::deadline);
-        outgoing.chain(incoming).chain(self.accept_at).min()
+        outgoing.chain(incoming).chain(self.accept_at).chain(self.admission.tick_at).min()
     }
 
     /// Reconnects links whose backoff is over, and closes connections that took too long.
     pub(crate) fn tick(&mut self, now: Instant) {
+        self.tick_admission(now);
         if self.accept_at.is_some_and(|at| at <= now) {
             self.accept(now);
         }
@@ -378,9 +384,12 @@ impl Transport {
                     self.tasks.push(BlockingTask::Resolve { node, address });
                 }
             }
-            Progress::Accepted(identity) => {
-                match self.known_peers.check(&self.identity, &identity, Some(node)) {
-                    Ok(is_new) => self.link_accepted(&mut link, is_new),
+            Progress::Responded(response) => {
+                let reads_hello = response.hello.is_some();
+                let result = self.check_response(node, *response);
+                self.apply_admission(now);
+                match result {
+                    Ok(()) => link.open(reads_hello.then_some(&self.admission.hello)),
                     Err(reason) => self.link_refused(&mut link, reason, now),
                 }
                 // The link can now write the queued messages.
@@ -404,13 +413,6 @@ impl Transport {
         let address = self.routes.get(&address).copied().unwrap_or(address);
         if link.dial(&self.registry, token, address, now).is_err() {
             self.link_failed(link, now);
-        }
-    }
-
-    fn link_accepted(&mut self, link: &mut Outgoing, is_new: bool) {
-        link.open();
-        if is_new {
-            self.tasks.push(BlockingTask::RememberPeers(self.known_peers.encode()));
         }
     }
 
@@ -468,18 +470,7 @@ impl Transport {
         {
             return;
         }
-        // Frames are ignored until the handshake has been accepted.
-        if let Some(from) = link.peer() {
-            self.metrics.messages_in.add(payloads.len() as u64);
-            if !payloads.is_empty() {
-                let leads = self.metrics.role_info().role == Role::Leader;
-                self.metrics.peers.record_received(from.node, now, leads);
-            }
-            for payload in payloads {
-                self.metrics.message_bytes_in.add(payload.len() as u64);
-                self.received.push_back(Received { from, connection: token, payload });
-            }
-        }
+        let result = self.receive_frames(&mut link, token, payloads, now).and(result);
         self.incoming.insert(token, link);
         match result {
             Ok(false) => {}
@@ -490,6 +481,30 @@ impl Transport {
             Err(incoming::End::InvalidData(reason)) => self.reject(token, reason),
             Err(incoming::End::Untrusted(reason)) => self.refuse_connection(token, &reason),
         }
+    }
+
+    /// Queues the messages among the frames of a connection, if their sender is admitted.
+    fn receive_frames(
+        &mut self,
+        link: &mut Incoming,
+        connection: Token,
+        payloads: Vec<Bytes>,
+        now: Instant,
+    ) -> Result<(), incoming::End> {
+        let Some(from) = link.peer() else { return Ok(()) };
+        let earlier_count = self.received.len();
+        for payload in payloads {
+            if self.admit_frame(link, &payload, now)? {
+                self.metrics.message_bytes_in.add(payload.len() as u64);
+                self.received.push_back(Received { from, connection, payload });
+            }
+        }
+        if self.received.len() > earlier_count {
+            self.metrics.messages_in.add((self.received.len() - earlier_count) as u64);
+            let leads = self.metrics.role_info().role == Role::Leader;
+            self.metrics.peers.record_received(from.node, now, leads);
+        }
+        Ok(())
     }
 
     /// Closes a connection that is not accepted.
@@ -511,46 +526,38 @@ impl Transport {
         now: Instant,
     ) -> bool {
         let peer = &handshake.identity;
-        let result = self.check_handshake(handshake);
-        let refusal = result.as_ref().err().map_or("", String::as_str);
-        link.respond(&self.identity, peer, refusal);
-        let is_new = match result {
-            Ok(is_new) => is_new,
-            Err(reason) => {
-                self.metrics.peers_refused.add(1);
-                let address = link.address().ip();
-                self.report_once(format!("A connection from {address} was refused: {reason}"));
-                return false;
-            }
-        };
-        if is_new {
-            self.tasks.push(BlockingTask::RememberPeers(self.known_peers.encode()));
+        let result = self.check_request(handshake);
+        self.apply_admission(now);
+        let is_own_cluster = peer.cluster == self.identity.cluster;
+        link.respond(&Handshake {
+            identity: self.identity.clone(),
+            to: peer.node,
+            refusal: result.clone().err().unwrap_or_default(),
+            hello: (handshake.offers_hello() && is_own_cluster)
+                .then(|| self.admission.hello.clone()),
+        });
+        if let Err(reason) = result {
+            self.metrics.peers_refused.add(1);
+            let address = link.address().ip();
+            self.report_once(format!("A connection from {address} was refused: {reason}"));
+            return false;
         }
         let from = PeerId { node: peer.node, incarnation: peer.incarnation };
         // A node uses its newest connection. An older one may be stuck in a broken network.
         self.incoming.retain(|_, other| other.peer().is_none_or(|peer| peer.node != from.node));
-        link.open(from);
+        link.open(peer.clone());
         if !self.members.contains(&from.node) && !peer.address.is_empty() {
             self.set_address(from.node, &peer.address);
         }
         if let Some(outgoing) = self.outgoing.get_mut(&from.node) {
             // The other node is running, so there is no reason to wait for the backoff.
             outgoing.reconnect_now(now);
+            // An earlier member closes its connection without a hello.
+            if self.admission.hello.is_founder {
+                outgoing.probe();
+            }
         }
         true
-    }
-
-    fn check_handshake(&mut self, handshake: &Handshake) -> Result<bool, String> {
-        let me = &self.identity;
-        let result = self.known_peers.check(me, &handshake.identity, None)?;
-        if handshake.to != me.node {
-            let (from, to) = (handshake.identity.node, handshake.to);
-            return Err(format!(
-                "node {from} expects node {to} at {}, which is node {}. Check the addresses.",
-                me.address, me.node
-            ));
-        }
-        Ok(result)
     }
 
     fn drop_incoming(&mut self, token: Token) {
@@ -574,6 +581,6 @@ impl Transport {
     /// Publishes the status of all links.
     fn publish(&self) {
         let links = self.outgoing.values().map(Outgoing::status).collect();
-        *lock(&self.links) = links;
+        lock(&self.status).links = links;
     }
 }

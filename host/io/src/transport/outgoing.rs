@@ -8,14 +8,15 @@ use std::{
     time::Duration,
 };
 
+use bootstrap::Hello;
 use kernel::{GroupId, Instant, NodeId, Wire, Writer};
 use mio::{Interest, Registry, Token, net::TcpStream};
-use socket2::SockRef;
+use socket2::{SockRef, TcpKeepalive};
 use tls::Credentials;
 
 use super::{
     TransportLimits,
-    frame::append,
+    frame::{HELLO_GROUP, append},
     handshake::{Handshake, NodeIdentity},
     link_status::{LinkState, LinkStatus},
     stream::Stream,
@@ -60,6 +61,8 @@ pub(super) struct Outgoing {
     is_down: bool,
     is_overflowing: bool,
     refusal: Option<String>,
+    /// True if the link connects once even if it is not needed.
+    is_probing: bool,
     has_changed: bool,
 }
 
@@ -69,7 +72,7 @@ enum State {
     Resolving { deadline: Instant },
     Connecting { stream: Stream, deadline: Instant },
     Handshaking { stream: Stream, received: Vec<u8>, deadline: Instant },
-    Open { stream: Stream },
+    Open { stream: Stream, reads_hello: bool },
 }
 
 /// What the transport must do next for a link.
@@ -83,9 +86,9 @@ pub(super) enum Progress {
     Dial(SocketAddr),
     /// Look up this host name.
     Resolve(String),
-    /// The other node has identified itself and accepts this one.
-    Accepted(NodeIdentity),
-    /// The other node refuses this one.
+    /// The other node has identified itself.
+    Responded(Box<Handshake>),
+    /// The other side is not a node, or TLS has failed.
     Refused(String),
     /// The connection broke or could not be opened.
     Failed,
@@ -112,6 +115,7 @@ impl Outgoing {
             is_down: false,
             is_overflowing: false,
             refusal: None,
+            is_probing: false,
             has_changed: true,
         }
     }
@@ -178,6 +182,19 @@ impl Outgoing {
         is_queued
     }
 
+    /// Queues a new hello, whatever the length of the queue: later messages depend on it.
+    pub(super) fn send_hello(&mut self, hello: &Hello) {
+        if matches!(self.state, State::Open { reads_hello: true, .. }) {
+            append(&mut self.queue, HELLO_GROUP, hello, u32::MAX);
+            self.queued_messages += 1;
+        }
+    }
+
+    /// Connects once although there is nothing to send, to get the other node's hello.
+    pub(super) const fn probe(&mut self) {
+        self.is_probing = !self.is_open();
+    }
+
     /// Records a dropped message; true if it is the first one since the link last worked.
     pub(super) const fn begins_to_drop(&mut self) -> bool {
         !self.is_down && !std::mem::replace(&mut self.is_overflowing, true)
@@ -189,9 +206,10 @@ impl Outgoing {
         self.is_writable |= is_writable;
     }
 
-    /// Ends the backoff, because the other node is known to be running.
+    /// Ends the backoff, because the other node is known to be running. Nodes that refuse each other keep theirs, or
+    /// each attempt would cause the next one.
     pub(super) fn reconnect_now(&mut self, now: Instant) {
-        if let State::Waiting { until } = &mut self.state {
+        if let (State::Waiting { until }, None) = (&mut self.state, &self.refusal) {
             *until = now;
             self.backoff = BACKOFF_MIN;
         }
@@ -219,6 +237,8 @@ impl Outgoing {
     ) -> io::Result<()> {
         let mut stream = TcpStream::connect(address)?;
         stream.set_nodelay(true)?;
+        // An idle link must notice too that the other machine has restarted, perhaps with an empty disk.
+        SockRef::from(&stream).set_tcp_keepalive(&TcpKeepalive::new().with_time(SILENCE_MAX))?;
         set_silence_timeout(&SockRef::from(&stream), SILENCE_MAX)?;
         registry.register(&mut stream, token, Interest::READABLE | Interest::WRITABLE)?;
         let config = self.credentials.as_ref().map(|credentials| credentials.for_dialing());
@@ -231,12 +251,18 @@ impl Outgoing {
         Ok(())
     }
 
-    /// The handshake is complete, so messages can be sent.
-    pub(super) fn open(&mut self) {
+    /// The handshake is complete, so messages can be sent: after `hello`, if the other node can read it.
+    pub(super) fn open(&mut self, hello: Option<&Hello>) {
         let state = std::mem::replace(&mut self.state, State::Waiting { until: Instant(0) });
         if let State::Handshaking { stream, .. } = state {
-            self.state = State::Open { stream };
+            self.state = State::Open { stream, reads_hello: hello.is_some() };
         }
+        if let Some(hello) = hello {
+            let mut frame = Writer::default();
+            append(&mut frame, HELLO_GROUP, hello, u32::MAX);
+            self.sending = frame.into_vec();
+        }
+        self.is_probing = false;
         self.backoff = BACKOFF_MIN;
         self.is_down = false;
         self.refusal = None;
@@ -259,6 +285,7 @@ impl Outgoing {
         self.sending = Vec::new();
         self.sent_bytes = 0;
         self.queue = Writer::default();
+        self.is_probing = false;
         self.is_down = true;
         self.is_overflowing = false;
         self.has_changed = true;
@@ -268,7 +295,9 @@ impl Outgoing {
     /// Advances the link as far as possible.
     pub(super) fn advance(&mut self, now: Instant, me: &NodeIdentity, is_needed: bool) -> Progress {
         match &self.state {
-            State::Waiting { until } if *until <= now && !is_needed => Progress::Unneeded,
+            State::Waiting { until } if *until <= now && !is_needed && !self.is_probing => {
+                Progress::Unneeded
+            }
             State::Waiting { until } if *until <= now => self.choose_address(now),
             State::Waiting { .. } => Progress::None,
             State::Open { .. } => self.transfer(),
@@ -308,8 +337,7 @@ impl Outgoing {
         if !matches!(socket.take_error(), Ok(None)) || socket.peer_addr().is_err() {
             return Progress::Failed;
         }
-        let handshake =
-            Handshake { identity: me.clone(), to: self.node, refusal: String::new() }.to_wire();
+        let handshake = Handshake::request(me.clone(), self.node).to_wire();
         if stream.write_all(&handshake).is_err() {
             return Progress::Failed;
         }
@@ -330,10 +358,7 @@ impl Outgoing {
         }
         let read = read_all(stream, received);
         match Handshake::parse(received) {
-            Ok(Some((handshake, _))) if handshake.refusal.is_empty() => {
-                Progress::Accepted(handshake.identity)
-            }
-            Ok(Some((handshake, _))) => Progress::Refused(handshake.refusal),
+            Ok(Some((handshake, _))) => Progress::Responded(Box::new(handshake)),
             Ok(None) => match read.as_ref().map_err(tls::describe_error) {
                 Ok(()) => Progress::None,
                 Err(None) => Progress::Failed,
@@ -345,7 +370,7 @@ impl Outgoing {
 
     /// Writes queued messages and detects a closed connection.
     fn transfer(&mut self) -> Progress {
-        let State::Open { stream } = &mut self.state else {
+        let State::Open { stream, .. } = &mut self.state else {
             return Progress::None;
         };
         if std::mem::take(&mut self.is_readable) && read_all(stream, &mut Vec::new()).is_err() {

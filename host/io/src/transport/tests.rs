@@ -7,6 +7,7 @@ use std::{
     time::{Duration, Instant as SystemInstant},
 };
 
+use bootstrap::{Admission, Disks, KnownDisks, LocalNode};
 use kernel::{
     ClusterId, DiskId, GroupId, Incarnation, Index, Instant, Member, Membership, NodeId, Wire,
     Writer,
@@ -14,8 +15,8 @@ use kernel::{
 use mio::{Events, Poll, net::TcpListener};
 
 use super::{
-    KnownPeers, LinkState, NodeIdentity, Transport, TransportLimits, frame::append, group_payload,
-    handshake::Handshake,
+    AdmissionState, LinkState, NodeIdentity, Transport, TransportLimits, frame::append,
+    group_payload, handshake::Handshake,
 };
 use crate::{clock::Clock, config::NoticeSink, mailbox::lock, metrics::Metrics};
 
@@ -53,11 +54,14 @@ impl TestNode {
         let poll = Poll::new().unwrap();
         let limits =
             TransportLimits { frame_bytes_max: 1000, queue_bytes_max: 10_000, incoming_max: 4 };
+        let NodeIdentity { cluster, node, disk, .. } = identity;
+        let me = LocalNode { cluster, node, disk, is_founder: false, waits_for_all: false };
+        let rules = Admission::new(me, KnownDisks::default(), Disks::new(), &Membership::default());
         let transport = Transport::new(
             poll.registry().try_clone().unwrap(),
             TcpListener::from_std(listener),
             identity,
-            KnownPeers::default(),
+            AdmissionState::new(rules, String::new(), 0),
             limits,
             (Arc::default(), notices, 1),
         )
@@ -110,9 +114,10 @@ impl TestNode {
     }
 
     pub(super) fn link(&self) -> LinkState {
-        let links = self.transport.links();
-        let links = lock(&links);
-        links.first().map_or(LinkState::Down, |link| link.state.clone())
+        lock(&self.transport.status)
+            .links
+            .first()
+            .map_or(LinkState::Down, |link| link.state.clone())
     }
 
     pub(super) fn metrics(&self) -> &Metrics {
@@ -193,6 +198,15 @@ fn a_node_with_another_disk_than_before_is_refused() {
 }
 
 #[test]
+fn a_second_process_with_the_same_id_or_an_earlier_incarnation_is_refused() {
+    let mut one = TestNode::new(identity(1, 1, 11));
+    let mut check = |peer| one.transport.check_request(&Handshake::request(peer, NodeId(1)));
+    assert!(check(identity(1, 1, 12)).unwrap_err().contains("two nodes"));
+    assert_eq!(check(NodeIdentity { incarnation: Incarnation(2), ..identity(1, 2, 22) }), Ok(()));
+    assert!(check(identity(1, 2, 22)).unwrap_err().contains("earlier incarnation"));
+}
+
+#[test]
 fn a_broken_link_reconnects() {
     let mut one = TestNode::new(identity(1, 1, 11));
     let mut two = TestNode::new(identity(1, 2, 22));
@@ -243,11 +257,15 @@ fn the_queue_for_a_silent_peer_is_bounded() {
     assert_eq!(one.transport.take_unreachable().len(), 1);
 }
 
-/// Connects to `node` and performs the handshake as node 5.
+/// Connects to `node` and performs the handshake as node 5, of a version before format 17.
 fn shake_hands(node: &mut TestNode) -> SystemStream {
     let mut stream = SystemStream::connect(node.address).unwrap();
-    let handshake =
-        Handshake { identity: identity(1, 5, 55), to: NodeId(1), refusal: String::new() };
+    let handshake = Handshake {
+        identity: identity(1, 5, 55),
+        to: NodeId(1),
+        refusal: String::new(),
+        hello: None,
+    };
     stream.write_all(&handshake.to_wire()).unwrap();
     for _ in 0..10 {
         node.step();
@@ -257,6 +275,7 @@ fn shake_hands(node: &mut TestNode) -> SystemStream {
     let count = stream.read(&mut response).unwrap();
     let (response, _) = Handshake::parse(&response[..count]).unwrap().unwrap();
     assert_eq!((response.identity.node, response.refusal.as_str()), (NodeId(1), ""));
+    assert_eq!(response.hello, None, "that version could not read it");
     stream
 }
 

@@ -33,7 +33,7 @@ pub fn reference<'a>(reports: impl IntoIterator<Item = &'a NodeReport>) -> Optio
     let responding = reports.into_iter().filter(|report| report.responded());
     responding.max_by_key(|report| {
         let serves = is_leader(report) || report.status.role == LEADERLESS_ROLE;
-        (serves, report.status.term, report.status.commit)
+        (!report.is_fenced(), serves, report.status.term, report.status.commit)
     })
 }
 
@@ -87,20 +87,11 @@ fn unreachable_member(member: &KnownMember) -> Finding {
 
 /// Nodes that refuse each other's connections, with the reason that is also in their logs. Both nodes report the same.
 pub fn refused_nodes(reasons: &BTreeSet<&str>, reference: &NodeReport) -> Vec<Finding> {
-    // The advice for a single replaced disk would then destroy data.
-    if let Some(reason) = reasons.iter().find(|it| it.contains(host_io::MAJORITY_REPLACED)) {
-        return vec![Finding::problem(
-            "two-clusters",
-            format!("There are two clusters: {}", with_names(reason, reference)),
-            "Do not remove or replace the node with the earlier data: a backup of its folder restores the cluster. \
-             Afterwards, start all nodes with --no-bootstrap, which prevents this.",
-        )];
-    }
     reasons.iter().map(|reason| refused_node(&with_names(reason, reference))).collect()
 }
 
 /// Replaces the ids of the members in a text with their names.
-fn with_names(text: &str, reference: &NodeReport) -> String {
+pub(super) fn with_names(text: &str, reference: &NodeReport) -> String {
     reference.members().iter().fold(text.to_owned(), |text, member| {
         text.replace(&format!("node {}", member.id), &member.name)
     })
@@ -149,7 +140,9 @@ fn check_leadership(reports: &[NodeReport], reference: &NodeReport) -> Vec<Findi
     if leaders.is_empty() {
         return vec![no_leader(reports, reference)];
     }
-    let others = leaders.iter().filter(|other| other.name() != reference.name());
+    let others = leaders.iter().filter(|other| {
+        other.name() != reference.name() && other.status.cluster == reference.status.cluster
+    });
     let old_leader = |other: &&NodeReport| {
         Finding::problem(
             "old-leader",
@@ -229,7 +222,7 @@ fn no_leader(reports: &[NodeReport], reference: &NodeReport) -> Finding {
              return only stale data.",
             voters - unresponsive
         ),
-        "Restart the missing nodes. All acknowledged writes are on their disks. If the nodes are lost for good: \
+        "Restart the missing nodes with their data folders. If those are lost, acknowledged writes may be lost too: \
          `archipel docs disaster` has the commands.",
     )
     .with(Severity::Unavailable)

@@ -3,9 +3,11 @@
 //!
 //! ```text
 //! the status of each node ─┬▶ cluster: all nodes together ─┬▶ findings
+//!                          ├▶ bootstrap: lost folders     ─┤
 //!                          └▶ node: each node on its own  ─┘
 //! ```
 
+mod bootstrap;
 mod cluster;
 mod finding;
 mod node;
@@ -28,7 +30,7 @@ pub type ClusterRules = fn(&[NodeReport], &NodeReport) -> Vec<Finding>;
 #[must_use]
 pub fn check(reports: &[NodeReport], rules: ClusterRules) -> Vec<Finding> {
     let mut findings = match reference(reports) {
-        Some(reference) => rules(reports, reference),
+        Some(reference) => bootstrap::check(reports, reference, rules),
         None => vec![cluster::no_response(reports)],
     };
     findings.extend(node::check(reports));

@@ -47,6 +47,12 @@ impl NodeReport {
         if self.status.node.name.is_empty() { &self.address } else { &self.status.node.name }
     }
 
+    /// True if the node has lost its folder, and has met members of its earlier cluster.
+    #[must_use]
+    pub fn is_fenced(&self) -> bool {
+        self.status.bootstrap.as_ref().is_some_and(|bootstrap| bootstrap.state == "fenced")
+    }
+
     /// The members that the node knows.
     #[must_use]
     pub fn members(&self) -> &[KnownMember] {

@@ -39,6 +39,7 @@ pub(crate) fn health(server: &CommonServer) -> Result<ApiResponse, ApiError> {
 pub(super) fn unavailable_reason(server: &CommonServer) -> &'static str {
     match &server.node {
         NodeKind::Replica(node) if node.status().leader.is_none() => NO_LEADER,
+        node if node.bootstrap().is_fenced => "FENCED",
         NodeKind::Leaderless(node) if !node.is_ready() => match node.exclusion() {
             Some(Exclusion::Removed) => "REMOVED",
             Some(Exclusion::OldCopy) => "OLD COPY",
@@ -62,6 +63,9 @@ pub(super) fn body(server: &CommonServer, reason: &str) -> Health {
 /// The node knows a leader and can perform a linearizable read. In a system without a leader, the node has started.
 pub(crate) async fn ready(server: &CommonServer) -> Result<ApiResponse, ApiError> {
     match &server.node {
+        node if node.bootstrap().is_fenced => {
+            Err(ApiError::unavailable("fenced", format!("This node {}", host_io::FENCED)))
+        }
         NodeKind::Replica(node) => replica_ready(node).await,
         NodeKind::Leaderless(node) => leaderless_ready(&**node),
     }

@@ -12,4 +12,4 @@ pub use metrics::MetricsPage;
 pub(crate) use metrics::metrics;
 pub(crate) use probe::{health_with_parameters, livez, readyz};
 pub(crate) use status::status;
-pub use status::{link_json, machine_json, node_json};
+pub use status::{bootstrap_json, link_json, machine_json, node_json};

@@ -1,7 +1,8 @@
 //! `GET /status`: the state of a node and its cluster.
 
 use api::node::{
-    Formats, KnownLeader, KnownMember, ListedMember, LogRange, Machine, NodeStatus, Process,
+    Bootstrap, Formats, Founder, KnownLeader, KnownMember, ListedMember, LogRange, Machine,
+    NodeStatus, Process,
 };
 use host_io::{LinkState, LinkStatus};
 use kernel::{FormatVersion, NodeId, PeerId};
@@ -60,6 +61,7 @@ pub(crate) fn status(server: &NodeServer) -> ApiResponse {
         disk_full: status.disk_full,
         joint: membership.is_joint(),
         members: membership.members.keys().map(member).collect(),
+        bootstrap: Some(bootstrap_json(server)),
         machine: machine_json(server),
     })
 }
@@ -78,6 +80,25 @@ pub fn link_json(node: NodeId, links: &[LinkStatus]) -> KnownMember {
     };
     let silent_ms = link.silent_for.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
     KnownMember { link: Some(state.into()), refusal, silent_ms, ..KnownMember::default() }
+}
+
+/// The bootstrap to which the node belongs.
+#[must_use]
+pub fn bootstrap_json(server: &CommonServer) -> Bootstrap {
+    let status = server.node.bootstrap();
+    let present =
+        status.founders.iter().map(|(node, disk)| (node, Some(format!("{:032x}", disk.0))));
+    let founders = present.chain(status.absent_founders.iter().map(|node| (node, None)));
+    let state = match (status.is_serving, status.is_fenced) {
+        (true, _) => "serving",
+        (_, true) => "fenced",
+        _ => "listening",
+    };
+    Bootstrap {
+        founders: founders.map(|(node, disk)| Founder { id: node.to_string(), disk }).collect(),
+        state: state.into(),
+        conflicts: status.conflicts.iter().map(ToString::to_string).collect(),
+    }
 }
 
 /// The process that responds.

@@ -101,6 +101,13 @@ impl Scenario {
         {
             return Err(ScenarioError::new("--services needs the system kv, queue, store or chat"));
         }
+        let is_plain = self.mutant.is_none() && self.actions.is_empty() && !self.is_fault_free;
+        if self.erases_disks()
+            && (self.system != SystemKind::Kv || self.uses_services() || !is_plain)
+        {
+            let message = "--erase-disks works without --system, --services, --mutant, --actions and --no-faults";
+            return Err(ScenarioError::new(message));
+        }
         if self.system == SystemKind::Dht && settings.clients.are_idle {
             let message = format!(
                 "the clients of {} cannot be scripted: leave out --scripted-clients",
@@ -165,6 +172,12 @@ impl Scenario {
         self.overrides.get("services").is_some_and(|value| *value > 0)
     }
 
+    /// True if any disks are erased, so that there may be several clusters.
+    #[must_use]
+    pub fn erases_disks(&self) -> bool {
+        self.overrides.get("erase-disks").is_some_and(|value| *value > 0)
+    }
+
     /// The cluster that is simulated.
     #[must_use]
     pub fn cluster<S: System>(&self) -> RaftCluster<S> {
@@ -194,6 +207,10 @@ impl Scenario {
         }
         if self.system == SystemKind::Dynamo {
             dynamo::adjust(&mut settings, self.is_fault_free);
+        }
+        #[cfg(not(target_family = "wasm"))]
+        if self.erases_disks() {
+            crate::erased_disks::adjust(&mut settings);
         }
         settings.seed = self.event_seed.unwrap_or(self.seed);
         for (fault, weight) in &self.fault_weights {

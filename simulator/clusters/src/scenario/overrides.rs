@@ -71,6 +71,8 @@ overrides! {
         "Clients only do what --actions says, until the checks at the end";
     "services": Switch >= 0, clients.use_services,
         "Clients wait in the services of the nodes: watches, consumers, blocking pops, pub/sub, caches, chat rooms";
+    "erase-disks": Switch >= 0, erases_disks,
+        "Simulate Raft alone, erase any disks at any time, and start their nodes again with the same options";
     "reads-percent": Count >= 0, clients.reads_percent,
         "The percentage of operations that are reads";
     "sessions-percent": Count >= 0, clients.sessions_percent,

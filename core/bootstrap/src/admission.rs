@@ -1,0 +1,281 @@
+//! [`Admission`]: decides whose messages a node accepts, and whether it serves at all.
+//!
+//! ```text
+//!   a founder with a new disk ─▶ listening ──no earlier member for a second──▶ serving
+//!                                    │ an earlier member                          │ more earlier members
+//!                                    └──────────────▶ fenced ◀────────────────────┘ than members of its own
+//! ```
+//! An *earlier member* is a node that has stored another disk for this founder. The founder stays fenced, also after a
+//! restart, unless all those nodes have lost their disks too.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use core::time::Duration;
+
+use kernel::{ClusterId, DiskId, Incarnation, Membership, NodeId};
+
+use crate::{Conflict, Disks, FounderDisk, Hello, KnownDisks, founder_id};
+
+/// The time between two calls of [`Admission::tick`]. Waits are counted in ticks, so a pause does not shorten them.
+pub const TICK: Duration = Duration::from_millis(100);
+
+/// How long a founder listens: twice the longest time between two attempts of a member to connect.
+const LISTEN_TICKS: u32 = 10;
+
+/// A conflict is forgotten unless it occurs again within so many ticks.
+const CONFLICT_TICKS: u32 = 20;
+
+/// The number of nodes that are stored. Unknown nodes must not be able to fill memory and disk.
+pub const PEERS_MAX: usize = 1024;
+
+/// The node to which an [`Admission`] belongs.
+#[derive(Clone, Copy, Debug)]
+pub struct LocalNode {
+    /// Its cluster.
+    pub cluster: ClusterId,
+    /// Its id.
+    pub node: NodeId,
+    /// Its disk.
+    pub disk: DiskId,
+    /// True if it is a founder.
+    pub is_founder: bool,
+    /// True if it listens until all other founders have responded, however long that takes.
+    pub waits_for_all: bool,
+}
+
+/// A conflict that has occurred recently.
+#[derive(Clone, Copy, Debug)]
+struct RecentConflict {
+    conflict: Conflict,
+    /// The disk of the other node, if that is an earlier member.
+    earlier_member: Option<DiskId>,
+    age_ticks: u32,
+}
+
+/// Admission control between the nodes of a cluster.
+///
+/// Its runtime must make [`KnownDisks::founders`] durable before any log record that is written after a change, and
+/// must send the new [`Hello`] before any later message.
+#[derive(Clone, Debug)]
+pub struct Admission {
+    me: LocalNode,
+    known: KnownDisks,
+    /// The earlier members that have fenced this node.
+    fenced_by: Disks,
+    voters: BTreeSet<NodeId>,
+    /// The members that are founders.
+    founders: BTreeSet<NodeId>,
+    listened_ticks: u32,
+    /// The founders that have responded since the start, or that are known to a node that has.
+    confirmed: BTreeSet<NodeId>,
+    /// The nodes that were admitted since the start, and this one.
+    admitted: BTreeSet<NodeId>,
+    has_reached_majority: bool,
+    conflicts: BTreeMap<NodeId, RecentConflict>,
+}
+
+impl Admission {
+    /// The admission of a node that starts with this stored state. A founder that is not among the known founders has a
+    /// new disk.
+    #[must_use]
+    pub fn new(me: LocalNode, known: KnownDisks, fenced_by: Disks, members: &Membership) -> Self {
+        let mut admission = Self {
+            me,
+            known,
+            fenced_by,
+            voters: BTreeSet::new(),
+            founders: BTreeSet::new(),
+            listened_ticks: 0,
+            confirmed: [me.node].into(),
+            admitted: [me.node].into(),
+            has_reached_majority: false,
+            conflicts: BTreeMap::new(),
+        };
+        admission.set_members(members);
+        admission
+    }
+
+    /// Takes over a new membership.
+    pub fn set_members(&mut self, membership: &Membership) {
+        self.voters.clone_from(&membership.voters);
+        self.founders.clear();
+        for (node, member) in &membership.members {
+            if *node == founder_id(self.me.cluster, &member.name) {
+                self.founders.insert(*node);
+            }
+            if member.disk != DiskId(0) && *node != self.me.node {
+                self.known.peers.insert(*node, member.disk);
+            }
+        }
+    }
+
+    /// The disks to store.
+    #[must_use]
+    pub const fn known(&self) -> &KnownDisks {
+        &self.known
+    }
+
+    /// The earlier members that have fenced this node, which are stored too.
+    #[must_use]
+    pub const fn fenced_by(&self) -> &Disks {
+        &self.fenced_by
+    }
+
+    /// The members that are founders, and with which the cluster has never been in contact.
+    pub fn absent_founders(&self) -> impl Iterator<Item = NodeId> {
+        let is_absent =
+            |node: &NodeId| !self.known.contains(*node) && !self.confirmed.contains(node);
+        self.founders.iter().copied().filter(is_absent)
+    }
+
+    /// The conflicts that have occurred recently.
+    pub fn conflicts(&self) -> impl Iterator<Item = Conflict> {
+        self.conflicts.values().map(|recent| recent.conflict)
+    }
+
+    /// True if the node may handle requests and messages.
+    #[must_use]
+    pub fn is_serving(&self) -> bool {
+        self.fenced_by.is_empty() && !self.has_new_disk()
+    }
+
+    /// What to tell other nodes.
+    #[must_use]
+    pub fn hello(&self) -> Hello {
+        let knows_majority = self.is_majority(|node| self.known.contains(node));
+        Hello {
+            node: self.me.node,
+            disk: self.me.disk,
+            is_founder: self.me.is_founder,
+            is_serving: self.is_serving(),
+            is_empty: self.is_empty(),
+            may_be_outdated: knows_majority && self.voters.len() > 1 && !self.has_reached_majority,
+            known: self.known.clone(),
+        }
+    }
+
+    /// True if the messages after this hello are accepted. False if one of the two nodes does not serve.
+    ///
+    /// # Errors
+    /// The reason for which the sender is refused.
+    pub fn admit(&mut self, hello: &Hello) -> Result<bool, Conflict> {
+        self.fenced_by.retain(|node, disk| *node != hello.node || *disk == hello.disk);
+        if let Some(conflict) = Conflict::between(&self.hello(), hello) {
+            let has_older_disk = matches!(conflict, Conflict::TwoClusters { earlier, .. } if earlier == self.me.node);
+            let is_earlier = hello.known.contradicts(self.me.node, self.me.disk) && !has_older_disk;
+            self.record(hello.node, conflict, is_earlier.then_some(hello.disk));
+            return Err(conflict);
+        }
+        self.check_limit(hello)?;
+        self.conflicts.remove(&hello.node);
+        let is_confirmed = |node: &&NodeId| **node == hello.node || hello.known.contains(**node);
+        self.confirmed.extend(self.founders.iter().filter(is_confirmed));
+        if !self.is_serving() || !hello.is_serving {
+            return Ok(false);
+        }
+        for (founder, disk) in &hello.known.founders {
+            self.known.founders.entry(*founder).or_insert(*disk);
+        }
+        self.known.peers.insert(hello.node, hello.disk);
+        self.admitted.insert(hello.node);
+        self.has_reached_majority |= self.is_majority(|node| self.admitted.contains(&node));
+        Ok(true)
+    }
+
+    /// Like [`Self::admit`], for a node of a version before format 17.
+    ///
+    /// # Errors
+    /// The reason for which the node is refused.
+    pub fn admit_without_hello(
+        &mut self,
+        node: NodeId,
+        disk: DiskId,
+        incarnation: Incarnation,
+    ) -> Result<bool, Conflict> {
+        let is_new = |node| self.known.founders.get(&node).is_some_and(|disk| disk.created_ms > 0);
+        let is_new_cluster = is_new(self.me.node) && self.is_majority(is_new);
+        let has_run_before = incarnation > Incarnation(1);
+        if is_new_cluster && has_run_before && self.absent_founders().any(|absent| absent == node) {
+            self.record(node, Conflict::NoHello(node), None);
+            return Err(Conflict::NoHello(node));
+        }
+        self.admit(&Hello { node, disk, is_serving: true, is_empty: true, ..Hello::default() })
+    }
+
+    /// Handles an earlier member that was recognized without a hello, and returns the conflict with it.
+    pub fn meet_earlier_member(&mut self, node: NodeId, disk: DiskId) -> Conflict {
+        let me = self.me.node;
+        let conflict = match self.is_empty() {
+            true => Conflict::AnotherDisk(me),
+            false => Conflict::TwoClusters { founder: me, earlier: node, later: me },
+        };
+        self.record(node, conflict, Some(disk));
+        conflict
+    }
+
+    /// True while [`Self::tick`] has something to do.
+    #[must_use]
+    pub fn needs_ticks(&self) -> bool {
+        self.has_new_disk() || !self.conflicts.is_empty()
+    }
+
+    /// Lets one [`TICK`] pass. `wall_ms` is the time of day in milliseconds since 1970.
+    pub fn tick(&mut self, wall_ms: u64) {
+        self.conflicts.retain(|_, recent| {
+            recent.age_ticks += 1;
+            recent.age_ticks < CONFLICT_TICKS
+        });
+        if !self.has_new_disk() || !self.fenced_by.is_empty() {
+            self.listened_ticks = 0;
+            return;
+        }
+        self.listened_ticks = self.listened_ticks.saturating_add(1);
+        let lacks_founder = self.me.waits_for_all && self.absent_founders().next().is_some();
+        if self.listened_ticks >= LISTEN_TICKS && !lacks_founder {
+            let disk = FounderDisk { id: self.me.disk, created_ms: wall_ms.max(1) };
+            self.known.founders.insert(self.me.node, disk);
+        }
+    }
+
+    fn record(&mut self, node: NodeId, conflict: Conflict, earlier_member: Option<DiskId>) {
+        if self.conflicts.len() < PEERS_MAX {
+            self.conflicts.insert(node, RecentConflict { conflict, earlier_member, age_ticks: 0 });
+        }
+        let conflicts = self.conflicts.iter();
+        let earlier_members: Disks =
+            conflicts.filter_map(|(node, recent)| Some((*node, recent.earlier_member?))).collect();
+        // A node that may have acknowledged writes gives way only to a larger group, so a stray node cannot stop it.
+        let is_own = |node: &&NodeId| **node != self.me.node && self.known.contains(**node);
+        let own_members =
+            if self.is_empty() { 0 } else { 1 + self.voters.iter().filter(is_own).count() };
+        if earlier_members.len() > own_members && self.fenced_by.len() < PEERS_MAX {
+            self.fenced_by.extend(earlier_members);
+        }
+    }
+
+    fn check_limit(&self, hello: &Hello) -> Result<(), Conflict> {
+        let KnownDisks { founders, peers } = &self.known;
+        let added = hello.known.founders.keys().filter(|node| !founders.contains_key(node)).count();
+        let has_room = peers.len() < PEERS_MAX || peers.contains_key(&hello.node);
+        if has_room && founders.len() + added <= PEERS_MAX {
+            return Ok(());
+        }
+        Err(Conflict::TooManyPeers(hello.node))
+    }
+
+    fn has_new_disk(&self) -> bool {
+        self.me.is_founder && !self.known.founders.contains_key(&self.me.node)
+    }
+
+    /// True if the node has not started yet, or needs other nodes and has never met one.
+    fn is_empty(&self) -> bool {
+        let is_alone = self.known.peers.is_empty() && self.known.founders.len() <= 1;
+        self.has_new_disk() || is_alone && !self.is_majority(|_| false)
+    }
+
+    /// True if this node and the selected ones are a majority of the voters.
+    fn is_majority(&self, is_selected: impl Fn(NodeId) -> bool) -> bool {
+        let selected =
+            self.voters.iter().filter(|node| **node == self.me.node || is_selected(**node));
+        selected.count() > self.voters.len() / 2
+    }
+}

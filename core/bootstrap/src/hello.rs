@@ -1,0 +1,121 @@
+//! [`Hello`]: tells another node to which bootstrap the following messages belong.
+//!
+//! ```text
+//! node u64 | disk u128 | flags u8                1: founder, 2: serving, 4: empty, 8: may be outdated
+//! count u32 | (node u64 | disk u128 | created_ms u64)*      founders
+//! count u32 | (node u64 | disk u128)*                       peers
+//! ```
+
+use alloc::collections::BTreeMap;
+
+use kernel::{DecodeError, DiskId, NodeId, Reader, Wire, Writer};
+
+/// The disk of each of some nodes.
+pub type Disks = BTreeMap<NodeId, DiskId>;
+
+/// The disk with which a founder takes part in a bootstrap.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FounderDisk {
+    /// Its id.
+    pub id: DiskId,
+    /// When it was first used, in milliseconds since 1970 on the founder's clock; 0 if that was before format 17.
+    pub created_ms: u64,
+}
+
+/// The disks that a node has stored. An entry never changes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct KnownDisks {
+    /// The identity of the bootstrap. Nodes adopt each other's entries.
+    pub founders: BTreeMap<NodeId, FounderDisk>,
+    /// The nodes that this one has been connected to. Before format 17, nothing else was stored, and members of one
+    /// cluster could disagree about a third node. So these entries are not adopted.
+    pub peers: Disks,
+}
+
+impl KnownDisks {
+    /// The disk of `node`, if it is known.
+    #[must_use]
+    pub fn disk_of(&self, node: NodeId) -> Option<DiskId> {
+        self.founders.get(&node).map(|disk| disk.id).or_else(|| self.peers.get(&node).copied())
+    }
+
+    /// True if `node` is known with another disk.
+    #[must_use]
+    pub fn contradicts(&self, node: NodeId, disk: DiskId) -> bool {
+        self.founders.get(&node).is_some_and(|known| known.id != disk)
+            || self.peers.get(&node).is_some_and(|known| *known != disk)
+    }
+
+    pub(crate) fn contains(&self, node: NodeId) -> bool {
+        self.disk_of(node).is_some()
+    }
+}
+
+/// What a node tells others about its bootstrap.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Hello {
+    /// The sender.
+    pub node: NodeId,
+    /// Its disk.
+    pub disk: DiskId,
+    /// True if it is a founder.
+    pub is_founder: bool,
+    /// False while it listens for earlier members, and while it is fenced.
+    pub is_serving: bool,
+    /// True if it cannot have acknowledged a write yet.
+    pub is_empty: bool,
+    /// True if it belongs to a cluster, but has not reached a majority since its start. Founders may have met the other
+    /// members while it was down.
+    pub may_be_outdated: bool,
+    /// The disks that it has stored.
+    pub known: KnownDisks,
+}
+
+impl Wire for Hello {
+    fn encode(&self, writer: &mut Writer) {
+        self.node.encode(writer);
+        self.disk.encode(writer);
+        let flags = [self.may_be_outdated, self.is_empty, self.is_serving, self.is_founder];
+        writer.put_u8(flags.into_iter().fold(0, |bits, flag| (bits << 1) | u8::from(flag)));
+        writer.put_count(self.known.founders.len());
+        for (node, disk) in &self.known.founders {
+            node.encode(writer);
+            disk.id.encode(writer);
+            writer.put_u64(disk.created_ms);
+        }
+        writer.put_count(self.known.peers.len());
+        for (node, disk) in &self.known.peers {
+            node.encode(writer);
+            disk.encode(writer);
+        }
+    }
+
+    fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
+        let (node, disk) = (NodeId::decode(reader)?, DiskId::decode(reader)?);
+        let flags @ 0..16 = reader.take_u8()? else {
+            return Err(DecodeError("a hello with four flags"));
+        };
+        let [is_founder, is_serving, is_empty, may_be_outdated] =
+            [1, 2, 4, 8].map(|bit| flags & bit != 0);
+        let founders = take_by_node(reader, |reader| {
+            Ok(FounderDisk { id: DiskId::decode(reader)?, created_ms: reader.take_u64()? })
+        })?;
+        let known = KnownDisks { founders, peers: take_by_node(reader, DiskId::decode)? };
+        Ok(Self { node, disk, is_founder, is_serving, is_empty, may_be_outdated, known })
+    }
+}
+
+fn take_by_node<T>(
+    reader: &mut Reader,
+    take_value: fn(&mut Reader) -> Result<T, DecodeError>,
+) -> Result<BTreeMap<NodeId, T>, DecodeError> {
+    let mut values = BTreeMap::new();
+    for _ in 0..reader.take_u32()? {
+        let node = NodeId::decode(reader)?;
+        if values.last_key_value().is_some_and(|(last, _)| *last >= node) {
+            return Err(DecodeError("nodes in ascending order"));
+        }
+        values.insert(node, take_value(reader)?);
+    }
+    Ok(values)
+}

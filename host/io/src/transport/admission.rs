@@ -1,0 +1,223 @@
+//! Which connections are accepted: the checks of a handshake, and the exchange of each [`Hello`].
+//!
+//! The receiver's hello is part of its handshake. The sender's is its first frame, and is sent again after each change.
+//! So each side knows to which bootstrap a message belongs, and why it is refused.
+
+use std::collections::BTreeMap;
+
+use bootstrap::{ANOTHER_DISK, Admission, Conflict, Disks, Hello, PEERS_MAX, TICK, founder_id};
+use bytes::Bytes;
+use kernel::{DiskId, Incarnation, Instant, NodeId, Wire};
+
+use super::{
+    BlockingTask, BootstrapStatus, Transport,
+    frame::hello_payload,
+    handshake::{Handshake, NodeIdentity},
+    incoming::{End, Incoming},
+};
+use crate::{
+    clock::wall_ms,
+    disk_files::{EARLIER_MEMBERS, PEERS, encode_founders, encode_peers},
+    mailbox::lock,
+};
+
+/// What a fenced node says about itself, after its name.
+pub const FENCED: &str = "serves no clients, because it has lost the data folder with which it belonged to a cluster, \
+                          and members of that cluster still run. To let it join them again, see `archipel docs \
+                          replace-disk`. For all other cases, see \"A node is fenced\" in `archipel docs disaster`.";
+
+/// Versions before format 17 say this in place of [`ANOTHER_DISK`] once most voters have lost their disks.
+const FORMER_MAJORITY_REPLACED: &str = "most voters have another disk than before";
+
+/// An [`Admission`], and what has been sent and stored of it.
+pub(crate) struct AdmissionState {
+    pub(super) rules: Admission,
+    name: String,
+    /// See [`HostConfig::varying_cluster_bits`](crate::HostConfig::varying_cluster_bits).
+    varying_cluster_bits: u128,
+    pub(super) hello: Hello,
+    fenced_by: Disks,
+    /// The new content of the file `founders`.
+    unwritten_founders: Option<String>,
+    /// The latest incarnation on each disk that was seen since this process started.
+    incarnations: BTreeMap<DiskId, Incarnation>,
+    pub(super) tick_at: Option<Instant>,
+}
+
+impl AdmissionState {
+    pub(crate) fn new(rules: Admission, name: String, varying_cluster_bits: u128) -> Self {
+        Self {
+            name,
+            varying_cluster_bits,
+            hello: rules.hello(),
+            fenced_by: rules.fenced_by().clone(),
+            unwritten_founders: None,
+            incarnations: BTreeMap::new(),
+            tick_at: None,
+            rules,
+        }
+    }
+
+    fn admit(&mut self, peer: &NodeIdentity, hello: Option<&Hello>) -> Result<bool, String> {
+        let result = match hello {
+            Some(hello) => self.rules.admit(hello),
+            None => self.rules.admit_without_hello(peer.node, peer.disk, peer.incarnation),
+        };
+        result.map_err(|conflict| conflict.to_string())
+    }
+
+    fn check_incarnation(&mut self, peer: &NodeIdentity) -> Result<(), String> {
+        let latest = self.incarnations.get(&peer.disk);
+        if latest.is_some_and(|latest| *latest > peer.incarnation) {
+            return Err(format!("it is from an earlier incarnation of node {}.", peer.node));
+        }
+        if latest.is_some() || self.incarnations.len() < PEERS_MAX {
+            self.incarnations.insert(peer.disk, peer.incarnation);
+        }
+        Ok(())
+    }
+}
+
+impl Transport {
+    /// False while the node listens for earlier members, and while it is fenced.
+    pub(crate) const fn is_serving(&self) -> bool {
+        self.admission.hello.is_serving
+    }
+
+    /// The new content of the file `founders`. It must be durable before any later record of the log.
+    pub(crate) const fn take_unwritten_founders(&mut self) -> Option<String> {
+        self.admission.unwritten_founders.take()
+    }
+
+    /// Checks the handshake of a node that has opened a connection.
+    pub(super) fn check_request(&mut self, handshake: &Handshake) -> Result<(), String> {
+        let (me, peer, admission) = (&self.identity, &handshake.identity, &mut self.admission);
+        let differing_bits = me.cluster.0 ^ peer.cluster.0;
+        if admission.hello.is_founder
+            && differing_bits != 0
+            && differing_bits & !admission.varying_cluster_bits == 0
+            && handshake.to == founder_id(peer.cluster, &admission.name)
+        {
+            admission.rules.meet_earlier_member(peer.node, peer.disk);
+        }
+        check_cluster(me, peer)?;
+        if peer.node == me.node {
+            return Err(format!("two nodes are running as node {}. Stop one of them.", me.node));
+        }
+        if handshake.to != me.node {
+            return Err(format!(
+                "node {} expects node {} at {}, which is node {}. Check the addresses.",
+                peer.node, handshake.to, me.address, me.node
+            ));
+        }
+        // This cannot wait for the hello: the connection would replace that of the real member.
+        if admission.rules.known().contradicts(peer.node, peer.disk) {
+            return Err(Conflict::AnotherDisk(peer.node).to_string());
+        }
+        admission.check_incarnation(peer)?;
+        if handshake.offers_hello() { Ok(()) } else { admission.admit(peer, None).map(drop) }
+    }
+
+    /// Checks the handshake with which `node` has responded.
+    pub(super) fn check_response(
+        &mut self,
+        node: NodeId,
+        response: Handshake,
+    ) -> Result<(), String> {
+        let Handshake { identity: peer, refusal, hello, .. } = response;
+        let (me, admission) = (&self.identity, &mut self.admission);
+        if peer.cluster == me.cluster && peer.node == node {
+            if hello.is_some() || refusal.is_empty() {
+                admission.admit(&peer, hello.as_ref())?;
+            } else if refusal.contains(ANOTHER_DISK) || refusal.contains(FORMER_MAJORITY_REPLACED) {
+                return Err(admission.rules.meet_earlier_member(node, peer.disk).to_string());
+            }
+        }
+        if !refusal.is_empty() {
+            return Err(refusal);
+        }
+        check_cluster(me, &peer)?;
+        if peer.node != node {
+            return Err(format!(
+                "the node at {} is node {}, not node {node}. Check the addresses.",
+                peer.address, peer.node
+            ));
+        }
+        admission.check_incarnation(&peer)
+    }
+
+    /// True if a frame is a message that the node may handle.
+    pub(super) fn admit_frame(
+        &mut self,
+        link: &mut Incoming,
+        body: &Bytes,
+        now: Instant,
+    ) -> Result<bool, End> {
+        let Some(sender) = &mut link.sender else { return Ok(false) };
+        let payload = hello_payload(body);
+        let is_message = payload.is_none();
+        if is_message && sender.is_admitted {
+            return Ok(self.is_serving());
+        }
+        if let Some(payload) = payload {
+            let NodeIdentity { node, disk, .. } = sender.identity;
+            let hello =
+                Hello::from_bytes(payload).ok().filter(|it| (it.node, it.disk) == (node, disk));
+            sender.hello = Some(hello.ok_or(End::InvalidData("an invalid hello"))?);
+        }
+        let result = self.admission.admit(&sender.identity, sender.hello.as_ref());
+        self.apply_admission(now);
+        // The sender connects again, and finds the reason in this node's hello.
+        sender.is_admitted = result.map_err(|_| End::Closed)?;
+        Ok(is_message && sender.is_admitted)
+    }
+
+    pub(super) fn tick_admission(&mut self, now: Instant) {
+        if self.admission.tick_at.take_if(|at| *at <= now).is_some() {
+            self.admission.rules.tick(wall_ms());
+            self.apply_admission(now);
+            self.flush(now);
+        }
+    }
+
+    /// Stores, sends and reports what has changed in the admission.
+    pub(super) fn apply_admission(&mut self, now: Instant) {
+        let admission = &mut self.admission;
+        let (rules, hello) = (&admission.rules, admission.rules.hello());
+        if hello.known.founders != admission.hello.known.founders {
+            admission.unwritten_founders = Some(encode_founders(&hello.known.founders));
+        }
+        if hello.known.peers != admission.hello.known.peers {
+            let text = encode_peers(&hello.known.peers);
+            self.tasks.push(BlockingTask::StoreDisks { file: PEERS, text });
+        }
+        if *rules.fenced_by() != admission.fenced_by {
+            admission.fenced_by.clone_from(rules.fenced_by());
+            let text = encode_peers(rules.fenced_by());
+            self.tasks.push(BlockingTask::StoreDisks { file: EARLIER_MEMBERS, text });
+        }
+        if hello != admission.hello {
+            self.outgoing.values_mut().for_each(|link| link.send_hello(&hello));
+            admission.hello = hello;
+        }
+        if rules.needs_ticks() {
+            admission.tick_at.get_or_insert_with(|| now.after(TICK));
+        }
+        let status = BootstrapStatus::of(rules);
+        if status.is_fenced {
+            self.report_once(format!("This node {FENCED}"));
+        }
+        lock(&self.status).bootstrap = status;
+    }
+}
+
+fn check_cluster(me: &NodeIdentity, peer: &NodeIdentity) -> Result<(), String> {
+    if peer.cluster == me.cluster {
+        return Ok(());
+    }
+    Err(format!(
+        "node {} at {} belongs to cluster {:032x}, but node {} to {:032x}. Check the addresses. Restored nodes need \
+         the same backup and bump.",
+        peer.node, peer.address, peer.cluster.0, me.node, me.cluster.0
+    ))
+}

@@ -1,0 +1,246 @@
+//! `--erase-disks`: any set of disks is erased at any time, also during a bootstrap, and the nodes start again with the
+//! same options. There may then be several clusters, which the usual simulation rules out.
+//!
+//! ```text
+//!   faults     starts, kills, erasures, cuts and joins; the oracle checks safety all the time
+//!   healing    the links work again, and the nodes that are down return one by one: none may stop a cluster
+//!   repair     if only a minority was erased, those nodes join again, and all must commit
+//! ```
+//! The guarantees are those of the crate [`bootstrap`].
+
+mod machines;
+mod oracle;
+mod process;
+
+use std::collections::BTreeSet;
+
+use engine::{
+    Counters, Fault, Finding, LinkAction, NetworkSettings, Observer, Settings, TraceEvent,
+};
+use kernel::{NodeId, Rng};
+
+use crate::{ClientHistory, FoundBug, RunOutcome, Scenario, panics};
+use machines::Machines;
+use oracle::{Oracle, earlier_members};
+
+const MILLISECOND: u64 = 1_000_000;
+
+/// The time between two writes, and between two checks.
+const STEP_NS: u64 = 100 * MILLISECOND;
+
+/// Enough for a founder to listen, for delayed messages to arrive, and for some elections.
+const SETTLE_NS: u64 = 6_000 * MILLISECOND;
+
+/// Changes drawn settings so that a run has several bootstraps. In half of the runs, the links are reliable.
+pub(crate) fn adjust(settings: &mut Settings) {
+    let mut rng = Rng::new(!settings.seed);
+    settings.nodes = *rng.pick(&[1, 1, 2, 3, 3, 3, 3, 5]).expect("the list is not empty");
+    settings.spares = if settings.nodes == 1 || rng.ratio(1, 4) { 2 } else { 0 };
+    // Faults that damage a disk would add spares.
+    (settings.fault_weights, settings.disk.garbled_one_in) = Default::default();
+    settings.chaos_ns = rng.between(3_000, 40_000) * MILLISECOND;
+    settings.fault_every_ns = rng.between(200, 1_500) * MILLISECOND;
+    (settings.heartbeat_ns, settings.election_ns_min) = (50 * MILLISECOND, 150 * MILLISECOND);
+    let per_mille = if rng.ratio(1, 2) { rng.between(1, 30) } else { 0 };
+    settings.network = NetworkSettings {
+        delay_minimum_ns: MILLISECOND,
+        delay_mean_ns: 2 * MILLISECOND,
+        loss_per_mille: per_mille,
+        copy_per_mille: per_mille,
+        hold_per_mille: per_mille,
+        keeps_order: true,
+        far_ns: 0,
+    };
+}
+
+/// Runs a scenario to its end or to the first bug.
+pub(crate) fn run(scenario: &Scenario, observer: Option<Box<dyn Observer>>) -> RunOutcome {
+    let settings = scenario.settings();
+    let mut oracle = Oracle::default();
+    oracle.has_link_faults = settings.network.loss_per_mille + settings.network.hold_per_mille > 0;
+    let machines = Machines::new(&settings, observer);
+    let mut trial =
+        Trial { settings, machines, oracle, counters: Counters::default(), drawn_faults: 0 };
+    let finding = panics::catch_panic(|| trial.run().err())
+        .unwrap_or_else(|what| Some(Finding::Assertion(what)));
+    let Trial { mut machines, oracle, mut counters, drawn_faults, .. } = trial;
+    let ended_ns = machines.network.now_ns();
+    if let Some(finding) = finding.clone() {
+        machines.report(&TraceEvent::FindingReported { finding, violated_at_ns: ended_ns });
+    }
+    counters.add(&machines.network.counters());
+    counters.writes = oracle.committed_writes();
+    RunOutcome {
+        bug: finding.map(FoundBug::from),
+        hash: machines.network.hash(),
+        counters,
+        ended_ns,
+        drawn_faults,
+        is_undecided: false,
+        system_counters: vec![
+            ("fenced founders", oracle.fenced.len() as u64),
+            ("runs with two histories", oracle.has_second_history.into()),
+            (
+                "runs that lose only a minority",
+                (counters.lost_disks > 0 && !oracle.may_lose_data).into(),
+            ),
+        ],
+        history: ClientHistory::default(),
+    }
+}
+
+struct Trial {
+    settings: Settings,
+    machines: Machines,
+    oracle: Oracle,
+    counters: Counters,
+    drawn_faults: u64,
+}
+
+impl Trial {
+    fn run(&mut self) -> Result<(), Finding> {
+        for machine in self.machines.all() {
+            if self.machines.rng.ratio(2, 3) {
+                self.machines.start(machine, false);
+            }
+        }
+        let erasures_max =
+            *self.machines.rng.pick(&[0, 1, 1, 1, 2, 100, 100]).expect("the list is not empty");
+        while self.machines.network.now_ns() < self.settings.chaos_ns {
+            let wait_ns = self.machines.rng.between(1, 2 * self.settings.fault_every_ns);
+            self.pass(wait_ns)?;
+            for _ in 0..self.machines.rng.between(1, 3) {
+                self.inject_fault(self.counters.lost_disks < erasures_max);
+            }
+        }
+        self.machines.network.heal();
+        self.machines.report(&TraceEvent::Healed);
+        let committing = self.start_one_by_one()?;
+        self.check_single_founder(&committing)?;
+        self.repair()
+    }
+
+    fn pass(&mut self, time_ns: u64) -> Result<(), Finding> {
+        let end_ns = self.machines.network.now_ns() + time_ns;
+        while self.machines.network.now_ns() < end_ns {
+            self.machines.send_requests();
+            let network = &mut self.machines.network;
+            network.run_until(end_ns.min(network.now_ns() + STEP_NS));
+            self.oracle.check(&self.machines)?;
+        }
+        Ok(())
+    }
+
+    fn inject_fault(&mut self, may_erase: bool) {
+        let (machines, counters) = (&mut self.machines, &mut self.counters);
+        let all = Vec::from_iter(machines.all());
+        let machine = *machines.rng.pick(&all).expect("there is a machine");
+        let (kind, other_side) = (machines.rng.below(12), machines.rng.next());
+        let is_other_side = |other: &NodeId| other_side >> (other.0 % 64) & 1 == 1;
+        self.drawn_faults += 1;
+        let fault = if kind < 10 { Fault::Crash } else { Fault::Split };
+        if self.settings.skipped_faults.contains(self.drawn_faults, fault) {
+            return;
+        }
+        counters.faults += 1;
+        match kind {
+            0..=2 => counters.crashes += u64::from(machines.kill(machine)),
+            3..=4 if may_erase => {
+                if machines.erase(machine) {
+                    counters.lost_disks += 1;
+                    self.oracle.note_erasure(machines);
+                    let joins = machines.rng.ratio(1, 6);
+                    machines.start(machine, joins);
+                }
+            }
+            10.. if self.oracle.has_link_faults => {
+                let links = all.iter().flat_map(|from| all.iter().map(|to| (*from, *to)));
+                let (cut, healed): (Vec<_>, Vec<_>) =
+                    links.partition(|(from, to)| is_other_side(from) != is_other_side(to));
+                machines.network.act_on_links(LinkAction::Heal, &healed);
+                machines.network.act_on_links(LinkAction::Cut, &cut);
+                let nodes = all.into_iter().filter(is_other_side).collect();
+                let text = "in place of the last one".into();
+                machines.report(&TraceEvent::FaultBegins {
+                    fault: self.drawn_faults,
+                    kind: fault.name(),
+                    nodes,
+                    text,
+                });
+            }
+            _ => machines.start(machine, false),
+        }
+    }
+
+    /// The machines that commit new writes once the cluster has settled.
+    fn committing(&mut self) -> Result<BTreeSet<NodeId>, Finding> {
+        self.pass(SETTLE_NS + 10 * self.settings.election_ns_min)?;
+        let old_value = self.machines.last_value;
+        self.pass(10 * STEP_NS)?;
+        let nodes = self.machines.network.nodes();
+        Ok(nodes.filter(|(_, it)| it.values.last() > Some(&old_value)).map(|(at, _)| at).collect())
+    }
+
+    /// Starts the machines that are down, and returns those that commit in the end.
+    fn start_one_by_one(&mut self) -> Result<BTreeSet<NodeId>, Finding> {
+        let mut before = self.committing()?;
+        let (machines, Counters { crashes, lost_disks, .. }) = (&self.machines, self.counters);
+        let founders =
+            machines.network.nodes().filter(|(at, _)| at.0 <= machines.founders).count() as u64;
+        let needed =
+            if machines.waits_for_all { machines.founders } else { machines.founders / 2 + 1 };
+        if crashes + lost_disks == 0 && founders >= needed && before.is_empty() {
+            return Err(Finding::Liveness(format!("{founders} founders do not create a cluster")));
+        }
+        for machine in self.machines.all() {
+            if self.machines.network.node(machine).is_some() {
+                continue;
+            }
+            self.machines.start(machine, false);
+            let after = self.committing()?;
+            let others = self.machines.network.nodes().count() - before.len();
+            if others <= before.len() && after.is_empty() {
+                return Err(Finding::Liveness(format!(
+                    "the start of {machine} stops a healthy cluster"
+                )));
+            }
+            before = after;
+        }
+        Ok(before)
+    }
+
+    /// A single founder that has begun a second cluster must have given way to its earlier members.
+    fn check_single_founder(&self, committing: &BTreeSet<NodeId>) -> Result<(), Finding> {
+        for (machine, process) in self.machines.network.nodes() {
+            let is_alone =
+                process.raft.membership().voters.len() == 1 && committing.contains(&machine);
+            if is_alone && earlier_members(&self.machines, process).count() > 1 {
+                return Err(Finding::Safety(format!(
+                    "{machine} serves beside its earlier members"
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    fn repair(&mut self) -> Result<(), Finding> {
+        if self.oracle.may_lose_data || 2 * self.counters.lost_disks >= self.machines.founders {
+            return Ok(());
+        }
+        for machine in self.machines.all() {
+            let is_serving =
+                self.machines.network.node(machine).is_some_and(|it| it.admission.is_serving());
+            if !is_serving && self.counters.lost_disks > 0 {
+                self.machines.erase(machine);
+                self.machines.start(machine, true);
+            }
+        }
+        let committing = self.committing()?;
+        match self.machines.all().find(|machine| !committing.contains(machine)) {
+            Some(machine) => {
+                Err(Finding::Liveness(format!("{machine} commits nothing after all repairs")))
+            }
+            None => Ok(()),
+        }
+    }
+}
