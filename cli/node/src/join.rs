@@ -3,7 +3,7 @@
 use std::{path::PathBuf, sync::Arc, time::Duration};
 
 use api::dynamo::JoiningMember;
-use api::node::{ListedMember, MemberId, Members, NewMember, Promotion};
+use api::node::{Bootstrap, ListedMember, MemberId, Members, NewMember, Promotion};
 use api::to_json;
 use client::{Cluster, Request};
 use command::{
@@ -62,6 +62,8 @@ enum JoinState {
     InProgress,
     /// It was a member, but the cluster does not list it any more.
     NotListed,
+    /// The node that has responded is fenced or belongs to another bootstrap, so its members mean nothing.
+    AskedOtherCluster,
 }
 
 impl Joiner {
@@ -123,7 +125,11 @@ impl Joiner {
     }
 
     /// Makes `node` a member, and a voter unless it should stay a learner. A node that was removed is not added again.
-    pub(crate) async fn join(&self, node: &NodeKind, addresses: &Addresses) -> CommandResult<()> {
+    pub(crate) async fn join(
+        mut self,
+        node: &NodeKind,
+        addresses: &Addresses,
+    ) -> CommandResult<()> {
         let (mut has_logged_wait, mut not_listed) = (false, 0);
         let began_at = Instant::now();
         loop {
@@ -135,6 +141,7 @@ impl Joiner {
                 }
                 Ok(JoinState::Voter | JoinState::Done) => return Ok(()),
                 Ok(JoinState::InProgress) => not_listed = 0,
+                Ok(JoinState::AskedOtherCluster) => self.addresses.rotate_left(1),
                 Ok(JoinState::NotListed) => {
                     not_listed += 1;
                     if not_listed == NOT_LISTED_ATTEMPTS {
@@ -192,6 +199,9 @@ impl Joiner {
         waited: Duration,
     ) -> CommandResult<JoinState> {
         let response = self.members().await?;
+        if response.bootstrap.as_ref().is_some_and(|other| is_other_cluster(other, node)) {
+            return Ok(JoinState::AskedOtherCluster);
+        }
         let node = match node {
             NodeKind::Replica(node) => node,
             NodeKind::Leaderless(node) => {
@@ -308,4 +318,10 @@ impl Joiner {
         self.client().send(&request).await?.error_for_status()?;
         Ok(())
     }
+}
+
+/// True if a node with this bootstrap does not serve, or has stored another disk for a first member than `node` has.
+fn is_other_cluster(other: &Bootstrap, node: &NodeKind) -> bool {
+    other.state != "serving"
+        || other.disputed_founder(&framework::bootstrap_json(&node.bootstrap())).is_some()
 }

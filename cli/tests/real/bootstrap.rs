@@ -98,6 +98,8 @@ fn a_founder_that_nobody_reached_in_time_gives_way_to_two_earlier_members_but_no
         cluster.nodes[0].wait_until_ready();
         cluster.nodes[2].start();
         wait_until_fenced(&cluster.nodes[0]);
+        let members = cluster.status(0).unwrap()["members"].as_array().unwrap().len();
+        assert_eq!(members, 1, "earlier members with --join stay out of the new cluster");
     }
 }
 
@@ -185,7 +187,7 @@ fn the_data_of_the_third_node_survives_an_empty_cluster_of_the_others() {
         fs::read_to_string(&known_disks).is_ok_and(|text| text.matches("\npeer ").count() == 2)
     });
     cluster.nodes[2].stop();
-    cluster.nodes[..2].iter_mut().for_each(harness::Node::kill);
+    cluster.nodes[..2].iter_mut().for_each(Node::kill);
     for node in &mut cluster.nodes[..2] {
         fs::remove_dir_all(&node.folder).unwrap();
         node.start();

@@ -352,6 +352,7 @@ responses! {
         /// Id of the cluster.
         cluster: String,
         members: Vec<StoreMember>,
+        bootstrap?: crate::node::Bootstrap,
     }
 
     /// A member and its addresses.

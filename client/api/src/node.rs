@@ -289,6 +289,7 @@ responses! {
         /// Name of the leader.
         leader: Option<String>,
         members: Vec<ListedMember>,
+        bootstrap?: Bootstrap,
     }
 
     /// The response to `GET /status`.
@@ -535,5 +536,19 @@ impl Metrics {
             &mut self.waiting_consumers,
             &mut self.redis_commands,
         ]
+    }
+}
+
+impl Bootstrap {
+    /// A first member for which the two have different disks. If there is one, they are two clusters.
+    #[must_use]
+    pub fn disputed_founder(&self, other: &Self) -> Option<&Founder> {
+        let is_disputed = |own: &&Founder| {
+            other
+                .founders
+                .iter()
+                .any(|it| it.id == own.id && it.disk.is_some() && it.disk != own.disk)
+        };
+        self.founders.iter().filter(|own| own.disk.is_some()).find(is_disputed)
     }
 }

@@ -269,7 +269,8 @@ impl Admission {
     /// True if the node has not started yet, or needs other nodes and has never met one.
     fn is_empty(&self) -> bool {
         let is_alone = self.known.peers.is_empty() && self.known.founders.len() <= 1;
-        self.has_new_disk() || is_alone && !self.is_majority(|_| false)
+        let is_only_founder = self.me.is_founder && self.founders.len() <= 1;
+        self.has_new_disk() || is_alone && !is_only_founder
     }
 
     /// True if this node and the selected ones are a majority of the voters.

@@ -48,6 +48,7 @@ pub(super) fn list(server: &DynamoServer) -> ApiResponse {
         system: "dynamo".into(),
         cluster: format!("{:032x}", server.cluster.0),
         members: status.members.iter().map(member).collect(),
+        bootstrap: Some(framework::bootstrap_json(&server.node.bootstrap())),
     })
 }
 

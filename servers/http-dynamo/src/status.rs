@@ -44,7 +44,7 @@ pub(super) fn status(server: &DynamoServer) -> ApiResponse {
         operations: status.operations as u64,
         kept_partitions: status.kept_partitions as u64,
         members,
-        bootstrap: Some(bootstrap_json(server)),
+        bootstrap: Some(bootstrap_json(&server.node.bootstrap())),
         machine: machine_json(server),
     })
 }

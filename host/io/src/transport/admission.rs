@@ -93,7 +93,9 @@ impl Transport {
     pub(super) fn check_request(&mut self, handshake: &Handshake) -> Result<(), String> {
         let (me, peer, admission) = (&self.identity, &handshake.identity, &mut self.admission);
         let differing_bits = me.cluster.0 ^ peer.cluster.0;
+        // A node that has members may as well be the earlier one, and the other node a restored copy.
         if admission.hello.is_founder
+            && (admission.hello.is_empty || self.members.is_empty())
             && differing_bits != 0
             && differing_bits & !admission.varying_cluster_bits == 0
             && handshake.to == founder_id(peer.cluster, &admission.name)

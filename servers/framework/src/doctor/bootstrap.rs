@@ -66,7 +66,7 @@ fn disagreement(one: &NodeReport, other: &NodeReport) -> Option<String> {
         return None;
     }
     let founder =
-        known(one).find(|own| known(other).any(|it| it.id == own.id && it.disk != own.disk))?;
+        one.status.bootstrap.as_ref()?.disputed_founder(other.status.bootstrap.as_ref()?)?;
     Some(format!(
         "{} and {} began with different disks of node {}.",
         one.name(),
@@ -84,7 +84,8 @@ fn lost_majority(reports: &[NodeReport], reference: &NodeReport) -> Option<Findi
     let voters = || reference.members().iter().filter(|member| member.part == "voter");
     let mut erased: Vec<&str> = voters().filter(is_erased).map(|it| it.name.as_str()).collect();
     let intact = voters().filter(|it| !is_erased(it) && !is_absent(it, reference)).count();
-    if erased.is_empty() || intact > voters().count() / 2 || reference.is_fenced() {
+    let has_majority = intact > voters().count() / 2 || reference.status.role == "leader";
+    if erased.is_empty() || has_majority || reference.is_fenced() {
         return None;
     }
     erased.sort_unstable();

@@ -33,6 +33,7 @@ pub(crate) fn list(server: &NodeServer) -> ApiResponse {
         joint: membership.is_joint(),
         leader: status.leader.map(|leader| member_name(membership, leader)),
         members: membership.members.keys().map(|node| member_json(membership, *node)).collect(),
+        bootstrap: Some(crate::bootstrap_json(&server.node.bootstrap())),
     })
 }
 

@@ -4,7 +4,7 @@ use api::node::{
     Bootstrap, Formats, Founder, KnownLeader, KnownMember, ListedMember, LogRange, Machine,
     NodeStatus, Process,
 };
-use host_io::{LinkState, LinkStatus};
+use host_io::{BootstrapStatus, LinkState, LinkStatus};
 use kernel::{FormatVersion, NodeId, PeerId};
 
 use crate::{
@@ -61,7 +61,7 @@ pub(crate) fn status(server: &NodeServer) -> ApiResponse {
         disk_full: status.disk_full,
         joint: membership.is_joint(),
         members: membership.members.keys().map(member).collect(),
-        bootstrap: Some(bootstrap_json(server)),
+        bootstrap: Some(bootstrap_json(&server.node.bootstrap())),
         machine: machine_json(server),
     })
 }
@@ -84,8 +84,7 @@ pub fn link_json(node: NodeId, links: &[LinkStatus]) -> KnownMember {
 
 /// The bootstrap to which the node belongs.
 #[must_use]
-pub fn bootstrap_json(server: &CommonServer) -> Bootstrap {
-    let status = server.node.bootstrap();
+pub fn bootstrap_json(status: &BootstrapStatus) -> Bootstrap {
     let present =
         status.founders.iter().map(|(node, disk)| (node, Some(format!("{:032x}", disk.0))));
     let founders = present.chain(status.absent_founders.iter().map(|node| (node, None)));

@@ -39,7 +39,7 @@ pub(crate) fn adjust(settings: &mut Settings) {
     // Faults that damage a disk would add spares.
     (settings.fault_weights, settings.disk.garbled_one_in) = Default::default();
     settings.chaos_ns = rng.between(3_000, 40_000) * MILLISECOND;
-    settings.fault_every_ns = rng.between(200, 1_500) * MILLISECOND;
+    settings.fault_every_ns = rng.between(200, 2_000) * MILLISECOND;
     (settings.heartbeat_ns, settings.election_ns_min) = (50 * MILLISECOND, 150 * MILLISECOND);
     let per_mille = if rng.ratio(1, 2) { rng.between(1, 30) } else { 0 };
     settings.network = NetworkSettings {
@@ -59,8 +59,14 @@ pub(crate) fn run(scenario: &Scenario, observer: Option<Box<dyn Observer>>) -> R
     let mut oracle = Oracle::default();
     oracle.has_link_faults = settings.network.loss_per_mille + settings.network.hold_per_mille > 0;
     let machines = Machines::new(&settings, observer);
-    let mut trial =
-        Trial { settings, machines, oracle, counters: Counters::default(), drawn_faults: 0 };
+    let mut trial = Trial {
+        settings,
+        machines,
+        oracle,
+        counters: Counters::default(),
+        drawn_faults: 0,
+        has_bare_majority: false,
+    };
     let finding = panics::catch_panic(|| trial.run().err())
         .unwrap_or_else(|what| Some(Finding::Assertion(what)));
     let Trial { mut machines, oracle, mut counters, drawn_faults, .. } = trial;
@@ -95,18 +101,18 @@ struct Trial {
     oracle: Oracle,
     counters: Counters,
     drawn_faults: u64,
+    /// True if no more than a majority runs during the faults, so that founders miss each other.
+    has_bare_majority: bool,
 }
 
 impl Trial {
     fn run(&mut self) -> Result<(), Finding> {
-        for machine in self.machines.all() {
-            if self.machines.rng.ratio(2, 3) {
-                self.machines.start(machine, false);
-            }
-        }
+        self.has_bare_majority = self.machines.rng.ratio(1, 2);
+        self.start_first_nodes()?;
         let erasures_max =
             *self.machines.rng.pick(&[0, 1, 1, 1, 2, 100, 100]).expect("the list is not empty");
-        while self.machines.network.now_ns() < self.settings.chaos_ns {
+        let end_ns = self.machines.network.now_ns() + self.settings.chaos_ns;
+        while self.machines.network.now_ns() < end_ns {
             let wait_ns = self.machines.rng.between(1, 2 * self.settings.fault_every_ns);
             self.pass(wait_ns)?;
             for _ in 0..self.machines.rng.between(1, 3) {
@@ -118,6 +124,44 @@ impl Trial {
         let committing = self.start_one_by_one()?;
         self.check_single_founder(&committing)?;
         self.repair()
+    }
+
+    /// Starts some machines. In half of the runs, the faults wait until those have had the time to create a cluster.
+    fn start_first_nodes(&mut self) -> Result<(), Finding> {
+        let machines = &mut self.machines;
+        let (majority, mut founders) = (machines.founders / 2 + 1, 0);
+        for machine in machines.all() {
+            let starts = if self.has_bare_majority {
+                machine.0 <= majority
+            } else {
+                machines.rng.ratio(2, 3)
+            };
+            if starts {
+                machines.start(machine, false);
+                founders += u64::from(machine.0 <= machines.founders);
+            }
+        }
+        let needed = if machines.waits_for_all { machines.founders } else { majority };
+        if founders >= needed && machines.rng.ratio(1, 2) {
+            self.pass(SETTLE_NS + 10 * self.settings.election_ns_min)?;
+            if self.oracle.committed_writes() == 0 && !self.oracle.has_link_faults {
+                return Err(Finding::Liveness(format!(
+                    "{founders} founders do not create a cluster"
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    fn start(&mut self, machine: NodeId, joins: bool) {
+        let machines = &mut self.machines;
+        let others =
+            Vec::from_iter(machines.network.nodes().map(|(at, _)| at).filter(|at| *at != machine));
+        if self.has_bare_majority && others.len() > machines.all().count() / 2 {
+            let victim = *machines.rng.pick(&others).expect("a majority runs");
+            self.counters.crashes += u64::from(machines.kill(victim));
+        }
+        machines.start(machine, joins);
     }
 
     fn pass(&mut self, time_ns: u64) -> Result<(), Finding> {
@@ -150,7 +194,7 @@ impl Trial {
                     counters.lost_disks += 1;
                     self.oracle.note_erasure(machines);
                     let joins = machines.rng.ratio(1, 6);
-                    machines.start(machine, joins);
+                    self.start(machine, joins);
                 }
             }
             10.. if self.oracle.has_link_faults => {
@@ -168,7 +212,7 @@ impl Trial {
                     text,
                 });
             }
-            _ => machines.start(machine, false),
+            _ => self.start(machine, false),
         }
     }
 
@@ -184,14 +228,6 @@ impl Trial {
     /// Starts the machines that are down, and returns those that commit in the end.
     fn start_one_by_one(&mut self) -> Result<BTreeSet<NodeId>, Finding> {
         let mut before = self.committing()?;
-        let (machines, Counters { crashes, lost_disks, .. }) = (&self.machines, self.counters);
-        let founders =
-            machines.network.nodes().filter(|(at, _)| at.0 <= machines.founders).count() as u64;
-        let needed =
-            if machines.waits_for_all { machines.founders } else { machines.founders / 2 + 1 };
-        if crashes + lost_disks == 0 && founders >= needed && before.is_empty() {
-            return Err(Finding::Liveness(format!("{founders} founders do not create a cluster")));
-        }
         for machine in self.machines.all() {
             if self.machines.network.node(machine).is_some() {
                 continue;
