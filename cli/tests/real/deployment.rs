@@ -66,7 +66,7 @@ impl Pods {
         for variable in variables.split("- name: ").skip(1) {
             let (key, value) = variable.trim().split_once(' ').unwrap();
             let value = match value.strip_prefix("value: ") {
-                Some(value) => value.trim_start_matches(">- "),
+                Some(value) => value.trim_start_matches(">- ").trim_matches('"'),
                 None if value.contains("metadata.name") => name,
                 None => panic!("the source of {key} is unknown"),
             };
