@@ -255,4 +255,7 @@ requests! {
 
     /// `ban` of a user.
     struct BanAddress { address?: bool }
+
+    /// `clear`.
+    struct Clear { hidden?: bool }
 }

@@ -30,11 +30,12 @@ async fn run_query(
     query: Query,
 ) -> Result<Response, ApiError> {
     let view = read_view(server, request).await?;
-    let read = move || {
-        if let Query::History { room, user, .. } | Query::Users { room, user } = &query {
-            secret_rooms::check_caller(&view, room, user)?;
+    let service = server.system.service.clone();
+    let read = move || match &query {
+        Query::History { room, user, .. } | Query::Users { room, user } => {
+            service.query_room(&view, &query, secret_rooms::check_caller(&view, room, user))
         }
-        system_access::chat::run_query(&view, &query)
+        _ => system_access::chat::run_query(&view, &query),
     };
     tokio::task::spawn_blocking(read).await.expect("a read does not panic")
 }

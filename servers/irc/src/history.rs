@@ -38,9 +38,7 @@ impl Client {
         };
         let limit = params.last().and_then(|limit| limit.parse().ok()).unwrap_or(HISTORY_MAX);
         let limit = limit.clamp(1, HISTORY_MAX) as usize;
-        if self.session.room_details(&room).await.is_err()
-            || self.session.check_secrecy(&room).await.is_err()
-        {
+        if self.session.history_epoch(&room).await.is_err() {
             // A direct conversation that nobody has begun has no messages.
             if direct_room_users(&room).is_some() {
                 self.send_messages(&room, 0, &Vec::new()).await;

@@ -173,8 +173,7 @@ impl Client {
 
     /// The number of the message with this id; 0 if it does not belong to the room.
     pub(crate) async fn message_number(&self, room: &Bytes, id: &str) -> u64 {
-        let details = self.session.room_details(room).await;
-        let epoch = details.map_or(0, |details| details.epoch);
+        let epoch = self.session.history_epoch(room).await.unwrap_or(0);
         let (epoch_part, number) = id.rsplit_once('-').unwrap_or_default();
         // The id of a message that was split has the number of the part behind a dot.
         let number = number.split('.').next().unwrap_or_default();

@@ -6,7 +6,9 @@ use chat::{
     channel::{self, Entrance},
     names::{direct_room_users, is_group_room},
     query::HistoryRange,
+    readers,
 };
+use kernel::ReadView;
 use service::RetryBudget;
 
 use crate::{ChatError, Disconnect, Subscription};
@@ -72,16 +74,20 @@ impl Subscription {
         // Subscribe first, then read: messages that are posted from now on arrive as events, and earlier ones are read.
         self.add_room(room);
         let opened = self.open_room(room, key.filter(|_| has_modes)).await;
-        let details = opened.inspect_err(|_| {
+        let (details, view) = opened.inspect_err(|_| {
             if is_new {
                 self.remove_room(room);
             }
         })?;
+        self.service.record_read(&view, room, &self.user)?;
+        let start_of_last = |count| readers::start_of_last(&view, &details, &self.user, count);
+        let starts = (start_of_last(RECENT_MESSAGES)?, start_of_last(MISSED_MESSAGES_MAX)?);
+        drop(view);
         let read_position = self.read_position(&details, has_modes).await?;
         let (cursor, is_complete) = if self.is_foreign_message(room, &since).await {
-            (Self::start_cursor(&details, ResumeFrom::Recent, None, epoch_id).0, false)
+            (Self::start_cursor(&details, starts, ResumeFrom::Recent, None, epoch_id).0, false)
         } else {
-            Self::start_cursor(&details, since, read_position, epoch_id)
+            Self::start_cursor(&details, starts, since, read_position, epoch_id)
         };
         if is_new && direct_room_users(room).is_none() {
             self.service.add_presence(room, &self.user, self.status);
@@ -134,21 +140,20 @@ impl Subscription {
         Ok(position)
     }
 
-    /// Returns where the client begins to read a room, and whether no message is missing before that.
+    /// Returns where the client begins to read a room, and whether no message is missing before that. The two numbers
+    /// say where the recent messages begin, and the most missed ones. Hidden messages do not count for either.
     fn start_cursor(
         details: &RoomDetails,
+        (first_recent, first_missed): (u64, u64),
         since: ResumeFrom,
         read_position: Option<u64>,
         epoch_id: impl Fn(u64) -> String,
     ) -> (ReadCursor, bool) {
         let RoomDetails { epoch, first, last, .. } = *details;
         let last_read = read_position.unwrap_or(0);
-        let last_messages =
-            |lines| ReadCursor::after(epoch, last.saturating_sub(lines).max(first - 1));
+        let recent = ReadCursor { epoch, next: first_recent };
         match since {
-            ResumeFrom::Recent => {
-                (last_messages(RECENT_MESSAGES), last <= RECENT_MESSAGES && first == 1)
-            }
+            ResumeFrom::Recent => (recent, last <= RECENT_MESSAGES && first == 1),
             ResumeFrom::Message { epoch: requested, number, .. } => {
                 let is_same_epoch = requested.is_none_or(|requested| requested == epoch_id(epoch));
                 // No room has the epoch 0.
@@ -157,13 +162,13 @@ impl Subscription {
                     ReadCursor::after(epoch_or_none, number).resume(epoch, first);
                 // A number beyond the last message does not belong to this room.
                 let is_known = is_complete && number <= last;
-                if is_known { (cursor, true) } else { (last_messages(RECENT_MESSAGES), false) }
+                if is_known { (cursor, true) } else { (recent, false) }
             }
             // In a direct conversation every message is for the client, so all of them count as unread.
             ResumeFrom::LastRead
                 if read_position.is_some() || direct_room_users(&details.room).is_some() =>
             {
-                let cursor = last_messages(MISSED_MESSAGES_MAX);
+                let cursor = ReadCursor { epoch, next: first_missed };
                 (
                     ReadCursor::after(epoch, last_read.max(cursor.next - 1)),
                     last_read + 1 >= cursor.next,
@@ -173,24 +178,29 @@ impl Subscription {
         }
     }
 
-    /// Reads the data of a room, and creates a public room that does not exist.
-    async fn open_room(&self, room: &Bytes, key: Option<&str>) -> Result<RoomDetails, ChatError> {
+    /// Reads the data of a room, and creates a public room that does not exist. Also returns the view that was read.
+    async fn open_room(
+        &self,
+        room: &Bytes,
+        key: Option<&str>,
+    ) -> Result<(RoomDetails, ReadView), ChatError> {
         let (room, user) = (room.clone(), self.user.clone());
         let view = self.service.node.read_view(RetryBudget::LEADERSHIP_CHANGE).await;
         let view = view.map_err(ChatError::Read)?;
         let is_group = is_group_room(&room);
         let can_ask = is_group && key.is_some();
-        match (Query::Room { room: room.clone(), user: user.clone() }).respond(&view)? {
+        let query = Query::Room { room: room.clone(), user: user.clone() };
+        match query.respond(&view)? {
             Response::Room(details) if is_group => match channel::entrance(&view, &details, &user)?
             {
                 Entrance::Full => return Err(Response::Failed(Failure::RoomFull).into()),
-                Entrance::Abandoned if can_ask => {}
-                Entrance::Abandoned | Entrance::Open => return Ok(*details),
+                Entrance::Vacant if can_ask => {}
+                Entrance::Vacant | Entrance::Open => return Ok((*details, view)),
             },
-            Response::Room(details) => return Ok(*details),
+            Response::Room(details) => return Ok((*details, view)),
             Response::Missing if is_group => {}
             Response::Missing if direct_room_users(&room).is_some() => {
-                return Ok(empty_direct_room(room));
+                return Ok((empty_direct_room(room), view));
             }
             Response::Failed(Failure::Key) if can_ask => {}
             response => return Err(response.into()),
@@ -198,12 +208,19 @@ impl Subscription {
         let command = match key.filter(|_| can_ask) {
             Some(key) => {
                 let key = Bytes::copy_from_slice(key.as_bytes());
-                Command::EnterRoom { room, user, key, takes_operator: true }
+                let takes_operator = !channel::would_takeover_delete(&view, &room, &user)?;
+                Command::EnterRoom { room, user, key, takes_operator }
             }
             None => Command::OpenRoom { room, user },
         };
-        match self.service.check_and_write(&command, None).await? {
-            Response::Room(details) => Ok(*details),
+        let response = self.service.check_and_write(&command, None).await?;
+        if !matches!(response, Response::Room(_)) {
+            return Err(response.into());
+        }
+        // Unlike the command, the query accounts for hidden messages.
+        let view = self.service.node.local_view().await.map_err(ChatError::Read)?;
+        match query.respond(&view)? {
+            Response::Room(details) => Ok((*details, view)),
             response => Err(response.into()),
         }
     }

@@ -14,10 +14,12 @@ mod joining;
 mod login;
 mod presence;
 mod presence_report;
+mod read_report;
 mod requests;
 mod subscribers;
 
 use std::{
+    collections::BTreeSet,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicU64, Ordering},
@@ -69,6 +71,8 @@ pub struct ChatService {
     pub node: LocalNode,
     subscribers: Mutex<Subscribers>,
     presence: Mutex<PresenceTable>,
+    /// The rooms that were read, each with its reader, until that is reported.
+    reads: Mutex<BTreeSet<(Bytes, Bytes)>>,
     connections: AtomicU64,
     /// Limits how many clients connect and disconnect at the same time.
     admissions: Semaphore,
@@ -89,6 +93,7 @@ impl ChatService {
             node: node.clone(),
             subscribers: Mutex::default(),
             presence: Mutex::default(),
+            reads: Mutex::default(),
             connections: AtomicU64::new(0),
             admissions: Semaphore::new(ADMISSIONS_MAX),
             is_isolated: watch::Sender::new(false),

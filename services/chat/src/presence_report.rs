@@ -47,6 +47,9 @@ pub(super) async fn run(service: Arc<ChatService>) -> Result<(), FatalError> {
         {
             has_former_users = Some(channel::has_former_users(&view, node.me())?);
         }
+        if node.status().leader.is_some() {
+            service.report_reads().await;
+        }
         let changes = service.presence().next_report(node.now());
         let is_keepalive_due =
             service.presence().has_reported() && node.since(reported_at) >= KEEPALIVE_INTERVAL;

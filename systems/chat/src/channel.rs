@@ -4,17 +4,22 @@
 use alloc::{format, vec::Vec};
 
 use bytes::Bytes;
-use kernel::{FatalError, NodeId, PeerId, ReadView};
+use kernel::{FatalError, FormatVersion, NodeId, PeerId, ReadView};
 
 use crate::{
+    GUARDED_HISTORY_SINCE, HIDDEN_HISTORY_SINCE,
     modes::{MaskList, RoomModes, user_of_mask},
     names::{LOBBY, casefold},
+    readers,
     room::{Role, RoomDetails},
-    state_machine::modes::{is_abandoned, is_full},
+    state_machine::{
+        lapse,
+        modes::{is_full, is_vacant},
+    },
     store::{
-        bans,
+        bans, messages,
         modes::{self, RoomMask},
-        nodes, presence,
+        nick_owners, nodes, presence,
         profiles::{self, FormerUser, Profile},
         rooms,
     },
@@ -115,11 +120,45 @@ pub fn entrance(
     let settings = rooms::settings(view, &details.room)?;
     Ok(if is_full(view, &details.room, details.role, &casefold(user))? {
         Entrance::Full
-    } else if is_abandoned(view, &details.room, &settings)? {
-        Entrance::Abandoned
+    } else if is_vacant(view, &details.room, &settings)? {
+        Entrance::Vacant
     } else {
         Entrance::Open
     })
+}
+
+/// True if messages would be deleted if this user became the operator of a room, as formats 15 and 16 prescribe.
+///
+/// # Errors
+/// A [`FatalError`] if the tables cannot be read.
+pub fn would_takeover_delete(
+    view: &ReadView,
+    room: &[u8],
+    user: &[u8],
+) -> Result<bool, FatalError> {
+    if !(GUARDED_HISTORY_SINCE..HIDDEN_HISTORY_SINCE).contains(&FormatVersion::of_group(view)?) {
+        return Ok(false);
+    }
+    let name = casefold(user);
+    let (Some(stored_room), Some(owner)) =
+        (rooms::find(view, room)?, nick_owners::find(view, &name)?)
+    else {
+        return Ok(false);
+    };
+    let (settings, first) =
+        (rooms::settings(view, room)?, messages::find(view, room, stored_room.first)?);
+    Ok(first.is_some_and(|message| message.cluster_time < owner.since)
+        && rooms::role(view, room, &settings, &name)? == Role::Guest
+        && readers::needs_mask(view, (room, settings.is_private), &name)?)
+}
+
+/// True if the cluster must learn that this user has read a room, by [`ReportReads`](crate::Command::ReportReads).
+///
+/// # Errors
+/// A [`FatalError`] if the tables cannot be read.
+pub fn must_report_read(view: &ReadView, room: &Bytes, user: &Bytes) -> Result<bool, FatalError> {
+    Ok(lapse::is_new_use(view, room, user)?
+        && FormatVersion::of_group(view)? >= HIDDEN_HISTORY_SINCE)
 }
 
 /// How a user can enter a room.
@@ -130,5 +169,5 @@ pub enum Entrance {
     /// Not now: the room has as many users as its limit allows.
     Full,
     /// The room has no owner, no operators and no users. Who enters can become its operator.
-    Abandoned,
+    Vacant,
 }

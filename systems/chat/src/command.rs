@@ -12,6 +12,8 @@
 //!   8 edit message     room | user | number u64 | text
 //!   9 enter room       room | user | key | takes operator u8
 //!   10 send unstored   room | user | message
+//!   11 report reads    reads, each: room | user
+//!   12 purge           room | only hidden u8
 //! change:           1 topic, text · 2 private u8 · 3 retention, messages u32, ms u64 · 4 role, user, role u8
 //!                   5 kick, user, reason · 6 clear · 7 give up · 8 ban address of user · 9 ban addresses, range
 //!                   10 lift ban of addresses, range · 11 modes, each: mode · 12 invite, user
@@ -97,6 +99,15 @@ pub enum Command {
         user: Bytes,
         /// The message.
         message: UnstoredMessage,
+    },
+    /// Reports which rooms were read by which users, so that they are not abandoned. A user's nickname can be empty.
+    ReportReads(Vec<(Bytes, Bytes)>),
+    /// Deletes messages of a room without an owner. The server has checked that `root` asks for it.
+    Purge {
+        /// The room. If it has an owner, `root` needs a role in it like everybody else.
+        room: Bytes,
+        /// True to delete only the messages that a lapse has hidden.
+        only_hidden: bool,
     },
 }
 
@@ -269,6 +280,28 @@ impl Command {
                 check_room(room)?;
                 message.check()
             }
+            Self::ReportReads(reads) if reads.len() > REPORT_MAX => Err(Invalid::TooMany),
+            Self::ReportReads(reads) => reads
+                .iter()
+                .try_for_each(|(room, user)| check_room(room).and_then(|()| check_reader(user))),
+            Self::Purge { room, .. } => check_room(room),
+        }
+    }
+
+    /// The room that the command uses, and who uses it.
+    pub(crate) const fn room_and_user(&self) -> Option<(&Bytes, &Bytes)> {
+        match self {
+            Self::OpenRoom { room, user }
+            | Self::PostMessage(PostMessage { room, user, .. })
+            | Self::EditMessage(EditMessage { room, user, .. })
+            | Self::ChangeRoom { room, user, .. }
+            | Self::EnterRoom { room, user, .. }
+            | Self::SendUnstored { room, user, .. } => Some((room, user)),
+            Self::ClaimNick(_)
+            | Self::Register { .. }
+            | Self::ReportPresence(_)
+            | Self::ReportReads(_)
+            | Self::Purge { .. } => None,
         }
     }
 }
@@ -363,29 +396,23 @@ pub(crate) fn check_user(name: &Bytes) -> Result<(), Invalid> {
     if is_user(name) { Ok(()) } else { Err(Invalid::User) }
 }
 
+pub(crate) fn check_reader(user: &Bytes) -> Result<(), Invalid> {
+    if user.is_empty() { Ok(()) } else { check_user(user) }
+}
+
 pub(crate) fn check_room(name: &Bytes) -> Result<(), Invalid> {
     if is_room(name) { Ok(()) } else { Err(Invalid::Room) }
 }
 
 /// The kind of an encoded command, if this version does not know it.
 pub(crate) fn unknown_kind(data: &Bytes) -> Option<u8> {
-    data.first().copied().filter(|kind| !(1..=10).contains(kind))
+    data.first().copied().filter(|kind| !(1..=12).contains(kind))
 }
 
 impl Wire for Command {
     fn encode(&self, writer: &mut Writer) {
         match self {
-            Self::ClaimNick(nick) => {
-                writer.put_u8(if nick.address.is_some() { 7 } else { 1 });
-                writer.put_bytes(&nick.name);
-                nick.client.encode(writer);
-                writer.put_bytes(&nick.password_hash);
-                writer.put_u8(u8::from(nick.allow_multiple));
-                writer.put_u64(nick.reserve_ms);
-                if let Some(address) = nick.address {
-                    put_address(address, writer);
-                }
-            }
+            Self::ClaimNick(nick) => nick.encode(writer),
             Self::Register { name, client, old_password_hash, password_hash, secret } => {
                 writer.put_u8(2);
                 writer.put_bytes(name);
@@ -435,6 +462,15 @@ impl Wire for Command {
                 writer.put_bytes(room);
                 writer.put_bytes(user);
                 message.encode(writer);
+            }
+            Self::ReportReads(reads) => {
+                writer.put_u8(11);
+                put_fields(reads, writer);
+            }
+            Self::Purge { room, only_hidden } => {
+                writer.put_u8(12);
+                writer.put_bytes(room);
+                writer.put_u8(u8::from(*only_hidden));
             }
         }
     }
@@ -500,8 +536,24 @@ impl Wire for Command {
                 user: reader.take_bytes()?,
                 message: UnstoredMessage::decode(reader)?,
             },
-            _ => return Err(DecodeError("a command of kind 1 to 10")),
+            11 => Self::ReportReads(take_fields(reader)?),
+            12 => Self::Purge { room: reader.take_bytes()?, only_hidden: take_flag(reader)? },
+            _ => return Err(DecodeError("a command of kind 1 to 12")),
         })
+    }
+}
+
+impl ClaimNick {
+    fn encode(&self, writer: &mut Writer) {
+        writer.put_u8(if self.address.is_some() { 7 } else { 1 });
+        writer.put_bytes(&self.name);
+        self.client.encode(writer);
+        writer.put_bytes(&self.password_hash);
+        writer.put_u8(u8::from(self.allow_multiple));
+        writer.put_u64(self.reserve_ms);
+        if let Some(address) = self.address {
+            put_address(address, writer);
+        }
     }
 }
 

@@ -14,6 +14,8 @@ impl Command {
             | Self::Register { .. }
             | Self::SendUnstored { .. } => Growth::Unbounded,
             Self::ReportPresence(_)
+            | Self::ReportReads(_)
+            | Self::Purge { .. }
             | Self::ChangeRoom {
                 change: RoomChange::Clear | RoomChange::GiveUp | RoomChange::Retention { .. },
                 ..

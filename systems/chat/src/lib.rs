@@ -16,20 +16,21 @@
 //!
 //! 1. An acknowledged message is in its room once, and no other message has its number. The numbers of a room have no
 //!    gaps, and a later message has a later time, unless clocks were more than a day apart.
-//! 2. Messages are deleted only when they are too old or too many, the oldest first, when an operator clears the room,
-//!    or when a closed room is abandoned. Readers learn the number of the first message that is left, so no message
-//!    disappears unnoticed.
+//! 2. Messages are deleted only when they are too old or too many, the oldest first, or by a user who is entitled to
+//!    it. Readers learn the number of the first message that is left, so no message expires unnoticed.
 //! 3. If a room is deleted and created again, it has another epoch. A message number is only valid within its epoch.
 //! 4. A reply has a higher number than the message that it replies to. So has an edit or a deletion. The changed
 //!    message keeps its number, and its earlier text is not in the tables any more.
 //! 5. A nickname with a password belongs to whoever knows the password. Without one, it belongs to the client that took
 //!    it, while that client is online and for some time afterwards.
-//! 6. Users can neither read nor write in a room that they may not enter. This is checked when a command is applied and
-//!    when a query is answered.
+//! 6. Users can neither write nor read new messages in a room that they may not enter. This is checked when a command
+//!    is applied and when a query is answered.
 //! 7. Presence is reported by nodes, not by connections: each node has a row for each of its users. If a node sends no
 //!    report for [`NODE_TIMEOUT_MS`], or restarts, its users count as disconnected.
 //! 8. Each log entry does a bounded amount of work. Timers that exceed it continue at the next tick.
 //! 9. No message gains readers because a mode, an owner or a nickname has lapsed. Only an operator can open a history.
+//! 10. A lapse deletes nothing. Public messages stay public, and an account keeps what it could read.
+//! 11. The modes of a room lapse only after a period without any use, and then the room is open again.
 //!
 //! The state machine notifies nobody. Each node reads the feed after it has applied entries, and forwards new events to
 //! its clients. The feed is a ring buffer: a node that has missed too many events reads the rooms instead.
@@ -140,3 +141,7 @@ pub const GUARDED_HISTORY_SINCE: kernel::FormatVersion = kernel::FormatVersion(1
 
 /// Since this format a lapse keeps the messages that an open room had before its operator came.
 pub const INHERITED_HISTORY_SINCE: kernel::FormatVersion = kernel::FormatVersion(16);
+
+/// Since this format a lapse hides messages instead of deleting them, and all replicas know [`Command::ReportReads`]
+/// and [`Command::Purge`].
+pub const HIDDEN_HISTORY_SINCE: kernel::FormatVersion = kernel::FormatVersion(17);

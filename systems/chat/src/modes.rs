@@ -58,11 +58,12 @@ pub struct RoomModes {
     pub flags: u8,
     /// True if the room has ever had masks, so that they must be compared.
     pub has_masks: bool,
-    /// True if the room was empty when it was last reviewed.
+    /// True if the room was empty when it was last reviewed. Only formats up to 16 use it.
     pub was_empty: bool,
     /// When the room was created, in milliseconds since 1970; 0 if that is unknown.
     pub created_ms: u64,
-    /// The last message that everybody could read when a user became the operator of the abandoned room; 0 if none.
+    /// The last message that everybody could read when a user became the operator of the vacant room; 0 if none.
+    /// Only format 16 sets it.
     pub inherited_last: u64,
 }
 

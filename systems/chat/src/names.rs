@@ -17,6 +17,9 @@ const DIRECT_PREFIX: u8 = b'@';
 /// The room of all connected users.
 pub const LOBBY: Bytes = Bytes::new();
 
+/// The administrator's nickname.
+pub const ROOT: Bytes = Bytes::from_static(b"root");
+
 /// The punctuation that a name can contain.
 const PUNCTUATION: &str = "-_.+[]{}|^`\\";
 

@@ -24,15 +24,15 @@ use kernel::{DecodeError, FatalError, ReadView, Reader, Wire, Writer};
 use crate::{
     PAGE_BYTES_MAX, PAGE_MAX,
     channel::room_modes,
-    command::{check_room, check_user},
+    command::{check_reader, check_room, check_user},
     failure::{Failure, Invalid},
     modes::Flag,
     names::{LOBBY, casefold, direct_room, direct_room_users, other_user},
-    readers,
+    readers::Readable,
     response::{Page, Response},
     room::{Role, RoomDetails},
-    state_machine::{ApplyError, require_access},
-    store::{counters, messages, nick_owners, presence, rooms},
+    state_machine::{ApplyError, refusal, require_access},
+    store::{audiences, counters, messages, nick_owners, presence, rooms},
 };
 
 /// A read-only query.
@@ -138,6 +138,19 @@ impl Query {
         self.read(view).or_else(ApplyError::into_response)
     }
 
+    /// Answers the query of a user to whom its room seems not to exist. They still get the history that they have kept
+    /// from before.
+    ///
+    /// # Errors
+    /// A [`FatalError`] if the tables cannot be read.
+    pub fn respond_to_outsider(&self, view: &ReadView) -> Result<Response, FatalError> {
+        let (Self::History { room, user, range, limit }, Ok(())) = (self, self.check()) else {
+            return Ok(Response::Failed(Failure::NoRoom));
+        };
+        page(view, (room, user), Some(Failure::NoRoom), *range, page_limit(*limit))
+            .map_or_else(ApplyError::into_response, |page| Ok(Response::Page(page)))
+    }
+
     fn check(&self) -> Result<(), Invalid> {
         match self {
             Self::Users { room, user } if *room == LOBBY => check_reader(user),
@@ -173,13 +186,18 @@ impl Query {
             Self::Room { .. } if self.is_foreign_direct_room() => Response::Missing,
             _ if self.is_foreign_direct_room() => return Err(Failure::NoRoom.into()),
             Self::Room { room, user } => match rooms::find(view, room)? {
-                Some(_) => Response::Room(Box::new(readable_room(view, room, user)?.1)),
+                Some(_) => Response::Room(Box::new(details(view, room, user)?)),
                 None => Response::Missing,
             },
             Self::History { room, user, range, limit } => {
-                Response::Page(page(view, (room, user), *range, page_limit(*limit))?)
+                let refusal = refusal(view, room, user)?;
+                Response::Page(page(view, (room, user), refusal, *range, page_limit(*limit))?)
             }
-            Self::MessageAtTime { room, user, time_ms } => seek(view, (room, user), *time_ms)?,
+            Self::MessageAtTime { room, user, time_ms } => {
+                let (stored_room, _) =
+                    readable_room(view, (room, user), refusal(view, room, user)?)?;
+                Response::Number(messages::seek(view, room, &stored_room, *time_ms)?)
+            }
             Self::Users { room, user } => {
                 if *room != LOBBY {
                     require_sight(view, room, user)?;
@@ -231,10 +249,6 @@ fn require_sight(view: &ReadView, room: &Bytes, user: &Bytes) -> Result<(), Appl
     }
 }
 
-fn check_reader(user: &Bytes) -> Result<(), Invalid> {
-    if user.is_empty() { Ok(()) } else { check_user(user) }
-}
-
 /// Reads the secret key for login tokens, which is the same on all nodes; empty while no nickname has a password.
 ///
 /// # Errors
@@ -252,17 +266,14 @@ pub(crate) fn page_limit(limit: u32) -> usize {
 fn page(
     view: &ReadView,
     (room, user): (&Bytes, &Bytes),
+    refusal: Option<Failure>,
     which: HistoryRange,
     limit: usize,
 ) -> Result<Page, ApplyError> {
-    let (stored_room, _) = readable_room(view, room, user)?;
-    let since = readers::direct_room_since(view, room, user)?;
+    let (stored_room, readable) = readable_room(view, (room, user), refusal)?;
     let first = match which {
         HistoryRange::After(number) => stored_room.first.max(number.saturating_add(1)),
-        HistoryRange::Before(number) => {
-            let end = number.min(stored_room.last + 1);
-            stored_room.first.max(end.saturating_sub(limit as u64))
-        }
+        HistoryRange::Before(number) => readable.start_of_last(limit as u64, number),
     };
     let end = match which {
         HistoryRange::After(_) => stored_room.last + 1,
@@ -271,29 +282,24 @@ fn page(
     let mut page = Page {
         epoch: stored_room.epoch,
         first: stored_room.first,
-        last: stored_room.last,
+        // Those who are kept out do not learn how much was posted since.
+        last: readable.last().filter(|_| refusal.is_some()).unwrap_or(stored_room.last),
         messages: Vec::new(),
     };
     let mut bytes = 0;
     // If the page is full, the messages before a number are cut at the old end, so they are read backwards.
-    let messages = messages::between(view, room, (first, end), limit)?;
+    let messages = readable.messages(view, room, (first, end), limit)?;
     let messages: Vec<_> = match which {
         HistoryRange::After(_) => messages,
         HistoryRange::Before(_) => messages.into_iter().rev().collect(),
     };
     for (number, message) in messages {
-        let message = if readers::written_at(view, (room, stored_room.first), &message)? >= since {
-            messages::add_edited_text(view, (room, stored_room.first), message)?
-        } else {
-            message
-        };
+        let message = readable.show(view, (room, &stored_room), (number, message))?;
         bytes += message.text.len();
         if bytes > PAGE_BYTES_MAX && !page.messages.is_empty() {
             break;
         }
-        if message.cluster_time >= since {
-            page.messages.push((number, message));
-        }
+        page.messages.push((number, message));
     }
     if matches!(which, HistoryRange::Before(_)) {
         page.messages.reverse();
@@ -306,50 +312,46 @@ fn partners(view: &ReadView, user: &Bytes) -> Result<Vec<Bytes>, ApplyError> {
     let mut partners = Vec::new();
     for other in rooms::partners(view, &casefold(user))? {
         let room = direct_room(user, &other);
-        if !page(view, (&room, user), HistoryRange::Before(u64::MAX), 1)?.messages.is_empty() {
+        if !page(view, (&room, user), None, HistoryRange::Before(u64::MAX), 1)?.messages.is_empty()
+        {
             partners.push(other);
         }
     }
     Ok(partners)
 }
 
-/// Like [`require_access`], but the room begins with the first message that the user may read.
+/// A room, and what a user may read of it. A channel begins with the first of those messages. `refusal` says why the
+/// user may not enter, and is the error if nothing is left for them.
 fn readable_room(
     view: &ReadView,
-    room: &Bytes,
-    user: &Bytes,
-) -> Result<(rooms::Room, RoomDetails), ApplyError> {
-    let (stored_room, details) = require_access(view, room, user)?;
-    let first = readers::first_readable(view, &details, user)?;
-    Ok((rooms::Room { first, ..stored_room }, RoomDetails { first, ..details }))
+    (room, user): (&Bytes, &Bytes),
+    refusal: Option<Failure>,
+) -> Result<(rooms::Room, Readable), ApplyError> {
+    let mut stored_room = rooms::find(view, room)?.ok_or(Failure::NoRoom)?;
+    let readable = Readable::of_user(view, (room, &stored_room), user, refusal.is_none())?;
+    if let (Some(failure), None) = (refusal, readable.first()) {
+        return Err(failure.into());
+    }
+    if direct_room_users(room).is_none() {
+        stored_room.first = readable.first().unwrap_or(stored_room.last + 1);
+    }
+    Ok((stored_room, readable))
 }
 
-/// Finds the first message that is not older than `time_ms` by binary search: a later message has a later time.
-/// Messages that are newer than the room's last one came from a wrong clock. They count as old as the next other one.
-fn seek(
-    view: &ReadView,
-    (room, user): (&Bytes, &Bytes),
-    time_ms: u64,
-) -> Result<Response, ApplyError> {
-    let (stored_room, _) = readable_room(view, room, user)?;
-    let (mut from, mut end) = (stored_room.first, stored_room.last + 1);
-    while from < end {
-        let middle = from + (end - from) / 2;
-        let mut older = None;
-        for number in middle..end {
-            let message = messages::find(view, room, number)?
-                .expect("a room has all messages from its first");
-            if message.time_ms <= stored_room.time_ms {
-                older = (message.time_ms < time_ms).then_some(number);
-                break;
-            }
-        }
-        match older {
-            Some(number) => from = number + 1,
-            None => end = middle,
-        }
+/// The data of a room, with the first message and the topic that this user may read.
+fn details(view: &ReadView, room: &Bytes, user: &Bytes) -> Result<RoomDetails, ApplyError> {
+    let (_, mut details) = require_access(view, room, user)?;
+    let (stored_room, readable) = readable_room(view, (room, user), None)?;
+    details.first = stored_room.first;
+    let hidden_topic = audiences::state(view, room)?.hidden_topic;
+    if details.topic_ms == 0
+        && readable.contains(hidden_topic)
+        && let Some(message) = messages::find(view, room, hidden_topic)?
+    {
+        (details.topic, details.topic_by, details.topic_ms) =
+            (message.text, message.user, message.time_ms);
     }
-    Ok(Response::Number(from))
+    Ok(details)
 }
 
 impl Wire for Query {

@@ -1,18 +1,185 @@
-//! Which part of a room's history a user may read, who may enter that room.
+//! Which messages of a room a user may read.
 //!
+//! ```text
+//! posted since the last lapse   whoever may enter the room
+//! hidden by a lapse             whoever could read them then, while they keep their nickname
+//! posted in public              everybody who is not banned, unless the owner or the founder has closed the room
+//! ```
 //! A nickname without a password can get another owner. So whoever has access only by their nickname reads only what
 //! was posted since they took it. That applies to direct conversations, and to the guests of a closed room who match a
 //! mask or are merely present.
 
+use alloc::vec::Vec;
+use core::ops::Range;
+
+use bytes::Bytes;
 use kernel::{ClusterTime, FatalError, ReadView, tables::ReadTables};
 
 use crate::{
     message::{ChatMessage, MessageKind},
-    modes::MaskList,
+    modes::{MaskList, matches_user},
     names::{casefold, direct_room_users},
     room::{Role, RoomDetails},
-    store::{messages, modes, nick_owners, rooms},
+    store::{
+        audiences::{self, EVERYBODY},
+        messages, modes, nick_owners,
+        rooms::{self, Room},
+    },
 };
+
+/// The numbers of the messages that a user may read, as sorted ranges with gaps between them.
+#[derive(Debug)]
+pub(crate) struct Readable(Vec<Range<u64>>);
+
+impl Readable {
+    /// The union of these ranges, within `bounds`.
+    pub(crate) fn new(mut ranges: Vec<Range<u64>>, bounds: Range<u64>) -> Self {
+        ranges.sort_by_key(|range| range.start);
+        let mut union: Vec<Range<u64>> = Vec::new();
+        for range in ranges {
+            let range = range.start.max(bounds.start)..range.end.min(bounds.end);
+            match union.last_mut() {
+                _ if range.is_empty() => {}
+                Some(last) if range.start <= last.end => last.end = last.end.max(range.end),
+                _ => union.push(range),
+            }
+        }
+        Self(union)
+    }
+
+    /// What a user may read of a room. `is_admitted` says whether they may enter it.
+    pub(crate) fn of_user(
+        view: &ReadView,
+        (room, stored_room): (&[u8], &Room),
+        user: &[u8],
+        is_admitted: bool,
+    ) -> Result<Self, FatalError> {
+        let (name, all) = (casefold(user), stored_room.first..stored_room.last + 1);
+        let (settings, state) = (rooms::settings(view, room)?, audiences::state(view, room)?);
+        let role = rooms::role(view, room, &settings, &name)?;
+        let since = nick_owners::find(view, &name)?.map(|owner| owner.since);
+        let first = if !is_admitted {
+            all.end
+        } else if direct_room_users(room).is_some()
+            || !name.is_empty()
+                && is_admitted_by_name(view, (room, settings.is_private), (&name, role))?
+        {
+            messages::first_since(view, room, all.clone(), since.unwrap_or(ClusterTime(u64::MAX)))?
+        } else {
+            all.start
+        };
+        let inherited_last = modes::find(view, room)?.map_or(0, |modes| modes.inherited_last);
+        let stays_public = (state.is_inherited || inherited_last > 0)
+            && (is_admitted || role != Role::Banned && !is_singled_out(view, room, &name)?);
+        let mut ranges = Vec::new();
+        let mut add = |granted: Vec<Range<u64>>, first: u64| {
+            ranges.extend(granted.into_iter().map(|range| range.start.max(first)..range.end));
+        };
+        if state.public_last >= all.start {
+            add(audiences::grants(view, room, EVERYBODY)?, if stays_public { 0 } else { first });
+        }
+        if let Some(since) = since.filter(|_| state.hidden_last >= all.start) {
+            add(audiences::grants(view, room, (&name, since))?, state.purged_last + 1);
+        }
+        if stays_public {
+            ranges.push(0..inherited_last + 1);
+        }
+        ranges.push(first.max(state.hidden_last + 1)..all.end);
+        Ok(Self::new(ranges, all))
+    }
+
+    pub(crate) fn first(&self) -> Option<u64> {
+        self.0.first().map(|range| range.start)
+    }
+
+    pub(crate) fn last(&self) -> Option<u64> {
+        self.0.last().map(|range| range.end - 1)
+    }
+
+    pub(crate) fn contains(&self, number: u64) -> bool {
+        self.range_of(number).is_some()
+    }
+
+    fn range_of(&self, number: u64) -> Option<&Range<u64>> {
+        let index = self.0.partition_point(|range| range.end <= number);
+        self.0.get(index).filter(|range| range.start <= number)
+    }
+
+    /// Where the last `count` messages before `end` begin.
+    pub(crate) fn start_of_last(&self, mut count: u64, end: u64) -> u64 {
+        let mut start = end;
+        for range in self.0.iter().rev().filter(|range| range.start < end) {
+            if count == 0 {
+                break;
+            }
+            let end = end.min(range.end);
+            start = range.start.max(end.saturating_sub(count));
+            count -= end - start;
+        }
+        start
+    }
+
+    /// Reads at most `limit` messages, from number `from` on and before number `end`.
+    pub(crate) fn messages(
+        &self,
+        view: &ReadView,
+        room: &[u8],
+        (from, end): (u64, u64),
+        limit: usize,
+    ) -> Result<Vec<(u64, ChatMessage)>, FatalError> {
+        let mut found = Vec::new();
+        for range in &self.0 {
+            if found.len() == limit {
+                break;
+            }
+            let part = (from.max(range.start), end.min(range.end));
+            found.extend(messages::between(view, room, part, limit - found.len())?);
+        }
+        Ok(found)
+    }
+
+    /// A message as the user sees it. An edit has the present text of the edited message, if the user may read that.
+    pub(crate) fn show(
+        &self,
+        view: &ReadView,
+        room: (&[u8], &Room),
+        (number, mut message): (u64, ChatMessage),
+    ) -> Result<ChatMessage, FatalError> {
+        if message.kind == MessageKind::Edit {
+            message.text = self.text_of(view, room, message.reply_to)?.unwrap_or_default();
+        } else if self.has_hidden_edit(view, room, (number, &message))? {
+            (message.text, message.fields) = Default::default();
+        }
+        Ok(message)
+    }
+
+    fn text_of(
+        &self,
+        view: &ReadView,
+        room: (&[u8], &Room),
+        number: u64,
+    ) -> Result<Option<Bytes>, FatalError> {
+        if self.contains(number)
+            && let Some(message) = messages::find(view, room.0, number)?
+            && !self.has_hidden_edit(view, room, (number, &message))?
+        {
+            return Ok(Some(message.text));
+        }
+        Ok(None)
+    }
+
+    /// True if the author has replaced the text by an edit that the user may not read. The message then looks deleted.
+    fn has_hidden_edit(
+        &self,
+        view: &ReadView,
+        (room, stored_room): (&[u8], &Room),
+        (number, message): (u64, &ChatMessage),
+    ) -> Result<bool, FatalError> {
+        Ok(message.edited_ms > 0
+            && self.range_of(number).is_none_or(|range| range.end <= stored_room.last)
+            && !self.contains(messages::seek(view, room, stored_room, message.edited_ms)?))
+    }
+}
 
 /// True if a user who has joined a room may be sent this message as an event.
 ///
@@ -23,73 +190,54 @@ pub fn may_receive(
     (room, user): (&[u8], &[u8]),
     message: &ChatMessage,
 ) -> Result<bool, FatalError> {
-    let name = casefold(user);
-    let (Some(stored_room), Some(owner)) =
-        (rooms::find(view, room)?, nick_owners::find(view, &name)?)
-    else {
+    let Some(stored_room) = rooms::find(view, room)? else {
         return Ok(true);
     };
-    let settings = rooms::settings(view, room)?;
-    let role = rooms::role(view, room, &settings, &name)?;
-    let is_limited = direct_room_users(room).is_some()
-        || is_admitted_by_name(view, (room, settings.is_private), (&name, role))?;
-    Ok(!is_limited || written_at(view, (room, stored_room.first), message)? >= owner.since)
-}
-
-/// The time from which on a user may read a direct conversation; 0 for other rooms.
-pub(crate) fn direct_room_since(
-    view: &ReadView,
-    room: &[u8],
-    user: &[u8],
-) -> Result<ClusterTime, FatalError> {
-    if direct_room_users(room).is_none() {
-        return Ok(ClusterTime(0));
+    if message.kind == MessageKind::Edit && !message.text.is_empty() {
+        let readable = Readable::of_user(view, (room, &stored_room), user, true)?;
+        return Ok(readable.contains(message.reply_to));
     }
     let owner = nick_owners::find(view, &casefold(user))?;
-    Ok(owner.map_or(ClusterTime(u64::MAX), |owner| owner.since))
+    Ok(direct_room_users(room).is_none()
+        || owner.is_none_or(|owner| message.cluster_time >= owner.since))
 }
 
-/// When the text that a message shows was first posted: an edit shows the text of an earlier message.
-pub(crate) fn written_at(
+/// The number of the first of the last `count` messages that a user may read. `details` are those that this user gets.
+///
+/// # Errors
+/// A [`FatalError`] if the tables cannot be read.
+pub fn start_of_last(
     view: &ReadView,
-    (room, first): (&[u8], u64),
-    message: &ChatMessage,
-) -> Result<ClusterTime, FatalError> {
-    if message.kind == MessageKind::Edit
-        && message.reply_to >= first
-        && let Some(edited) = messages::find(view, room, message.reply_to)?
-    {
-        return Ok(edited.cluster_time);
-    }
-    Ok(message.cluster_time)
+    details: &RoomDetails,
+    user: &[u8],
+    count: u64,
+) -> Result<u64, FatalError> {
+    let Some(stored_room) = rooms::find(view, &details.room)? else {
+        return Ok(details.first);
+    };
+    let readable = Readable::of_user(view, (&details.room, &stored_room), user, true)?;
+    Ok(readable.start_of_last(count, details.last + 1))
 }
 
-/// The number of the first message of a channel that a user may read. `details` are those that this user gets.
+/// The number of the first message of a channel that its modes let a user read. `details` are those that this user
+/// gets.
 pub(crate) fn first_readable(
     view: &impl ReadTables,
     details: &RoomDetails,
     user: &[u8],
 ) -> Result<u64, FatalError> {
+    let RoomDetails { room, first, last, .. } = details;
     let name = casefold(user);
-    let (mut from, mut end) = (details.first, details.last + 1);
-    if is_admitted_by_name(view, (&details.room, details.is_private), (&name, details.role))?
+    if is_admitted_by_name(view, (room, details.is_private), (&name, details.role))?
         && let Some(owner) = nick_owners::find(view, &name)?
     {
-        while from < end {
-            let middle = from.midpoint(end);
-            let message = messages::find(view, &details.room, middle)?;
-            if message.is_none_or(|message| message.cluster_time < owner.since) {
-                from = middle + 1;
-            } else {
-                end = middle;
-            }
-        }
+        return messages::first_since(view, room, *first..last + 1, owner.since);
     }
-    Ok(from)
+    Ok(*first)
 }
 
 /// True if a mode would keep a user out, were it not for a mask or their presence.
-fn is_admitted_by_name(
+pub(crate) fn is_admitted_by_name(
     view: &impl ReadTables,
     (room, is_private): (&[u8], bool),
     (name, role): (&[u8], Role),
@@ -100,4 +248,22 @@ fn is_admitted_by_name(
     Ok(is_private
         || !modes.key.is_empty() && modes::privileges(view, room, name)?.shown_key == 0
         || modes.has_masks && modes::has_match(view, room, MaskList::Bans, name)?)
+}
+
+/// True if a guest needs a mask to enter a room, even with its key.
+pub(crate) fn needs_mask(
+    view: &impl ReadTables,
+    (room, is_private): (&[u8], bool),
+    name: &[u8],
+) -> Result<bool, FatalError> {
+    Ok(is_private || modes::has_match(view, room, MaskList::Bans, name)?)
+}
+
+/// True if a user is banned by a mask that does not ban everybody.
+fn is_singled_out(view: &ReadView, room: &[u8], name: &[u8]) -> Result<bool, FatalError> {
+    let address = nick_owners::find(view, name)?.and_then(|owner| owner.address);
+    let bans_user =
+        |mask: &[u8]| matches_user(mask, name, address) && !matches_user(mask, &[], None);
+    Ok(modes::masks(view, room, MaskList::Bans)?.iter().any(|it| bans_user(&it.mask))
+        && !modes::has_match(view, room, MaskList::Exceptions, name)?)
 }

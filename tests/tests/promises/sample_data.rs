@@ -193,11 +193,15 @@ pub(crate) fn fill_chat(address: &str) -> Vec<&'static str> {
     lines += "JOIN #open\r\nPRIVMSG #open :inherited\r\nPART #open\r\n";
     talk(address, IRC, &lines);
     let mut visitors = 0..;
-    wait_until("a visitor becomes the operator", || {
-        let nick = format!("visitor{}", visitors.next().unwrap());
-        let lines = format!("NICK {nick}\r\nUSER v 0 * :V\r\nJOIN #open\r\nPART #open\r\n");
-        talk(address, IRC, &lines).contains(&format!("@{nick}"))
-    });
+    let mut take_over = |commands: &str| {
+        wait_until("a visitor becomes the operator", || {
+            let nick = format!("visitor{}", visitors.next().unwrap());
+            let lines = format!(
+                "NICK {nick}\r\nUSER v 0 * :V\r\nJOIN #open\r\n{commands}\r\nPART #open\r\n"
+            );
+            talk(address, IRC, &lines).contains(&format!("@{nick}"))
+        });
+    };
     // Edited and deleted messages, and bans.
     send_json(
         address,
@@ -213,6 +217,9 @@ pub(crate) fn fill_chat(address: &str) -> Vec<&'static str> {
             json!({ "type": "ban", "room": "edits", "range": "192.0.2.0/24" }),
         ],
     );
+    // A message that is hidden from the second visitor, and that an account keeps.
+    take_over("MODE #open +iII visitor*!*@* web!*@*\r\nPRIVMSG #open :hidden");
+    take_over("MODE #open -i");
     vec![
         "GET /rooms/room/messages?limit=50",
         "GET /rooms/edits/messages?limit=50",

@@ -165,7 +165,7 @@ const COMMANDS = {
   operator: user => ({ type: "role", user, role: "operator" }),
   private: () => ({ type: "settings", private: true }),
   public: () => ({ type: "settings", private: false }),
-  clear: () => ({ type: "clear" }),
+  clear: text => ({ type: "clear", hidden: text !== "" }),
   giveup: () => ({ type: "give_up" }),
 };
 

@@ -1,8 +1,13 @@
 //! Handles requests that change a room: its topic, its settings, the roles of its users, and who is banned.
 
-use api::chat::{BanAddress, BanRange, BanUser, ChangeSettings, Kick, RoomName, SetRole, SetTopic};
+use api::chat::{
+    BanAddress, BanRange, BanUser, ChangeSettings, Clear, InRoom, Kick, RoomName, SetRole, SetTopic,
+};
 use bytes::Bytes;
-use chat::{GIVE_UP_SINCE, MaskList, Mode, Role, RoomChange};
+use chat::{
+    GIVE_UP_SINCE, MaskList, Mode, Role, RoomChange,
+    names::{direct_room, direct_room_users},
+};
 use framework::error::ApiError;
 use serde_json::Value;
 
@@ -20,7 +25,7 @@ impl Client {
             "topic" => {
                 RoomChange::Topic(read::<SetTopic>(message)?.topic.unwrap_or_default().into())
             }
-            "clear" => RoomChange::Clear,
+            "clear" => return self.clear(&room, message).await,
             "give_up" if self.session.server.written_format() < GIVE_UP_SINCE => {
                 return Err(earlier_version());
             }
@@ -60,6 +65,20 @@ impl Client {
         };
         self.session.change_room(&room, change).await?;
         reply("done", RoomName { room: room_name_for(&room, &self.session.user) })
+    }
+
+    /// Deletes the messages of a room. `root` names a conversation of two other users as `@anna@bo`.
+    async fn clear(&mut self, room: &Bytes, message: &Value) -> RequestResult {
+        let only_hidden = read::<Clear>(message)?.hidden.unwrap_or(false);
+        let name = read::<InRoom>(message)?.room.unwrap_or_default();
+        if let Some((one, other)) =
+            direct_room_users(name.as_bytes()).filter(|_| self.session.is_root())
+        {
+            self.session.clear(&direct_room(one, other), only_hidden).await?;
+            return reply("done", RoomName { room: name });
+        }
+        self.session.clear(room, only_hidden).await?;
+        reply("done", RoomName { room: room_name_for(room, &self.session.user) })
     }
 
     /// A ban covers the account of a user and the client that they use, and their address if `address` is true. Instead

@@ -51,6 +51,28 @@ impl ChatHandle {
         run_query(&self.local_view().await?, query)
     }
 
+    /// Runs a query about a room on a read view. `secrecy` is the result of a check in `secret_rooms`. Reading the
+    /// history counts as a use of the room.
+    ///
+    /// # Errors
+    /// The response for the client.
+    pub fn query_room(
+        &self,
+        view: &ReadView,
+        query: &Query,
+        secrecy: Result<(), ApiError>,
+    ) -> Result<Response, ApiError> {
+        if let Err(error) = secrecy {
+            return into_result(query.respond_to_outsider(view).map_err(storage_error)?)
+                .or(Err(error));
+        }
+        let response = run_query(view, query)?;
+        if let Query::History { room, user, .. } = query {
+            self.record_read(view, room, user).map_err(storage_error)?;
+        }
+        Ok(response)
+    }
+
     /// A linearizable read view.
     ///
     /// # Errors

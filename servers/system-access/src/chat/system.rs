@@ -1,7 +1,7 @@
 //! [`Chat`]: the chat's part in the server. Its users are the nicknames that have a password.
 
 use bytes::Bytes;
-use chat::{ClaimNick, Command, Query, Response, query::secret};
+use chat::{ClaimNick, Command, Query, Response, names::ROOT, query::secret};
 use chat_service::ChatService;
 use framework::{
     BoxFuture, SystemService,
@@ -13,9 +13,6 @@ use kernel::ReadView;
 use service::LocalNode;
 
 use super::{ChatHandle, errors::chat_error};
-
-/// The administrator's nickname. Until it has a password, everybody may do everything.
-pub(super) const ROOT: &[u8] = b"root";
 
 /// The chat's part in the server.
 #[derive(Debug)]
@@ -44,7 +41,7 @@ impl SystemService for Chat {
 
     fn create_root(&self, password_hash: Bytes) -> BoxFuture<'_, Result<(), ApiError>> {
         Box::pin(async move {
-            let name = Bytes::from_static(ROOT);
+            let name = ROOT;
             let claim = Command::ClaimNick(ClaimNick {
                 name: name.clone(),
                 client: host_io::random_client_id(),
@@ -102,7 +99,7 @@ impl UserStore for Names {
     }
 
     fn has_root_access(&self, caller: Option<&AuthenticatedUser>) -> Result<bool, ApiError> {
-        let is_root = caller.is_some_and(|it| it.user.as_bytes().eq_ignore_ascii_case(ROOT));
-        Ok(is_root || self.password(ROOT)?.is_none())
+        let is_root = caller.is_some_and(|it| it.user.as_bytes().eq_ignore_ascii_case(&ROOT));
+        Ok(is_root || self.password(&ROOT)?.is_none())
     }
 }

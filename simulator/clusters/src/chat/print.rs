@@ -29,6 +29,8 @@ pub(super) fn describe_command(data: &[u8]) -> String {
         Ok(Command::SendUnstored { room, user, .. }) => {
             format!("send({} {})", text(&room), text(&user))
         }
+        Ok(Command::ReportReads(reads)) => format!("reads({})", reads.len()),
+        Ok(Command::Purge { room, .. }) => format!("purge({})", text(&room)),
         Err(_) => print::command_label(data),
     }
 }

@@ -62,6 +62,8 @@ pub struct Model {
     pub has_timed_epochs: bool,
     /// True if the group writes the format of [`GUARDED_HISTORY_SINCE`](crate::GUARDED_HISTORY_SINCE).
     pub guards_history: bool,
+    /// True if the group writes the format of [`HIDDEN_HISTORY_SINCE`](crate::HIDDEN_HISTORY_SINCE).
+    pub hides_history: bool,
     timers: BTreeSet<(ClusterTime, TimerEvent)>,
 }
 
@@ -116,7 +118,10 @@ impl Model {
             Command::EditMessage(edit) => self.edit_message(edit),
             Command::ChangeRoom { room, user, change } => self.change_room(room, user, change),
             Command::ReportPresence(report) => Ok(self.report(report)),
-            Command::EnterRoom { .. } | Command::SendUnstored { .. } => {
+            Command::EnterRoom { .. }
+            | Command::SendUnstored { .. }
+            | Command::ReportReads(_)
+            | Command::Purge { .. } => {
                 panic!("the model has no modes: {command:?}")
             }
         };
@@ -337,9 +342,11 @@ impl Model {
         }
         let wall_ms = self.wall_ms;
         let room = self.rooms.get_mut(&edit.room).expect("the room exists");
+        let record_ms = room.lines.last().map_or(0, |last| last.time_ms + 1);
         let message = &mut room.lines[index];
         message.text = edit.text.clone();
-        message.edited_ms = wall_ms.max(message.time_ms);
+        message.edited_ms =
+            wall_ms.max(if self.hides_history { record_ms } else { message.time_ms });
         let kind = if is_deletion {
             message.fields.clear();
             MessageKind::Deletion

@@ -150,6 +150,7 @@ impl Model {
                 message.text = Bytes::new();
             }
         }
+        messages.retain(|(_, message)| message.cluster_time >= since);
         match which {
             HistoryRange::After(number) => {
                 messages.retain(|(other, _)| *other > number);
@@ -160,7 +161,6 @@ impl Model {
                 messages.drain(..messages.len().saturating_sub(limit));
             }
         }
-        messages.retain(|(_, message)| message.cluster_time >= since);
         Ok(Page { epoch, first, last, messages })
     }
 

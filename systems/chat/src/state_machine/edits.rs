@@ -4,9 +4,9 @@ use bytes::Bytes;
 use kernel::{Entry, Tables};
 
 use super::{
-    ApplyError, require_access,
+    ApplyError, lapse, require_access,
     roles::may_delete_messages,
-    rooms::{append_message, system_message},
+    rooms::{append_message, forget_wrong_time, system_message},
 };
 use crate::{
     command::EditMessage,
@@ -23,7 +23,7 @@ pub(super) fn edit_message(
     entry: &Entry,
     tables: &mut Tables,
 ) -> Result<Response, ApplyError> {
-    let (room, details) = require_access(tables, &edit.room, &edit.user)?;
+    let (mut room, details) = require_access(tables, &edit.room, &edit.user)?;
     let message = if edit.number < room.first {
         None
     } else {
@@ -38,7 +38,13 @@ pub(super) fn edit_message(
     if !may_moderate && !is_author(&edit.user, &message, tables)? {
         return Err(Failure::NotAuthor.into());
     }
-    let edited_ms = entry.head().wall_ms.max(message.time_ms);
+    let edited_ms = if lapse::hides_history(tables)? {
+        // This is the time of the new message. It identifies the edit, and so who may read the new text.
+        forget_wrong_time(&mut room, entry, tables)?;
+        entry.head().wall_ms.max(room.time_ms + 1)
+    } else {
+        entry.head().wall_ms.max(message.time_ms)
+    };
     let mut edited = ChatMessage { text: edit.text.clone(), edited_ms, ..message };
     let kind = if is_deletion {
         edited.fields.clear();

@@ -6,6 +6,7 @@
 //!       ─▶ edits    edit and delete messages                │
 //!       ─▶ roles    appoint operators, ban users            │
 //!       ─▶ lapse    end the modes of an abandoned room      │
+//!       ─▶ hiding   limit its history to its readers        │
 //!       ─▶ modes    enter a room, change its modes          │       │
 //!       ─▶ report   presence reports of the nodes           │       └▶ feed
 //!       ─▶ time     due timers, at a tick                  ─┘
@@ -13,9 +14,11 @@
 //! The machine has no fields: all of its state is in the tables.
 
 mod edits;
-mod lapse;
+mod hiding;
+pub(crate) mod lapse;
 pub(crate) mod modes;
 mod nicks;
+mod old_lapse;
 mod report;
 mod roles;
 mod rooms;
@@ -130,6 +133,7 @@ impl StateMachine for ChatMachine {
     fn check(&self, view: &ReadView) -> Result<(), FatalError> {
         feed::check(view)?;
         presence::check(view)?;
+        store::audiences::check(view)?;
         store::rooms::check(view)
     }
 }
@@ -151,6 +155,14 @@ fn execute(command: &Command, entry: &Entry, tables: &mut Tables) -> Result<Resp
     if let Err(invalid) = command.check() {
         return Ok(Response::Invalid(invalid));
     }
+    let response = dispatch(command, entry, tables)?;
+    if let Some((room, user)) = command.room_and_user() {
+        lapse::record_use(room, user, tables)?;
+    }
+    Ok(response)
+}
+
+fn dispatch(command: &Command, entry: &Entry, tables: &mut Tables) -> Result<Response, ApplyError> {
     match command {
         Command::ClaimNick(claim) => nicks::claim(claim, entry, tables),
         Command::Register { name, client, old_password_hash, password_hash, secret } => {
@@ -166,7 +178,9 @@ fn execute(command: &Command, entry: &Entry, tables: &mut Tables) -> Result<Resp
         Command::PostMessage(post) => rooms::post_message(post, entry, tables),
         Command::EditMessage(edit) => edits::edit_message(edit, entry, tables),
         Command::ChangeRoom { room, user, change } => {
-            rooms::change_room((room, user), change, entry, tables)
+            lapse::track_closing(room, tables, |tables| {
+                rooms::change_room((room, user), change, entry, tables)
+            })
         }
         Command::ReportPresence(report) => Ok(report::report(report, entry, tables)?),
         Command::EnterRoom { room, user, key, takes_operator } => {
@@ -175,6 +189,11 @@ fn execute(command: &Command, entry: &Entry, tables: &mut Tables) -> Result<Resp
         Command::SendUnstored { room, user, message } => {
             modes::send_unstored((room, user), message, tables)
         }
+        Command::ReportReads(reads) => {
+            reads.iter().try_for_each(|(room, user)| lapse::record_use(room, user, tables))?;
+            Ok(Response::Done)
+        }
+        Command::Purge { room, only_hidden } => hiding::purge(room, *only_hidden, entry, tables),
     }
 }
 
@@ -209,6 +228,19 @@ pub(crate) fn require_access(
         last_read: store::rooms::last_read(view, room, stored_room.epoch, &casefold(user))?,
     };
     Ok((stored_room, details))
+}
+
+/// Why a user may not enter a room; nothing if they may.
+pub(crate) fn refusal(
+    view: &impl ReadTables,
+    room: &Bytes,
+    user: &Bytes,
+) -> Result<Option<Failure>, FatalError> {
+    match require_access(view, room, user) {
+        Ok(_) => Ok(None),
+        Err(ApplyError::Refused(failure)) => Ok(Some(failure)),
+        Err(ApplyError::Fatal(error)) => Err(error),
+    }
 }
 
 /// The response that describes a room.

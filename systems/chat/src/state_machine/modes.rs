@@ -74,6 +74,13 @@ pub(super) fn is_banned(
         && !modes::has_match(view, room, MaskList::Exceptions, name)?)
 }
 
+/// True if anybody is banned from a room.
+pub(super) fn has_bans(view: &impl ReadTables, room: &Bytes) -> Result<bool, FatalError> {
+    Ok(!bans::list(view, room)?.is_empty()
+        || !modes::masks(view, room, MaskList::Bans)?.is_empty()
+        || !rooms::with_role(view, room, Role::Banned)?.is_empty())
+}
+
 /// Checks whether a user who may read a room may also speak there.
 pub(super) fn require_speech(
     view: &impl ReadTables,
@@ -111,7 +118,7 @@ pub(crate) fn is_full(
 }
 
 /// True if a room has neither an owner, nor operators, nor users.
-pub(crate) fn is_abandoned(
+pub(crate) fn is_vacant(
     view: &impl ReadTables,
     room: &Bytes,
     settings: &RoomSettings,
@@ -151,8 +158,10 @@ pub(super) fn enter_room(
         let shown_key = modes.key_changes + 1;
         modes::change_privileges(tables, room, &name, |it| it.shown_key = shown_key)?;
     }
-    if takes_operator && is_abandoned(tables, room, &rooms::settings(tables, room)?)? {
-        lapse::before_takeover((room, user), tables)?;
+    if takes_operator
+        && is_vacant(tables, room, &rooms::settings(tables, room)?)?
+        && lapse::before_takeover((room, user), tables)?
+    {
         modes::change_privileges(tables, room, &name, |it| it.is_operator = true)?;
     }
     room_response(tables, room, user)

@@ -5,7 +5,7 @@ use alloc::{collections::BTreeMap, vec::Vec};
 use bytes::Bytes;
 use kernel::{ClusterTime, Entry, FatalError, FormatVersion, NodeId, Tables};
 
-use super::{after_ms, nicks};
+use super::{after_ms, lapse, nicks};
 use crate::{
     EDITS_SINCE, NODE_TIMEOUT_MS,
     command::{PresenceChange, PresenceReport},
@@ -58,6 +58,7 @@ pub(super) fn report(
     let mut changes = PresenceChanges::new();
     for (room, user, change) in &report.changes {
         let name = casefold(user);
+        lapse::record_use(room, user, tables)?;
         if apply_note((room, user, &name), node, change, tables)? {
             continue;
         }
@@ -296,6 +297,7 @@ pub(super) fn remove_stale_presence(
     for (room, name) in users {
         let node_presence = presence::find_on_node(tables, &room, &name, node)?;
         if node_presence.is_some_and(|node_presence| node_presence.session < before_session) {
+            lapse::record_use(&room, &name, tables)?;
             set_presence(
                 (&room, &name),
                 node,

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use kernel::{ClusterTime, Entry, FatalError, FormatVersion, Tables, wall_clock};
 
 use super::{
-    ApplyError, after_ms, lapse, modes, require_access,
+    ApplyError, after_ms, hiding, lapse, modes, old_lapse, require_access,
     roles::{check_rank, may_delete_messages, set_address_ban, set_role},
     room_response,
 };
@@ -27,7 +27,7 @@ use crate::{
     },
 };
 
-/// The most hidden messages that are deleted when a new message is posted.
+/// The most expired messages that are deleted when a new message is posted.
 const DELETED_PER_MESSAGE: usize = 4;
 
 /// The shortest and the longest time between two reviews of a room, in milliseconds.
@@ -124,14 +124,14 @@ pub(super) fn append_message(
     room.time_ms = entry.head().wall_ms.max(room.time_ms + 1);
     messages::add(tables, name, room.last, &ChatMessage { time_ms: room.time_ms, ..message });
     room.first = room.first.max((room.last + 1).saturating_sub(keep_lines.into()));
-    delete_hidden(name, &mut room, DELETED_PER_MESSAGE, tables)?;
+    delete_expired(name, &mut room, DELETED_PER_MESSAGE, tables)?;
     rooms::save(tables, name, &room)?;
     feed::add(tables, Event::Message { room: name.clone(), number: room.last })?;
     Ok((room.last, room.time_ms))
 }
 
 /// Forgets the time of the last message if it came from a clock that was far ahead. All later messages would have it.
-fn forget_wrong_time(
+pub(super) fn forget_wrong_time(
     room: &mut Room,
     entry: &Entry,
     tables: &mut Tables,
@@ -145,8 +145,8 @@ fn forget_wrong_time(
     Ok(())
 }
 
-/// Deletes at most `limit` hidden messages. Returns how many were deleted.
-fn delete_hidden(
+/// Deletes at most `limit` expired messages. Returns how many were deleted.
+fn delete_expired(
     name: &Bytes,
     room: &mut Room,
     limit: usize,
@@ -235,8 +235,16 @@ fn check_inviter(
     user: &Bytes,
     tables: &mut Tables,
 ) -> Result<(), ApplyError> {
-    if lapse::guards_history(tables)?
+    if old_lapse::guards_history(tables)?
         && readers::first_readable(tables, details, user)? > details.first
+    {
+        return Err(Failure::NoOperator.into());
+    }
+    // A guest whose nickname has lapsed may read nothing.
+    let (room, name) = ((&details.room[..], details.is_private), casefold(user));
+    if lapse::hides_history(tables)?
+        && nick_owners::find(tables, &name)?.is_none()
+        && readers::is_admitted_by_name(tables, room, (&name, details.role))?
     {
         return Err(Failure::NoOperator.into());
     }
@@ -245,7 +253,7 @@ fn check_inviter(
 
 /// Ends the ownership of a room. It opens, because nobody could let others in any more.
 fn give_up(settings: &mut RoomSettings, tables: &mut Tables) -> Result<(), FatalError> {
-    if settings.is_private && lapse::guards_history(tables)? {
+    if settings.is_private && old_lapse::guards_history(tables)? {
         settings.clear_topic();
     }
     (settings.owner, settings.is_private) = (Bytes::new(), false);
@@ -319,7 +327,7 @@ pub(super) fn system_message(
 }
 
 /// Schedules a review of the room for the next tick.
-fn schedule_review(
+pub(super) fn schedule_review(
     name: &Bytes,
     mut settings: RoomSettings,
     now: ClusterTime,
@@ -331,7 +339,7 @@ fn schedule_review(
     rooms::save_settings(tables, name, &settings)
 }
 
-/// Reviews a room: hides and deletes messages that are too old, and deletes the room if it has no owner, no users and
+/// Reviews a room: deletes messages that are too old, and deletes the room if it has no owner, no users and
 /// no messages. Returns the number of steps that this took.
 pub(super) fn review(
     name: &Bytes,
@@ -343,7 +351,7 @@ pub(super) fn review(
         return Ok(1);
     };
     let mut settings = rooms::settings(tables, name)?;
-    let mut steps = 1 + delete_hidden(name, &mut room, limit, tables)?;
+    let mut steps = 1 + delete_expired(name, &mut room, limit, tables)?;
     while steps < limit && room.first <= room.last {
         let message = messages::find(tables, name, room.first)?
             .expect("a room has all messages from its first");
@@ -351,33 +359,39 @@ pub(super) fn review(
             break;
         }
         room.first += 1;
-        steps += delete_hidden(name, &mut room, 1, tables)?;
+        steps += delete_expired(name, &mut room, 1, tables)?;
     }
     rooms::save(tables, name, &room)?;
     let has_no_messages = room.first_stored > room.last;
     if has_no_messages && settings.owner.is_empty() && presence::count_users(tables, name)? == 0 {
         // A later room of the same name must not inherit the roles.
         let limit = limit.saturating_sub(steps).max(1);
-        let deleted =
-            rooms::clear_roles(tables, name, limit)? + store::modes::clear(tables, name, limit)?;
+        let deleted = rooms::clear_roles(tables, name, limit)?
+            + store::modes::clear(tables, name, limit)?
+            + lapse::clear(name, limit, tables)?;
         steps += deleted;
         if deleted < limit {
             rooms::delete(tables, name)?;
             return Ok(steps);
         }
         // The room may have lost its modes already.
-        if lapse::guards_history(tables)? {
+        if old_lapse::guards_history(tables)? {
             settings.clear_topic();
         }
     }
-    steps += lapse::review(name, &mut settings, limit.saturating_sub(steps).max(1), tables)?;
-    let wait_ms = if steps < limit {
-        (settings.keep_ms / 64).clamp(REVIEW_INTERVAL_MS.0, REVIEW_INTERVAL_MS.1)
+    let (steps_left, hides_history) =
+        (limit.saturating_sub(steps).max(1), lapse::hides_history(tables)?);
+    steps += if hides_history {
+        hiding::free_space(name, room.first, steps_left, tables)?
     } else {
-        0
+        old_lapse::review(name, &mut settings, steps_left, tables)?
     };
-    settings.next_review = after_ms(now, wait_ms);
+    let interval_ms = (settings.keep_ms / 64).clamp(REVIEW_INTERVAL_MS.0, REVIEW_INTERVAL_MS.1);
+    settings.next_review = if steps < limit { after_ms(now, interval_ms) } else { now };
     rooms::save_settings(tables, name, &settings)?;
     timers::add(tables, settings.next_review, &TimerEvent::ReviewRoom(name.clone()))?;
+    if hides_history && steps < limit {
+        steps += lapse::review(name, (now, settings.next_review), tables)?;
+    }
     Ok(steps)
 }

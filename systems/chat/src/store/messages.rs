@@ -1,13 +1,18 @@
 //! The messages of all rooms.
 
 use alloc::vec::Vec;
+use core::ops::Range;
 
-use kernel::{DecodeError, FatalError, TableId, Tables, Wire, tables::ReadTables};
+use bytes::Bytes;
+use kernel::{ClusterTime, DecodeError, FatalError, TableId, Tables, Wire, tables::ReadTables};
 
-use super::{corrupt, name_key};
+use super::{corrupt, name_key, rooms::Room};
 use crate::message::{ChatMessage, MessageKind};
 
 pub(crate) const MESSAGES: TableId = TableId(68);
+
+/// The sender of an erased message. No user has this nickname.
+const NOBODY: Bytes = Bytes::from_static(b"*");
 
 /// Reads a message, if it exists.
 pub(crate) fn find(
@@ -39,6 +44,53 @@ pub(crate) fn between(
     messages.collect::<Result<_, DecodeError>>().map_err(corrupt)
 }
 
+/// The number of the first of these messages that was posted at `since` or later; their end if there is none.
+pub(crate) fn first_since(
+    view: &impl ReadTables,
+    room: &[u8],
+    numbers: Range<u64>,
+    since: ClusterTime,
+) -> Result<u64, FatalError> {
+    let Range { start: mut from, mut end } = numbers;
+    while from < end {
+        let middle = from.midpoint(end);
+        if find(view, room, middle)?.is_none_or(|message| message.cluster_time < since) {
+            from = middle + 1;
+        } else {
+            end = middle;
+        }
+    }
+    Ok(from)
+}
+
+/// Finds the first message that is not older than `time_ms` by binary search: a later message has a later time.
+/// Messages that are newer than the room's last one came from a wrong clock. They count as old as the next other one.
+pub(crate) fn seek(
+    view: &impl ReadTables,
+    room: &[u8],
+    stored_room: &Room,
+    time_ms: u64,
+) -> Result<u64, FatalError> {
+    let (mut from, mut end) = (stored_room.first, stored_room.last + 1);
+    while from < end {
+        let middle = from + (end - from) / 2;
+        let mut older = None;
+        for number in middle..end {
+            let message =
+                find(view, room, number)?.expect("a room has all messages from its first");
+            if message.time_ms <= stored_room.time_ms {
+                older = (message.time_ms < time_ms).then_some(number);
+                break;
+            }
+        }
+        match older {
+            Some(number) => from = number + 1,
+            None => end = middle,
+        }
+    }
+    Ok(from)
+}
+
 /// Inserts a message, whose number must be new.
 pub(crate) fn add(tables: &mut Tables, room: &[u8], number: u64, message: &ChatMessage) {
     tables.insert(MESSAGES, &key(room, number), &message.to_bytes());
@@ -54,8 +106,29 @@ pub(crate) fn replace(
     tables.put(MESSAGES, &key(room, number), &message.to_bytes())
 }
 
+/// Replaces a message by a deleted one without a sender, and returns it. Numbers have no gaps, so its row stays.
+pub(crate) fn erase(
+    tables: &mut Tables,
+    room: &[u8],
+    number: u64,
+) -> Result<ChatMessage, FatalError> {
+    let message = find(tables, room, number)?.expect("a room has all messages from its first");
+    let erased = ChatMessage {
+        kind: MessageKind::Message,
+        user: NOBODY,
+        text: Bytes::new(),
+        subject: Bytes::new(),
+        reply_to: 0,
+        fields: Vec::new(),
+        edited_ms: message.time_ms,
+        ..message
+    };
+    replace(tables, room, number, &erased)?;
+    Ok(message)
+}
+
 /// Adds the present text of the edited message to a message that records an edit. It stays empty if the edited message
-/// was deleted meanwhile, or hidden because it is before `first`.
+/// was deleted meanwhile, or has expired and is before `first`.
 pub(crate) fn add_edited_text(
     view: &impl ReadTables,
     (room, first): (&[u8], u64),

@@ -21,10 +21,15 @@
 //! table 81 privileges     room, name              what a user may do while they have the nickname
 //! table 82 profiles       name, node              what a user says about themselves         profiles.rs
 //! table 83 former users   slot                    a user who has left
+//! table 84 lapses         room                    which messages are hidden                 audiences.rs
+//! table 85 grants         room, name, number      a range of messages that the user may read
+//! table 86 grants by end  room, number, name      nothing: an index of the grants by their last message
+//! table 87 visits         room, name              an account has used the closed room
 //! ```
 //! A name in a key is preceded by its length in one byte, so that the rows of a room are not mixed with those of
 //! another. All names are in lower case, by IRC's casemapping `ascii`.
 
+pub(crate) mod audiences;
 pub(crate) mod bans;
 pub(crate) mod counters;
 pub(crate) mod messages;
@@ -38,7 +43,11 @@ pub(crate) mod timers;
 
 use alloc::vec::Vec;
 
-use kernel::{DecodeError, FatalError};
+use bytes::Bytes;
+use kernel::{
+    DecodeError, FatalError, TableId,
+    tables::{ReadTables, prefix_end},
+};
 
 /// Encodes a name as the beginning of a key.
 pub(crate) fn name_key(name: &[u8]) -> Vec<u8> {
@@ -47,6 +56,18 @@ pub(crate) fn name_key(name: &[u8]) -> Vec<u8> {
     key.push(length);
     key.extend_from_slice(name);
     key
+}
+
+/// Lists at most `limit` names of a room, in a table whose keys are a room and a name.
+fn names_in_room(
+    view: &impl ReadTables,
+    table: TableId,
+    room: &[u8],
+    limit: usize,
+) -> Result<Vec<Bytes>, FatalError> {
+    let prefix = name_key(room);
+    let rows = view.scan(table, &prefix, prefix_end(&prefix).as_deref(), limit)?;
+    Ok(rows.into_iter().map(|(key, _)| key.slice(prefix.len()..)).collect())
 }
 
 /// The error for a row that cannot be decoded.

@@ -16,7 +16,7 @@ use kernel::{
     tables::{ReadTables, prefix_end},
 };
 
-use super::{corrupt, name_key, nick_owners};
+use super::{corrupt, name_key, names_in_room, nick_owners};
 use crate::{
     PAGE_MAX,
     modes::{MASKS_MAX, MODES_MAX, MaskList, RoomModes, matches_user},
@@ -169,6 +169,15 @@ pub(crate) fn privileged_users(
         }
     }
     Ok(users)
+}
+
+/// Lists at most `limit` nicknames whose present or former owner has privileges in a room.
+pub(crate) fn names_with_privileges(
+    view: &impl ReadTables,
+    room: &[u8],
+    limit: usize,
+) -> Result<Vec<Bytes>, FatalError> {
+    names_in_room(view, PRIVILEGES, room, limit)
 }
 
 /// Deletes the privileges of users who no longer have their nickname, among the first `limit` ones.

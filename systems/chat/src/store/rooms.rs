@@ -9,9 +9,9 @@
 //! last read  name, room ─▶ epoch u64 | number u64
 //! ```
 //! The first two tables are separate because the numbers change with each message and the settings do not. Messages
-//! before `first` are hidden. Those from `first stored` on are still in the tables, and will be deleted.
+//! before `first` have expired. Those from `first stored` on are still in the tables, and will be deleted.
 
-use alloc::{string::ToString, vec::Vec};
+use alloc::{collections::BTreeMap, string::ToString, vec::Vec};
 
 use bytes::Bytes;
 use kernel::{
@@ -22,7 +22,7 @@ use kernel::{
 use super::{
     bans, corrupt, counters,
     modes::{self, Privileges, RoomMask},
-    name_key, presence,
+    name_key, names_in_room, presence,
 };
 use crate::{
     KEEP_LINES, KEEP_MS, PAGE_MAX,
@@ -52,7 +52,7 @@ pub(crate) struct Room {
     pub(crate) epoch: u64,
     /// The first message that is still in the tables.
     pub(crate) first_stored: u64,
-    /// The first message that is not hidden.
+    /// The first message that has not expired.
     pub(crate) first: u64,
     /// The last message.
     pub(crate) last: u64,
@@ -99,6 +99,11 @@ impl RoomSettings {
 /// Reads the numbers of a room, if it exists.
 pub(crate) fn find(view: &impl ReadTables, room: &[u8]) -> Result<Option<Room>, FatalError> {
     view.get(ROOMS, room)?.map(Room::from_bytes).transpose().map_err(corrupt)
+}
+
+/// Reads the numbers of a room that exists.
+pub(crate) fn existing(view: &impl ReadTables, room: &[u8]) -> Result<Room, FatalError> {
+    find(view, room)?.ok_or_else(|| corrupt(DecodeError("the numbers of a room")))
 }
 
 /// Writes the numbers of a room.
@@ -264,6 +269,15 @@ pub(crate) fn with_role(
     Ok(names)
 }
 
+/// Lists at most `limit` users who have kept a role in a room.
+pub(crate) fn names_with_role(
+    view: &impl ReadTables,
+    room: &[u8],
+    limit: usize,
+) -> Result<Vec<Bytes>, FatalError> {
+    names_in_room(view, ROLES, room, limit)
+}
+
 /// Sets the role of a user.
 pub(crate) fn set_role(
     tables: &mut Tables,
@@ -315,6 +329,26 @@ pub(crate) fn read_position(
     let mut decode_row = || Ok((reader.take_u64()?, reader.take_u64()?));
     let (read_epoch, number) = decode_row().map_err(corrupt)?;
     Ok((read_epoch == epoch).then_some(number))
+}
+
+/// Searches the first `limit` read positions of all rooms for those in this epoch of a room. Returns them by user, and
+/// how many were searched.
+pub(crate) fn read_positions(
+    view: &impl ReadTables,
+    room: &[u8],
+    epoch: u64,
+    limit: usize,
+) -> Result<(BTreeMap<Bytes, u64>, usize), FatalError> {
+    let (rows, mut positions) = (view.scan(LAST_READ, &[], None, limit)?, BTreeMap::new());
+    for (key, _) in &rows {
+        if let Some([length, name @ ..]) = key.strip_suffix(room)
+            && name.len() == usize::from(*length)
+            && let Some(position) = read_position(view, room, epoch, name)?
+        {
+            positions.insert(key.slice_ref(name), position);
+        }
+    }
+    Ok((positions, rows.len()))
 }
 
 /// Stores the last message that a user has read.

@@ -11,7 +11,7 @@ use chat::{
 };
 use kernel::{ClientId, EntryKind, FormatVersion, Incarnation, NodeId, Wire};
 
-use crate::store::Store;
+use crate::{lapse::KEY, modes::Chat, store::Store};
 
 fn assert_encoding<T: Wire + PartialEq + Debug>(value: &T, expected: &str) {
     let bytes = value.to_bytes();
@@ -256,6 +256,22 @@ fn table_encodings_of_format_7_never_change() {
         format!("{:032x}", store.replica.tables.meta().digest),
         "b0b860d96506a90fd5c3b644a6650383"
     );
+}
+
+#[test]
+fn encodings_of_format_17_never_change() {
+    assert_encoding(&Command::ReportReads(vec![(ROOM, USER)]), "0b 01000000 0100000072 0100000075");
+    assert_encoding(&Command::Purge { room: ROOM, only_hidden: true }, "0c 0100000072 01");
+    let mut chat = Chat::of_format(FormatVersion(17)).add_history(&[]);
+    chat.register("carol", 4);
+    let mut chat = chat.add_history(&[KEY]);
+    chat.enter("carol", "key").unwrap();
+    chat.abandon();
+    let digests = [1, 1].map(|hours| {
+        chat.wait_hours(hours);
+        format!("{:032x}", chat.0.tables.meta().digest)
+    });
+    assert_eq!(digests, ["d3048f361a22f752f7dd0208b926def6", "c18b1b0484bb5232ae6b1953c44ca16f"]);
 }
 
 #[test]

@@ -4,7 +4,9 @@
 mod describe;
 mod encoding;
 mod lapse;
+mod lapse_properties;
 mod modes;
+mod old_lapse;
 mod random;
 mod scripts;
 mod store;

@@ -117,8 +117,8 @@ impl Chat {
         (names.iter().map(text).collect(), masks.iter().map(|it| text(&it.mask)).collect())
     }
 
-    pub(crate) fn role(&self, name: &'static str) -> Option<Role> {
-        let query = Query::Room { room: ROOM, user: Bytes::from(name) };
+    pub(crate) fn role(&self, name: &str) -> Option<Role> {
+        let query = Query::Room { room: ROOM, user: name.to_owned().into() };
         match Response::from_bytes(self.0.query(query.to_bytes())).unwrap() {
             Response::Room(details) => Some(details.role),
             _ => None,

@@ -22,6 +22,7 @@ impl Store {
         model.has_edits = format >= EDITS_SINCE;
         model.has_timed_epochs = format >= chat::TIMED_EPOCHS_SINCE;
         model.guards_history = format >= chat::GUARDED_HISTORY_SINCE;
+        model.hides_history = format >= chat::HIDDEN_HISTORY_SINCE;
         let replica = match format {
             // A group that has never been upgraded has no row for its format.
             FormatVersion::FIRST => SingleReplica::default(),

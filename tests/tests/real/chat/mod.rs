@@ -8,6 +8,7 @@ mod irc;
 mod irc_channels;
 mod irc_missed;
 mod irc_programs;
+mod lapses;
 mod moderation;
 mod names;
 mod page;

@@ -1,11 +1,13 @@
-//! Posting, editing and searching messages.
+//! Posting, editing, deleting and searching messages.
 
 use std::time::Duration;
 
 use bytes::Bytes;
 use chat::{
-    Command, EDITS_SINCE, EditMessage, MessageKind, PAGE_MAX, Page, PostMessage, Query, Response,
-    RoomDetails, names::direct_room, query::HistoryRange,
+    Command, EDITS_SINCE, EditMessage, HIDDEN_HISTORY_SINCE, MessageKind, PAGE_MAX, Page,
+    PostMessage, Query, Response, RoomChange, RoomDetails,
+    names::{ROOT, casefold, direct_room},
+    query::HistoryRange,
 };
 use framework::{error::ApiError, outcome};
 use http::StatusCode;
@@ -84,6 +86,31 @@ impl ChatSession {
         match self.service.execute(&Command::EditMessage(edit), Some(session)).await? {
             Response::Posted { epoch, number, time_ms } => Ok((epoch, number, time_ms)),
             response => Err(unexpected_response(&response)),
+        }
+    }
+
+    /// True if the client has proven the password of `root`.
+    #[must_use]
+    pub fn is_root(&self) -> bool {
+        casefold(&self.user) == ROOT && self.subscription.has_password()
+    }
+
+    /// Deletes all messages of a room, or only the hidden ones. `root` may do both in every room without an owner.
+    ///
+    /// # Errors
+    /// If the client may not do that.
+    pub async fn clear(&mut self, room: &Bytes, only_hidden: bool) -> Result<(), ApiError> {
+        if self.is_root() && self.server.written_format() >= HIDDEN_HISTORY_SINCE {
+            let (command, session) =
+                (Command::Purge { room: room.clone(), only_hidden }, self.next_serial());
+            self.service.execute(&command, Some(session)).await.map(drop)
+        } else if !only_hidden {
+            self.change_room(room, RoomChange::Clear).await
+        } else if self.is_root() {
+            Err(earlier_version())
+        } else {
+            let message = "Only root can delete hidden messages. Log in as root.";
+            Err(ApiError::new(StatusCode::FORBIDDEN, "auth", message))
         }
     }
 

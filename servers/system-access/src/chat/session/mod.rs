@@ -10,7 +10,7 @@ use bytes::Bytes;
 use chat::{
     ChatMessage, ClaimNick, Command, Failure, Flag, MODES_SINCE, MessageKind, Page, Query,
     Response, RoomChange, RoomDetails, channel,
-    names::{casefold, direct_room, direct_room_users},
+    names::{ROOT, casefold, direct_room, direct_room_users},
     query::HistoryRange,
     readers,
 };
@@ -38,7 +38,6 @@ use crate::chat::{
     handle::{ChatHandle, run_query},
     names::epoch_id,
     secret_rooms,
-    system::ROOT,
 };
 
 /// How long a nickname that the node assigned stays reserved after its client disconnects, in milliseconds.
@@ -472,14 +471,29 @@ impl ChatSession {
     ) -> Result<Page, ApiError> {
         // One view serves both, so that no message is read that was posted after the room became secret.
         let view = self.own_view().await?;
-        if !self.subscription.has_joined(room) {
-            secret_rooms::check_outsider(&view, room, &self.user)?;
-        }
+        let secrecy = if self.subscription.has_joined(room) {
+            Ok(())
+        } else {
+            secret_rooms::check_outsider(&view, room, &self.user)
+        };
         let (room, user) = (room.clone(), self.user.clone());
-        match run_query(&view, &Query::History { room, user, range, limit })? {
+        match self.service.query_room(
+            &view,
+            &Query::History { room, user, range, limit },
+            secrecy,
+        )? {
             Response::Page(page) => Ok(page),
             response => Err(unexpected_response(&response)),
         }
+    }
+
+    /// The epoch of a room whose history the client may read, at least in part. The read is linearizable.
+    ///
+    /// # Errors
+    /// If the client may read nothing there.
+    pub async fn history_epoch(&self, room: &Bytes) -> Result<u64, ApiError> {
+        self.service.current_view().await?;
+        Ok(self.read_messages(room, HistoryRange::After(u64::MAX), 1).await?.epoch)
     }
 
     /// Changes a room's settings, topic or roles.

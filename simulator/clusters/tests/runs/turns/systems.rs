@@ -317,6 +317,8 @@ fn every_command_of_the_chat_stays_within_a_turn() {
             takes_operator: true,
         },
         Command::SendUnstored { room: ROOM, user: guest, message },
+        Command::ReportReads(vec![(ROOM, OWNER); chat::REPORT_MAX]),
+        Command::Purge { room: ROOM, only_hidden: true },
     ]);
 }
 

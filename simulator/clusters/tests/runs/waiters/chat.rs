@@ -1,12 +1,26 @@
 //! Subscribers of the chat.
 
-use chat::{ChatMachine, ClaimNick, Command, MessageKind, PostMessage};
-use chat_service::{ChatService, SubscriptionEvent};
+use chat::{
+    ChatMachine, ClaimNick, Command, Flag, MaskList, MessageKind, Mode, PostMessage, Role,
+    RoomChange,
+};
+use chat_service::{ChatService, ResumeFrom, SubscriptionEvent};
 use kernel::{Bytes, ClientId, FormatVersion};
 
 use super::node::{Call, TestNode};
 
 const USER: Bytes = Bytes::from_static(b"ann");
+
+fn claim(name: Bytes) -> Command {
+    Command::ClaimNick(ClaimNick {
+        name,
+        client: ClientId(1),
+        password_hash: Bytes::new(),
+        allow_multiple: true,
+        reserve_ms: 60_000,
+        address: None,
+    })
+}
 
 fn post(room: &'static str) -> Command {
     Command::PostMessage(PostMessage {
@@ -24,14 +38,7 @@ fn a_message_costs_the_same_beside_one_subscriber_of_another_room_and_beside_man
     let cost = |count| {
         let mut node = TestNode::<ChatMachine>::new(FormatVersion::LATEST);
         let service = ChatService::start(node.local.clone());
-        node.write(&Command::ClaimNick(ClaimNick {
-            name: USER,
-            client: ClientId(1),
-            password_hash: Bytes::new(),
-            allow_multiple: true,
-            reserve_ms: 60_000,
-            address: None,
-        }));
+        node.write(&claim(USER));
         for room in ["busy", "quiet"] {
             node.write(&Command::OpenRoom { room: room.into(), user: USER });
         }
@@ -50,4 +57,35 @@ fn a_message_costs_the_same_beside_one_subscriber_of_another_room_and_beside_man
         cost
     };
     assert_eq!(cost(200), cost(1));
+}
+
+#[test]
+fn a_guest_does_not_become_operator_while_the_format_would_delete_messages_for_it() {
+    for (format, role) in
+        [(FormatVersion(16), Role::Guest), (FormatVersion::LATEST, Role::Operator)]
+    {
+        let mut node = TestNode::<ChatMachine>::new(format);
+        let (service, room) = (ChatService::start(node.local.clone()), Bytes::from("den"));
+        node.write(&claim(USER));
+        node.write(&Command::EnterRoom {
+            room: room.clone(),
+            user: USER,
+            key: Bytes::new(),
+            takes_operator: true,
+        });
+        node.write(&post("den"));
+        let change = RoomChange::Modes(vec![
+            Mode::Flag(Flag::InviteOnly, true),
+            Mode::Mask(MaskList::Invited, "bob!*@*".into(), true),
+            Mode::Operator(USER, false),
+        ]);
+        node.write(&Command::ChangeRoom { room: room.clone(), user: USER, change });
+        node.wait_ms(1);
+        node.write(&claim("bob".into()));
+        let mut bob = service.subscribe(&"bob".into());
+        let mut joining = node.call(async move {
+            bob.join_room(&room, ResumeFrom::Now, Some(""), true, |_| String::new()).await
+        });
+        assert_eq!(joining.result().unwrap().unwrap().details.role, role);
+    }
 }

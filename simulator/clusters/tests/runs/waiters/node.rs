@@ -112,6 +112,11 @@ impl<M: StateMachine + Default + Debug> TestNode<M> {
         self.run();
     }
 
+    /// Advances the cluster time.
+    pub(super) fn wait_ms(&self, wait_ms: u64) {
+        self.runtime.replica().wait_ms(wait_ms);
+    }
+
     pub(super) fn view(&self) -> ReadView {
         self.runtime.replica().read_view()
     }

@@ -1,0 +1,263 @@
+//! Who may read the earlier messages of a room without an owner, whatever its modes are now.
+//!
+//! ```text
+//! lapses        room             ─▶ `LapseState`
+//! grants        room, name, last ─▶ first u64 | since u64
+//! grants by end room, last, name ─▶ nothing
+//! visits        room, name       ─▶ key changes u64 | last u64
+//! ```
+//! A grant lets one owner of a nickname, or everybody, read a range of messages. Numbers in keys are big-endian. All of
+//! this came with format 17.
+
+use alloc::vec::Vec;
+use core::ops::Range;
+
+use bytes::Bytes;
+use kernel::{
+    ClusterTime, DecodeError, FatalError, Reader, TableId, Tables, Wire, Writer,
+    tables::{ReadTables, each_row, prefix_end},
+};
+
+use super::{corrupt, name_key, names_in_room};
+use crate::room::take_flag;
+
+const LAPSES: TableId = TableId(84);
+const GRANTS: TableId = TableId(85);
+const GRANTS_BY_END: TableId = TableId(86);
+const VISITS: TableId = TableId(87);
+
+/// Who has a grant: a nickname, and the time since which its owner has it.
+pub(crate) type Grantee<'a> = (&'a [u8], ClusterTime);
+
+/// The grantee of public messages.
+pub(crate) const EVERYBODY: Grantee<'static> = (&[], ClusterTime(0));
+
+/// What lapses have done to a room, and what the next one needs. The fields are encoded in this order.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct LapseState {
+    /// When the modes lapse unless the room is used before. None is encoded as 0.
+    pub(crate) deadline: Option<ClusterTime>,
+    /// If the room is open, the messages after this one are public.
+    pub(crate) opened_after: u64,
+    /// The last message that is granted to everybody.
+    pub(crate) public_last: u64,
+    /// The messages up to this one can only be read with a grant.
+    pub(crate) hidden_last: u64,
+    /// The hidden messages up to this one were deleted by `root`.
+    pub(crate) purged_last: u64,
+    /// How far their texts have been removed from the tables.
+    pub(crate) erased_last: u64,
+    /// The hidden message that has set the topic; 0 if there is none.
+    pub(crate) hidden_topic: u64,
+    /// True if the room had a history before its operator came, who therefore cannot close its public messages.
+    pub(crate) is_inherited: bool,
+    /// True if visits have been recorded ever since the room was closed.
+    pub(crate) has_all_visits: bool,
+}
+
+/// An account has used a closed room as a guest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Visit {
+    /// How often the key had been changed by then.
+    pub(crate) key_changes: u64,
+    /// The last message that the account could read; [`u64::MAX`] if it has shown the key, or needs none.
+    pub(crate) last: u64,
+}
+
+/// Reads the state of a room. A room without a row has the default one.
+pub(crate) fn state(view: &impl ReadTables, room: &[u8]) -> Result<LapseState, FatalError> {
+    let state = view.get(LAPSES, room)?.map(LapseState::from_bytes).transpose();
+    Ok(state.map_err(corrupt)?.unwrap_or_default())
+}
+
+/// Changes the state of a room.
+pub(crate) fn change_state(
+    tables: &mut Tables,
+    room: &[u8],
+    change: impl FnOnce(&mut LapseState),
+) -> Result<(), FatalError> {
+    let before = state(tables, room)?;
+    let mut state = before;
+    change(&mut state);
+    if state == before {
+        Ok(())
+    } else if state == LapseState::default() {
+        tables.delete(LAPSES, room).map(drop)
+    } else {
+        tables.put(LAPSES, room, &state.to_bytes())
+    }
+}
+
+/// Lists the ranges of messages that were granted to somebody. They can overlap.
+pub(crate) fn grants(
+    view: &impl ReadTables,
+    room: &[u8],
+    (name, since): Grantee<'_>,
+) -> Result<Vec<Range<u64>>, FatalError> {
+    let (prefix, mut ranges) = ([name_key(room), name_key(name)].concat(), Vec::new());
+    each_row(view, GRANTS, (&prefix, prefix_end(&prefix).as_deref()), |key, row| {
+        let (first, owner_since) = decode_pair(row)?;
+        if owner_since == since.0 {
+            ranges.push(first..split_number(&key[prefix.len()..])?.0 + 1);
+        }
+        Ok::<_, FatalError>(())
+    })?;
+    Ok(ranges)
+}
+
+/// Lets somebody read a range of messages. A grant that ends just before it is extended.
+pub(crate) fn grant(
+    tables: &mut Tables,
+    room: &[u8],
+    (name, since): Grantee<'_>,
+    numbers: Range<u64>,
+) -> Result<(), FatalError> {
+    if numbers.is_empty() {
+        return Ok(());
+    }
+    let (mut first, last) = (numbers.start, numbers.end - 1);
+    for other_last in [first - 1, last] {
+        let row = tables.get(GRANTS, &grant_key(room, name, other_last))?;
+        if let Some((other_first, other_since)) = row.map(decode_pair).transpose()?
+            && other_since == since.0
+        {
+            first = first.min(other_first);
+            delete_grant(tables, room, name, other_last)?;
+        }
+    }
+    tables.put(GRANTS, &grant_key(room, name, last), &encode_pair(first, since.0))?;
+    tables.put(GRANTS_BY_END, &end_key(room, last, name), &[])
+}
+
+/// Deletes at most `limit` grants that end before the message `first`. Returns how many were deleted.
+pub(crate) fn delete_grants_before(
+    tables: &mut Tables,
+    room: &[u8],
+    first: u64,
+    limit: usize,
+) -> Result<usize, FatalError> {
+    let prefix = name_key(room);
+    let rows = tables.scan(GRANTS_BY_END, &prefix, Some(&end_key(room, first, &[])), limit)?;
+    for (key, _) in &rows {
+        let (last, name) = split_number(&key[prefix.len()..])?;
+        delete_grant(tables, room, name, last)?;
+    }
+    Ok(rows.len())
+}
+
+fn delete_grant(
+    tables: &mut Tables,
+    room: &[u8],
+    name: &[u8],
+    last: u64,
+) -> Result<(), FatalError> {
+    tables.delete(GRANTS, &grant_key(room, name, last))?;
+    tables.delete(GRANTS_BY_END, &end_key(room, last, name)).map(drop)
+}
+
+/// Reads the latest visit of an account.
+pub(crate) fn visit(
+    view: &impl ReadTables,
+    room: &[u8],
+    name: &[u8],
+) -> Result<Option<Visit>, FatalError> {
+    let row = view.get(VISITS, &visit_key(room, name))?.map(decode_pair).transpose()?;
+    Ok(row.map(|(key_changes, last)| Visit { key_changes, last }))
+}
+
+/// Writes the latest visit of an account.
+pub(crate) fn save_visit(
+    tables: &mut Tables,
+    room: &[u8],
+    name: &[u8],
+    visit: Visit,
+) -> Result<(), FatalError> {
+    tables.put(VISITS, &visit_key(room, name), &encode_pair(visit.key_changes, visit.last))
+}
+
+/// Lists at most `limit` accounts that have visited a room.
+pub(crate) fn visitors(
+    view: &impl ReadTables,
+    room: &[u8],
+    limit: usize,
+) -> Result<Vec<Bytes>, FatalError> {
+    names_in_room(view, VISITS, room, limit)
+}
+
+/// Deletes at most `limit` visits of a room. Returns how many were deleted.
+pub(crate) fn clear_visits(
+    tables: &mut Tables,
+    room: &[u8],
+    limit: usize,
+) -> Result<usize, FatalError> {
+    let names = visitors(tables, room, limit)?;
+    names.iter().try_for_each(|name| tables.delete(VISITS, &visit_key(room, name)).map(drop))?;
+    Ok(names.len())
+}
+
+/// Asserts that no row outlives its room: a later room of the same name would inherit it.
+pub(crate) fn check(view: &impl ReadTables) -> Result<(), FatalError> {
+    for table in [LAPSES, GRANTS, GRANTS_BY_END, VISITS] {
+        each_row(view, table, (&[], None), |key, _| {
+            let room = if table == LAPSES { &key[..] } else { &key[1..=usize::from(key[0])] };
+            assert!(super::rooms::find(view, room)?.is_some(), "a deleted room has no readers");
+            Ok::<_, FatalError>(())
+        })?;
+    }
+    Ok(())
+}
+
+fn grant_key(room: &[u8], name: &[u8], last: u64) -> Vec<u8> {
+    [&name_key(room), &name_key(name), &last.to_be_bytes()[..]].concat()
+}
+
+fn end_key(room: &[u8], last: u64, name: &[u8]) -> Vec<u8> {
+    [&name_key(room), &last.to_be_bytes()[..], name].concat()
+}
+
+fn visit_key(room: &[u8], name: &[u8]) -> Vec<u8> {
+    [&name_key(room), name].concat()
+}
+
+fn split_number(key: &[u8]) -> Result<(u64, &[u8]), FatalError> {
+    let (number, rest) =
+        key.split_first_chunk().ok_or_else(|| corrupt(DecodeError("a key with a number")))?;
+    Ok((u64::from_be_bytes(*number), rest))
+}
+
+fn encode_pair(one: u64, other: u64) -> Vec<u8> {
+    [one.to_le_bytes(), other.to_le_bytes()].concat()
+}
+
+fn decode_pair(row: Bytes) -> Result<(u64, u64), FatalError> {
+    let mut reader = Reader::new(row);
+    Ok((reader.take_u64().map_err(corrupt)?, reader.take_u64().map_err(corrupt)?))
+}
+
+impl Wire for LapseState {
+    fn encode(&self, writer: &mut Writer) {
+        self.deadline.unwrap_or_default().encode(writer);
+        writer.put_u64(self.opened_after);
+        writer.put_u64(self.public_last);
+        writer.put_u64(self.hidden_last);
+        writer.put_u64(self.purged_last);
+        writer.put_u64(self.erased_last);
+        writer.put_u64(self.hidden_topic);
+        writer.put_u8(u8::from(self.is_inherited));
+        writer.put_u8(u8::from(self.has_all_visits));
+    }
+
+    fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
+        Ok(Self {
+            deadline: Some(ClusterTime::decode(reader)?).filter(|time| time.0 > 0),
+            opened_after: reader.take_u64()?,
+            public_last: reader.take_u64()?,
+            hidden_last: reader.take_u64()?,
+            purged_last: reader.take_u64()?,
+            erased_last: reader.take_u64()?,
+            hidden_topic: reader.take_u64()?,
+            is_inherited: take_flag(reader)?,
+            has_all_visits: take_flag(reader)?,
+        })
+    }
+}
