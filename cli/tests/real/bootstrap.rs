@@ -83,6 +83,14 @@ fn the_erased_founder_of_a_grown_cluster_is_fenced_until_it_joins_again() {
     cluster.nodes[0].add_options(&["--join", &member]);
     cluster.start_all();
     assert_eq!(read_key(ports[0], "a"), "old");
+
+    // The others now know it by another id.
+    let founder = &mut cluster.nodes[0];
+    wait_until("it has replaced itself", || founder.lines().contains("is a voter now"));
+    erase(founder);
+    founder.options.truncate(founder.options.len() - 2);
+    founder.start();
+    wait_until_fenced(founder);
 }
 
 #[test]

@@ -11,7 +11,7 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 use core::time::Duration;
 
-use kernel::{ClusterId, DiskId, Incarnation, Membership, NodeId};
+use kernel::{ClusterId, DiskId, Membership, NodeId};
 
 use crate::{Conflict, Disks, FounderDisk, Hello, KnownDisks, founder_id};
 
@@ -148,7 +148,9 @@ impl Admission {
             is_founder: self.me.is_founder,
             is_serving: self.is_serving(),
             is_empty: self.is_empty(),
-            may_be_outdated: knows_majority && self.voters.len() > 1 && !self.has_reached_majority,
+            may_be_outdated: knows_majority
+                && !self.is_majority(|_| false)
+                && !self.has_reached_majority,
             known: self.known.clone(),
         }
     }
@@ -160,8 +162,9 @@ impl Admission {
     pub fn admit(&mut self, hello: &Hello) -> Result<bool, Conflict> {
         self.fenced_by.retain(|node, disk| *node != hello.node || *disk == hello.disk);
         if let Some(conflict) = Conflict::between(&self.hello(), hello) {
-            let has_older_disk = matches!(conflict, Conflict::TwoClusters { earlier, .. } if earlier == self.me.node);
-            let is_earlier = hello.known.contradicts(self.me.node, self.me.disk) && !has_older_disk;
+            // Nodes that have returned without their majority are no cluster to which a serving one could give way.
+            let counts = self.is_empty() || !hello.may_be_outdated;
+            let is_earlier = counts && hello.known.contradicts(self.me.node, self.me.disk);
             self.record(hello.node, conflict, is_earlier.then_some(hello.disk));
             return Err(conflict);
         }
@@ -185,20 +188,22 @@ impl Admission {
     ///
     /// # Errors
     /// The reason for which the node is refused.
-    pub fn admit_without_hello(
-        &mut self,
-        node: NodeId,
-        disk: DiskId,
-        incarnation: Incarnation,
-    ) -> Result<bool, Conflict> {
+    pub fn admit_without_hello(&mut self, node: NodeId, disk: DiskId) -> Result<bool, Conflict> {
         let is_new = |node| self.known.founders.get(&node).is_some_and(|disk| disk.created_ms > 0);
         let is_new_cluster = is_new(self.me.node) && self.is_majority(is_new);
-        let has_run_before = incarnation > Incarnation(1);
-        if is_new_cluster && has_run_before && self.absent_founders().any(|absent| absent == node) {
+        if is_new_cluster && self.absent_founders().any(|absent| absent == node) {
             self.record(node, Conflict::NoHello(node), None);
             return Err(Conflict::NoHello(node));
         }
-        self.admit(&Hello { node, disk, is_serving: true, is_empty: true, ..Hello::default() })
+        let is_founder = self.founders.contains(&node);
+        self.admit(&Hello {
+            node,
+            disk,
+            is_founder,
+            is_serving: true,
+            is_empty: true,
+            ..Hello::default()
+        })
     }
 
     /// Handles an earlier member that was recognized without a hello, and returns the conflict with it.

@@ -33,7 +33,7 @@ pub enum Conflict {
         /// The node that was down, and so may have missed an earlier start of the founder.
         member: NodeId,
     },
-    /// A founder has run before without meeting this cluster, and is too old to send a [`Hello`].
+    /// A founder has missed the bootstrap, and is too old to send a [`Hello`].
     NoHello(NodeId),
     /// A node is unknown, and no more nodes can be stored.
     TooManyPeers(NodeId),
@@ -95,8 +95,8 @@ impl fmt::Display for Conflict {
             Self::TwoClusters { founder, earlier, later } => write!(
                 formatter,
                 "node {earlier} has the data from before node {founder} lost its disk, while the cluster of node \
-                 {later} {TWO_CLUSTERS} or went on without that data. Keep all data folders, and follow \"Nodes have \
-                 formed an empty cluster\" in `archipel docs disaster`."
+                 {later} {TWO_CLUSTERS} or went on without that data, judging by the age of the disks. Keep all \
+                 data folders, and follow \"Nodes have formed an empty cluster\" in `archipel docs disaster`."
             ),
             Self::Unconfirmed { founder, member } => write!(
                 formatter,
@@ -105,7 +105,7 @@ impl fmt::Display for Conflict {
             ),
             Self::NoHello(node) => write!(
                 formatter,
-                "node {node} has run before, but never with this cluster, and its version cannot say whether its data \
+                "node {node} was absent when this cluster was created, and its version cannot say whether its data \
                  belongs to another one. Upgrade it."
             ),
             Self::TooManyPeers(node) => {

@@ -2,7 +2,7 @@
 
 use alloc::{format, vec::Vec};
 
-use kernel::{ClusterId, DiskId, Incarnation, Member, Membership, NodeId, Wire};
+use kernel::{ClusterId, DiskId, Member, Membership, NodeId, Wire};
 
 use crate::{
     Admission, Conflict, Disks, FounderDisk, Hello, KnownDisks, LocalNode, PEERS_MAX, founder_id,
@@ -51,9 +51,9 @@ fn new_cluster() -> Admission {
 fn an_upgrade_does_not_split_members_that_disagree_about_a_third_node() {
     let mut one = upgraded(1, 10, &[(2, 20), (3, 30)]);
     let mut three = upgraded(3, 30, &[(1, 10), (2, 21)]);
-    assert_eq!(one.admit_without_hello(id(3), DiskId(30), Incarnation(9)), Ok(true));
+    assert_eq!(one.admit_without_hello(id(3), DiskId(30)), Ok(true));
     assert_eq!(connect(&mut one, &mut three), Ok(true));
-    let erased = one.admit_without_hello(id(2), DiskId(21), Incarnation(1));
+    let erased = one.admit_without_hello(id(2), DiskId(21));
     assert_eq!(erased, Err(Conflict::AnotherDisk(id(2))));
 }
 
@@ -64,19 +64,19 @@ fn an_upgraded_node_stays_apart_from_a_later_bootstrap() {
 }
 
 #[test]
-fn a_founder_without_a_hello_enters_a_new_cluster_only_at_its_first_start() {
-    let mut one = new_cluster();
-    let mut admit = |start| one.admit_without_hello(id(3), DiskId(30), Incarnation(start));
-    assert_eq!([admit(2), admit(1), admit(2)], [Err(Conflict::NoHello(id(3))), Ok(true), Ok(true)]);
+fn an_unknown_founder_without_a_hello_may_be_of_another_bootstrap() {
+    assert_eq!(new_cluster().admit_without_hello(id(3), DiskId(30)), Err(Conflict::NoHello(id(3))));
+    let conflict = Conflict::Unconfirmed { founder: id(1), member: id(3) };
+    assert_eq!(upgraded(3, 30, &[(2, 20)]).admit_without_hello(id(1), DiskId(10)), Err(conflict));
 }
 
 #[test]
 fn a_founder_that_starts_during_an_upgrade_admits_both_versions() {
     let mut two = upgraded(2, 20, &[(3, 30)]);
-    assert_eq!(two.admit_without_hello(id(3), DiskId(30), Incarnation(5)), Ok(true));
+    assert_eq!(two.admit_without_hello(id(3), DiskId(30)), Ok(true));
     let mut one = founder(1, 10, KnownDisks::default());
     assert_eq!(connect(&mut one, &mut two), Ok(true));
-    assert_eq!(one.admit_without_hello(id(3), DiskId(30), Incarnation(5)), Ok(true));
+    assert_eq!(one.admit_without_hello(id(3), DiskId(30)), Ok(true));
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn earlier_members_count_only_while_they_run() {
 #[test]
 fn the_number_of_stored_nodes_is_bounded() {
     let mut one = founder(1, 10, KnownDisks::default());
-    let mut admit = |node| one.admit_without_hello(NodeId(node), DiskId(1), Incarnation(1));
+    let mut admit = |node| one.admit_without_hello(NodeId(node), DiskId(1));
     for node in 1..=PEERS_MAX as u64 {
         assert_eq!(admit(node), Ok(true));
     }

@@ -97,11 +97,9 @@ where
         Applier::new(me, machine, tables).map_err(|error| StartError::Tables { error })?;
     applier.set_flush_bytes(config.limits.flush_bytes);
     applier.refuse(refused_entries(&folder.layout)?);
-    let rules = disks.into_admission(
-        folder.identity(),
-        config.waits_for_all_founders,
-        &contents.membership,
-    );
+    let latest = recover::last_configuration(&contents.entries).ok().flatten();
+    let membership = latest.as_ref().unwrap_or(&contents.membership);
+    let rules = disks.into_admission(folder.identity(), config.waits_for_all_founders, membership);
     let admission = AdmissionState::new(rules, config.name.clone(), config.varying_cluster_bits);
     let parts = HostParts { config, folder, clock, me, admission, listener, contents };
     parts.start_threads(node, applier).map_err(|error| StartError::System { error })

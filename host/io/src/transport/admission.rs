@@ -23,8 +23,7 @@ use crate::{
 
 /// What a fenced node says about itself, after its name.
 pub const FENCED: &str = "serves no clients, because it has lost the data folder with which it belonged to a cluster, \
-                          and members of that cluster still run. To let it join them again, see `archipel docs \
-                          replace-disk`. For all other cases, see \"A node is fenced\" in `archipel docs disaster`.";
+                          and has met members of that cluster. See \"A node is fenced\" in `archipel docs disaster`.";
 
 /// Versions before format 17 say this in place of [`ANOTHER_DISK`] once most voters have lost their disks.
 const FORMER_MAJORITY_REPLACED: &str = "most voters have another disk than before";
@@ -61,7 +60,7 @@ impl AdmissionState {
     fn admit(&mut self, peer: &NodeIdentity, hello: Option<&Hello>) -> Result<bool, String> {
         let result = match hello {
             Some(hello) => self.rules.admit(hello),
-            None => self.rules.admit_without_hello(peer.node, peer.disk, peer.incarnation),
+            None => self.rules.admit_without_hello(peer.node, peer.disk),
         };
         result.map_err(|conflict| conflict.to_string())
     }
@@ -91,17 +90,11 @@ impl Transport {
 
     /// Checks the handshake of a node that has opened a connection.
     pub(super) fn check_request(&mut self, handshake: &Handshake) -> Result<(), String> {
-        let (me, peer, admission) = (&self.identity, &handshake.identity, &mut self.admission);
-        let differing_bits = me.cluster.0 ^ peer.cluster.0;
-        // A node that has members may as well be the earlier one, and the other node a restored copy.
-        if admission.hello.is_founder
-            && (admission.hello.is_empty || self.members.is_empty())
-            && differing_bits != 0
-            && differing_bits & !admission.varying_cluster_bits == 0
-            && handshake.to == founder_id(peer.cluster, &admission.name)
-        {
-            admission.rules.meet_earlier_member(peer.node, peer.disk);
+        let peer = &handshake.identity;
+        if self.is_for_predecessor(handshake) {
+            self.admission.rules.meet_earlier_member(peer.node, peer.disk);
         }
+        let (me, admission) = (&self.identity, &mut self.admission);
         check_cluster(me, peer)?;
         if peer.node == me.node {
             return Err(format!("two nodes are running as node {}. Stop one of them.", me.node));
@@ -118,6 +111,20 @@ impl Transport {
         }
         admission.check_incarnation(peer)?;
         if handshake.offers_hello() { Ok(()) } else { admission.admit(peer, None).map(drop) }
+    }
+
+    /// True if a handshake is meant for the member that ran here before this founder, under another id. That one had
+    /// joined again, or its cluster had a restored or random id.
+    fn is_for_predecessor(&self, Handshake { identity: peer, to, .. }: &Handshake) -> bool {
+        let AdmissionState { hello, name, varying_cluster_bits, .. } = &self.admission;
+        let has_same_options = match *varying_cluster_bits {
+            u128::MAX => *to == founder_id(peer.cluster, name),
+            varying => (self.identity.cluster.0 ^ peer.cluster.0) & !varying == 0,
+        };
+        // A node that has members may as well be the earlier one, and the other node a restored copy.
+        let may_be_new = hello.is_founder && (hello.is_empty || self.members.is_empty());
+        let is_for_member = *to == hello.node || self.members.contains(to);
+        has_same_options && may_be_new && !is_for_member && hello.known.disk_of(peer.node).is_none()
     }
 
     /// Checks the handshake with which `node` has responded.

@@ -250,7 +250,9 @@ impl Trial {
         for (machine, process) in self.machines.network.nodes() {
             let is_alone =
                 process.raft.membership().voters.len() == 1 && committing.contains(&machine);
-            if is_alone && earlier_members(&self.machines, process).count() > 1 {
+            let earlier =
+                earlier_members(&self.machines, process).filter(|(at, _)| committing.contains(at));
+            if is_alone && earlier.count() > 1 {
                 return Err(Finding::Safety(format!(
                     "{machine} serves beside its earlier members"
                 )));
