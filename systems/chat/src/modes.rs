@@ -292,6 +292,16 @@ pub(crate) fn matches_user(mask: &[u8], name: &[u8], address: Option<IpAddr>) ->
         }
 }
 
+/// True if a mask names nobody in particular, such as `*!*@*`, `?*!*@*` or `*!*@0.0.0.0/0`.
+pub(crate) fn matches_everybody(mask: &[u8]) -> bool {
+    // Only wildcards match both of these names, and only the widest range both addresses.
+    let extremes = [(&[1_u8][..], [0; 4]), (&[2; 32], [255; 4])];
+    matches_user(mask, &[], None)
+        || extremes
+            .iter()
+            .all(|(name, address)| matches_user(mask, name, Some(IpAddr::from(*address))))
+}
+
 /// Splits a mask at its `@`. Without one, it covers all hosts.
 fn split_host(mask: &[u8]) -> (&[u8], &[u8]) {
     match mask.iter().position(|byte| *byte == b'@') {

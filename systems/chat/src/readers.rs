@@ -17,7 +17,7 @@ use kernel::{ClusterTime, FatalError, ReadView, tables::ReadTables};
 
 use crate::{
     message::{ChatMessage, MessageKind},
-    modes::{MaskList, matches_user},
+    modes::{MaskList, matches_everybody, matches_user},
     names::{casefold, direct_room_users},
     room::{Role, RoomDetails},
     store::{
@@ -262,8 +262,7 @@ pub(crate) fn needs_mask(
 /// True if a user is banned by a mask that does not ban everybody.
 fn is_singled_out(view: &ReadView, room: &[u8], name: &[u8]) -> Result<bool, FatalError> {
     let address = nick_owners::find(view, name)?.and_then(|owner| owner.address);
-    let bans_user =
-        |mask: &[u8]| matches_user(mask, name, address) && !matches_user(mask, &[], None);
+    let bans_user = |mask: &[u8]| matches_user(mask, name, address) && !matches_everybody(mask);
     Ok(modes::masks(view, room, MaskList::Bans)?.iter().any(|it| bans_user(&it.mask))
         && !modes::has_match(view, room, MaskList::Exceptions, name)?)
 }

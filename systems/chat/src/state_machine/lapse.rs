@@ -20,7 +20,7 @@ use super::{
 };
 use crate::{
     HIDDEN_HISTORY_SINCE,
-    modes::{Flag, MaskList, RoomModes, matches_user},
+    modes::{Flag, MaskList, RoomModes, matches_everybody},
     names::{casefold, is_group_room},
     readers,
     room::Role,
@@ -167,7 +167,7 @@ fn end_modes(room: &Bytes, tables: &mut Tables) -> Result<usize, FatalError> {
     audiences::clear_visits(tables, room, NAMES_MAX)?;
     let settings = RoomSettings { is_private: false, ..rooms::settings(tables, room)? };
     rooms::save_settings(tables, room, &settings)?;
-    modes::remove_bans(tables, room, |mask| matches_user(mask, &[], None))?;
+    modes::remove_bans(tables, room, matches_everybody)?;
     if !has_bans(tables, room)? {
         // The list of names has limited the number of rows.
         rooms::clear_roles(tables, room, NAMES_MAX)?;

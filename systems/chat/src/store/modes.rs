@@ -12,14 +12,14 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use kernel::{
-    ClusterTime, DecodeError, FatalError, Reader, TableId, Tables, Wire, Writer,
+    ClusterTime, DecodeError, FatalError, FormatVersion, Reader, TableId, Tables, Wire, Writer,
     tables::{ReadTables, prefix_end},
 };
 
 use super::{corrupt, name_key, names_in_room, nick_owners};
 use crate::{
-    PAGE_MAX,
-    modes::{MASKS_MAX, MODES_MAX, MaskList, RoomModes, matches_user},
+    HIDDEN_HISTORY_SINCE, PAGE_MAX,
+    modes::{MASKS_MAX, MODES_MAX, MaskList, RoomModes, matches_everybody, matches_user},
 };
 
 const MODES: TableId = TableId(79);
@@ -226,7 +226,14 @@ pub(crate) fn has_match(
         return Ok(false);
     }
     let address = nick_owners::find(view, name)?.and_then(|owner| owner.address);
-    Ok(masks.iter().any(|mask| matches_user(&mask.mask, name, address)))
+    if masks.iter().any(|mask| matches_user(&mask.mask, name, address)) {
+        return Ok(true);
+    }
+    // A ban of all nicknames also keeps out a visitor without one.
+    Ok(name.is_empty()
+        && list == MaskList::Bans
+        && masks.iter().any(|mask| matches_everybody(&mask.mask))
+        && FormatVersion::of_group(view)? >= HIDDEN_HISTORY_SINCE)
 }
 
 /// True if a list has this mask.

@@ -167,6 +167,7 @@ fn a_mask_gives_the_next_owner_of_a_nickname_no_earlier_messages() {
     for modes in [
         [INVITE_ONLY, mask(MaskList::Invited, "bo!*@*")],
         [mask(MaskList::Bans, "*!*@*"), mask(MaskList::Exceptions, "bo!*@*")],
+        [mask(MaskList::Bans, "?*!*@*"), mask(MaskList::Exceptions, "bo!*@*")],
     ] {
         let mut chat = Chat::with_history(&modes);
         assert_eq!(chat.history("bo"), [1, 2]);
@@ -211,7 +212,8 @@ fn a_private_room_that_is_given_up_loses_its_topic() {
 #[test]
 fn visitors_who_close_a_room_again_and_again_hide_only_their_own_messages() {
     let (mut chat, mut public) = (Chat::with_history(&[]), vec![1, 2]);
-    for (round, mode) in (0..).zip([INVITE_ONLY, KEY, SECRET, mask(MaskList::Bans, "*!*@*")]) {
+    let bans = ["*!*@*", "?*!*@*", "*!*@0.0.0.0/0"].map(|all| mask(MaskList::Bans, all));
+    for (round, mode) in (0..).zip([INVITE_ONLY, KEY, SECRET].into_iter().chain(bans)) {
         chat.take_over(u128::from(round) + 10);
         chat.say("vic").unwrap();
         public.push(3 + 2 * round);
