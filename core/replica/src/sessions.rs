@@ -21,15 +21,22 @@
 //! client that may wait so long must take a new id.
 //!
 //! The size of all sessions is limited. To delete one early would let a retry run twice, so at the limit a command that
-//! needs a new row is refused.
+//! needs a new row is refused. Many short-lived clients must not stop all others, so some commands have headroom:
+//!
+//! ```text
+//! a new client                      up to the limit
+//! a client that has rows            a quarter more
+//! a command that adds no new data   half more
+//! a client of a node's pool         no limit: a pool has only as many rows as requests were in flight at once
+//! ```
 
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::Bytes;
 use kernel::{
-    ClientId, ClusterTime, DecodeError, FatalError, ReadView, Reader, Session, TableId, Tables,
-    Writer,
+    ClientId, ClusterTime, DecodeError, FatalError, FormatVersion, Growth, ReadView, Reader,
+    Session, TableId, Tables, Writer,
     tables::{each_row, pair_bytes},
 };
 use sha2::{Digest, Sha256};
@@ -56,6 +63,15 @@ pub const WINDOW: u64 = 32;
 /// response.
 pub const RESPONSE_BYTES_MAX: usize = 4096;
 
+/// Since this format some commands may exceed the limit of all sessions.
+pub(crate) const HEADROOM_SINCE: FormatVersion = FormatVersion(17);
+
+/// The largest response that is stored in the headroom, in bytes. Longer ones would soon use it up.
+const SHORT_RESPONSE_BYTES_MAX: usize = 128;
+
+/// The upper half of the client ids in the pools of nodes.
+const POOL_PREFIX: u128 = u64::from_be_bytes(*b"nodepool") as u128;
+
 /// The most clients that are checked for each entry.
 const EXPIRIES_PER_ENTRY: usize = 8;
 
@@ -74,6 +90,29 @@ pub fn session_of_user(session: Session, user: &str) -> Session {
     let hash: [u8; 32] = hash.finalize().into();
     let half = hash.first_chunk().expect("a SHA-256 hash has at least 16 bytes");
     Session { client: ClientId(u128::from_le_bytes(*half)), ..session }
+}
+
+/// A client id for the keys that a node makes itself, and whose slots it reuses.
+#[must_use]
+pub fn pooled_client(number: u64) -> ClientId {
+    ClientId((POOL_PREFIX << 64) | u128::from(number))
+}
+
+/// True if a node has made this key. A client could choose a name with such a hash, but its key has a fingerprint.
+#[must_use]
+pub const fn is_pooled(session: Session) -> bool {
+    session.client.0 >> 64 == POOL_PREFIX && session.fingerprint.is_none()
+}
+
+/// What may be stored for a new command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum SlotRoom {
+    /// Any row.
+    Ample,
+    /// A row with a short response, or one that is no longer than the row that it replaces.
+    Headroom,
+    /// A row that is no longer than the one that it replaces.
+    Replacement,
 }
 
 /// The result of checking whether a command is a retry.
@@ -153,32 +192,45 @@ impl Sessions {
         }
     }
 
-    /// True if a new command can be recorded: the sessions are below `bytes_max`, or it replaces an earlier one.
+    /// What may be stored for a new command if the limit of all sessions is `bytes_max`; `None` if it must be refused.
     ///
     /// # Errors
     /// A [`FatalError`] if the tables cannot be read.
-    pub(crate) fn has_slot(
+    pub(crate) fn room_for(
         &self,
         session: Session,
-        bytes_max: u64,
+        growth: impl FnOnce() -> Growth,
+        (bytes_max, format): (u64, FormatVersion),
         tables: &Tables,
-    ) -> Result<bool, FatalError> {
-        Ok(self.bytes < bytes_max
-            || tables.with_value(SESSIONS, &slot_key(session), |row| row.is_some())?)
+    ) -> Result<Option<SlotRoom>, FatalError> {
+        let Some(excess_bytes) = self.bytes.checked_sub(bytes_max) else {
+            return Ok(Some(SlotRoom::Ample));
+        };
+        if format >= HEADROOM_SINCE {
+            if is_pooled(session) {
+                return Ok(Some(SlotRoom::Ample));
+            }
+            if excess_bytes < bytes_max / 2 && growth() != Growth::Unbounded
+                || excess_bytes < bytes_max / 4 && !slots(session.client, 1, tables)?.is_empty()
+            {
+                return Ok(Some(SlotRoom::Headroom));
+            }
+        }
+        tables.with_value(SESSIONS, &slot_key(session), |row| row.map(|_| SlotRoom::Replacement))
     }
 
-    /// The response if it may be stored. At `bytes_max`, its row must not be longer than the one that it replaces.
+    /// The response if it fits into `room`.
     ///
     /// # Errors
     /// A [`FatalError`] if the tables cannot be read.
     pub(crate) fn fitting<'r>(
-        &self,
         session: Session,
         response: Option<&'r Bytes>,
-        bytes_max: u64,
+        room: SlotRoom,
         tables: &Tables,
     ) -> Result<Option<&'r Bytes>, FatalError> {
-        if self.bytes < bytes_max {
+        let is_short = response.is_none_or(|response| response.len() <= SHORT_RESPONSE_BYTES_MAX);
+        if room == SlotRoom::Ample || room == SlotRoom::Headroom && is_short {
             return Ok(response);
         }
         let old_bytes =

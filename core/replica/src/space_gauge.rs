@@ -23,7 +23,7 @@ const TIGHT_RESERVES: u64 = 4;
 
 /// Sessions may take one in so many bytes of the disk, and at most so many bytes.
 const DISK_PER_SESSIONS: u64 = 8;
-const SESSION_BYTES_MAX: u64 = 1 << 30;
+pub(crate) const SESSION_BYTES_MAX: u64 = 1 << 30;
 
 /// What an applier has counted, in bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -34,6 +34,8 @@ pub struct AppliedSizes {
     pub unflushed_bytes: u64,
     /// The size of all sessions.
     pub session_bytes: u64,
+    /// Their limit. Until the log has one, it is that of the largest disks.
+    pub session_bytes_max: u64,
 }
 
 /// What a node has measured on its disk.
@@ -200,7 +202,8 @@ mod tests {
     fn the_limit_of_large_results_follows_the_disk_and_counts_what_is_not_flushed() {
         let mut gauge = SpaceGauge::new(160, 320);
         let mut measure = |available_bytes, large_growth_bytes, unflushed_bytes| {
-            let applied = AppliedSizes { large_growth_bytes, unflushed_bytes, session_bytes: 0 };
+            let applied =
+                AppliedSizes { large_growth_bytes, unflushed_bytes, ..AppliedSizes::default() };
             let limits = gauge.update_limits((available_bytes, 20_000), applied);
             limits.map(|limits| (limits.large_growth_bytes_max, limits.session_bytes_max))
         };

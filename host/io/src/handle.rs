@@ -218,6 +218,12 @@ impl<N: Hosted> Handle<N> {
         self.shared.space.applied().session_bytes
     }
 
+    /// The limit of [`Handle::session_bytes`].
+    #[must_use]
+    pub fn session_bytes_max(&self) -> u64 {
+        self.shared.space.applied().session_bytes_max
+    }
+
     /// Rewrites the database file without unused space, with the next flush. Returns the previous value of
     /// [`Handle::tables_rewritten`]; the work is done once that is larger.
     pub fn rewrite_tables(&self) -> u64 {

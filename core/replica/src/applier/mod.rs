@@ -38,7 +38,7 @@ use kernel::{
 use crate::{
     formats,
     sessions::{DuplicateCheck, Sessions},
-    space_gauge::AppliedSizes,
+    space_gauge::{AppliedSizes, SESSION_BYTES_MAX},
 };
 use growth_limit::{GrowthLimit, ResultFit};
 pub use short::{SHORT_WORK_MAX, ShortLimits, ShortProgress};
@@ -439,6 +439,7 @@ impl<S: StateMachine> Applier<S> {
             large_growth_bytes: self.growth_limit.large_growth_bytes,
             unflushed_bytes: u64::try_from(unflushed_bytes).unwrap_or(0),
             session_bytes: self.sessions.bytes(),
+            session_bytes_max: self.growth_limit.limits.session_bytes_max.min(SESSION_BYTES_MAX),
         }
     }
 
@@ -682,12 +683,15 @@ impl<S: StateMachine> Applier<S> {
             return Ok(true);
         };
         let ticket = self.own_ticket(entry);
-        let bytes_max = self.growth_limit.limits.session_bytes_max;
         match Sessions::check_duplicate(session, &self.tables)? {
-            DuplicateCheck::New if !self.sessions.has_slot(session, bytes_max, &self.tables)? => {
-                self.refuse_request(entry, Refusal::TooManySessions, outputs);
-            }
             DuplicateCheck::New => {
+                let limit = (self.growth_limit.limits.session_bytes_max, self.format);
+                let growth = || S::growth(entry.data());
+                let Some(room) = self.sessions.room_for(session, growth, limit, &self.tables)?
+                else {
+                    self.refuse_request(entry, Refusal::TooManySessions, outputs);
+                    return Ok(true);
+                };
                 match self.run_machine(entry, short)? {
                     MachineResult::Applied => {}
                     MachineResult::NoRoom => {
@@ -706,7 +710,7 @@ impl<S: StateMachine> Applier<S> {
                 let collected = self.responses.take();
                 let response = collected.iter().find(|(origin, _)| Some(*origin) == own);
                 let response = response.map(|(_, response)| response);
-                let response = self.sessions.fitting(session, response, bytes_max, &self.tables)?;
+                let response = Sessions::fitting(session, response, room, &self.tables)?;
                 let now = entry.cluster_time();
                 self.sessions.record(session, (response, now), &mut self.tables)?;
                 self.push_responses(collected, outputs);

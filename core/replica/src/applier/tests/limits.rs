@@ -10,7 +10,10 @@ use kernel::{
 };
 
 use super::{Applier, ApplierOutput, SUMS, base_of, describe, head, minutes, peer};
-use crate::map_storage::MapStorage;
+use crate::{
+    map_storage::MapStorage,
+    sessions::{HEADROOM_SINCE, WINDOW, pooled_client},
+};
 
 const KIB: u64 = 1 << 10;
 const DONE: &str = "done";
@@ -156,4 +159,63 @@ fn at_their_limit_sessions_do_not_grow_and_still_detect_retries() {
         assert_eq!(replica.applier.sizes().session_bytes, 0);
         assert_eq!(replica.send([2, 1, 0], new_client), DONE);
     }
+}
+
+const PUT: [u8; 3] = [1, 0, 8];
+const DELETE: [u8; 3] = [0, 0, 8];
+
+/// Sends a command with new keys until one is refused. Returns the size of the sessions in KiB.
+fn fill(replica: &mut Replica, command: [u8; 3], key: fn(u128) -> (u128, u64)) -> u64 {
+    let end = (0..1000).map(|id| replica.send(command, Some(key(id)))).find(|end| end != DONE);
+    assert_eq!(end, Some(refused(&Refusal::TooManySessions)));
+    replica.applier.sizes().session_bytes / KIB
+}
+
+fn with_full_sessions(format: FormatVersion) -> Replica {
+    let mut replica =
+        Replica::new(format, DiskLimits { session_bytes_max: 8 * KIB, ..DiskLimits::NONE });
+    assert_eq!(fill(&mut replica, PUT, |id| (id, 1)), 8);
+    replica
+}
+
+#[test]
+fn known_clients_and_then_deletions_have_headroom_in_which_retries_are_detected() {
+    let replica = &mut with_full_sessions(HEADROOM_SINCE);
+    let long = [(); 2].map(|()| replica.send([1, 0, 200], Some((0, 3))));
+    assert_eq!(long, [DONE, "forgotten"]);
+    assert_eq!(fill(replica, PUT, |id| (id, 2)), 10);
+    assert_eq!(fill(replica, DELETE, |id| (1000 + id, 1)), 12);
+    replica.restart();
+    let digest = replica.applier.digest();
+    for key in [(0, 1), (0, 2), (1000, 1)] {
+        assert_eq!(replica.send([2, 1, 0], Some(key)), DONE);
+    }
+    assert_eq!(replica.applier.digest(), digest, "no retry is executed");
+    assert_eq!(replica.send(PUT, Some((pooled_client(0).0, 0))), DONE);
+}
+
+#[test]
+fn a_table_that_is_full_before_the_upgrade_accepts_pooled_keys_and_deletions_after_it() {
+    let replica = &mut with_full_sessions(DISK_LIMITS_SINCE);
+    let requests = [(PUT, (pooled_client(0).0, 0)), (PUT, (0, 2)), (DELETE, (1000, 1))];
+    for (command, key) in requests {
+        assert_eq!(replica.send(command, Some(key)), refused(&Refusal::TooManySessions));
+    }
+    replica.applier.format = HEADROOM_SINCE;
+    assert_eq!(requests.map(|(command, key)| replica.send(command, Some(key))), [DONE; 3]);
+}
+
+#[test]
+fn a_slot_of_a_pool_serves_for_hours_and_executes_no_late_copy() {
+    let replica = &mut with_full_sessions(HEADROOM_SINCE);
+    let key = |minute: u64| Some((pooled_client(0).0, minute * WINDOW));
+    for minute in 1..200 {
+        replica.now = minutes(minute);
+        assert_eq!(replica.send([1, 0, 200], key(minute)), DONE);
+        replica.restart();
+        let copies = [minute, minute - 1].map(|minute| replica.send([2, 1, 0], key(minute)));
+        assert_eq!(copies, [DONE, "forgotten"]);
+    }
+    assert_eq!(replica.applier.read_view().unwrap().get(SUMS, &[2]), Ok(None));
+    assert!(replica.applier.sizes().session_bytes < 300, "the other clients have expired");
 }
