@@ -30,3 +30,11 @@ groups:
         annotations:
           summary: The node {{ $labels.instance }} refuses writes that add data.
           description: Delete data or add space. The node continues by itself. `archipel docs disks` has the commands.
+      - alert: ArchipelLimitReached
+        expr: max by (job, limit) (archipel_limit_reached) == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The cluster {{ $labels.job }} has reached the limit {{ $labels.limit }}.
+          description: Run `archipel doctor`, which says what to do. `archipel docs overhead` lists the limits.

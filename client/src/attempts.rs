@@ -7,10 +7,17 @@
 //! ```
 //!
 //! A node that hangs accepts connections, so only its silence gives it away.
+//!
+//! Each run of a short program has a new idempotency key, so a cluster may have no room for more. A write then does
+//! without its key, and goes to the next node only if it was certainly not executed.
 
 use std::{
     future::{Future, poll_fn},
     pin::Pin,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     task::Poll,
     time::Duration,
 };
@@ -67,6 +74,8 @@ pub(crate) struct Attempts<'a> {
     may_start: bool,
     notify: Option<fn(&str)>,
     may_have_happened: bool,
+    /// True if a copy of the request was sent on an idle connection that then failed.
+    has_lost_copy: Arc<AtomicBool>,
     failure: Failure,
 }
 
@@ -131,6 +140,7 @@ impl<'a> Attempts<'a> {
             may_start: true,
             notify: cluster.notify(),
             may_have_happened: false,
+            has_lost_copy: Arc::default(),
             failure: Failure::None,
         }
     }
@@ -145,11 +155,15 @@ impl<'a> Attempts<'a> {
             tokio::select! {
                 biased;
                 (node, response) = next_response(&mut self.running), if !self.running.is_empty() => {
+                    let drops_key = self.may_drop_key(&response);
                     if let Some(response) = self.accept(node, response) {
                         self.cluster.prefer(node);
                         return Ok(response);
                     }
-                    if node == self.latest_node {
+                    if drops_key {
+                        self.headers = "";
+                        self.start(node);
+                    } else if node == self.latest_node {
                         next_start = Instant::now() + self.pause();
                     }
                 }
@@ -162,8 +176,29 @@ impl<'a> Attempts<'a> {
         }
     }
 
+    /// True if the cluster cannot store the idempotency key, and no copy with the key can still take effect.
+    fn may_drop_key(&self, response: &Response) -> bool {
+        response
+            .as_ref()
+            .is_ok_and(|(reply, _)| reply.status == 503 && reply.body["keyRefused"] == true)
+            && !self.may_take_effect()
+            && !self.has_lost_copy.load(Ordering::Relaxed)
+    }
+
+    /// True if an attempt has no definite response.
+    const fn may_take_effect(&self) -> bool {
+        self.may_have_happened || !self.running.is_empty()
+    }
+
+    fn is_idempotent(&self) -> bool {
+        self.request.is_read() || !self.headers.is_empty()
+    }
+
     /// The next node that has no running attempt.
     fn next_node(&self) -> Option<usize> {
+        if !self.is_idempotent() && self.may_take_effect() {
+            return None;
+        }
         let nodes = self.cluster.addresses().len();
         let first = match self.count {
             0 => self.cluster.preferred(),
@@ -184,7 +219,14 @@ impl<'a> Attempts<'a> {
         let address = &cluster.addresses()[node];
         let bytes = cluster.encode(address, self.request, self.headers);
         let timeout = remaining.min(RESPONSE_TIMEOUT) + self.wait;
-        let response = Box::pin(async move { cluster.exchange(address, &bytes, timeout).await });
+        let (is_idempotent, has_lost_copy) =
+            (self.is_idempotent(), Arc::clone(&self.has_lost_copy));
+        let may_resend = move || {
+            has_lost_copy.store(true, Ordering::Relaxed);
+            is_idempotent
+        };
+        let response =
+            Box::pin(async move { cluster.exchange(address, &bytes, timeout, may_resend).await });
         self.running.push(Attempt { node, response });
         self.latest_node = node;
         self.count += 1;
@@ -207,7 +249,8 @@ impl<'a> Attempts<'a> {
                 return Some((reply, body));
             }
             Ok((reply, _)) => {
-                self.may_have_happened |= reply.status == 504;
+                self.may_have_happened |=
+                    reply.status == 504 || reply.status == 500 && !self.is_idempotent();
                 Failure::Refused(format!("{address} responded: {}", reply.error()))
             }
             Err(ExchangeError::Tls(error)) => {
@@ -315,6 +358,54 @@ mod tests {
     const OK: &str = "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n{}";
     const NO_LEADER: &str =
         "HTTP/1.1 503 Unavailable\r\ncontent-length: 20\r\n\r\n{\"error\":\"No one.\"}\n";
+
+    const UNKNOWN: &str = "HTTP/1.1 504 Timeout\r\ncontent-length: 2\r\n\r\n{}";
+    const KEY_REFUSED: &str =
+        "HTTP/1.1 503 Unavailable\r\ncontent-length: 19\r\n\r\n{\"keyRefused\":true}";
+    const DISCONNECT: &str = "";
+
+    /// Sends a write to a node with these responses. Returns whether each attempt had a key, and the result.
+    async fn write_to_node(responses: &[&str]) -> (Vec<bool>, Result<u16, Error>) {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let cluster =
+            Cluster::new(vec![listener.local_addr().unwrap().to_string()]).with_timeout(HOUR);
+        let (request, mut keys) = (Request::post("/kv", "{}"), Vec::new());
+        let node = async {
+            let (mut stream, mut bytes) = (listener.accept().await.unwrap().0, [0; 4096]);
+            for response in responses.iter().chain([&OK; 2]) {
+                let length = stream.read(&mut bytes).await.unwrap();
+                keys.push(String::from_utf8_lossy(&bytes[..length]).contains("x-serial"));
+                stream.write_all(response.as_bytes()).await.unwrap();
+                if *response == DISCONNECT {
+                    drop(stream);
+                    stream = listener.accept().await.unwrap().0;
+                }
+            }
+        };
+        let result = tokio::select! {
+            result = cluster.send(&request) => result.map(|reply| reply.status),
+            () = node => panic!("the write is repeated after its response"),
+        };
+        (keys, result)
+    }
+
+    #[tokio::test]
+    async fn a_write_whose_key_is_refused_is_sent_without_it_until_it_may_have_taken_effect() {
+        let (keys, result) = write_to_node(&[KEY_REFUSED, NO_LEADER]).await;
+        assert_eq!((keys, result.unwrap()), (vec![true, false, false], 200));
+        for end in [UNKNOWN, DISCONNECT] {
+            let (keys, result) = write_to_node(&[KEY_REFUSED, end]).await;
+            assert_eq!(keys, [true, false]);
+            assert!(matches!(result, Err(Error::Unknown(_))), "{result:?}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_write_keeps_its_key_while_an_earlier_copy_may_take_effect() {
+        for lost in [UNKNOWN, DISCONNECT] {
+            assert_eq!(write_to_node(&[NO_LEADER, lost, KEY_REFUSED]).await.0, [true; 4]);
+        }
+    }
 
     #[tokio::test]
     async fn a_node_that_hangs_is_passed_over() {

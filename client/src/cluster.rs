@@ -161,7 +161,8 @@ impl Cluster {
 
     /// Sends a request to one node after the other until one gives a definite response. If a node is silent for a
     /// second, the next one is tried too. All requests but `GET` carry an idempotency key, so they take effect once,
-    /// however often they are sent.
+    /// however often they are sent. If the cluster has no room for the key, the request is sent without one, and is
+    /// not repeated once its outcome is unknown.
     ///
     /// # Errors
     /// [`Error::Unavailable`] or [`Error::Unknown`]. A definite refusal is a response: see [`Reply::error_for_status`].
@@ -227,7 +228,7 @@ impl Cluster {
         request: &Request<'_>,
         wait: Duration,
     ) -> Result<Reply, SendError> {
-        Ok(self.exchange(address, &self.encode(address, request, ""), wait).await?.0)
+        Ok(self.exchange(address, &self.encode(address, request, ""), wait, || true).await?.0)
     }
 
     /// As [`Cluster::send_to`], and also returns the bytes of the body, which need not be JSON.
@@ -240,7 +241,7 @@ impl Cluster {
         request: &Request<'_>,
         wait: Duration,
     ) -> Result<(Reply, Vec<u8>), SendError> {
-        Ok(self.exchange(address, &self.encode(address, request, ""), wait).await?)
+        Ok(self.exchange(address, &self.encode(address, request, ""), wait, || true).await?)
     }
 
     pub(crate) fn encode(&self, address: &str, request: &Request<'_>, headers: &str) -> Vec<u8> {
@@ -258,19 +259,24 @@ impl Cluster {
         bytes
     }
 
+    /// Sends a request. If an idle connection fails, `may_resend` decides whether it is sent again on a new one.
     pub(crate) async fn exchange(
         &self,
         address: &str,
         request: &[u8],
         wait: Duration,
+        may_resend: impl FnOnce() -> bool,
     ) -> Result<(Reply, Vec<u8>), ExchangeError> {
         let (mut response, mut is_sent) = (Response::default(), false);
         let exchange = timeout(wait, async {
             // The node may just have closed an idle connection, so a failure here does not mean that the node is down.
             if let Some(mut connection) = self.pool.take(address) {
                 is_sent = true;
-                if connection.exchange(request, &mut response).await.is_ok() {
+                let Err(error) = connection.exchange(request, &mut response).await else {
                     return Ok(connection);
+                };
+                if !may_resend() {
+                    return Err(ExchangeError::Other(SendError::Lost(error.to_string())));
                 }
             }
             let opened = Connection::open(address, &self.connect_options, CONNECT_TIMEOUT).await;

@@ -9,6 +9,10 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
+/// A cluster stores a response for each remainder of the serial by this number. With this step, each response replaces
+/// the last one.
+const SERIAL_STEP: u64 = 32;
+
 /// The idempotency key of one request.
 #[derive(Debug)]
 pub(crate) struct Session {
@@ -33,9 +37,10 @@ impl IdleSessions {
     /// Returns a session with an unused serial number.
     pub(crate) fn take(&self) -> Session {
         let idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner).pop();
-        let Session { client_id, serial } =
-            idle.unwrap_or_else(|| Session { client_id: random_client_id(), serial: 0 });
-        Session { client_id, serial: serial + 1 }
+        idle.map_or_else(
+            || Session { client_id: random_client_id(), serial: 1 },
+            |last| Session { serial: last.serial + SERIAL_STEP, ..last },
+        )
     }
 
     /// Makes a session available again after its request has ended.
@@ -67,6 +72,6 @@ mod tests {
         let name = first.client_id.clone();
         sessions.put_back(first);
         let third = sessions.take();
-        assert_eq!((third.client_id, third.serial), (name, 2));
+        assert_eq!((third.client_id, third.serial), (name, 33));
     }
 }

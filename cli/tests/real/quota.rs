@@ -6,7 +6,7 @@ use harness::wait_until;
 
 use crate::real::{
     cluster::start_node,
-    http::{get, post, send},
+    http::{get, metric, post, send},
 };
 
 /// The quota in MiB, which the test fills.
@@ -22,6 +22,8 @@ fn deleting_keys_frees_quota_without_a_restart() {
     let full = QUOTA_MIB * 4;
     assert!((full - 4..=full + 1).contains(&taken), "{taken} values of a quarter of a MiB");
     assert_eq!(put(0), 507);
+    let reached = || metric(port, r#"limit_reached{limit="quota_bytes"}"#);
+    wait_until("the quota is reported", || reached() == Some(1.0));
 
     let request = |path: &str, body: &str| {
         let response = post(port, &format!("/v3/{path}"), body);

@@ -134,6 +134,8 @@ components! {
         code: String,
         /// The maximum size in bytes.
         limit_bytes?: usize,
+        /// True if the request's idempotency key cannot be stored now. It may succeed without one.
+        key_refused?: bool,
         /// Revision of the last write to the pair.
         current_revision?: Option<u64> | null,
         /// Number of entries that the learner still lacks.
@@ -320,6 +322,17 @@ responses! {
         members: Vec<KnownMember>,
         /// Its disk, clock and certificate.
         machine: Machine,
+        /// The limits on what the cluster stores.
+        limits?: Vec<LimitUsage>,
+    }
+
+    /// How much of a limit is used.
+    struct LimitUsage {
+        name: String,
+        used: u64,
+        max: u64,
+        /// True while the limit affects clients, or is about to.
+        reached: bool,
     }
 
     /// The process of a node.

@@ -19,7 +19,7 @@ use tokio::{
     time::{Instant, timeout, timeout_at},
 };
 
-use super::{DEFAULT_TUBE, JOB_BYTES_MAX, Server, proposals::Pending, request_ids::RequestIds};
+use super::{DEFAULT_TUBE, JOB_BYTES_MAX, Server, proposals::Pending};
 use framework::{
     body::MemoryPermit, origin::is_http_line, rate_limiter::RateLimiter, server::wait_for_stop,
 };
@@ -48,7 +48,6 @@ pub(super) struct Client {
     pub(super) address: Option<IpAddr>,
     /// The owner of the jobs that this client reserves.
     pub(super) connection_id: ConnectionId,
-    pub(super) request_ids: RequestIds,
     /// The tube that `put` writes to.
     pub(super) used_tube: Bytes,
     /// The tubes that `reserve` takes from, in the order in which they were watched.
@@ -101,7 +100,6 @@ impl Client {
         Self {
             address,
             connection_id,
-            request_ids: RequestIds::new(connection_id),
             used_tube: tube.clone(),
             watched_tubes: vec![tube],
             reserved_jobs: BTreeMap::new(),

@@ -47,7 +47,7 @@ impl Client {
     }
 
     /// Makes buried or delayed jobs of the used tube ready, in batches.
-    pub(super) async fn kick(&mut self, count: u32) -> Result<Reply, Reply> {
+    pub(super) async fn kick(&self, count: u32) -> Result<Reply, Reply> {
         let (mut left, mut kicked, mut source) = (count, 0, KickSource::Any);
         while left > 0 {
             let batch = left.min(TASKS_PER_ENTRY_MAX);
@@ -66,7 +66,7 @@ impl Client {
     }
 
     /// Pauses a tube: no job can be reserved from it for this time.
-    pub(super) async fn pause(&mut self, tube: Bytes, pause_s: u32) -> Result<Reply, Reply> {
+    pub(super) async fn pause(&self, tube: Bytes, pause_s: u32) -> Result<Reply, Reply> {
         let view = self.read_view().await?;
         self.queue_stats(view, &tube).await?.ok_or(Reply::NotFound)?;
         match self.execute(&Command::Pause { queue: tube, for_ms: Some(to_ms(pause_s)) }).await? {
@@ -117,7 +117,7 @@ impl Client {
         self.server.service.node.read_view(budget).await.map_err(|error| error_reply(&error.into()))
     }
 
-    async fn execute(&mut self, command: &Command) -> Result<Response, Reply> {
+    async fn execute(&self, command: &Command) -> Result<Response, Reply> {
         let submitted = self.submit_once(command);
         self.retry_until_deadline(command, submitted).await
     }

@@ -14,7 +14,6 @@ mod connection_stats;
 mod inspect;
 mod placement;
 mod proposals;
-mod request_ids;
 mod reserve;
 mod stats;
 
@@ -28,6 +27,7 @@ use framework::{
     stream::Stream,
 };
 use queue_service::QueueService;
+use service::SessionPool;
 use system_access::queue::QueueServer;
 use tls::Certificate;
 use tokio::{
@@ -79,6 +79,8 @@ pub async fn serve(
 struct Server {
     node_server: Arc<QueueServer>,
     service: Arc<QueueService>,
+    /// The protocol cannot ask for the outcome of a command, so the node repeats it with one of these keys.
+    sessions: SessionPool,
     /// Serve clients that only put, reserve and finish jobs.
     event_loops: Vec<EventLoop>,
     stats: ConnectionStats,
@@ -93,6 +95,7 @@ impl Server {
         Ok(Arc::new(Self {
             node_server: Arc::clone(node_server),
             service: Arc::clone(&node_server.system.service),
+            sessions: SessionPool::new(host_io::random_u64()),
             stats: ConnectionStats::default(),
             started: Instant::now(),
             event_loops: framework::start_event_loops(&node_server.node, stop)?,

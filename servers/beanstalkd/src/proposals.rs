@@ -8,7 +8,7 @@
 use std::{pin::Pin, time::Duration};
 
 use host_io::RequestError;
-use kernel::{Refusal, Session};
+use kernel::Refusal;
 use queue::{
     Command, Failure, LeaseOwner, PAYLOAD_BYTES_MAX, Put, Response, Retry, Schedule, State,
     TaskAttributes, TaskId,
@@ -17,14 +17,14 @@ use queue::{
 use tokio::time::Instant;
 
 use super::client::Client;
-use service::{AttemptError, RequestFailure, RetryBudget};
+use service::{AttemptError, PooledSession, RequestFailure, RetryBudget};
 
 type ResponseFuture = Pin<Box<dyn Future<Output = Result<Response, RequestFailure>> + Send + Sync>>;
 
 /// A command that was submitted to the log.
 pub(super) struct SubmittedCommand {
-    /// The session that makes it safe to repeat the command.
-    pub(super) session: Option<Session>,
+    /// The idempotency key that makes it safe to repeat the command.
+    pub(super) key: Option<PooledSession>,
     /// When to stop trying. Commands that were submitted together have the same deadline.
     pub(super) deadline: Instant,
     pub(super) response: ResponseFuture,
@@ -261,18 +261,18 @@ impl Client {
     }
 
     /// Submits a command that takes effect once, however often it is repeated.
-    pub(super) fn submit_once(&mut self, command: &Command) -> SubmittedCommand {
+    pub(super) fn submit_once(&self, command: &Command) -> SubmittedCommand {
         // A cluster of one node loses responses only together with its connections, so it needs no session.
         let has_others = self.server.service.has_others();
-        let session = has_others.then(|| self.request_ids.next(self.in_flight.len()));
-        self.submit(command, session)
+        self.submit(command, has_others.then(|| self.server.sessions.take()))
     }
 
     /// Submits a command to the log.
-    pub(super) fn submit(&self, command: &Command, session: Option<Session>) -> SubmittedCommand {
+    pub(super) fn submit(&self, command: &Command, key: Option<PooledSession>) -> SubmittedCommand {
         let deadline = Instant::now() + self.server.node_server.limits.request_timeout;
+        let session = key.as_ref().map(PooledSession::session);
         SubmittedCommand {
-            session,
+            key,
             deadline,
             response: Box::pin(self.server.service.submit(command, session)),
         }
@@ -282,7 +282,7 @@ impl Client {
     pub(super) async fn retry_until_deadline(
         &self,
         command: &Command,
-        SubmittedCommand { session, deadline, response }: SubmittedCommand,
+        SubmittedCommand { key, deadline, response }: SubmittedCommand,
     ) -> Result<Response, Reply> {
         let mut error = match response.await {
             Ok(response) => return Ok(response),
@@ -292,8 +292,10 @@ impl Client {
         let deadline =
             deadline.max(self.last_response_at + self.server.node_server.limits.request_timeout);
         let time_left = deadline.saturating_duration_since(Instant::now());
+        let session = key.as_ref().map(PooledSession::session);
         let budget = RetryBudget::from(time_left).idempotent(session.is_some());
-        if budget.covers(&error) && !time_left.is_zero() {
+        // Until all nodes are upgraded, a key of the pool can be refused. A deletion then does without.
+        if (budget.covers(&error) || error.is_key_refused()) && !time_left.is_zero() {
             // The first retry is immediate: if a leader dies with many commands, their pauses would add up.
             match self.server.service.execute(command, session, budget).await {
                 Ok(response) => return Ok(response),
@@ -310,7 +312,9 @@ impl Client {
 /// The reply to a request that failed.
 pub(super) fn error_reply(error: &RequestFailure) -> Reply {
     match error {
-        RequestFailure::Request(RequestError::Refused(Refusal::DiskFull)) => Reply::OutOfMemory,
+        RequestFailure::Request(RequestError::Refused(
+            Refusal::DiskFull | Refusal::TooManySessions,
+        )) => Reply::OutOfMemory,
         RequestFailure::Request(_) => Reply::InternalError,
         RequestFailure::Fatal(error) => {
             tracing::error!("A request failed: {error}.");

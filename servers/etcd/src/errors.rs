@@ -156,7 +156,11 @@ fn refusal_error(refusal: &Refusal) -> Status {
         Refusal::LeadershipLost | Refusal::Transferring => {
             Status::unavailable("etcdserver: leader changed")
         }
-        Refusal::Busy | Refusal::TooManySessions => too_many_requests(),
+        Refusal::Busy => too_many_requests(),
+        Refusal::TooManySessions => {
+            let status = too_many_requests();
+            Status::new(status.code(), format!("{}: {refusal}", status.message()))
+        }
         Refusal::Stopping => Status::unavailable("etcdserver: server stopped"),
         Refusal::DiskFull => no_space(),
         Refusal::TooLarge { .. } => request_too_large(),

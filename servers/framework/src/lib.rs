@@ -61,7 +61,10 @@ pub use exclusion::Exclusion;
 pub use limits::{Limits, raise_open_files};
 pub use node_handle::{LeaderlessNode, NodeHandle, NodeKind};
 pub use node_server::{CommonServer, NodeServer};
-pub use observe::{MetricsPage, link_json, machine_json, node_json};
+pub use observe::{
+    MetricsPage, link_json, machine_json, node_json,
+    storage_limits::{LimitUsage, StorageLimit},
+};
 pub use pages::{BASE_STYLE, PageFile, PageFolder};
 pub use recording::ReplayService;
 pub use runtime::{HostClock, local_node, start_event_loops, supervise};

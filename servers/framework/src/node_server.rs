@@ -16,7 +16,7 @@ use hyper::{Request, Response, StatusCode, body::Incoming, header::WARNING};
 use kernel::{ClusterId, FormatVersion};
 use tls::Credentials;
 use tokio::{
-    sync::Semaphore,
+    sync::{Semaphore, watch},
     time::{Instant, timeout_at},
 };
 
@@ -36,6 +36,7 @@ use crate::{
     method_metrics::{ByteCounters, MethodMetrics},
     node_handle::{NodeHandle, NodeKind},
     node_requests::linearizable_view,
+    observe::storage_limits::LimitUsage,
     origin::Origins,
     outcome,
     pages::{self, CLUSTER_PATH, CLUSTER_POLICY, PLAY_PATH, PageFile, PageFolder, REPLAY_PATH},
@@ -111,6 +112,8 @@ pub struct CommonServer {
     /// The `host:port` at which clients reach the port of the system's other protocol, if it was set.
     pub advertised: Option<String>,
     pub(crate) reports: ClusterReports,
+    /// The last measurement of the system's own limits.
+    pub(crate) system_limits: watch::Sender<Vec<LimitUsage>>,
     pub(crate) downloads: Downloads,
     /// The backups of all protocols that this node is delivering.
     pub backups_in_progress: BackupsInProgress,
@@ -183,6 +186,7 @@ impl CommonServer {
             rate_limiters: RateLimiters::default(),
             advertised: None,
             reports: ClusterReports::default(),
+            system_limits: watch::Sender::default(),
             downloads: Downloads::default(),
             backups_in_progress: BackupsInProgress::default(),
             last_backup: LastBackup::default(),

@@ -111,8 +111,11 @@ fn refusal_error(refusal: &Refusal) -> ApiError {
         Refusal::Busy => ApiError::unavailable("busy", explain("Try again in a moment.")),
         Refusal::TooManySessions => ApiError::unavailable(
             "busy",
-            explain("They expire within an hour. Use one X-Client-Id for many requests."),
-        ),
+            explain(
+                "They expire within an hour. Use one X-Client-Id for many requests, or send none.",
+            ),
+        )
+        .with(|body| body.key_refused = Some(true)),
         Refusal::Transferring => {
             ApiError::unavailable("transferring", explain("Try again in a moment."))
         }

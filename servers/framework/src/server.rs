@@ -16,7 +16,7 @@ use tokio::{
 
 use crate::{
     cluster_report::keep_history, connection, error::ApiError, limits::Limits,
-    node_server::CommonServer, shared_port::SharedPortProtocol,
+    node_server::CommonServer, observe::storage_limits, shared_port::SharedPortProtocol,
 };
 
 /// How long open connections may take to finish their requests when the server stops.
@@ -72,8 +72,10 @@ pub async fn serve(
         });
     };
     let history = tokio::spawn(keep_history(Arc::clone(&server)));
+    let limits = tokio::spawn(storage_limits::watch(Arc::clone(&server)));
     accept_until_stopped(listener, (&server.connection_slots, &server.limits), stop, accept).await;
     history.abort();
+    limits.abort();
 }
 
 /// Like [`serve`], for a protocol with its own port. `converse` serves one client. Clients beyond the limit get `full`,

@@ -6,7 +6,9 @@ use std::{
     sync::{Arc, Weak},
 };
 
+use api::node::LimitUsage;
 use bytes::Bytes;
+use kernel::{FatalError, ReadView};
 pub use service::BoxFuture;
 
 use crate::{
@@ -88,6 +90,18 @@ pub trait SystemService: Debug + Send + Sync + 'static {
     /// The active alarms, by their names in etcd.
     fn alarms(&self) -> BoxFuture<'_, Result<Vec<&'static str>, ApiError>> {
         Box::pin(async { Ok(Vec::new()) })
+    }
+
+    /// Measures the system's own [limits](crate::StorageLimit). It is called every second, and should read few rows.
+    ///
+    /// # Errors
+    /// If the tables cannot be read.
+    fn limit_usage(
+        &self,
+        _server: &NodeServer,
+        _view: &ReadView,
+    ) -> Result<Vec<LimitUsage>, FatalError> {
+        Ok(Vec::new())
     }
 
     /// How many clients wait at this node for a delivery, if the system reports that.

@@ -97,7 +97,14 @@ impl Client {
                 }
                 Push::Message(Some(message)) => self.write_message(&message),
                 // The client must reconnect, or it would not notice that messages are missing.
-                Push::Message(None) => return NextStep::Close,
+                Push::Message(None) => {
+                    let address = self.address.map(|it| it.to_string()).unwrap_or_default();
+                    tracing::warn!(
+                        "The Redis subscriber at {address} is disconnected: it or this node has fallen too far behind \
+                         the published messages."
+                    );
+                    return NextStep::Close;
+                }
                 Push::Invalidate(invalidation) => {
                     self.write_own_invalidation(&self.hide_forbidden_keys(invalidation));
                 }

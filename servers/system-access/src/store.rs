@@ -4,14 +4,15 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use framework::{
-    BoxFuture, SystemService,
+    BoxFuture, LimitUsage, NodeServer, StorageLimit, SystemService,
     access::{Access, UserStore, Users, user_store_of},
     error::ApiError,
     level::ConsistencyLevel,
 };
+use kernel::{FatalError, ReadView};
 use service::LocalNode;
 use store::{
-    Permissions,
+    OverheadUsage, Permissions,
     commands::{CommandSpec, lookup_command},
 };
 use store_service::StoreService;
@@ -47,6 +48,16 @@ pub type StoreServer = framework::SystemServer<ReplicatedStore>;
 impl SystemService for ReplicatedStore {
     fn user_store(&self) -> BoxFuture<'_, Result<Box<dyn UserStore>, ApiError>> {
         Box::pin(async { Ok(user_store_of(self.users.as_ref())) })
+    }
+
+    fn limit_usage(&self, _: &NodeServer, view: &ReadView) -> Result<Vec<LimitUsage>, FatalError> {
+        let OverheadUsage { chunks, subscriptions, loaded_scripts } = OverheadUsage::of(view)?;
+        let all = [
+            (StorageLimit::CHUNKS, chunks),
+            (StorageLimit::SUBSCRIPTIONS, subscriptions),
+            (StorageLimit::LOADED_SCRIPTS, loaded_scripts),
+        ];
+        Ok(all.map(|(limit, (used, max))| limit.usage(used, max)).into())
     }
 }
 

@@ -142,14 +142,20 @@ impl QueueService {
         }
     }
 
-    /// Executes a command, and retries it as long as `budget` lasts.
+    /// Executes a command, and retries it as long as `budget` lasts. A worker's command is executed even if its key
+    /// cannot be stored, or else its task would run again.
     pub async fn execute(
         self: &Arc<Self>,
         command: &Command,
         session: Option<Session>,
         budget: RetryBudget,
     ) -> Result<Response, RequestFailure> {
-        budget.run(self.node.clock(), || self.submit(command, session)).await
+        match budget.run(self.node.clock(), || self.submit(command, session)).await {
+            Err(error) if error.is_key_refused() && is_safe_without_key(command) => {
+                budget.run(self.node.clock(), || self.submit(command, None)).await
+            }
+            result => result,
+        }
     }
 
     /// A linearizable read view.
@@ -405,6 +411,20 @@ impl QueueService {
 /// Adds the cluster time of the take to each delivery.
 pub fn timed_deliveries(cluster_time: ClusterTime, tasks: Vec<Delivery>) -> Vec<TimedDelivery> {
     tasks.into_iter().map(|task| TimedDelivery { task, cluster_time }).collect()
+}
+
+/// True if a second copy of the command fails, or only renews the same lease: task ids and tokens are never reused.
+const fn is_safe_without_key(command: &Command) -> bool {
+    match command {
+        Command::Delete { .. } => true,
+        // A connection may have reserved the same task again by then.
+        Command::Complete { claim, .. }
+        | Command::Fail { claim, .. }
+        | Command::Extend { claim, .. }
+        | Command::Release { claim, .. }
+        | Command::Bury { claim, .. } => matches!(claim, LeaseOwner::Token(_)),
+        _ => false,
+    }
 }
 
 /// How many tasks match the filter and are ready.

@@ -15,6 +15,7 @@ mod local_node;
 mod request_failure;
 mod retry_budget;
 mod runtime;
+mod session_pool;
 mod shared_reads;
 mod wall_clock;
 
@@ -28,5 +29,6 @@ pub use retry_budget::{AttemptError, RETRY_PAUSE, RetryBudget};
 pub use runtime::{
     BoxFuture, EVENT_LOOPS_MAX, LocalLoop, NodeStatus, PendingResponse, Runtime, Thread,
 };
+pub use session_pool::{ConnectionSessions, PooledSession, SessionPool};
 pub use shared_reads::SharedReads;
 pub use wall_clock::publish_wall_clock;

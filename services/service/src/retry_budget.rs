@@ -45,6 +45,11 @@ pub trait AttemptError: From<RequestError> {
     fn is_unknown(&self) -> bool {
         self.request_error() == Some(&RequestError::Unknown)
     }
+
+    /// True if the attempt was refused because its idempotency key could not be stored.
+    fn is_key_refused(&self) -> bool {
+        self.request_error() == Some(&RequestError::Refused(Refusal::TooManySessions))
+    }
 }
 
 impl AttemptError for RequestError {

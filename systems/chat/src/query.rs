@@ -243,6 +243,14 @@ pub fn secret(view: &ReadView) -> Result<Bytes, FatalError> {
     counters::secret(view)
 }
 
+/// The numbers of nicknames and of rooms. Each has the limit [`ROOMS_MAX`](crate::ROOMS_MAX).
+///
+/// # Errors
+/// A [`FatalError`] if the tables cannot be read.
+pub fn count_nicks_and_rooms(view: &ReadView) -> Result<(u64, u64), FatalError> {
+    Ok((counters::get(view, counters::NICKS)?, counters::get(view, counters::ROOMS)?))
+}
+
 /// The size of a page for a given `limit`.
 pub(crate) fn page_limit(limit: u32) -> usize {
     let limit = if limit == 0 { PAGE_MAX } else { limit.min(PAGE_MAX) };

@@ -17,7 +17,7 @@ use crate::{
 const CHUNK_TIMEOUT_MS: i64 = 60_000;
 
 /// The limit of all chunks that wait for their batches.
-const CHUNKS_BYTES_MAX: u64 = 4 << 30;
+pub(crate) const CHUNKS_BYTES_MAX: u64 = 4 << 30;
 
 /// The table with the chunks of an object. Those that began to arrive before format 15 are among the nodes.
 fn table_of(tables: &StoreTables<'_>, object: u64) -> Result<TableId, FatalError> {
@@ -38,6 +38,11 @@ pub(crate) fn delete(tables: &mut StoreTables<'_>, object: u64) -> Result<(), Fa
     Ok(())
 }
 
+/// True if a chunk is within the limit of all chunks.
+pub(crate) fn has_room(tables: &StoreTables<'_>, bytes: &[u8]) -> bool {
+    tables.overhead_bytes(OverheadKind::Chunks) + bytes.len() as u64 <= CHUNKS_BYTES_MAX
+}
+
 /// Stores a chunk, and returns the object to which the next chunks of the argument belong. `None` if the earlier chunks
 /// are already deleted, or if too many others wait.
 pub(crate) fn store_chunk(
@@ -46,7 +51,7 @@ pub(crate) fn store_chunk(
     (object, number): (u64, u32),
     bytes: &[u8],
 ) -> Result<Option<u64>, FatalError> {
-    if tables.overhead_bytes(OverheadKind::Chunks) + bytes.len() as u64 > CHUNKS_BYTES_MAX {
+    if !has_room(tables, bytes) {
         return Ok(None);
     }
     let object = if object == 0 { tables.new_object() } else { object };

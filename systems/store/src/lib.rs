@@ -100,6 +100,7 @@ pub use node_reports::{
     NODES_REPORT, NodeReport, REPORT_TIMEOUT_NS, SubscriptionKind, redis_addresses,
     subscriber_counts, subscriptions_of,
 };
+pub use overhead::OverheadUsage;
 pub use permissions::{Access, CARRIES_PERMISSIONS, Permissions};
 pub use pubsub::{PubSubMessage, PublishedMessages};
 pub use queries::{

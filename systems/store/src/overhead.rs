@@ -15,10 +15,11 @@ use kernel::{
 
 use crate::{
     broadcast_log::{self, BroadcastLog},
+    chunks::CHUNKS_BYTES_MAX,
     import::{self, Import},
     keyspace::Keyspace,
     node_reports,
-    stored_scripts::{self, ClassUsage},
+    stored_scripts::{self, ClassUsage, ScriptClass},
     tables::{
         CHUNKS, INVALIDATIONS, METADATA, NODE_REPORTS, REMOVALS, SCRIPT_USES, SCRIPTS, StoreTables,
         TIMERS,
@@ -61,7 +62,7 @@ const ROWS: [(TableId, &[u8], OverheadKind); 8] = [
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Overhead {
     pub(crate) bytes: BytesByKind,
-    /// By [`ScriptClass`](stored_scripts::ScriptClass).
+    /// By [`ScriptClass`].
     pub(crate) scripts: [ClassUsage; 2],
     /// When the latest invalidation expires.
     pub(crate) invalidations_expire_at: ClusterTime,
@@ -94,6 +95,35 @@ impl Overhead {
         if let Some((.., kind)) = found {
             self.bytes[*kind as usize] = self.bytes_of(*kind).saturating_add_signed(grown_bytes);
         }
+    }
+}
+
+/// The size and the limit in bytes of the overhead that is not merely a cache.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct OverheadUsage {
+    /// The chunks of large requests.
+    pub chunks: (u64, u64),
+    /// The numbers of subscribers.
+    pub subscriptions: (u64, u64),
+    /// The scripts from `SCRIPT LOAD`.
+    pub loaded_scripts: (u64, u64),
+}
+
+impl OverheadUsage {
+    /// Reads the sizes, which are in one row.
+    ///
+    /// # Errors
+    /// A [`FatalError`] if the tables cannot be read.
+    pub fn of(view: &ReadView) -> Result<Self, FatalError> {
+        let (overhead, loaded) = (Overhead::of(view)?.unwrap_or_default(), ScriptClass::Loaded);
+        Ok(Self {
+            chunks: (overhead.bytes_of(OverheadKind::Chunks), CHUNKS_BYTES_MAX),
+            subscriptions: (
+                overhead.bytes_of(OverheadKind::Reports),
+                node_reports::REPORTS_BYTES_MAX,
+            ),
+            loaded_scripts: (overhead.scripts[loaded as usize].bytes, loaded.bytes_max()),
+        })
     }
 }
 

@@ -76,6 +76,11 @@ const DAMAGED: &[u8] = b"ERR This value is damaged. If it is a sorted set, it wi
 const CHUNKS_EXPIRED: &[u8] =
     b"ERR The value took too long to arrive, so nothing was done. Send it again.";
 
+/// Since this format, a chunk beyond the limit of all chunks has an error of its own.
+const NAMES_CHUNK_LIMIT: FormatVersion = FormatVersion(17);
+const TOO_MANY_CHUNKS: &[u8] =
+    b"ERR Too many large requests are arriving, so nothing was done. Send it again later.";
+
 /// The state machine of the store.
 #[derive(Clone, Debug, Default)]
 pub struct StoreMachine {
@@ -263,6 +268,11 @@ fn execute_entry(
         Some(Command::Chunk { object, number, bytes }) => {
             match chunks::store_chunk(&mut keyspace.tables, now, (object, number), &bytes)? {
                 Some(object) => reply.length(object),
+                None if keyspace.tables.writes_format(NAMES_CHUNK_LIMIT)
+                    && !chunks::has_room(&keyspace.tables, &bytes) =>
+                {
+                    reply.error(TOO_MANY_CHUNKS)
+                }
                 None => reply.error(CHUNKS_EXPIRED),
             }
         }

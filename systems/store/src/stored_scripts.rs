@@ -48,7 +48,7 @@ struct ScriptUse {
 
 impl ScriptClass {
     /// The limit of its scripts. A longer script is kept alone.
-    const fn bytes_max(self) -> u64 {
+    pub(crate) const fn bytes_max(self) -> u64 {
         match self {
             Self::Evaluated => 8 << 20,
             Self::Loaded => 64 << 20,

@@ -38,6 +38,7 @@ mod file_systems;
 mod full_disk;
 mod hanging_disk;
 mod idle_connections;
+mod key_limit;
 mod kills;
 mod leases;
 mod limits;

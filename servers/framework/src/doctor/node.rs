@@ -1,10 +1,18 @@
 //! Problems of single nodes: a replica that is far behind, a full or slow disk, a certificate that expires, a wrong
-//! clock, ports that are open to everybody.
+//! clock, ports that are open to everybody, limits that are reached.
+
+use std::cmp::Reverse;
 
 use api::node::Machine;
 
-use super::{finding::Finding, node_report::NodeReport};
-use crate::exposure::{open_administration, open_peer_port};
+use super::{
+    finding::{Finding, Severity},
+    node_report::NodeReport,
+};
+use crate::{
+    exposure::{open_administration, open_peer_port},
+    observe::storage_limits::{self, StorageLimit},
+};
 
 /// A larger lag is more than the entries in flight.
 const LAG_ENTRIES_MAX: u64 = 10_000;
@@ -32,9 +40,27 @@ pub(super) fn check(reports: &[NodeReport]) -> Vec<Finding> {
         findings.extend(check_flush_time(report));
         findings.extend(check_certificate(report));
     }
+    findings.extend(check_limits(&responding));
     findings.extend(check_clocks(&responding));
     findings.extend(check_exposure(&responding));
     findings
+}
+
+/// One finding for each limit, from the node that uses most of it.
+fn check_limits(responding: &[&NodeReport]) -> Vec<Finding> {
+    let statuses = || responding.iter().map(|report| &report.status);
+    // A rolling upgrade waits for the doctor after each node, and may be the remedy.
+    let is_upgrading = statuses().any(|status| status.format.writes < status.format.reads);
+    let mut all: Vec<_> = statuses().flat_map(|status| status.limits.iter().flatten()).collect();
+    all.sort_by_key(|usage| (&usage.name, Reverse((usage.reached, usage.used))));
+    all.dedup_by_key(|usage| &usage.name);
+    let findings = all.into_iter().filter_map(|usage| {
+        let limit = StorageLimit::of(usage);
+        let finding = Finding::problem("limit", storage_limits::describe(usage)?, limit.advice);
+        let is_problem = usage.reached && limit.refuses && !is_upgrading;
+        Some(if is_problem { finding } else { finding.with(Severity::Warning) })
+    });
+    findings.collect()
 }
 
 /// One finding for all nodes. The ports for nodes matter only once those for clients are protected.
@@ -155,7 +181,7 @@ fn check_clocks(responding: &[&NodeReport]) -> Option<Finding> {
 
 #[cfg(test)]
 mod tests {
-    use super::check;
+    use super::{Severity, StorageLimit, check};
     use crate::doctor::node_report::NodeReport;
     use serde_json::{Value, json};
 
@@ -193,6 +219,24 @@ mod tests {
             codes_after(|status| status["machine"]["flushMicrosecondsP99"] = 120_000.into()),
             ["slow-disk"]
         );
+    }
+
+    #[test]
+    fn a_limit_is_a_problem_once_it_refuses_requests_but_does_not_hold_up_an_upgrade() {
+        let severities = |limit: StorageLimit, used: u64, writes: u64| {
+            let nodes = [used - 1, used].map(|used| {
+                node("a", |status| {
+                    status["limits"] = json!([limit.usage(used, 100)]);
+                    status["format"] = json!({ "reads": 17, "writes": writes });
+                })
+            });
+            check(&nodes).iter().map(|finding| finding.severity).collect::<Vec<_>>()
+        };
+        assert_eq!(severities(StorageLimit::ROOMS, 89, 17), []);
+        assert_eq!(severities(StorageLimit::ROOMS, 90, 17), [Severity::Warning]);
+        assert_eq!(severities(StorageLimit::ROOMS, 99, 17), [Severity::Problem]);
+        assert_eq!(severities(StorageLimit::ROOMS, 100, 16), [Severity::Warning]);
+        assert_eq!(severities(StorageLimit::LOADED_SCRIPTS, 100, 17), [Severity::Warning]);
     }
 
     #[test]

@@ -21,8 +21,9 @@ use crate::{
 /// Writes all metrics.
 pub(crate) async fn metrics(server: &Arc<CommonServer>) -> ApiResponse {
     let mut page = MetricsPage::default();
-    if let Some(node) = server.node.replica() {
-        raft_metrics(node, &mut page);
+    if let Some(server) = server.of_replica() {
+        raft_metrics(&server.node, &mut page);
+        super::storage_limits::write_metrics(&server, &mut page);
     }
     host_metrics(server, &mut page);
     turn_metrics(server, &mut page);

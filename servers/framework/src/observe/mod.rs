@@ -5,6 +5,7 @@ mod index;
 mod metrics;
 mod probe;
 mod status;
+pub(crate) mod storage_limits;
 
 pub(crate) use health::{health, ready};
 pub(crate) use index::index;

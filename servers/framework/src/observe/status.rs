@@ -61,6 +61,7 @@ pub(crate) fn status(server: &NodeServer) -> ApiResponse {
         joint: membership.is_joint(),
         members: membership.members.keys().map(member).collect(),
         machine: machine_json(server),
+        limits: Some(super::storage_limits::current(server)),
     })
 }
 

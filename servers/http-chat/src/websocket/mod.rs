@@ -23,6 +23,7 @@ use framework::{
 };
 use futures_util::{SinkExt, StreamExt};
 use serde_json::{Value, json};
+use service::ConnectionSessions;
 use system_access::chat::ChatServer;
 use system_access::chat::{ChatSession, epoch_id, room_name_for, text, unpack_fields};
 use tokio::{
@@ -101,6 +102,8 @@ struct Client {
     client_secret: String,
     /// The session to which the client's serials belong.
     client_session: String,
+    /// The keys of its serials, until it names a session. No other connection could repeat them.
+    connection_sessions: Option<ConnectionSessions>,
     filters: BTreeMap<Bytes, FieldFilter>,
     typing: BTreeMap<Bytes, Instant>,
     /// Why the node ends the connection.
@@ -122,6 +125,7 @@ pub(crate) async fn serve(
         socket,
         client_secret,
         client_session,
+        connection_sessions: Some(ConnectionSessions::new(server.system.sessions.clone())),
         filters: BTreeMap::new(),
         typing: BTreeMap::new(),
         close_frame: None,

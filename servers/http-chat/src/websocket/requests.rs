@@ -15,6 +15,7 @@ use chat::{
 use framework::{
     error::ApiError,
     fingerprint::{fingerprint_of, with_fingerprint},
+    outcome,
 };
 use kernel::{ClientId, Session};
 use serde_json::{Map, Value};
@@ -234,7 +235,7 @@ impl Client {
             self.client_secret = secret;
         }
         if let Some(session) = session.filter(|session| !session.is_empty()) {
-            self.client_session = session;
+            (self.client_session, self.connection_sessions) = (session, None);
         }
         let request = NickRequest {
             name: user.into(),
@@ -328,8 +329,8 @@ impl Client {
         };
         let content = (kind, message_text(&content));
         let details = (reply_to.unwrap_or_default(), text_pairs(fields));
-        let session = self.idempotency_key(message, serial, || {
-            fingerprint(&room_name_for(room, &self.session.user), &content, &details)
+        let session = self.idempotency_key(message, serial, |user| {
+            fingerprint(&room_name_for(room, user), &content, &details)
         })?;
         let posted = self.session.post(room, content, details, session).await?;
         self.typing.remove(room);
@@ -344,8 +345,8 @@ impl Client {
         if is_deletion && content.is_some() || !is_deletion && text.is_empty() {
             return Err(field_error("content", "a text. To delete the message, send \"delete\""));
         }
-        let session = self.idempotency_key(message, serial, || {
-            let room = room_name_for(&room, &self.session.user);
+        let session = self.idempotency_key(message, serial, |user| {
+            let room = room_name_for(&room, user);
             fingerprint_of(&["edit".to_owned(), room, number.to_string()], &text)
         })?;
         let edited = self.session.edit(&room, (number, text), session).await?;
@@ -362,16 +363,17 @@ impl Client {
 
     /// The key by which a repeated message is recognised, if the message has a serial.
     fn idempotency_key(
-        &self,
+        &mut self,
         message: &Value,
         serial: Option<u64>,
-        fingerprint: impl FnOnce() -> u64,
+        fingerprint: impl FnOnce(&Bytes) -> u64,
     ) -> Result<Option<Session>, ApiError> {
         let Some(serial) = serial else {
             return Ok(None);
         };
         let InSession { session } = read(message)?;
-        let session = session.as_ref().filter(|it| !it.is_empty()).unwrap_or(&self.client_session);
+        let named_session = session.as_ref().filter(|it| !it.is_empty());
+        let session = named_session.unwrap_or(&self.client_session);
         // Nodes of earlier versions only know long sessions, and must get the same key for a repeated message.
         let name = if self.session.require_edits().is_err() && session.len() >= 16 {
             format!("says {session}")
@@ -381,8 +383,13 @@ impl Client {
             let (user_bytes, client_bytes) = (user.len(), self.client_secret.len());
             format!("{user_bytes} {client_bytes} {user}{}{session}", self.client_secret)
         };
-        let session = Session::new(ClientId(xxh3_128(name.as_bytes())), serial);
-        Ok(Some(with_fingerprint(&self.session.server, session, fingerprint)))
+        let mut session = Session::new(ClientId(xxh3_128(name.as_bytes())), serial);
+        if let (None, Some(sessions)) = (named_session, &mut self.connection_sessions) {
+            session = sessions.replace(session).map_err(outcome::write_error)?;
+        }
+        Ok(Some(with_fingerprint(&self.session.server, session, || {
+            fingerprint(&self.session.user)
+        })))
     }
 
     fn acknowledge(

@@ -4,13 +4,13 @@ use bytes::Bytes;
 use chat::{ClaimNick, Command, Query, Response, query::secret};
 use chat_service::ChatService;
 use framework::{
-    BoxFuture, SystemService,
+    BoxFuture, LimitUsage, NodeServer, StorageLimit, SystemService,
     access::{AuthStatus, AuthenticatedUser, UserStore, random_key},
     error::ApiError,
     outcome,
 };
-use kernel::ReadView;
-use service::LocalNode;
+use kernel::{FatalError, ReadView};
+use service::{LocalNode, SessionPool};
 
 use super::{ChatHandle, errors::chat_error};
 
@@ -22,13 +22,18 @@ pub(super) const ROOT: &[u8] = b"root";
 pub struct Chat {
     /// Rooms, subscriptions and presence on this node.
     pub service: ChatHandle,
+    /// The idempotency keys of requests that no other connection can repeat.
+    pub sessions: SessionPool,
 }
 
 impl Chat {
     /// Starts the chat's service on `node`.
     #[must_use]
     pub fn start(node: LocalNode) -> Self {
-        Self { service: ChatHandle(ChatService::start(node)) }
+        Self {
+            service: ChatHandle(ChatService::start(node)),
+            sessions: SessionPool::new(host_io::random_u64()),
+        }
     }
 }
 
@@ -40,6 +45,14 @@ impl SystemService for Chat {
         Box::pin(async {
             Ok(Box::new(Names(self.service.local_view().await?)) as Box<dyn UserStore>)
         })
+    }
+
+    fn limit_usage(&self, _: &NodeServer, view: &ReadView) -> Result<Vec<LimitUsage>, FatalError> {
+        let (nicks, rooms) = chat::query::count_nicks_and_rooms(view)?;
+        Ok(vec![
+            StorageLimit::NICKNAMES.usage(nicks, chat::ROOMS_MAX),
+            StorageLimit::ROOMS.usage(rooms, chat::ROOMS_MAX),
+        ])
     }
 
     fn create_root(&self, password_hash: Bytes) -> BoxFuture<'_, Result<(), ApiError>> {

@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use framework::{
-    BoxFuture, NodeHandle, NodeServer, SystemService,
+    BoxFuture, LimitUsage, NodeHandle, NodeServer, SystemService,
     access::{self, AuthStatus, NameAccess, UserStore},
     consistency::local_view,
     error::ApiError,
@@ -52,6 +52,14 @@ impl SystemService for KeyValueStore {
             let view = local_view(&self.node).await.map_err(outcome::read_error)?;
             Ok(Box::new(KvUsers(view)) as Box<dyn UserStore>)
         })
+    }
+
+    fn limit_usage(
+        &self,
+        server: &NodeServer,
+        view: &ReadView,
+    ) -> Result<Vec<LimitUsage>, FatalError> {
+        Ok(quota::usage(server, view)?.into_iter().collect())
     }
 
     fn alarms(&self) -> BoxFuture<'_, Result<Vec<&'static str>, ApiError>> {

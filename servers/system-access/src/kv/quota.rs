@@ -1,11 +1,11 @@
 //! The quota of the tables. Above it a node raises an alarm, and writes that need space are refused until an operator
 //! has made some and disarms the alarm.
 
-use kernel::Wire;
+use kernel::{FatalError, ReadView, Wire};
 use kv::{Alarm, AlarmKind, Command};
 use raft::Request;
 
-use framework::{NodeServer, consistency::local_view};
+use framework::{LimitUsage, NodeServer, StorageLimit, consistency::local_view};
 
 /// True if this node's tables are above their quota and the command would need more space. The alarm that it raises
 /// tells all members.
@@ -13,9 +13,7 @@ pub async fn is_exceeded(server: &NodeServer, command: &Command) -> bool {
     let Some(bytes_max) = server.limits.tables_bytes_max else {
         return false;
     };
-    // Sessions have a limit of their own, and no deletion would free their space.
-    let used_bytes = server.node.tables_used_bytes().saturating_sub(server.node.session_bytes());
-    if !command.needs_space() || used_bytes < bytes_max {
+    if !command.needs_space() || used_bytes(server) < bytes_max {
         return false;
     }
     let alarm = Alarm { kind: AlarmKind::NoSpace, member: server.node.me().node.0 };
@@ -29,6 +27,24 @@ pub async fn is_exceeded(server: &NodeServer, command: &Command) -> bool {
         let _ = server.node.request(Request::Command { data, session: None }).await;
     }
     true
+}
+
+/// How much of the quota is used, if there is one. It counts as reached until the alarm is disarmed.
+pub(super) fn usage(
+    server: &NodeServer,
+    view: &ReadView,
+) -> Result<Option<LimitUsage>, FatalError> {
+    let Some(bytes_max) = server.limits.tables_bytes_max else {
+        return Ok(None);
+    };
+    let mut usage = StorageLimit::QUOTA.usage(used_bytes(server), bytes_max);
+    usage.reached = kv::alarm::all(view)?.iter().any(|alarm| alarm.kind == AlarmKind::NoSpace);
+    Ok(Some(usage))
+}
+
+/// Sessions have a limit of their own, and no deletion would free their space.
+fn used_bytes(server: &NodeServer) -> u64 {
+    server.node.tables_used_bytes().saturating_sub(server.node.session_bytes())
 }
 
 async fn is_raised(server: &NodeServer, alarm: Alarm) -> bool {

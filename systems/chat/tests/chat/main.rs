@@ -5,6 +5,7 @@ mod describe;
 mod encoding;
 mod lapse;
 mod modes;
+mod overhead;
 mod random;
 mod scripts;
 mod store;

@@ -1,10 +1,10 @@
 //! An entry does a bounded amount of work, and the state is correct before the rest of the work is done.
 
 use bytes::Bytes;
-use kernel::EntryKind;
+use kernel::{EntryKind, FormatVersion};
 use queue::{
     Command, Counts, Failure, Invalid, LeaseOwner, NAME_BYTES_MAX, PAYLOAD_BYTES_MAX, Put,
-    QUEUES_MAX, Query, Response, Retry, TASKS_PER_ENTRY_MAX, Take, TaskAttributes,
+    QUEUES_MAX, Query, Response, Retry, Schedule, TASKS_PER_ENTRY_MAX, Take, TaskAttributes,
 };
 
 use crate::{
@@ -143,4 +143,44 @@ fn malformed_bytes_are_refused_and_an_unknown_kind_is_fatal() {
     assert_eq!(store.apply_bytes(&[]), Ok(Response::Invalid(Invalid::Malformed)));
     assert!(store.apply_bytes(&[20]).is_err());
     assert_eq!(store.query_bytes(Bytes::from_static(&[9])), Response::Invalid(Invalid::Malformed));
+}
+
+/// Each task has its own queue, key and connection, leaves a delay early, and fails more often than is stored.
+#[test]
+fn a_steady_load_stops_growing_and_leaves_nothing_behind() {
+    let mut store = Store::of_format(FormatVersion::LATEST);
+    let wall_ms = store.wall_ms();
+    store.apply(&Command::SetClock { wall_ms });
+    let mut sizes = Vec::new();
+    for minute in 0..360 {
+        let name = Bytes::from(format!("q{minute:03}"));
+        let response = store.apply(&Command::Put(Put {
+            queue: name.clone(),
+            attributes: TaskAttributes { kind: name.clone(), key: Some(name.clone()) },
+            schedule: Schedule::AfterMs(if minute % 3 == 0 { 86_400_000 } else { 600_000 }),
+            retry: Some(Retry::UNLIMITED),
+            ..put("")
+        }));
+        let Response::Put { task, .. } = response else { panic!("{response:?}") };
+        let (holder, claim) =
+            (Some(connection(minute)), LeaseOwner::Connection(connection(minute)));
+        let end = match minute % 2 {
+            0 => Command::Delete { task, claim: Some(claim) },
+            _ => Command::Complete { task, claim, result: name.clone() },
+        };
+        let fail = Command::Fail { task, claim, error: name };
+        for command in [&fail; 10].into_iter().chain([&end]) {
+            store.apply(&Command::TakeTask { task, lease_ms: None, holder });
+            assert!(matches!(store.apply(command), Response::Done | Response::NewState(_)));
+        }
+        store.wait_ms(60_000);
+        store.run_ticks();
+        sizes.push(store.tables.growth_bytes());
+    }
+    assert!(sizes[240..].iter().max() <= sizes[..240].iter().max(), "{sizes:?}");
+    for _ in 0..2 {
+        store.wait_ms(3_600_000);
+        store.run_ticks();
+    }
+    assert!(store.tables.growth_bytes() < 500, "{}", store.tables.growth_bytes());
 }

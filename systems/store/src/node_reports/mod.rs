@@ -39,7 +39,7 @@ const CHECKED_PER_TICK: usize = 256;
 const CHECKED_PER_REPORT: usize = 32;
 
 /// Beyond so many bytes of rows, the subscribers of further channels are not counted. They still get their messages.
-const REPORTS_BYTES_MAX: u64 = 64 << 20;
+pub(crate) const REPORTS_BYTES_MAX: u64 = 64 << 20;
 
 /// How many rows are read at once.
 const ROWS_PER_STEP: usize = 512;

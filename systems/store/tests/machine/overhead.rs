@@ -1,9 +1,9 @@
 //! What is no data of users displaces no key, has a limit, and is deleted without further commands.
 
-use kernel::{Bytes, FormatVersion, Incarnation, NodeId};
+use kernel::{Bytes, FormatVersion, Incarnation, NodeId, StateMachine, TableId};
 use store::{
-    Batch, ChunkedArg, Command, Eviction, Invalidations, NodeReport, PubSubMessage, RespItem,
-    Setting, SubscriptionKind,
+    Batch, ChunkedArg, Command, Eviction, Invalidations, NodeReport, OverheadUsage, PubSubMessage,
+    RespItem, Setting, SubscriptionKind,
 };
 
 use crate::replica::{Replica, parse_command, parse_commands};
@@ -144,6 +144,29 @@ fn a_value_in_chunks_may_arrive_during_an_upgrade() {
 }
 
 #[test]
+fn chunks_beyond_their_limit_are_refused_until_earlier_ones_expire() {
+    const METADATA: TableId = TableId(54);
+    let replica = &mut nearly_full_cache(FormatVersion::LATEST);
+    let usage = |replica: &Replica| OverheadUsage::of(&replica.read_view()).unwrap().chunks;
+    // The fifth counter of this row stands in for gigabytes of chunks.
+    let mut row = replica.tables.get(METADATA, b"overhead").unwrap().unwrap().to_vec();
+    let other_bytes = usage(replica).1 - 60_000;
+    row[32..40].copy_from_slice(&other_bytes.to_le_bytes());
+    replica.tables.put(METADATA, b"overhead", &row).unwrap();
+    let view = replica.read_view();
+    replica.machine.rebuild(&view).unwrap();
+
+    send_chunk(replica, 0, 0);
+    let chunk = Command::Chunk { object: 0, number: 0, bytes: text(50_000).into() };
+    assert!(replica.apply(&chunk).starts_with(b"-ERR Too many large"));
+    assert_eq!(replica.run("del key0"), ":1\r\n");
+    replica.wait_ms(61_000);
+    replica.run_ticks();
+    assert_eq!(usage(replica).0, other_bytes);
+    send_chunk(replica, 0, 0);
+}
+
+#[test]
 fn invalidations_beyond_their_limit_are_reported_as_missed() {
     let replica = &mut Replica::new(FormatVersion::LATEST);
     replica.apply(&Command::Track);
@@ -161,6 +184,8 @@ fn subscriptions_have_a_limit_and_only_those_of_a_silent_node_are_deleted() {
     report(replica, 1, ["news".to_owned()]);
     report(replica, 2, (0..700).map(|number| format!("{number}{}", text(100_000))));
     assert!(replica.tables.growth_bytes() < 65 * MIB);
+    let (bytes, bytes_max) = OverheadUsage::of(&replica.read_view()).unwrap().subscriptions;
+    assert!(bytes >= bytes_max, "the limit is reported");
     for _ in 0..6 {
         replica.wait_ms(5000);
         report(replica, 1, []);
@@ -207,6 +232,8 @@ fn loaded_scripts_have_a_limit_even_if_an_earlier_format_has_stored_them() {
     let [first, second] = [65, 66].map(|number| load(replica, &long_script(number)));
     assert_eq!(replica.run(&format!("script exists {first} {second}")), "*2\r\n:1\r\n:1\r\n");
     assert_eq!(count(replica), 63);
+    let (bytes, bytes_max) = OverheadUsage::of(&replica.read_view()).unwrap().loaded_scripts;
+    assert_eq!((bytes >> 20, bytes_max >> 20), (63, 64));
     replica.check();
 }
 

@@ -37,6 +37,24 @@ async fn a_session_of_any_length_belongs_to_its_user_and_client() {
     }
 }
 
+#[tokio::test]
+async fn connections_without_a_session_use_the_keys_of_their_node() {
+    const VISITORS: u64 = 8;
+    let cluster = start_current("chat-keys");
+    for visitor in 0..VISITORS {
+        let mut bot =
+            WebSocketClient::connect_as(cluster.client_ports()[0], &format!("bot{visitor}")).await;
+        bot.join("general").await;
+        for (field, sequence) in [("serial", 1), ("ref", 2), ("serial", 1)] {
+            let message = json!({ "type": "message", "content": "hello", field: 1 });
+            assert_eq!(bot.send_until(message, "ack").await["sequence"], 2 * visitor + sequence);
+        }
+    }
+    // A client id with one key takes over 90 bytes.
+    let bytes = cluster.metric(0, r#"archipel_limit_used{limit="idempotency_key_bytes"}"#);
+    assert!(bytes < VISITORS * 90, "{bytes}");
+}
+
 /// Opens a WebSocket with this subprotocol, sends a frame, and returns the close frame of the node: its code and its
 /// reason. The node must end the connection after it.
 fn close_frame_after(port: u16, subprotocol: &str, frame: &[u8]) -> (u16, String) {

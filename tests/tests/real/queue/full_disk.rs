@@ -57,7 +57,7 @@ fn a_full_disk_refuses_tasks_and_loses_none() {
 }
 
 /// Sends a beanstalkd request and returns the reply.
-fn reply_to(port: u16, request: &str) -> String {
+pub(super) fn reply_to(port: u16, request: &str) -> String {
     let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
     stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     stream.write_all(request.as_bytes()).unwrap();

@@ -6,6 +6,7 @@ mod crashes;
 mod examples;
 mod full_disk;
 mod history;
+mod idempotency_keys;
 mod interfaces;
 mod library;
 mod memory;

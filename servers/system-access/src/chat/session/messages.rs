@@ -50,7 +50,6 @@ impl ChatSession {
     ) -> Result<(u64, u64, u64), ApiError> {
         self.check_not_removed(room)?;
         self.ensure_nick_claimed().await?;
-        let session = session.unwrap_or_else(|| self.next_serial());
         let post = PostMessage {
             room: room.clone(),
             user: self.user.clone(),
@@ -59,7 +58,7 @@ impl ChatSession {
             reply_to,
             fields,
         };
-        match self.service.execute(&Command::PostMessage(post), Some(session)).await? {
+        match self.execute_once(&Command::PostMessage(post), session).await? {
             Response::Posted { epoch, number, time_ms } => Ok((epoch, number, time_ms)),
             response => Err(unexpected_response(&response)),
         }
@@ -79,9 +78,8 @@ impl ChatSession {
         self.require_edits()?;
         self.check_not_removed(room)?;
         self.ensure_nick_claimed().await?;
-        let session = session.unwrap_or_else(|| self.next_serial());
         let edit = EditMessage { room: room.clone(), user: self.user.clone(), number, text };
-        match self.service.execute(&Command::EditMessage(edit), Some(session)).await? {
+        match self.execute_once(&Command::EditMessage(edit), session).await? {
             Response::Posted { epoch, number, time_ms } => Ok((epoch, number, time_ms)),
             response => Err(unexpected_response(&response)),
         }
@@ -97,9 +95,17 @@ impl ChatSession {
         if self.has_edits() { Ok(()) } else { Err(earlier_version()) }
     }
 
-    fn next_serial(&mut self) -> Session {
-        self.serial += 1;
-        Session::new(self.connection_id, self.serial)
+    /// Executes a command with the client's idempotency key, or else with one of the node.
+    pub(super) async fn execute_once(
+        &self,
+        command: &Command,
+        session: Option<Session>,
+    ) -> Result<Response, ApiError> {
+        if session.is_some() {
+            return self.service.execute(command, session).await;
+        }
+        let key = self.server.system.sessions.take();
+        self.service.execute(command, Some(key.session())).await
     }
 
     fn check_not_removed(&self, room: &Bytes) -> Result<(), ApiError> {

@@ -25,7 +25,7 @@ use framework::{
     outcome,
 };
 use host_io::{LinkState, random_u64};
-use kernel::{ClientId, NodeId, ReadView, Session};
+use kernel::{ClientId, NodeId, ReadView};
 use service::RetryBudget;
 use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_128;
@@ -78,9 +78,6 @@ pub struct ChatSession {
     /// may be stolen.
     has_entered_password: bool,
     client_id: ClientId,
-    /// The owner of this connection's serials. No other connection uses them.
-    connection_id: ClientId,
-    serial: u64,
     /// The rooms from which the client was removed. It must join them again before it can write there.
     removed_from: BTreeSet<Bytes>,
     /// When the next message would be due if all had been posted at an even rate.
@@ -102,8 +99,6 @@ impl ChatSession {
             user,
             has_entered_password: false,
             client_id: random_client_id(),
-            connection_id: random_client_id(),
-            serial: 0,
             removed_from: BTreeSet::new(),
             next_message_at: Instant::now(),
         }
@@ -488,10 +483,8 @@ impl ChatSession {
     /// If the client may not do that.
     pub async fn change_room(&mut self, room: &Bytes, change: RoomChange) -> Result<(), ApiError> {
         self.ensure_nick_claimed().await?;
-        self.serial += 1;
-        let session = Session::new(self.connection_id, self.serial);
         let command = Command::ChangeRoom { room: room.clone(), user: self.user.clone(), change };
-        match self.service.execute(&command, Some(session)).await? {
+        match self.execute_once(&command, None).await? {
             Response::Done => Ok(()),
             response => Err(unexpected_response(&response)),
         }
