@@ -4,7 +4,7 @@
 //! the same levels of space and limits as on a host, from the same [`SpaceGauge`].
 
 use kernel::{
-    DiskSpace, Input, LogDiskStatus, Node, NodeId, Refusal, StateMachine, Ticket,
+    DiskLimits, DiskSpace, Input, LogDiskStatus, Node, NodeId, Refusal, StateMachine, Ticket,
     tables::{Flush, pair_bytes},
 };
 use replica::{DiskUse, RequestError, SpaceGauge};
@@ -62,6 +62,14 @@ impl<C: SimulatedSystem> Simulation<C> {
             .into_iter()
             .flatten()
             .try_for_each(|it| self.push_input(node, Input::DiskStatus(it)))
+    }
+
+    /// Gives a running node these limits, in a simulation whose disks have no capacity.
+    ///
+    /// # Errors
+    /// What the simulation finds meanwhile.
+    pub fn set_disk_limits(&mut self, node: NodeId, limits: DiskLimits) -> Result<(), Finding> {
+        self.push_input(node, Input::DiskStatus(LogDiskStatus::Limits(limits)))
     }
 
     /// Counts the bytes of a node's durable pairs. If their disk fails, the process ends at its next use of it.

@@ -28,7 +28,7 @@ use std::{
 };
 
 use engine::{Counters, Finding, Settings, Simulation, Tally};
-use kernel::{FatalError, NodeId, PeerId, ReadView, Rng};
+use kernel::{DiskLimits, FatalError, NodeId, PeerId, ReadView, Rng};
 
 use crate::{RaftCluster, System, SystemKind};
 use client::{Client, Shared};
@@ -53,6 +53,11 @@ trait ServiceClients {
 
     /// Lets the service of a node listen to its state machine, which may be a new one.
     fn listen(&self, _node: NodeId, _machine: &dyn Any) {}
+
+    /// The limits that each node has instead of those of its disk.
+    fn disk_limits(&self) -> Option<DiskLimits> {
+        None
+    }
 
     /// Describes something that a service still owes to a client.
     fn outstanding(&self, cluster: &IdleCluster) -> Result<Option<String>, FatalError>;
@@ -209,6 +214,9 @@ impl Services {
                     let process = Process::new(&status, &self.shared, self.rng.fork());
                     Arc::clone(&self.clients).start(&process.client());
                     self.processes.insert(node, process);
+                    if let Some(limits) = self.clients.disk_limits() {
+                        simulation.set_disk_limits(node, limits)?;
+                    }
                 }
             }
             if let Some(machine) = simulation.state_machine(node) {

@@ -170,7 +170,10 @@ impl Process {
         match result {
             ExternalResult::View(_) => self.has_read = true,
             ExternalResult::Response(_)
-            | ExternalResult::Failed(RequestError::Refused(Refusal::Busy)) => {}
+            | ExternalResult::Failed(
+                RequestError::Refused(Refusal::Busy | Refusal::TooManySessions)
+                | RequestError::Forgotten,
+            ) => {}
             ExternalResult::Failed(_) => lock(&self.shared.state).is_undisturbed = false,
         }
         // The task may wait no longer.

@@ -1,15 +1,20 @@
 //! Clients of the queue's service: producers, and consumers that wait, give up or disconnect.
+//!
+//! Producers have keys of their node's pool, as in beanstalkd. Each consumer has a new key of its own, so the stored
+//! keys soon reach their limit. That must stop neither of them, and no put may be executed twice.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex},
 };
 
-use kernel::{Bytes, FatalError};
+use kernel::{Bytes, ClientId, DiskLimits, FatalError, Session};
 use queue::{
     Command, ConnectionId, LeaseOwner, Put, Query, Response, Schedule, TaskAttributes, TaskId,
 };
 use queue_service::{LeaseOptions, QueueService, TakeFilter, UnreportedTasks};
+use replica::sessions::WINDOW;
+use service::{AttemptError, RequestFailure, RetryBudget, SessionPool};
 
 use super::{
     IdleCluster, ServiceClients,
@@ -27,11 +32,19 @@ const TUBE: &str = "tube";
 /// No lease expires during a run, which would hide that its task was taken for nobody.
 const LEASE: LeaseOptions = LeaseOptions { lease_ms: Some(3_600_000), holder: None };
 
+/// Room for a few keys.
+const LIMITS: DiskLimits = DiskLimits { session_bytes_max: 512, ..DiskLimits::NONE };
+
+/// The number of producers at each node.
+const PRODUCERS: usize = 2;
+
 #[derive(Default)]
 pub(super) struct Clients {
     /// The tasks that were put into the second queue, and the tasks that were delivered from any.
     put: Mutex<BTreeSet<TaskId>>,
     delivered: Mutex<BTreeSet<TaskId>>,
+    /// The task of each put, by its unique payload.
+    tasks: Mutex<BTreeMap<Bytes, TaskId>>,
     /// The queue for which each consumer waits.
     consumers: Connections<&'static str>,
     /// The workers that wait for a task of their connection, and the tasks that they have received.
@@ -42,17 +55,26 @@ pub(super) struct Clients {
 struct AtNode {
     client: Client,
     service: Arc<QueueService>,
+    sessions: SessionPool,
+    /// The rows of the sessions table that the producers have used.
+    rows: Mutex<BTreeSet<(ClientId, u64)>>,
     all: Arc<Clients>,
 }
 
 impl ServiceClients for Clients {
     fn start(self: Arc<Self>, client: &Client) {
         let service = QueueService::start(client.node.clone());
-        let at_node = Arc::new(AtNode { client: client.clone(), service, all: self });
+        let (sessions, rows) = (SessionPool::new(client.next_number() << 32), Mutex::default());
+        let at_node =
+            Arc::new(AtNode { client: client.clone(), service, sessions, rows, all: self });
         client.repeat(&Arc::new(client.clone()), super::deadlines::check_delay);
-        client.repeat(&at_node, AtNode::produce);
+        (0..PRODUCERS).for_each(|_| client.repeat(&at_node, AtNode::produce));
         client.repeat(&at_node, AtNode::reserve);
         (0..3).for_each(|_| client.repeat(&at_node, AtNode::consume));
+    }
+
+    fn disk_limits(&self) -> Option<DiskLimits> {
+        Some(LIMITS)
     }
 
     fn outstanding(&self, cluster: &IdleCluster) -> Result<Option<String>, FatalError> {
@@ -89,22 +111,54 @@ impl AtNode {
 
     async fn produce(self: Arc<Self>) -> Option<()> {
         let queue = if self.client.one_in(4) { TUBE } else { self.queue() };
+        let payload = Bytes::from(self.client.next_number().to_string());
         let put = Command::Put(Put {
             queue: queue.into(),
             attributes: TaskAttributes::default(),
-            payload: Bytes::new(),
+            payload: payload.clone(),
             priority: 0,
             schedule: if self.client.one_in(8) { Schedule::AfterMs(30) } else { Schedule::AtOnce },
             lease_ms: None,
             retry: None,
             ttl_ms: None,
         });
-        if let Response::Put { task, .. } =
-            self.service.execute(&put, None, REQUEST_TIMEOUT.into()).await.ok()?
-        {
+        let key = self.sessions.take();
+        let session = key.session();
+        lock(&self.rows).insert((session.client, session.serial % WINDOW));
+        self.client
+            .require(lock(&self.rows).len() <= PRODUCERS, "the keys of finished puts pile up");
+        if let Some(Response::Put { task, .. }) = self.execute(&put, session).await {
+            self.check_task(&payload, task);
             lock(&self.all.put).extend((queue == QUEUES[1]).then_some(task));
         }
+        drop(key);
+        // A late copy, perhaps after the other producer has taken the slot.
+        self.client.pause().await;
+        if self.client.one_in(4)
+            && let Response::Put { task, .. } =
+                self.service.submit(&put, Some(session)).await.ok()?
+        {
+            self.client.record("repeated_puts", format_args!("repeats the put of task {}", task.0));
+            self.check_task(&payload, task);
+        }
         Some(())
+    }
+
+    async fn execute(&self, command: &Command, session: Session) -> Option<Response> {
+        let budget = RetryBudget::from(REQUEST_TIMEOUT).idempotent(true);
+        let result = self.service.execute(command, Some(session), budget).await;
+        let is_refused = result.as_ref().is_err_and(RequestFailure::is_key_refused);
+        self.client.require(!is_refused, "the stored idempotency keys stop the queue");
+        result.ok()
+    }
+
+    /// Checks that each put has one task, and each task one put.
+    fn check_task(&self, payload: &Bytes, task: TaskId) {
+        let mut tasks = lock(&self.all.tasks);
+        let is_unique = tasks.iter().all(|(put, other)| (put == payload) == (*other == task));
+        self.client
+            .require(is_unique, format_args!("task {} repeats a put, or stands for two", task.0));
+        tasks.insert(payload.clone(), task);
     }
 
     /// Reserves some tasks for one connection, and keeps them.
@@ -151,15 +205,15 @@ impl AtNode {
         };
         drop(listed);
         let (task, claim) = (delivery.task.task, LeaseOwner::Token(delivery.task.token));
+        self.check_task(&delivery.task.payload, task);
         client.record("delivered_tasks", format_args!("gets task {}", task.0));
         client.require(
             lock(&self.all.delivered).insert(task),
             format_args!("task {} is delivered twice", task.0),
         );
-        self.service
-            .submit(&Command::Complete { task, claim, result: Bytes::new() }, None)
+        let complete = Command::Complete { task, claim, result: Bytes::new() };
+        self.execute(&complete, Session::new(ClientId(client.next_number().into()), 1))
             .await
-            .ok()
             .map(drop)
     }
 }

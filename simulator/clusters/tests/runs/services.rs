@@ -46,7 +46,13 @@ fn consumers_are_woken_and_no_task_is_kept_for_one_that_has_left() {
     check(
         "queue",
         6,
-        &["checked_delays", "delivered_tasks", "disconnected_consumers", "reserved_tasks"],
+        &[
+            "checked_delays",
+            "delivered_tasks",
+            "disconnected_consumers",
+            "repeated_puts",
+            "reserved_tasks",
+        ],
     );
 }
 
