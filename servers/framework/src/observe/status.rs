@@ -63,6 +63,7 @@ pub(crate) fn status(server: &NodeServer) -> ApiResponse {
         members: membership.members.keys().map(member).collect(),
         bootstrap: Some(bootstrap_json(&server.node.bootstrap())),
         machine: machine_json(server),
+        limits: Some(super::storage_limits::current(server)),
     })
 }
 

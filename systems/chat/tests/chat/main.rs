@@ -7,6 +7,7 @@ mod lapse;
 mod lapse_properties;
 mod modes;
 mod old_lapse;
+mod overhead;
 mod random;
 mod scripts;
 mod store;
