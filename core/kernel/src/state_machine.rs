@@ -39,6 +39,10 @@ pub trait StateMachine: Send + 'static {
         outcome: &mut AppliedResponses,
     ) -> Result<(), FatalError>;
 
+    /// The entry that was last applied can no longer be rolled back. Only now may the machine pass its results to
+    /// anything outside of itself, which [`rebuild`](StateMachine::rebuild) would not undo.
+    fn confirm_entry(&mut self) {}
+
     /// Answers a read-only query from a view of the tables, on any thread.
     ///
     /// # Errors
@@ -64,7 +68,7 @@ pub trait StateMachine: Send + 'static {
         Ok(None)
     }
 
-    /// Rebuilds all fields from the tables: after a start, after a snapshot, and in the simulator at any moment.
+    /// Rebuilds all fields from the tables: after a start, a snapshot or a rollback, and in the simulator at any time.
     ///
     /// # Errors
     /// A [`FatalError`] if the tables cannot be read or are malformed.
@@ -112,6 +116,7 @@ pub fn apply_if<S: StateMachine>(
     if !tables.remove_work_limit() {
         applied?;
         if accepts(tables) {
+            machine.confirm_entry();
             return Ok(true);
         }
     }

@@ -135,6 +135,7 @@ impl<M: StateMachine> SingleReplica<M> {
         if !apply_with_limit(&mut self.machine, &entry, work_max, results)? {
             assert_eq!((self.tables.digest(), self.tables.growth_bytes()), before);
             self.machine.apply(&entry, &mut self.tables, &mut responses)?;
+            self.machine.confirm_entry();
         }
         self.tables.advance(entry.id(), entry.cluster_time());
         let responses = responses.take().into_iter().map(|(responded_to, response)| {

@@ -29,12 +29,9 @@ pub(super) struct MessageBacklog {
 }
 
 impl MessageBacklog {
-    /// Adds the messages of an entry. They replace those of an attempt that was rolled back.
+    /// Adds the messages of an entry.
     pub(super) fn add(&mut self, messages: PublishedMessages) {
         let numbers = messages.numbers();
-        while let Some(undone) = self.entries.pop_back_if(|it| it.numbers().end > numbers.start) {
-            self.bytes -= bytes_of(&undone);
-        }
         self.advance(numbers.start);
         if self.bytes > BYTES_MAX + self.largest_bytes {
             self.clear();
@@ -94,12 +91,11 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_that_is_applied_again_is_taken_once_and_not_before_the_tables_have_it() {
+    fn an_entry_is_taken_once_and_not_before_the_tables_have_it() {
         let mut backlog = MessageBacklog::default();
         backlog.add(entry(0, 1));
         assert_eq!(backlog.take(0), (None, 0));
-        backlog.add(entry(0, 2));
-        assert_eq!(backlog.take(1), (Some(entry(0, 2)), 0));
+        assert_eq!(backlog.take(1), (Some(entry(0, 1)), 0));
         assert_eq!(backlog.take(1), (None, 0));
     }
 

@@ -51,6 +51,13 @@ pub(crate) struct ChangedKeys {
     hashes: Option<Vec<KeyHash>>,
 }
 
+/// The state to which [`ChangedKeys::truncate`] returns.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ChangesMark {
+    keys: usize,
+    all_changed: bool,
+}
+
 impl ChangedKeys {
     pub(crate) fn new(is_tracked: bool, needs_hashes: bool) -> Self {
         Self { is_tracked, hashes: needs_hashes.then(Vec::new), ..Self::default() }
@@ -88,10 +95,18 @@ impl ChangedKeys {
     }
 
     /// Any key may have changed.
-    pub(crate) fn add_all(&mut self) {
+    pub(crate) const fn add_all(&mut self) {
         self.all_changed = true;
-        self.keys.clear();
-        self.by_writers.clear();
+    }
+
+    pub(crate) const fn mark(&self) -> ChangesMark {
+        ChangesMark { keys: self.keys.len(), all_changed: self.all_changed }
+    }
+
+    /// Forgets the changes since a mark of the same batch. Their hashes only make blocked clients look again.
+    pub(crate) fn truncate(&mut self, mark: ChangesMark) {
+        self.keys.truncate(mark.keys);
+        self.all_changed = mark.all_changed;
     }
 
     /// Begins the batch of another client.

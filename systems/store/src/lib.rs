@@ -66,6 +66,7 @@ mod repair;
 pub mod reply;
 mod reply_limits;
 mod resp_item;
+mod savepoint;
 mod script;
 mod slots;
 mod sorted_sets;

@@ -1,9 +1,8 @@
 //! [`ChangeListener`]: tells a node's waiting clients what an entry has changed, so that a write wakes only those whom
 //! it concerns.
 //!
-//! A listener affects neither tables nor responses. It is called before the entry is complete, and the entry may still
-//! be rolled back. So a call is only a reason to read the tables. No view is taken while an entry is applied, so a view
-//! that is requested after the call has the entry, or the call is repeated.
+//! A listener affects neither tables nor responses. No view is taken while an entry is applied, so a view that is
+//! requested after a call has the entry, unless that was rolled back.
 
 use core::fmt::Debug;
 
@@ -31,11 +30,11 @@ pub trait ChangeListener: Debug + Send + Sync {
     /// True if the next entry has to collect [`EntryChanges::key_hashes`].
     fn needs_key_hashes(&self) -> bool;
 
-    /// An entry has made these changes.
+    /// An entry has made these changes. It may still be rolled back, so this is only a reason to read the tables.
     fn note_entry(&self, changes: &EntryChanges<'_>);
 
     /// An entry has published these messages. They may be delivered once a view counts them
-    /// ([`PubSubMessage::next`](crate::PubSubMessage::next)). After a rollback their numbers are used again.
+    /// ([`PubSubMessage::next`](crate::PubSubMessage::next)). The entry can no longer be rolled back.
     fn note_messages(&self, messages: PublishedMessages);
 
     /// Anything may have changed: a snapshot has replaced the tables.

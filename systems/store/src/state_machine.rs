@@ -32,6 +32,7 @@ use crate::{
     metadata::{DATABASES, Setting, StoreMetadata},
     node_reports,
     overhead::{self, Overhead},
+    pubsub::PublishedMessages,
     repair,
     reply::Reply,
     script::{ScriptCache, trace::ScriptTrace},
@@ -79,11 +80,19 @@ const CHUNKS_EXPIRED: &[u8] =
 /// The state machine of the store.
 #[derive(Clone, Debug, Default)]
 pub struct StoreMachine {
-    script_cache: ScriptCache,
-    garbage_cursor: GarbageCursor,
+    volatile: Volatile,
     listener: OnceCell<Arc<dyn ChangeListener>>,
     /// The last entry that was begun. Tables that are rebuilt after its rollback are at the one before.
     last_begun: u64,
+}
+
+/// All that entries leave in memory. A rollback or a snapshot drops it as a whole.
+#[derive(Clone, Debug, Default)]
+struct Volatile {
+    script_cache: ScriptCache,
+    garbage_cursor: GarbageCursor,
+    /// The messages of the last entry, until it is confirmed.
+    messages: PublishedMessages,
 }
 
 impl StoreMachine {
@@ -116,7 +125,7 @@ impl StateMachine for StoreMachine {
         let listener = self.listener.get();
         let needs_hashes = listener.is_some_and(|listener| listener.needs_key_hashes());
         let mut tables = StoreTables::read_write(tables)?;
-        tables.garbage_cursor = core::mem::take(&mut self.garbage_cursor);
+        tables.garbage_cursor = core::mem::take(&mut self.volatile.garbage_cursor);
         // Timers must fire, whatever that takes.
         tables.memory.is_limited &= command.is_some();
         let (before, grown) = ((tables.metadata.clone(), tables.overhead), tables.grown()?);
@@ -126,7 +135,7 @@ impl StateMachine for StoreMachine {
             tables.metadata.tracking.1,
         );
         let mut keyspace = Keyspace {
-            script_cache: core::mem::take(&mut self.script_cache),
+            script_cache: core::mem::take(&mut self.volatile.script_cache),
             revision: entry.id().index.0,
             grown_before: grown,
             changed_keys: ChangedKeys::new(entry.cluster_time() < tracked_until, needs_hashes),
@@ -144,18 +153,22 @@ impl StateMachine for StoreMachine {
         }
         changed_keys.broadcast(&mut tables, now.cluster_time)?;
         removed_keys.store(&mut tables, entry.id().index.0)?;
-        self.script_cache = script_cache;
-        self.garbage_cursor = core::mem::take(&mut tables.garbage_cursor);
+        let garbage_cursor = core::mem::take(&mut tables.garbage_cursor);
         let grown = tables.grown()? - grown;
         tables.metadata.used_bytes = tables.metadata.used_bytes.saturating_add_signed(grown);
         store_metadata(&mut tables, &before)?;
-        if let Some(listener) = listener.filter(|_| !tables.messages.numbers().is_empty()) {
-            listener.note_messages(tables.messages);
-        }
+        self.volatile = Volatile { script_cache, garbage_cursor, messages: tables.messages };
         if let Some(origin) = entry.origin() {
             outcome.respond(origin, Bytes::from(reply.bytes));
         }
         Ok(())
+    }
+
+    fn confirm_entry(&mut self) {
+        let messages = core::mem::take(&mut self.volatile.messages);
+        if let Some(listener) = self.listener.get().filter(|_| !messages.numbers().is_empty()) {
+            listener.note_messages(messages);
+        }
     }
 
     fn query(view: &ReadView, query: Bytes) -> Result<Bytes, FatalError> {
@@ -206,8 +219,7 @@ impl StateMachine for StoreMachine {
         if let Some(listener) = self.listener.get().filter(|_| !is_rollback) {
             listener.note_new_tables();
         }
-        self.script_cache.clear();
-        self.garbage_cursor = GarbageCursor::default();
+        self.volatile = Volatile::default();
         Ok(())
     }
 

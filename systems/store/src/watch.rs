@@ -91,6 +91,15 @@ impl RemovedKeys {
         }
     }
 
+    pub(crate) const fn mark(&self) -> usize {
+        self.0.len()
+    }
+
+    /// Forgets the deletions since a mark.
+    pub(crate) fn truncate(&mut self, mark: usize) {
+        self.0.truncate(mark);
+    }
+
     /// Stores the buckets at the end of an entry.
     pub(crate) fn store(
         mut self,

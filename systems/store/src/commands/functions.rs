@@ -354,7 +354,7 @@ fn restore(context: &mut CommandContext<'_, '_>, payload: &Bytes, policy: &[u8])
     let Ok(sources) = rdb::decode_libraries(&content, limit) else {
         return refuse("ERR given type is not a function");
     };
-    let savepoint = context.keyspace.tables.savepoint()?;
+    let savepoint = context.keyspace.savepoint()?;
     if policy == b"flush" {
         delete_all(context)?;
     }
@@ -362,7 +362,7 @@ fn restore(context: &mut CommandContext<'_, '_>, payload: &Bytes, policy: &[u8])
     match sources.iter().try_for_each(|source| restore_library(context, source, replaces)) {
         Ok(()) => context.reply.ok(),
         Err(CommandError::Refused(text)) => {
-            context.keyspace.tables.roll_back(savepoint)?;
+            context.keyspace.roll_back(savepoint)?;
             return Err(CommandError::Refused(text));
         }
         Err(error) => return Err(error),

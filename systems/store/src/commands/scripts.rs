@@ -252,7 +252,7 @@ pub(super) fn run(
         &Environment,
     ) -> Result<Vec<Value>, lua::Error>,
 ) -> CommandResult {
-    let (savepoint, database) = (context.keyspace.tables.savepoint()?, context.keyspace.database);
+    let (savepoint, database) = (context.keyspace.savepoint()?, context.keyspace.database);
     let budget = context.keyspace.tables.budget().clone();
     let (mut lua, steps, environment) = start_prepared(context.keyspace, program, origin)?;
     if context.keyspace.tables.writes_format(FOLLOWS_REDIS_7) {
@@ -291,7 +291,7 @@ pub(super) fn run(
         }
         Err(error) => limit_reason(error),
     };
-    context.keyspace.tables.roll_back(savepoint)?;
+    context.keyspace.roll_back(savepoint)?;
     refuse_with(format!(
         "ERR The script was stopped and nothing of it was done: {reason}. script: {}",
         origin.label

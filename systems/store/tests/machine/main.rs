@@ -19,6 +19,7 @@ mod pipelines;
 mod redis_7;
 mod redis_8;
 mod replica;
+mod rollback;
 mod scans;
 mod watched;
 mod work;
