@@ -43,6 +43,7 @@ mod leases;
 mod limits;
 mod members;
 mod memory;
+pub(crate) mod odd_names;
 mod openapi;
 mod partition;
 mod persistence;

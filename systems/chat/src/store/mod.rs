@@ -40,9 +40,10 @@ use alloc::vec::Vec;
 
 use kernel::{DecodeError, FatalError};
 
-/// Encodes a name as the beginning of a key.
+/// Encodes a name as the beginning of a key. Stored names are far shorter than 255 bytes, so a read with a longer one
+/// finds nothing.
 pub(crate) fn name_key(name: &[u8]) -> Vec<u8> {
-    let length = u8::try_from(name.len()).expect("a name's length was checked");
+    let length = u8::try_from(name.len()).unwrap_or(u8::MAX);
     let mut key = Vec::with_capacity(64 + name.len());
     key.push(length);
     key.extend_from_slice(name);

@@ -48,9 +48,10 @@ pub(crate) use task_indexes::{
     ForgetReason, forget, insert, remove_if_idle, replace, schedule_idle_check,
 };
 
-/// A name as the first part of a row key.
+/// A name as the first part of a row key. Stored names have at most 200 bytes, so a read with a longer one finds
+/// nothing.
 pub(crate) fn name_key(name: &[u8]) -> Vec<u8> {
-    let length = u8::try_from(name.len()).expect("names are at most 200 bytes long");
+    let length = u8::try_from(name.len()).unwrap_or(u8::MAX);
     let mut key = Vec::with_capacity(48 + name.len());
     key.push(length);
     key.extend_from_slice(name);

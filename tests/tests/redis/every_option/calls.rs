@@ -148,7 +148,7 @@ fn keys_of(group: &str) -> &'static [&'static str] {
 }
 
 /// Valid requests, and wrong ones that are made from the first.
-fn with_mistakes(words: usize, valid: Vec<Request>) -> Vec<Request> {
+pub(super) fn with_mistakes(words: usize, valid: Vec<Request>) -> Vec<Request> {
     let first = valid[0].clone();
     let mut all = valid;
     for count in 1..first.len() {
@@ -168,8 +168,13 @@ fn with_mistakes(words: usize, valid: Vec<Request>) -> Vec<Request> {
     all
 }
 
-/// The requests for the `known` commands about keys. `docs` is the reply to `COMMAND DOCS`.
-pub(super) fn all(docs: &Reply, known: &[Reply]) -> BTreeSet<Request> {
+/// The requests for the `known` commands about keys. `docs` is the reply to `COMMAND DOCS`. `vary` makes them from the
+/// number of words in a command's name and its valid requests.
+pub(super) fn all(
+    docs: &Reply,
+    known: &[Reply],
+    vary: fn(usize, Vec<Request>) -> Vec<Request>,
+) -> BTreeSet<Request> {
     let mut all = BTreeSet::new();
     for pair in list(docs).chunks(2) {
         let (name, docs) = (text(&pair[0]), &pair[1]);
@@ -189,7 +194,7 @@ pub(super) fn all(docs: &Reply, known: &[Reply]) -> BTreeSet<Request> {
             for key in keys_of(&group) {
                 let calls = combinations(&arguments, &name, key);
                 let valid = calls.into_iter().map(|rest| [&words[..], &rest].concat()).collect();
-                all.extend(with_mistakes(words.len(), valid));
+                all.extend(vary(words.len(), valid));
             }
         }
     }

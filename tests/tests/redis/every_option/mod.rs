@@ -2,6 +2,7 @@
 //! what the requests have written. `docs/store.md` names the differences.
 
 mod calls;
+mod odd_names;
 
 use std::{fmt::Write as _, thread, time::Instant};
 
@@ -107,7 +108,8 @@ fn every_option_gets_the_replies_of_redis() {
         panic!("no list")
     };
     let is_same = |request: &Request| !DIFFERENCES.iter().any(|(differs, _)| differs(request));
-    let all: Vec<Request> = calls::all(&described, &known).into_iter().filter(is_same).collect();
+    let all: Vec<Request> =
+        calls::all(&described, &known, calls::with_mistakes).into_iter().filter(is_same).collect();
     assert!(all.len() > 3000, "only {} requests were made", all.len());
     let mut parts = vec![Vec::new(); CLIENTS];
     for (number, request) in all.into_iter().enumerate() {

@@ -1,0 +1,43 @@
+//! Names that are empty, too long or odd, in each place of each protocol. A node accepts or refuses them, but it never
+//! panics, and never reports a fault of its own. Places that take an address are left out: a node would connect to it.
+
+mod http;
+mod sockets;
+
+use crate::real::cluster::Cluster;
+
+/// Lengths around the limits of the systems, and around those of one and two bytes.
+const LENGTHS: [usize; 9] = [0, 33, 65, 200, 255, 256, 300, 4097, 65_536];
+
+pub(crate) fn names() -> Vec<String> {
+    let odd = [" ", "\0", "..", "a/b", "%", "*", "@", "#", ",", ":", "-", "\u{202e}"];
+    // A cut after any number of bytes splits a character in one of these. The last one grows in lower case.
+    let wide = ["é".repeat(128), format!("a{}", "é".repeat(128)), "İ".repeat(100)];
+    let long = LENGTHS.map(|length| "n".repeat(length));
+    long.into_iter().chain(odd.map(String::from)).chain(wide).collect()
+}
+
+/// Starts one node of a system. `port_option` opens a second port, which is returned instead of that for HTTP.
+fn start(system: &str, port_option: Option<&str>) -> (Cluster, u16) {
+    let mut cluster = Cluster::new(&format!("odd-names-{system}"), 1);
+    let port = match port_option {
+        Some(option) => cluster.add_ports(option)[0],
+        None => cluster.client_ports()[0],
+    };
+    // The timings of the store without a leader are fixed.
+    if system == "dynamo" {
+        cluster.add_options(&["--system", system]);
+        cluster.start_all();
+    } else {
+        cluster.start_all_steady(&["--system", system]);
+        cluster.wait_for_latest_format();
+    }
+    (cluster, port)
+}
+
+#[track_caller]
+pub(crate) fn assert_unharmed(cluster: &harness::Cluster) {
+    let log = cluster.nodes[0].lines();
+    assert_eq!(log.lines().find(|line| line.contains("panicked")), None);
+    assert!(cluster.status(0).is_some(), "the node is still there");
+}
