@@ -72,7 +72,7 @@ pub(super) async fn run(options: &LockOptions) -> CommandResult {
     let grant = call_gateway(&cluster, "lease/grant", &grant, Duration::ZERO).await?;
     let LeaseGrantResponse { id, .. } = api::read(&grant);
     let lease = HeldLease { cluster: &cluster, id, valid_until: Cell::new(sent_at) };
-    lease.extend(sent_at);
+    lease.extend(sent_at, TTL_S);
     let lock_request = LockRequest { name: options.name.clone().into(), lease: id };
     // One listener for waiting and holding, so that no signal is lost in between.
     let mut signals = StopSignals::listen()?;
@@ -141,14 +141,16 @@ impl HeldLease<'_> {
             let request = LeaseKeepAliveRequest { id: self.id };
             let response = tokio::time::timeout_at(
                 valid_until,
-                call_gateway(self.cluster, "lease/keepalive", &request, Duration::ZERO),
+                call_gateway(
+                    self.cluster,
+                    "lease/keepalive?timeLeft=true",
+                    &request,
+                    Duration::ZERO,
+                ),
             );
-            match response.await {
-                Ok(Ok(response))
-                    if api::read::<LeaseKeepAliveResponse>(&response["result"]).ttl > 0 =>
-                {
-                    self.extend(sent_at);
-                }
+            let ttl_of = |body: Value| api::read::<LeaseKeepAliveResponse>(&body["result"]).ttl;
+            match response.await.map(|response| response.map(ttl_of)) {
+                Ok(Ok(ttl_s @ 1..)) => self.extend(sent_at, ttl_s.unsigned_abs()),
                 Ok(Err(_)) if Instant::now() < valid_until => {}
                 _ => {
                     let message = "The lock is lost: the cluster could not be reached in time. Others may hold it \
@@ -159,9 +161,9 @@ impl HeldLease<'_> {
         }
     }
 
-    /// The cluster has extended the lease at `sent_at` or later.
-    fn extend(&self, sent_at: Instant) {
-        self.valid_until.set(sent_at + Duration::from_secs(TTL_S) - SAFETY_MARGIN);
+    /// The lease had `ttl_s` seconds left at `sent_at` or later.
+    fn extend(&self, sent_at: Instant, ttl_s: u64) {
+        self.valid_until.set(sent_at + Duration::from_secs(ttl_s.min(TTL_S)) - SAFETY_MARGIN);
     }
 }
 

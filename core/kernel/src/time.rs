@@ -24,7 +24,7 @@ impl Instant {
 }
 
 /// The cluster's logical clock, in nanoseconds. The leader sets it in each entry. It never decreases, and stands still
-/// while there is no leader. Leases depend on it. It is not the time of day.
+/// while there is no leader that can commit. Leases depend on it. It is not the time of day.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ClusterTime(pub u64);
 

@@ -31,9 +31,24 @@ pub(crate) struct WallClock {
     /// The last reading that this replica has put into the log as a leader, and that entry.
     logged_ns: u64,
     pub(crate) logged_at: Index,
+    /// The last tick with the time of day, from any leader.
+    pub(crate) set_at: Index,
+}
+
+impl WallClock {
+    /// Notes an entry that is appended to the log.
+    pub(crate) fn note_entry(&mut self, entry: &Entry) {
+        if entry.kind() == EntryKind::Tick && entry.head().wall_ms > 0 {
+            self.set_at = entry.index();
+        }
+    }
 }
 
 impl Raft {
+    pub(crate) const fn has_wall_clock(&self) -> bool {
+        self.wall_clock.start_ns.is_some()
+    }
+
     pub(crate) fn on_wall_clock(&mut self, start_ns: u64) {
         self.wall_clock.start_ns = Some(start_ns);
         if self.leader_state().is_some() && self.has_clock_moved() {
@@ -66,8 +81,20 @@ impl Raft {
     /// Appends a tick with the time of day, if that in the log is no longer right.
     pub(crate) fn log_moved_clock(&mut self) {
         if self.has_clock_moved() {
-            self.append_tick(self.wall_ms());
+            self.append_time_of_day();
             self.mark_clock_logged();
+        }
+        // Delays and dates may have come due during a stall.
+        if self.next_deadline.is_some() && !self.is_stalled() {
+            self.log_stalled_time();
+        }
+    }
+
+    pub(crate) fn append_time_of_day(&mut self) {
+        let wall_ms = self.wall_ms();
+        self.append_tick(wall_ms);
+        if let Some(start_ns) = self.wall_clock.start_ns.filter(|_| wall_ms > 0) {
+            self.wall_clock.logged_ns = start_ns;
         }
     }
 
@@ -80,14 +107,16 @@ impl Raft {
     /// The entry that reads need for the right time: 0 if the committed ones are enough. Appends a tick if the log has
     /// no recent entry. `None` if no read can start yet.
     pub(crate) fn prepare_time_for_reads(&mut self) -> Option<Index> {
-        if self.wall_clock.start_ns.is_none() || self.lacks_space_for_ticks() {
+        if !self.has_wall_clock() || self.lacks_space_for_ticks() {
             return Some(Index(0));
         }
         if self.has_clock_moved() || self.applied < self.wall_clock.logged_at {
             return None;
         }
         let (leader_state, commit) = (self.leader_state()?, self.hard_state.commit);
-        let now = leader_state.cluster_time(self.now);
+        // A deadline may be a date, which also comes due while cluster time stands still.
+        let wall_lag = leader_state.clock.wall_lag(self.now, self.applied);
+        let now = leader_state.cluster_time(self.now).after(wall_lag);
         let is_old = |time: ClusterTime| time.after(READ_LAG_MAX) < now;
         let last_committed = || self.log.cached_range(commit, commit)?.next();
         // Entries that are not applied yet may have deadlines too.
@@ -101,6 +130,7 @@ impl Raft {
             if leader_state.transfer.is_some() {
                 return None;
             }
+            self.log_stalled_time();
             self.append_tick(0);
         }
         Some(self.log.last().index)
@@ -112,4 +142,4 @@ impl Raft {
     }
 }
 
-image!(struct WallClock { start_ns, logged_ns, logged_at });
+image!(struct WallClock { start_ns, logged_ns, logged_at, set_at });

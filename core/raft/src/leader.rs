@@ -13,6 +13,7 @@ use crate::{
     node::{Raft, RoleState},
     progress::Progress,
     quorum,
+    stall::LeaderClock,
     transfer::LeadershipTransfer,
 };
 
@@ -27,8 +28,8 @@ pub(crate) struct LeaderState {
     pub(crate) heartbeat_at: Instant,
     /// The first entry of the term, a no-op (§8).
     pub(crate) first_index: Index,
-    /// Cluster time when the term began, and the leader's own clock at that moment.
-    pub(crate) clock_start: (ClusterTime, Instant),
+    /// The source of cluster time.
+    pub(crate) clock: LeaderClock,
     /// A leadership transfer in progress.
     pub(crate) transfer: Option<LeadershipTransfer>,
     /// When the leader transfers leadership, if its disk is still full and a quorum still has room.
@@ -66,8 +67,7 @@ impl LeaderState {
 
     /// Cluster time at `now`.
     pub(crate) fn cluster_time(&self, now: Instant) -> ClusterTime {
-        let (cluster_time, since) = self.clock_start;
-        cluster_time.after(now.since(since))
+        self.clock.time(now)
     }
 }
 
@@ -86,7 +86,7 @@ impl Raft {
             round: 0,
             heartbeat_at: self.now.after(self.config.heartbeat_interval),
             first_index: next,
-            clock_start: (self.log.last_cluster_time(), self.now),
+            clock: LeaderClock::new(self.log.last_cluster_time(), self.now),
             transfer: None,
             full_transfer_at: None,
             change_origin: None,
@@ -105,6 +105,7 @@ impl Raft {
         if let Some(transfer) = leader_state.transfer {
             self.finish_transfer(transfer);
         }
+        self.refuse_stall_reads(leader_state.clock);
         self.refuse_forwarded();
     }
 
@@ -113,6 +114,7 @@ impl Raft {
         self.expire_transfer();
         // This does not wait for the heartbeat timer, which reads can postpone for ever.
         self.transfer_if_full();
+        self.note_shared_stall();
         let is_heartbeat_due =
             self.leader_state().is_some_and(|leader_state| leader_state.heartbeat_at <= self.now);
         if !is_heartbeat_due {
@@ -147,7 +149,7 @@ impl Raft {
 
     /// True if a disk write takes too long. The leader then steps down, if there are others who can lead (B13).
     fn is_disk_stalled(&self) -> bool {
-        let since = self.durability.oldest_write_at();
+        let since = self.own_stall_start();
         let is_stalled =
             since.is_some_and(|since| self.now.since(since) > self.config.disk_stall_timeout);
         is_stalled && self.membership().voters.len() > 1
@@ -195,15 +197,14 @@ impl Raft {
     }
 
     /// When the state machine next needs a tick, by the leader's own clock. `None` while the last tick has not been
-    /// applied.
+    /// applied, or if cluster time stops before.
     pub(crate) fn next_tick_at(&self) -> Option<Instant> {
         let leader_state = self.leader_state()?;
         let next = self.next_deadline.filter(|_| leader_state.last_tick <= self.applied)?;
-        let (cluster_time, since) = leader_state.clock_start;
-        Some(Instant(since.0.saturating_add(next.0.saturating_sub(cluster_time.0))))
+        leader_state.clock.instant_of(next)
     }
 }
 
 image!(struct LeaderState {
-    peers, round, heartbeat_at, first_index, clock_start, transfer, full_transfer_at, change_origin, last_tick,
+    peers, round, heartbeat_at, first_index, clock, transfer, full_transfer_at, change_origin, last_tick,
 });

@@ -15,6 +15,7 @@
 //!   reconfigure   membership changes                         §6, thesis §4
 //!   transfer      leadership transfer                        thesis §3.10
 //!   snapshot      snapshots of what is no longer in the log  §7
+//!   stall         stops cluster time while nothing can be committed
 //!   commitment    applies committed entries, then compacts the log
 //!
 //!   raft_log  cache  durability  progress  quorum  tickets   data structures of the files above
@@ -60,6 +61,7 @@ mod replication;
 mod request;
 mod snapshot;
 mod space;
+mod stall;
 mod status;
 mod tickets;
 mod transfer;
@@ -69,5 +71,6 @@ pub use config::{Boot, Config};
 pub use message::{AppendOutcome, ForwardOutcome, Message, MessageBody, Proposal};
 pub use node::Raft;
 pub use quorum::{VoteResult, committed_index, count_votes, has_quorum};
-pub use request::{MembershipChange, Request, decode_match_indexes};
+pub use request::{MembershipChange, READ_STALL_SINCE, Request, Stall, decode_match_indexes};
+pub use stall::STALL_AFTER;
 pub use status::{PeerStatus, Status, StepDownReason, VoteDecision};

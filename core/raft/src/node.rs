@@ -278,6 +278,7 @@ impl Raft {
             if matches!(entry.kind(), EntryKind::Configuration | EntryKind::Format) {
                 self.forget_logged_limits();
             }
+            self.wall_clock.note_entry(entry);
             self.history.append(entry);
             self.log.append(entry.clone());
         }
@@ -288,6 +289,7 @@ impl Raft {
             self.log.last().term <= self.hard_state.term,
             "the log has no entry of a later term than the current one"
         );
+        self.start_stall_timer();
         let ends_at = Some(self.log.last().index);
         self.persist(LogChange { truncate_from, ends_at }, records);
     }

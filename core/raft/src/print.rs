@@ -151,6 +151,7 @@ impl Printer {
             Request::Transfer { to: Some(to) } => format!("transfer to {to}"),
             Request::AnnounceFormat(format) => format!("format {format}"),
             Request::MatchIndexes => "match-indexes".into(),
+            Request::ReadStall => "read-stall".into(),
         }
     }
 

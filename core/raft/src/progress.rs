@@ -22,6 +22,8 @@ pub(crate) struct Progress {
     pub(crate) matched: Index,
     /// The paper's `nextIndex`: the next entry to send.
     pub(crate) next: Index,
+    /// The last entry in the member's memory, according to its last response to a heartbeat.
+    pub(crate) received: Index,
     /// How entries are sent.
     pub(crate) state: ProgressState,
     /// When the member last responded.
@@ -79,6 +81,7 @@ impl Progress {
         Self {
             matched: Index(0),
             next,
+            received: Index(0),
             state: ProgressState::probe(false),
             last_contact: now,
             answered_round: 0,
@@ -157,6 +160,7 @@ impl Progress {
     /// Records the response to the heartbeat `round`, from a member whose log matches up to `received`. Entries that
     /// were sent before the heartbeat and have not arrived by then are lost.
     pub(crate) fn record_heartbeat_reply(&mut self, round: u64, received: Index) {
+        self.received = received;
         let (loss_check, next_then) = self.loss_check;
         let is_awaited = self.answered_round < loss_check && round >= loss_check;
         self.answered_round = self.answered_round.max(round);
@@ -216,7 +220,7 @@ impl Progress {
 
 image!(struct Progress {
     matched, next, state, last_contact, answered_round, loss_check, incarnation, fetching, log_kept_after,
-    sent_commit,
+    sent_commit, received,
 });
 
 image!(enum ProgressState {

@@ -139,6 +139,7 @@ impl Raft {
                 Request::Command { .. } if self.disk_full => self.refuse(origin, Refusal::DiskFull),
                 Request::Command { data, session } => {
                     if entries.is_empty() {
+                        self.log_stalled_time();
                         self.log_changed_limits();
                     }
                     self.mark_proposed(origin);
@@ -154,7 +155,8 @@ impl Raft {
                 request @ (Request::ChangeMembership(_)
                 | Request::Transfer { .. }
                 | Request::AnnounceFormat(_)
-                | Request::MatchIndexes) => {
+                | Request::MatchIndexes
+                | Request::ReadStall) => {
                     other_requests.push((from, Proposal { ticket, request, wall_ms }));
                 }
             }
@@ -181,6 +183,7 @@ impl Raft {
             Request::AnnounceFormat(_) if self.disk_full => self.refuse(origin, Refusal::DiskFull),
             Request::AnnounceFormat(format) => self.propose_format(origin, format),
             Request::MatchIndexes => self.respond_with_match_indexes(origin),
+            Request::ReadStall => self.read_stall(origin),
             Request::Command { .. } | Request::Read => {
                 unreachable!("commands and reads are handled before")
             }

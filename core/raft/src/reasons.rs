@@ -43,6 +43,7 @@ impl Raft {
             base: self.log.base().index,
             last_term: self.log.last().term,
             cluster_time: self.log.last_cluster_time(),
+            clock_set_at: self.wall_clock.set_at,
             membership: self.membership().clone(),
             waiting: self.tickets.len(),
             uncertain: self.uncertain_until.is_some(),
@@ -112,7 +113,7 @@ impl Raft {
         if !quorum::has_quorum(self.membership(), has_contact) {
             return Some(StepDownReason::NoQuorum);
         }
-        let write_duration = self.durability.oldest_write_at().map(|since| now.since(since));
+        let write_duration = self.own_stall_start().map(|since| now.since(since));
         let is_stalled = write_duration
             .is_some_and(|write_duration| write_duration > self.config.disk_stall_timeout);
         (is_stalled && self.membership().voters.len() > 1).then_some(StepDownReason::DiskStalled)

@@ -263,6 +263,7 @@ impl Raft {
             progress.record_heartbeat_reply(round, received);
         });
         self.finish_reads();
+        self.finish_stall_reads();
         self.schedule_work_for(from.node);
     }
 
@@ -323,6 +324,7 @@ impl Raft {
         let before = self.hard_state.commit;
         self.commit_to(commit);
         self.schedule_work();
+        self.reset_stall_timer();
         self.respond_to_removed_members(before.next(), commit);
         self.on_configuration_committed();
     }

@@ -3,7 +3,8 @@
 use alloc::{collections::BTreeSet, vec::Vec};
 
 use kernel::{
-    Bytes, DecodeError, FormatVersion, Index, Member, NodeId, Reader, Session, Wire, Writer,
+    Bytes, ClusterTime, DecodeError, FormatVersion, Index, Member, NodeId, Reader, Session, Wire,
+    Writer,
 };
 
 /// A client's request, which any member accepts.
@@ -30,6 +31,32 @@ pub enum Request {
     /// Asks the leader for the last entry on the disk of each voter. Ends with a response for [`decode_match_indexes`].
     /// Only systems that are younger than this request use it, so every member knows it.
     MatchIndexes,
+    /// Asks the leader whether cluster time stands still because nothing can be committed. Ends with a [`Stall`] if
+    /// so, and otherwise with an empty response. The group must write [`READ_STALL_SINCE`].
+    ReadStall,
+}
+
+/// The first format whose members all know [`Request::ReadStall`].
+pub const READ_STALL_SINCE: FormatVersion = FormatVersion(17);
+
+/// Where the log and the clock of the current leader have stopped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Stall {
+    /// The last committed entry.
+    pub commit: Index,
+    /// No entry that may still be committed has a later time yet.
+    pub cluster_time: ClusterTime,
+}
+
+impl Wire for Stall {
+    fn encode(&self, writer: &mut Writer) {
+        self.commit.encode(writer);
+        self.cluster_time.encode(writer);
+    }
+
+    fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
+        Ok(Self { commit: Index::decode(reader)?, cluster_time: ClusterTime::decode(reader)? })
+    }
 }
 
 /// The response to [`Request::MatchIndexes`]: the last entry on the disk of each voter.
@@ -78,7 +105,8 @@ impl Request {
             | Self::ChangeMembership(_)
             | Self::Transfer { .. }
             | Self::AnnounceFormat(_)
-            | Self::MatchIndexes => OVERHEAD,
+            | Self::MatchIndexes
+            | Self::ReadStall => OVERHEAD,
         }
     }
 }
@@ -114,6 +142,7 @@ impl Wire for Request {
                 format.encode(writer);
             }
             Self::MatchIndexes => writer.put_u8(6),
+            Self::ReadStall => writer.put_u8(8),
         }
     }
 
@@ -133,7 +162,8 @@ impl Wire for Request {
                 let session = Session { fingerprint: Some(reader.take_u64()?), ..session };
                 Self::Command { data: reader.take_bytes()?, session: Some(session) }
             }
-            _ => return Err(DecodeError("a request kind from 1 to 7")),
+            8 => Self::ReadStall,
+            _ => return Err(DecodeError("a request kind from 1 to 8")),
         })
     }
 }

@@ -29,6 +29,8 @@ pub struct Status {
     pub last_term: Term,
     /// The cluster time of its last entry.
     pub cluster_time: ClusterTime,
+    /// The last tick with the time of day that it has appended. Cluster time may have stood still before it.
+    pub clock_set_at: Index,
     /// The configuration in force.
     pub membership: Membership,
     /// The number of open requests.

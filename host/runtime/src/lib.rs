@@ -70,6 +70,7 @@ impl Runtime for HostRuntime {
             leader: status.leader,
             term: status.last_term,
             cluster_time: status.cluster_time,
+            clock_set_at: status.clock_set_at,
             voters: status.membership.voters.len(),
             members: status.membership.members.len(),
         }

@@ -11,6 +11,7 @@ use ::kv::{
     Command, KEEP_ALIVE_MANY_FORMAT, KEEP_ALIVE_MANY_MAX, LeaseId, Query, Response as KvResponse,
 };
 use framework::server::sleep_until_deadline;
+use kv_service::RenewalOutcome;
 use service::RetryBudget;
 use system_access::kv::random_lease_id;
 use tokio::{
@@ -128,23 +129,23 @@ impl EtcdService {
         tokio::pin!(leader_lost);
         // The rate limit has counted the first request with the stream.
         let (mut is_first, mut is_batching) = (true, false);
+        let mut leases = Vec::new();
         loop {
-            let mut leases = Vec::new();
             let renewed = tokio::select! {
                 gathered = self.collect_requests(&mut requests, &mut leases, (is_batching, &mut is_first)) => {
                     match gathered {
                         Ok(true) if leases.is_empty() => return,
                         Err(status) if leases.is_empty() => Err(status),
                         // If the stream has ended or failed, the next read says so again.
-                        _ => self.keep_alive_many(&leases).await,
+                        _ => self.respond_to_renewals(&mut leases).await,
                     }
                 }
                 status = leader_lost.as_mut() => Err(status),
                 () = responses.closed() => return,
             };
-            is_batching = leases.len() > 1;
             match renewed {
                 Ok(renewed) => {
+                    is_batching = renewed.len() > 1 && leases.is_empty();
                     for response in renewed {
                         if responses.send(Ok(response)).await.is_err() {
                             return;
@@ -183,6 +184,35 @@ impl EtcdService {
             deadline.get_or_insert_with(|| Instant::now() + BATCH_WINDOW);
         }
         Ok(false)
+    }
+
+    /// Renews leases. While the log is stalled, the responses have the time that is left without the renewal. Leases
+    /// that get no response then stay in `leases`, so that they do not hold up the others of the stream.
+    async fn respond_to_renewals(
+        &self,
+        leases: &mut Vec<LeaseId>,
+    ) -> Result<Vec<LeaseKeepAliveResponse>, Status> {
+        let requested = std::mem::take(leases);
+        if !self.accepts_time_left {
+            return self.keep_alive_many(&requested).await;
+        }
+        let (etcd, batch) = (self.clone(), requested.clone());
+        let renewal = async move { etcd.keep_alive_many(&batch).await };
+        let stalled = match self.renewals.unless_stalled(renewal).await {
+            RenewalOutcome::Finished(result) => return result,
+            RenewalOutcome::Stalled(stalled) => stalled,
+        };
+        let (caller, mut responses) = (self.caller_at(&stalled.view)?, Vec::new());
+        for lease in requested {
+            let left = stalled.time_left(caller.as_ref(), lease);
+            match left.map_err(|error| errors::fatal_error(&error))? {
+                Some(left) => {
+                    responses.push(self.keep_alive_response(lease, left.seconds, left.revision));
+                }
+                None => leases.push(lease),
+            }
+        }
+        Ok(responses)
     }
 
     /// Renews leases with one command, if all members support it and the caller may renew all of them.

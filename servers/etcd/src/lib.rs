@@ -91,6 +91,8 @@ pub struct EtcdService {
     client: Arc<ClientInfo>,
     /// The request shall fail if there is no leader.
     requires_leader: bool,
+    /// The client follows the time to live in the response to a renewal, so that may be less than the lease's length.
+    accepts_time_left: bool,
     /// When the client gives up on the request.
     deadline: Deadline,
     /// The session of the request, if it has an idempotency key: repeated, it takes effect once. gRPC clients have
@@ -118,6 +120,7 @@ impl EtcdService {
             token: None,
             client: Arc::default(),
             requires_leader: false,
+            accepts_time_left: true,
             deadline: Deadline::default(),
             session: None,
         }

@@ -26,5 +26,5 @@ pub use election::{CandidateKey, CandidateLease, ElectionClient, Elections};
 pub use hub::{Change, WatchHub};
 pub use long_poll::{LongPoll, PollStep};
 pub use memory_budget::Permit;
-pub use renewals::{Renewal, Renewals};
+pub use renewals::{Renewal, RenewalOutcome, Renewals, StalledLeases};
 pub use stream::{StreamWork, WatchStream};

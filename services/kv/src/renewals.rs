@@ -1,11 +1,17 @@
 //! [`Renewals`]: renews the leases of many clients with one log entry.
+//!
+//! etcd's clients give a lease up if no response arrives within its time to live. While the log is stalled, they are
+//! therefore told how long the lease lasts without the renewal. Cluster time stands still, so that does not shrink.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
-use kernel::Wire;
-use kv::{Command, KEEP_ALIVE_MANY_MAX, LeaseId, Response};
-use raft::Request;
+use kernel::{ClusterTime, FatalError, FormatVersion, ReadView, Wire};
+use kv::{Caller, Command, KEEP_ALIVE_MANY_MAX, LeaseId, Response};
+use raft::{READ_STALL_SINCE, Request, Stall};
 use service::{BatchPolicy, Batcher, LocalNode, RequestError, RetryBudget};
+
+/// How often a waiting renewal checks whether the log is stalled.
+const STALL_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 type RenewalResult = Result<Option<Renewal>, RequestError>;
 
@@ -18,11 +24,45 @@ pub struct Renewal {
     pub revision: u64,
 }
 
+/// How the wait for a renewal has ended.
+#[derive(Debug)]
+pub enum RenewalOutcome<T> {
+    /// The renewal has this result.
+    Finished(T),
+    /// The log is stalled. The renewal continues in the background.
+    Stalled(StalledLeases),
+}
+
+/// The leases while cluster time stands still.
+#[derive(Clone, Debug)]
+pub struct StalledLeases {
+    /// The tables with all committed entries.
+    pub view: ReadView,
+    now: ClusterTime,
+}
+
+impl StalledLeases {
+    /// A response to a renewal that holds even if its entry is lost, as [`kv::leases::guaranteed_seconds`].
+    ///
+    /// # Errors
+    /// A [`FatalError`] if the tables cannot be read.
+    pub fn time_left(
+        &self,
+        caller: Option<&Caller>,
+        lease: LeaseId,
+    ) -> Result<Option<Renewal>, FatalError> {
+        let seconds = kv::leases::guaranteed_seconds(&self.view, caller, lease, self.now)?;
+        let revision = kv::events::revision(&self.view)?;
+        Ok(seconds.map(|seconds| Renewal { seconds, revision }))
+    }
+}
+
 /// The renewals that wait at a node. An entry has one caller, so these are only those without a user.
 #[derive(Debug)]
 pub struct Renewals {
     node: LocalNode,
     batcher: Arc<Batcher<LeaseId, Option<Renewal>>>,
+    stall_reads: Arc<Batcher<(), Option<StalledLeases>>>,
 }
 
 impl Renewals {
@@ -33,7 +73,37 @@ impl Renewals {
         let execute = move |leases| submit(own_node.clone(), leases);
         let batch_size = |waiting: &[_]| waiting.len().min(KEEP_ALIVE_MANY_MAX);
         let batcher = Batcher::new(node, BatchPolicy::Eager, batch_size, execute);
-        Arc::new(Self { node: node.clone(), batcher })
+        let own_node = node.clone();
+        let read = move |reads: Vec<()>| {
+            let node = own_node.clone();
+            async move { vec![Ok(read_stall(&node).await); reads.len()] }
+        };
+        let stall_reads = Batcher::new(node, BatchPolicy::Eager, <[_]>::len, read);
+        Arc::new(Self { node: node.clone(), batcher, stall_reads })
+    }
+
+    /// Waits for a renewal, unless the log is stalled.
+    pub async fn unless_stalled<T: Send>(
+        &self,
+        renewal: impl Future<Output = T> + Send + 'static,
+    ) -> RenewalOutcome<T> {
+        let mut renewal = Box::pin(renewal);
+        let leases = tokio::select! {
+            biased;
+            result = &mut renewal => return RenewalOutcome::Finished(result),
+            leases = self.wait_for_stall() => leases,
+        };
+        self.node.spawn(async move { drop(renewal.await) });
+        RenewalOutcome::Stalled(leases)
+    }
+
+    async fn wait_for_stall(&self) -> StalledLeases {
+        loop {
+            self.node.sleep(STALL_POLL_INTERVAL).await;
+            if let Ok(Some(leases)) = self.stall_reads.join(()).await {
+                return leases;
+            }
+        }
     }
 
     /// Renews a lease; the group must write [`kv::KEEP_ALIVE_MANY_FORMAT`]. `None` if the store refuses the batch, for
@@ -44,6 +114,17 @@ impl Renewals {
     pub async fn renew(&self, lease: LeaseId, budget: RetryBudget) -> RenewalResult {
         budget.run(self.node.clock(), || self.batcher.join(lease)).await
     }
+}
+
+/// The leases, if the leader confirms a stall and this node has applied all entries before it.
+async fn read_stall(node: &LocalNode) -> Option<StalledLeases> {
+    let view = node.local_view().await.ok()?;
+    if FormatVersion::of_group(&view).ok()? < READ_STALL_SINCE {
+        return None;
+    }
+    let stall = Stall::from_bytes(node.submit(Request::ReadStall).await.ok()?).ok()?;
+    let is_current = view.meta().applied.index >= stall.commit;
+    is_current.then_some(StalledLeases { view, now: stall.cluster_time })
 }
 
 async fn submit(node: LocalNode, leases: Vec<LeaseId>) -> Vec<RenewalResult> {

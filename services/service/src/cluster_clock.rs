@@ -6,7 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use kernel::{ClusterTime, FatalError, ReadView, Term};
+use kernel::{ClusterTime, FatalError, Index, ReadView, Term};
 
 use crate::{LocalNode, Thread};
 
@@ -27,6 +27,8 @@ pub struct ClusterClock {
 #[derive(Debug, Default)]
 struct ClockState {
     term: Term,
+    /// As in [`NodeStatus`](crate::NodeStatus).
+    clock_set_at: Index,
     /// The cluster time minus the time since the process has started, in nanoseconds, and when that was observed.
     ahead: Option<(i128, i128)>,
     /// The last reported time.
@@ -43,6 +45,13 @@ impl ClockState {
         if self.ahead.is_none_or(is_better) {
             (self.term, self.ahead) = (term, Some((ahead, local)));
             self.last = cluster_time;
+        }
+    }
+
+    /// Forgets the observations from before a stall, which are ahead by its length.
+    fn note_clock_set(&mut self, at: Index) {
+        if std::mem::replace(&mut self.clock_set_at, at) != at {
+            self.ahead = None;
         }
     }
 
@@ -76,14 +85,15 @@ impl ClusterClock {
     /// The current cluster time, for a reader of `view`. It may be some milliseconds late, but is never before the time
     /// of the view.
     pub fn now(&self, view: &ReadView) -> ClusterTime {
-        let (local, has_leader) = (self.local(), self.node.status().leader.is_some());
+        let (local, status) = (self.local(), self.node.status());
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         let meta = view.meta();
-        // The estimate of an earlier term is ahead by the time that was lost with its leader.
-        if state.term != meta.applied.term {
+        // The estimate of an earlier term is ahead by the time that was lost with its leader. So is one from
+        // before a stall.
+        if state.term != meta.applied.term || state.clock_set_at != status.clock_set_at {
             return meta.cluster_time;
         }
-        state.now(local, has_leader).max(meta.cluster_time)
+        state.now(local, status.leader.is_some()).max(meta.cluster_time)
     }
 
     async fn run(self: Arc<Self>) -> Result<(), FatalError> {
@@ -93,6 +103,7 @@ impl ClusterClock {
             self.node.sleep(OBSERVATION_INTERVAL).await;
             let (status, local) = (self.node.status(), self.local());
             let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+            state.note_clock_set(status.clock_set_at);
             state.observe(status.term, status.cluster_time, local);
         }
         Ok(())
@@ -101,7 +112,7 @@ impl ClusterClock {
 
 #[cfg(test)]
 mod tests {
-    use kernel::{ClusterTime, Term};
+    use kernel::{ClusterTime, Index, Term};
 
     use super::ClockState;
 
@@ -117,6 +128,15 @@ mod tests {
         // The next leader continues from the last entry.
         clock.observe(Term(2), ClusterTime(1060), 1000);
         assert_eq!(clock.now(1010, true), ClusterTime(1070));
+    }
+
+    #[test]
+    fn the_time_of_a_stall_is_not_counted() {
+        let mut clock = ClockState::default();
+        clock.observe(Term(1), ClusterTime(1000), 100);
+        clock.note_clock_set(Index(7));
+        clock.observe(Term(1), ClusterTime(1050), 900);
+        assert_eq!(clock.now(910, true), ClusterTime(1060));
     }
 
     #[test]

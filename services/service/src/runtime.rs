@@ -25,6 +25,8 @@ pub struct NodeStatus {
     pub term: Term,
     /// The cluster time of that entry.
     pub cluster_time: ClusterTime,
+    /// The last tick that has set the time of day. Cluster time may have stood still before it.
+    pub clock_set_at: Index,
     /// The number of voters.
     pub voters: usize,
     /// The number of voters and learners.

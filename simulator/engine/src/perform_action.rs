@@ -53,7 +53,11 @@ impl<C: SimulatedSystem> Simulation<C> {
         }
     }
 
-    fn act_on_node(&mut self, action: NodeAction, node: NodeId) -> Result<(), Finding> {
+    /// Performs an action now, also after the faults have ended.
+    ///
+    /// # Errors
+    /// A [`Finding`] if the node violates something.
+    pub fn act_on_node(&mut self, action: NodeAction, node: NodeId) -> Result<(), Finding> {
         if action == NodeAction::Pause {
             // The pause lasts, and also ends with the process.
             self.trace_action(PAUSE, &[node], FaultDuration::UntilReported, String::new());

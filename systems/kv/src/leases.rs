@@ -1,10 +1,13 @@
-//! Lists the stored leases, for tests that check that no lease ends too early.
+//! Reads the stored leases without a log entry.
 
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use kernel::{ClusterTime, FatalError, ReadView};
 
 use crate::{
+    auth::{Caller, authorize},
+    command::Command,
     item::LeaseId,
     store::{self, GRACE_START, LEASES, TERM_START, leases},
 };
@@ -40,6 +43,27 @@ pub fn all_leases(view: &ReadView) -> Result<Vec<LeaseInfo>, FatalError> {
 /// A [`FatalError`] if the tables cannot be read.
 pub fn lease_seconds(view: &ReadView, lease: LeaseId) -> Result<Option<u64>, FatalError> {
     Ok(leases::find(view, lease)?.map(|lease| lease.seconds))
+}
+
+/// For how many whole seconds after `now` a lease lasts even if its renewal is lost; 0 if it has ended. `None` if only
+/// the renewal itself can tell: less than a second is left, or it would be refused.
+///
+/// # Errors
+/// A [`FatalError`] if the tables cannot be read.
+pub fn guaranteed_seconds(
+    view: &ReadView,
+    caller: Option<&Caller>,
+    lease: LeaseId,
+    now: ClusterTime,
+) -> Result<Option<u64>, FatalError> {
+    if authorize::check_command(view, caller, &Command::KeepAlive { lease })?.is_some() {
+        return Ok(None);
+    }
+    let Some(lease) = leases::find(view, lease)? else {
+        return Ok(Some(0));
+    };
+    let seconds = Duration::from_nanos(lease.deadline.0.saturating_sub(now.0)).as_secs();
+    Ok((seconds > 0).then_some(seconds))
 }
 
 /// When the current term began, in cluster time.

@@ -5,7 +5,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use harness::{command, holds_for, run, wait_until};
+use harness::{Process, command, holds_for, require_program, run, wait_until};
+use serde_json::json;
 
 use crate::real::{
     cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
@@ -61,6 +62,54 @@ fn a_leader_whose_disk_hangs_steps_down_and_a_follower_disturbs_nobody() {
 fn benchmark_writes_continue_soon_after_the_disk_of_the_leader_hangs() {
     let pause = hang_disk_of_first_node(|cluster| cluster.start_all());
     assert!(pause < HANGS_FOR / 2, "no write for {pause:?}");
+}
+
+#[test]
+#[ignore = "needs root and etcdctl: `cargo xtask ci --only real` runs it"]
+fn etcdctl_keeps_its_lease_while_the_only_disk_hangs() {
+    keep_leases_while_all_disks_hang(1);
+}
+
+#[test]
+#[ignore = "needs root and etcdctl: `cargo xtask ci --only real` runs it"]
+fn etcdctl_keeps_its_lease_at_each_node_while_all_disks_hang() {
+    keep_leases_while_all_disks_hang(3);
+}
+
+/// The disks hang for longer than a lease lasts. The leases end once their holders are killed.
+fn keep_leases_while_all_disks_hang(nodes: usize) {
+    const TTL_S: u64 = 15;
+    require_program("etcdctl");
+    let mut cluster = Cluster::new("hanging-disks", nodes);
+    let disk = SmallDisk::format(&mut cluster, "ext4", 1024);
+    cluster.nodes.iter_mut().for_each(|node| node.folder = disk.path.join(&node.name));
+    cluster.start_all_steady(&[]);
+    cluster.wait_for_latest_format();
+    let start_holder = |index: usize| {
+        let id = (index + 1).to_string();
+        cluster.client(index).post("/v3/lease/grant", &json!({ "ID": id, "TTL": TTL_S })).unwrap();
+        let arguments =
+            ["--endpoints", &cluster.nodes[index].address(), "lease", "keep-alive", &id];
+        let holder = Process::watch(command("etcdctl").args(arguments));
+        holder.wait_for_line("keepalived");
+        holder
+    };
+    let mut holders: Vec<Process> = (0..nodes).map(start_holder).collect();
+    let count_leases = || {
+        let list = cluster.client(0).post("/v3/lease/leases", &json!({})).unwrap();
+        assert_eq!(list.status, 200);
+        list.json()["leases"].as_array().map_or(0, Vec::len)
+    };
+
+    let frozen = Frozen::freeze(&disk.path);
+    holds_for(Duration::from_secs(TTL_S + 5), "no holder gives up", || {
+        holders.iter_mut().all(|holder| holder.exit_status().is_none())
+    });
+    drop(frozen);
+    holds_for(Duration::from_secs(1), "the leases last", || count_leases() == nodes);
+    drop(holders);
+    wait_until("the leases of dead holders end", || count_leases() == 0);
+    cluster.kill_all();
 }
 
 /// Lets the disk hang while its node leads, and again while it follows. Returns the time without writes in the first

@@ -128,6 +128,7 @@ fn requests() -> Vec<(&'static str, MessageBody)> {
         ("forward, a transfer to a node", forward(Request::Transfer { to: Some(node) })),
         ("forward, a format", forward(Request::AnnounceFormat(FormatVersion(2)))),
         ("forward, a query of the match indexes", forward(Request::MatchIndexes)),
+        ("forward, a query of a stall", forward(Request::ReadStall)),
         ("read index", MessageBody::ReadIndex { number: 8 }),
         (
             "read index reply",

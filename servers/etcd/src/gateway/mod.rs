@@ -92,7 +92,9 @@ impl EtcdService {
             let token = HeaderValue::from_str(&token).expect("a token is ASCII");
             headers.insert(AUTHORIZATION, token);
         }
-        Ok(Self { session, ..self.clone().for_request(headers) })
+        // Most HTTP clients take any successful renewal for one of the full length.
+        let accepts_time_left = head.uri.query() == Some("timeLeft=true");
+        Ok(Self { session, accepts_time_left, ..self.clone().for_request(headers) })
     }
 }
 

@@ -19,6 +19,7 @@ mod kv;
 mod process;
 mod queue;
 mod runtime;
+mod stalled_disks;
 mod store;
 
 use std::{
@@ -33,6 +34,7 @@ use kernel::{FatalError, NodeId, PeerId, ReadView, Rng};
 use crate::{RaftCluster, System, SystemKind};
 use client::{Client, Shared};
 use process::Process;
+use stalled_disks::StallEnd;
 
 const MILLISECOND: u64 = 1_000_000;
 
@@ -74,6 +76,8 @@ pub(crate) struct Services {
     processes: BTreeMap<NodeId, Process>,
     /// The nodes that have clients: all at first, and the members at the end.
     nodes: Vec<NodeId>,
+    /// True if the run ends with a stall of all disks.
+    ends_with_stall: bool,
     rng: Rng,
 }
 
@@ -94,6 +98,7 @@ impl Services {
             shared: Arc::new(Shared::new(rng.fork(), settings.clients.think_ns)),
             processes: BTreeMap::new(),
             nodes: (1..=settings.nodes + settings.spares).map(NodeId).collect(),
+            ends_with_stall: system == SystemKind::Kv && stalled_disks::suits(settings),
             rng,
         })
     }
@@ -136,6 +141,10 @@ impl Services {
             self.run_for(simulation, busy_ns)?;
             self.shared.is_busy.send_replace(false);
             self.expect_nothing_outstanding(simulation)?;
+        }
+        if self.ends_with_stall {
+            self.check_leases_in_stall(simulation, StallEnd::Recovery)?;
+            self.check_leases_in_stall(simulation, StallEnd::Crash)?;
         }
         Ok(())
     }

@@ -72,7 +72,8 @@ impl SimulatedRuntime {
         let ProcessStatus { leader, term, cluster_time, membership, applied, now, wall_ms, .. } =
             *process;
         let (voters, members) = (membership.voters.len(), membership.members.len());
-        let status = NodeStatus { leader, term, cluster_time, voters, members };
+        let status =
+            NodeStatus { leader, term, cluster_time, voters, members, ..NodeStatus::default() };
         *lock(&self.published) =
             Published { status, now_ns: now.0, wall_ms, true_time: process.true_time };
         self.applied.send_if_modified(|before| std::mem::replace(before, applied) != applied);

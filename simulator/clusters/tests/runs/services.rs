@@ -36,6 +36,7 @@ fn watches_have_no_gaps_and_a_lock_has_one_holder() {
             "progress_notifications",
             "renewals",
             "repeated_lock_calls",
+            "stalled_renewals",
             "watched_changes",
         ],
     );
@@ -72,6 +73,18 @@ fn blocked_clients_subscribers_and_caches_miss_nothing() {
 #[test]
 fn readers_get_each_message_of_a_room_until_they_are_banned() {
     check("chat", 6, &["bans", "catch_ups", "checked_barriers", "shown_messages", "visits"]);
+}
+
+#[test]
+fn dates_and_delays_keep_the_time_of_day_while_all_disks_stall() {
+    let actions = "1000:stall-disk:1,1000:stall-disk:2,1000:stall-disk:3,\
+                   3500:repair-disk:1,3500:repair-disk:2,3500:repair-disk:3";
+    for system in ["queue", "store"] {
+        let options = "--seed 2 --services --no-faults --nodes 3 --time-limit 6s";
+        let scenario: Scenario =
+            format!("{options} --system {system} --actions {actions}").parse().unwrap();
+        assert_eq!(scenario.run(None).bug, None, "archipel sim {scenario}");
+    }
 }
 
 #[test]
