@@ -58,7 +58,9 @@ impl FormatVersion {
     ///     when its modes lapse. A journal has deletions as bitmaps. A compaction can include the current revision.
     /// 16. A tick may have the limits of the leader's disk, which refuse large results and new sessions. A chat room
     ///     that a later operator has closed keeps the messages from before. A long delay takes its timer with it.
-    /// 17. Nothing yet.
+    /// 17. A lapse hides chat messages instead of deleting them, reads count as use of a room, and `root` can clear
+    ///     it. Deletions, known clients and the keys that nodes make may exceed the limit of sessions. The limit of
+    ///     the store's chunks has its own error. A node can read the clock of a stalled leader. Nodes exchange hellos.
     pub const LATEST: Self = Self(17);
 
     /// The format that the group writes, according to its tables.

@@ -118,14 +118,13 @@ impl HostParts {
             last_read_index: LastReadIndex::default(),
             recording_turn: Arc::default(),
         });
-        let blocking_tasks = BlockingTasks::new(Arc::clone(&shared));
         let consensus = ConsensusThread {
             shared: Arc::clone(&shared),
             recorder: N::IMAGE.map(|_| FlightRecorder::new(&node, recorded_node)),
             node,
             poll,
             transport,
-            blocking_tasks,
+            blocking_tasks: BlockingTasks::new(Arc::clone(&shared)),
             added_latency: config.added_latency,
             delayed: VecDeque::new(),
             task: None,

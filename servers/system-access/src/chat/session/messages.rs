@@ -99,9 +99,8 @@ impl ChatSession {
     /// If the client may not do that.
     pub async fn clear(&mut self, room: &Bytes, only_hidden: bool) -> Result<(), ApiError> {
         if self.is_root() && self.server.written_format() >= HIDDEN_HISTORY_SINCE {
-            let (command, session) =
-                (Command::Purge { room: room.clone(), only_hidden }, self.next_serial());
-            self.service.execute(&command, Some(session)).await.map(drop)
+            let command = Command::Purge { room: room.clone(), only_hidden };
+            self.execute_once(&command, None).await.map(drop)
         } else if !only_hidden {
             self.change_room(room, RoomChange::Clear).await
         } else if self.is_root() {
