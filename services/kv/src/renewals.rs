@@ -13,6 +13,9 @@ use service::{BatchPolicy, Batcher, LocalNode, RequestError, RetryBudget};
 /// How often a waiting renewal checks whether the log is stalled.
 const STALL_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
+/// After this time a check is repeated. If its message was lost, the node's own timeout would come too late.
+const STALL_READ_TIMEOUT: Duration = Duration::from_secs(1);
+
 type RenewalResult = Result<Option<Renewal>, RequestError>;
 
 /// The result of a renewal.
@@ -100,7 +103,8 @@ impl Renewals {
     async fn wait_for_stall(&self) -> StalledLeases {
         loop {
             self.node.sleep(STALL_POLL_INTERVAL).await;
-            if let Ok(Some(leases)) = self.stall_reads.join(()).await {
+            let read = self.node.timeout(STALL_READ_TIMEOUT, self.stall_reads.join(()));
+            if let Some(Ok(Some(leases))) = read.await {
                 return leases;
             }
         }
