@@ -61,6 +61,7 @@ impl FormatVersion {
     /// 17. A lapse hides chat messages instead of deleting them, reads count as use of a room, and `root` can clear
     ///     it. Deletions, known clients and the keys that nodes make may exceed the limit of sessions. The limit of
     ///     the store's chunks has its own error. A node can read the clock of a stalled leader. Nodes exchange hellos.
+    ///     A script that is stopped invalidates no caches and aborts no `WATCH`.
     pub const LATEST: Self = Self(17);
 
     /// The format that the group writes, according to its tables.

@@ -80,6 +80,7 @@ pub struct Raft {
 
 /// The role of the replica and the state that belongs to it.
 #[derive(Clone, Debug)]
+#[expect(clippy::large_enum_variant, reason = "a replica has only one")]
 pub(crate) enum RoleState {
     Follower(FollowerState),
     PreCandidate(Votes),

@@ -283,7 +283,7 @@ fn execute_entry(
                 None if keyspace.tables.writes_format(NAMES_CHUNK_LIMIT)
                     && !chunks::has_room(&keyspace.tables, &bytes) =>
                 {
-                    reply.error(TOO_MANY_CHUNKS)
+                    reply.error(TOO_MANY_CHUNKS);
                 }
                 None => reply.error(CHUNKS_EXPIRED),
             }
