@@ -1,6 +1,9 @@
 //! [`Machines`]: starts, kills and erases nodes, sends them writes, and adds those that want to join.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use bootstrap::{LocalNode, founder_id};
 use engine::{Observer, OpenNetwork, Settings, TraceEvent};
@@ -148,7 +151,7 @@ fn member(machine: NodeId) -> Member {
     }
 }
 
-/// A node that joins becomes a learner, and then a voter in place of the one with its name.
+/// A node that joins becomes a learner, and then a voter, each in place of the one with its name.
 fn next_change(
     membership: &Membership,
     machine: NodeId,
@@ -158,10 +161,15 @@ fn next_change(
     if process.folder.owner.is_founder || membership.is_voter(node) {
         return None;
     }
+    let namesake = |nodes: &BTreeSet<NodeId>| {
+        nodes.iter().copied().find(|it| membership.members[it] == member)
+    };
     if !membership.contains(node) {
-        return Some(MembershipChange::AddLearner { node, member });
+        return Some(match namesake(&membership.learners) {
+            Some(node) => MembershipChange::Remove { node },
+            None => MembershipChange::AddLearner { node, member },
+        });
     }
-    let replacing =
-        membership.voters.iter().copied().find(|voter| membership.members[voter] == member);
+    let replacing = namesake(&membership.voters);
     Some(MembershipChange::Promote { node, replacing })
 }

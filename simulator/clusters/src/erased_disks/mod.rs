@@ -107,7 +107,7 @@ struct Trial {
 
 impl Trial {
     fn run(&mut self) -> Result<(), Finding> {
-        self.has_bare_majority = self.machines.rng.ratio(1, 2);
+        self.has_bare_majority = self.machines.founders > 1 && self.machines.rng.ratio(1, 2);
         self.start_first_nodes()?;
         let erasures_max =
             *self.machines.rng.pick(&[0, 1, 1, 1, 2, 100, 100]).expect("the list is not empty");
@@ -193,6 +193,11 @@ impl Trial {
                 if machines.erase(machine) {
                     counters.lost_disks += 1;
                     self.oracle.note_erasure(machines);
+                    // Then no earlier member can reach it in time.
+                    if !self.has_bare_majority && machines.rng.ratio(1, 3) {
+                        counters.crashes +=
+                            all.iter().filter(|it| machines.kill(**it)).count() as u64;
+                    }
                     let joins = machines.rng.ratio(1, 6);
                     self.start(machine, joins);
                 }
