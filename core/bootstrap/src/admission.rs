@@ -69,7 +69,8 @@ pub struct Admission {
     confirmed: BTreeSet<NodeId>,
     /// The nodes that were admitted since the start, and this one.
     admitted: BTreeSet<NodeId>,
-    has_reached_majority: bool,
+    /// True once those have included a node of every majority.
+    has_caught_up: bool,
     conflicts: BTreeMap<NodeId, RecentConflict>,
 }
 
@@ -87,7 +88,7 @@ impl Admission {
             listened_ticks: 0,
             confirmed: [me.node].into(),
             admitted: [me.node].into(),
-            has_reached_majority: false,
+            has_caught_up: false,
             conflicts: BTreeMap::new(),
         };
         admission.set_members(members);
@@ -149,8 +150,8 @@ impl Admission {
             is_serving: self.is_serving(),
             is_empty: self.is_empty(),
             may_be_outdated: knows_majority
-                && !self.is_majority(|_| false)
-                && !self.has_reached_majority,
+                && !self.has_caught_up
+                && self.could_have_missed_quorum(),
             known: self.known.clone(),
         }
     }
@@ -180,7 +181,7 @@ impl Admission {
         }
         self.known.peers.insert(hello.node, hello.disk);
         self.admitted.insert(hello.node);
-        self.has_reached_majority |= self.is_majority(|node| self.admitted.contains(&node));
+        self.has_caught_up |= !self.voters.is_empty() && !self.could_have_missed_quorum();
         Ok(true)
     }
 
@@ -276,6 +277,11 @@ impl Admission {
         let is_alone = self.known.peers.is_empty() && self.known.founders.len() <= 1;
         let is_only_founder = self.me.is_founder && self.founders.len() <= 1;
         self.has_new_disk() || is_alone && !is_only_founder
+    }
+
+    /// True if the voters that were not admitted since the start are a majority, and so may have gone on alone.
+    fn could_have_missed_quorum(&self) -> bool {
+        self.voters.difference(&self.admitted).count() > self.voters.len() / 2
     }
 
     /// True if this node and the selected ones are a majority of the voters.

@@ -101,7 +101,7 @@ impl fmt::Display for Conflict {
             Self::Unconfirmed { founder, member } => write!(
                 formatter,
                 "node {member} has never met node {founder}, which may have run and lost its disk while node {member} \
-                 was down. They connect as soon as a majority of the members that have run before is back."
+                 was down. They connect as soon as half of the voters are back with their data."
             ),
             Self::NoHello(node) => write!(
                 formatter,

@@ -64,8 +64,8 @@ pub struct Hello {
     pub is_serving: bool,
     /// True if it cannot have acknowledged a write yet.
     pub is_empty: bool,
-    /// True if it belongs to a cluster, but has not reached a majority since its start. Founders may have met the other
-    /// members while it was down.
+    /// True if it belongs to a cluster, but has not reached half of the voters since its start. Founders may have met
+    /// the other members while it was down.
     pub may_be_outdated: bool,
     /// The disks that it has stored.
     pub known: KnownDisks,

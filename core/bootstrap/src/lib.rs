@@ -22,7 +22,7 @@
 //!
 //! 4. A majority of the founders can create a cluster, and the others can start later.
 //! 5. A node with an erased disk, or one of another bootstrap, cannot stop a cluster that serves. Only a larger
-//!    group of earlier members can, which has its own majority.
+//!    group of earlier members can, which has at least half of its voters.
 //! 6. Nodes of versions without a [`Hello`] stay members while the others are upgraded.
 //!
 //! `archipel sim --erase-disks` checks the first five.

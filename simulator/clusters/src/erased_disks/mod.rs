@@ -22,6 +22,7 @@ use kernel::{NodeId, Rng};
 use crate::{ClientHistory, FoundBug, RunOutcome, Scenario, panics};
 use machines::Machines;
 use oracle::{Oracle, earlier_members};
+use process::Process;
 
 const MILLISECOND: u64 = 1_000_000;
 
@@ -190,11 +191,14 @@ impl Trial {
         match kind {
             0..=2 => counters.crashes += u64::from(machines.kill(machine)),
             3..=4 if may_erase => {
+                // The last founder starts late, so others may not have heard of it.
+                let is_last = self.has_bare_majority && machines.rng.ratio(2, 3);
+                let machine = if is_last { NodeId(machines.founders) } else { machine };
                 if machines.erase(machine) {
                     counters.lost_disks += 1;
                     self.oracle.note_erasure(machines);
                     // Then no earlier member can reach it in time.
-                    if !self.has_bare_majority && machines.rng.ratio(1, 3) {
+                    if machines.rng.ratio(1, 2) {
                         counters.crashes +=
                             all.iter().filter(|it| machines.kill(**it)).count() as u64;
                     }
@@ -271,9 +275,13 @@ impl Trial {
             return Ok(());
         }
         for machine in self.machines.all() {
-            let is_serving =
-                self.machines.network.node(machine).is_some_and(|it| it.admission.is_serving());
-            if !is_serving && self.counters.lost_disks > 0 {
+            // These are the erased founders, and new ones that have met them before any node with data.
+            let is_refused = |it: &Process| {
+                it.folder.entries.is_empty() && it.admission.conflicts().next().is_some()
+            };
+            if self.counters.lost_disks > 0
+                && self.machines.network.node(machine).is_some_and(is_refused)
+            {
                 self.machines.erase(machine);
                 self.machines.start(machine, true);
             }
