@@ -115,7 +115,7 @@ pub struct Evidence {
 pub enum UndecidedReason {
     /// A limit was reached.
     Limit(ReachedLimit),
-    /// The history has more operations than are searched for a sequential order.
+    /// The history repeats or deletes a value, and has more operations than are then searched for a sequential order.
     TooLong {
         /// The number of its operations.
         operations: usize,
@@ -324,7 +324,7 @@ impl<'a> ModelChecker<'a> {
         let all: Vec<usize> = (0..self.facts.len()).collect();
         let start = match self.weaker_evidence(Consistency::Sequential) {
             Some(evidence) => self.facts.at_operations(&evidence.operations),
-            None if all.len() > SEQUENTIAL_OPERATIONS_MAX => {
+            None if sequential::is_too_long(self.operations, &self.facts.whole()) => {
                 return ModelResult::Unknown(UndecidedReason::TooLong { operations: all.len() });
             }
             None => {

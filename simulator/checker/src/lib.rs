@@ -34,5 +34,4 @@ pub use consistency::{Consistency, ConsistencyReport, Evidence, ModelResult, Und
 pub use history::{Event, EventKind, History, KeyedInput, OpInput, OpOutput, Operation, Outcomes};
 pub use linearizability::{Limits, ReachedLimit};
 pub use operation::{HistoryError, OpEnd, OperationHistory, OperationInput, Process};
-pub use sequential::SEQUENTIAL_OPERATIONS_MAX;
 pub use verdict::{Counterexample, Verdict, check_linearizability};

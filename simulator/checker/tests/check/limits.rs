@@ -111,14 +111,18 @@ fn thousands_of_writers_of_one_value_are_all_part_of_the_evidence() {
 }
 
 #[test]
-fn thousands_of_processes_are_too_many_for_some_models_only() {
+fn thousands_of_processes_are_too_many_for_some_models_unless_each_value_is_written_once() {
     let mut history = History::default();
     for process in 0..3_000 {
         perform(&mut history, process, &OpInput::Write(text(process as usize)), OpOutput::Written);
         read(&mut history, 10_000 + process, Some(process as usize));
     }
     read(&mut history, 1, Some(0));
-    assert_eq!(results(&history), "-??++-");
+    assert_eq!(results(&history), "-++++-");
+    for process in [5_000, 5_001] {
+        perform(&mut history, process, &OpInput::Write(text(5_000)), OpOutput::Written);
+    }
+    assert_eq!(results(&history), "-??+++");
 }
 
 /// Two hundred concurrent writes, reads that demand an order of them, and one read too many at the end.

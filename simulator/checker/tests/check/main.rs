@@ -7,5 +7,6 @@ mod consistency;
 mod limits;
 mod mutations;
 mod queue;
+mod sequential;
 mod speed;
 mod support;

@@ -1,8 +1,12 @@
 //! Sequential consistency (Lamport 1979): one order of all operations on all keys explains every response and keeps the
 //! order of each process. Real time does not matter.
 //!
-//! The search is like the one for a linearization, but any process may do its next operation. Keys cannot be checked
-//! one by one: each alone may have an order, and all together none.
+//! Keys cannot be checked one by one: each alone may have an order, and all together none. If each value is written
+//! once, `unique` decides. Otherwise the search here is like the one for a linearization, but any process may do its
+//! next operation.
+
+mod graph;
+mod unique;
 
 use alloc::{boxed::Box, collections::BTreeMap, collections::BTreeSet, vec, vec::Vec};
 
@@ -14,8 +18,9 @@ use crate::{
     register::{Register, Scope, Value},
 };
 
-/// The most operations that are searched. The problem is NP-complete (Gibbons and Korach 1997).
-pub const SEQUENTIAL_OPERATIONS_MAX: usize = 2_000;
+/// The most operations that are searched unless the values are unique. The problem is NP-complete (Gibbons and Korach
+/// 1997).
+pub(crate) const SEQUENTIAL_OPERATIONS_MAX: usize = 2_000;
 
 /// The approximate size of a configuration without its numbers.
 const OVERHEAD_BYTES: u64 = 64;
@@ -29,7 +34,16 @@ pub(crate) fn is_sequential(
     part: &Part<'_>,
     limits: &mut Limits,
 ) -> Result<bool, ReachedLimit> {
-    Search::new(operations, part).run(limits)
+    match graph::Graph::new(operations, part) {
+        Some(graph) => unique::has_order(graph, limits),
+        None => Search::new(operations, part).run(limits),
+    }
+}
+
+/// True if `part` has too many operations for the search, and needs it.
+pub(crate) fn is_too_long(operations: &[Operation], part: &Part<'_>) -> bool {
+    part.numbers().len() > SEQUENTIAL_OPERATIONS_MAX
+        && graph::Graph::new(operations, part).is_none()
 }
 
 /// An operation of a process, as its key's register has it.
