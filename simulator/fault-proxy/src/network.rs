@@ -1,24 +1,36 @@
 //! [`Network`]: proxies between all nodes of a cluster. Nodes are named by their indexes.
 
-use std::{io, net::TcpStream, sync::Arc, time::Duration};
+use std::{fmt, io, net::TcpStream, sync::Arc, time::Duration};
 
 use crate::{Direction, Link};
 
+/// Names the node that has opened a connection.
+type FindSender = Arc<dyn Fn(&TcpStream) -> Option<usize> + Send + Sync>;
+
 /// The links between all nodes.
-#[derive(Debug)]
 pub struct Network {
     /// One row for each sender. Where sender and receiver are the same, it has the connections of unknown senders.
     directions: Vec<Vec<Arc<Direction>>>,
-    /// The port at which each sender reaches each receiver.
-    ports: Vec<Vec<u16>>,
+    /// For each call of [`Self::add_proxies`], the port at which each sender reaches each receiver.
+    ports: Vec<Vec<Vec<u16>>>,
     links: Vec<Link>,
+    /// With this, there is a proxy for each receiver instead of each link.
+    find_sender: Option<FindSender>,
+}
+
+impl fmt::Debug for Network {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_struct("Network").field("ports", &self.ports).finish_non_exhaustive()
+    }
 }
 
 impl Network {
-    fn without_proxies(ports: &[u16]) -> Self {
+    fn new(ports: &[u16], find_sender: Option<FindSender>) -> io::Result<Self> {
         let row = |_| ports.iter().map(|_| Arc::default()).collect();
         let directions = ports.iter().map(row).collect();
-        Self { directions, ports: vec![ports.to_vec(); ports.len()], links: Vec::new() }
+        let mut network = Self { directions, ports: Vec::new(), links: Vec::new(), find_sender };
+        network.add_proxies(ports)?;
+        Ok(network)
     }
 
     /// A proxy for each sender and receiver, for nodes that listen for each other on `ports`. So a node has another
@@ -27,43 +39,59 @@ impl Network {
     /// # Errors
     /// If there is no free port.
     pub fn per_link(ports: &[u16]) -> io::Result<Self> {
-        let mut network = Self::without_proxies(ports);
-        for from in 0..ports.len() {
-            for (to, port) in ports.iter().enumerate().filter(|(to, _)| *to != from) {
-                let link = Link::open_with(*port, Arc::clone(&network.directions[from][to]))?;
-                network.ports[from][to] = link.port;
-                network.links.push(link);
-            }
-        }
-        Ok(network)
+        Self::new(ports, None)
     }
 
     /// A proxy for each receiver, which so has one address for all. `find_sender` names the node that has opened a
-    /// connection. If it cannot, every cut holds that connection back.
+    /// connection. If it cannot, every cut holds that connection back. No fault affects a node's connection to itself.
     ///
     /// # Errors
     /// If there is no free port.
     pub fn per_node(
         ports: &[u16],
-        find_sender: impl Fn(&TcpStream) -> Option<usize> + Clone + Send + Sync + 'static,
+        find_sender: impl Fn(&TcpStream) -> Option<usize> + Send + Sync + 'static,
     ) -> io::Result<Self> {
-        let mut network = Self::without_proxies(ports);
+        Self::new(ports, Some(Arc::new(find_sender)))
+    }
+
+    /// Adds proxies for one more port of each node. The faults of a link affect all its ports.
+    ///
+    /// # Errors
+    /// If there is no free port.
+    pub fn add_proxies(&mut self, ports: &[u16]) -> io::Result<()> {
+        let mut reached = vec![ports.to_vec(); ports.len()];
         for (to, port) in ports.iter().enumerate() {
-            let column: Vec<_> =
-                network.directions.iter().map(|row| Arc::clone(&row[to])).collect();
-            let (unknown, find_sender) = (Arc::clone(&column[to]), find_sender.clone());
-            let choose = move |stream: &TcpStream| column.get(find_sender(stream)?).cloned();
-            let link = Link::open_shared(*port, unknown, choose)?;
-            network.ports.iter_mut().for_each(|row| row[to] = link.port);
-            network.links.push(link);
+            let mut column: Vec<_> =
+                self.directions.iter().map(|row| Arc::clone(&row[to])).collect();
+            if let Some(find_sender) = self.find_sender.clone() {
+                let unknown = std::mem::take(&mut column[to]);
+                let choose = move |stream: &TcpStream| column.get(find_sender(stream)?).cloned();
+                let link = Link::open_shared(*port, unknown, choose)?;
+                reached.iter_mut().for_each(|row| row[to] = link.port);
+                self.links.push(link);
+                continue;
+            }
+            for (from, direction) in column.into_iter().enumerate().filter(|(from, _)| *from != to)
+            {
+                let link = Link::open_with(*port, direction)?;
+                reached[from][to] = link.port;
+                self.links.push(link);
+            }
         }
-        Ok(network)
+        self.ports.push(reached);
+        Ok(())
     }
 
     /// The port at which the node `from` reaches the node `to`.
     #[must_use]
     pub fn port(&self, from: usize, to: usize) -> u16 {
-        self.ports[from][to]
+        self.nth_port(0, from, to)
+    }
+
+    /// The same for a port that was added later, counted from 1.
+    #[must_use]
+    pub fn nth_port(&self, number: usize, from: usize, to: usize) -> u16 {
+        self.ports[number][from][to]
     }
 
     fn between(
@@ -124,5 +152,29 @@ impl Network {
 impl Drop for Network {
     fn drop(&mut self) {
         self.between(|from, to| from != to).for_each(Direction::remove);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{
+        io::{Write, read_to_string},
+        net::{TcpListener, TcpStream},
+    };
+
+    use super::Network;
+
+    #[test]
+    fn a_node_reaches_its_own_ports_through_their_proxies_during_a_cut() {
+        let listeners = [(); 4].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
+        let ports = listeners.each_ref().map(|it| it.local_addr().unwrap().port());
+        let mut network = Network::per_node(&ports[..2], |_| Some(1)).unwrap();
+        network.add_proxies(&ports[2..]).unwrap();
+        network.partition(&[0]);
+        for (number, listener) in [(0, &listeners[1]), (1, &listeners[3])] {
+            let proxy = ("127.0.0.1", network.nth_port(number, 1, 1));
+            TcpStream::connect(proxy).unwrap().write_all(b"ping").unwrap();
+            assert_eq!(read_to_string(listener.accept().unwrap().0).unwrap(), "ping");
+        }
     }
 }
