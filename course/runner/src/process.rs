@@ -103,11 +103,13 @@ impl Process {
 
     /// Stops or continues all its processes, without their noticing.
     pub fn set_paused(&mut self, is_paused: bool) {
-        self.signal(if is_paused { Signal::Pause } else { Signal::Resume });
+        self.group.set_paused(is_paused, &self.workspace.cleaner);
     }
 
     /// Kills all its processes. Unlike dropping it, this does not wait for their end.
     pub fn kill(&mut self) {
+        // This finds the descendants that have left its group, while they still have their parents.
+        self.set_paused(true);
         self.signal(Signal::Kill);
     }
 

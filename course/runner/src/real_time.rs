@@ -36,7 +36,7 @@ pub fn run_in_real_time(run: Run, programs: &[Program]) -> Report {
     let result = cluster.run_to_end();
     let Cluster { mut run, mut nodes, .. } = cluster;
     // Judging can take long, and the nodes must not fill the memory meanwhile.
-    nodes.iter_mut().flatten().for_each(|node| node.connection.process.signal(Signal::Pause));
+    nodes.iter_mut().flatten().for_each(|node| node.connection.process.set_paused(true));
     result.unwrap_or_else(|misbehaviour| run.fail(misbehaviour));
     let mut report = run.into_report();
     if matches!(report.failure, Some(Failure::Violation(_))) || report.undecided.is_some() {
@@ -179,7 +179,7 @@ impl Node {
 
     fn set_paused(&mut self, is_paused: bool) {
         self.is_paused = is_paused;
-        self.connection.process.signal(if is_paused { Signal::Pause } else { Signal::Resume });
+        self.connection.process.set_paused(is_paused);
     }
 
     fn exchange(&mut self) -> Result<Output, Misbehaviour> {

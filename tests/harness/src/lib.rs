@@ -46,7 +46,7 @@ pub use wait::{TIMEOUT, holds_for, wait_for, wait_for_within, wait_until};
 pub use {
     cluster::Cluster,
     node::Node,
-    os::{command_line, is_running, pause, require_open_files, signal},
+    os::{command_line, is_paused, is_running, pause, require_open_files, signal},
     ports::{free_port, free_ports},
     rustix::process::Signal,
     status::{is_ready, metric, status},

@@ -1,4 +1,4 @@
-//! What differs between operating systems. Both folders have the same files, with the same items.
+//! What differs between operating systems. Both folders have these files, with the same items.
 //!
 //! | file | concern | Linux and macOS | Windows |
 //! |---|---|---|---|
@@ -21,9 +21,6 @@ pub(crate) use windows::{cleaner, executables, group, measure, pipes};
 /// What the lab asks of all processes of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Signal {
-    /// Stop running, if the system can do that: see [`group::CAN_PAUSE`].
-    Pause,
-    Resume,
     /// As Ctrl-C. An interpreter writes its stack, and ends.
     Interrupt,
     /// The same for the shim in Python.

@@ -8,7 +8,7 @@ use std::{
 };
 
 use archipel_runner::Process;
-use harness::{Signal, is_running, wait_until};
+use harness::{Signal, is_paused, is_running, wait_until};
 
 use crate::samples::sample;
 
@@ -35,6 +35,23 @@ fn the_children_and_the_folder_of_a_node_go_with_it() {
     drop(process);
     wait_until("the processes have ended", || !ids.iter().any(|id| is_running(*id)));
     assert!(!folder.exists());
+}
+
+/// PostgreSQL's children start sessions of their own, and overwrite their environment with their titles.
+#[test]
+fn a_child_with_its_own_session_and_environment_is_paused_and_killed_too() {
+    let script = "import subprocess; child = subprocess.Popen(['/bin/sleep', '300'], env={}, start_new_session=True); \
+                  print(child.pid, flush=True); child.wait()";
+    let (mut command, (reader, writer)) = (harness::command("python3"), io::pipe().unwrap());
+    command.args(["-c", script]).stdout(writer);
+    let mut process = Process::start_command(command).unwrap();
+    let child: u32 = BufReader::new(reader).lines().next().unwrap().unwrap().parse().unwrap();
+    process.set_paused(true);
+    wait_until("the child is stopped", || is_paused(child));
+    process.set_paused(false);
+    wait_until("the child runs", || !is_paused(child));
+    process.kill();
+    wait_until("the child has ended", || !is_running(child));
 }
 
 #[test]

@@ -16,7 +16,9 @@ pub fn is_running(process: u32) -> bool {
     SOURCE.states(process).iter().any(|state| !state.starts_with(['Z', 'X']))
 }
 
-pub(super) fn is_paused(process: u32) -> bool {
+/// True if all threads of a process are stopped.
+#[must_use]
+pub fn is_paused(process: u32) -> bool {
     SOURCE.states(process).iter().all(|state| state.starts_with('T'))
 }
 

@@ -1,45 +1,92 @@
 //! [`Group`]: a program in a process group of its own.
 
 use std::{
+    collections::BTreeSet,
     io,
     os::unix::process::{CommandExt, ExitStatusExt},
     path::Path,
     process::{Child, Command, ExitStatus},
+    thread,
+    time::Duration,
 };
 
 use rustix::process::{self, Pid, kill_process, kill_process_group};
 
-use super::{cleaner::Cleaner, proc_fs};
+use super::{cleaner::Cleaner, family, proc_fs};
 use crate::os::Signal;
 
-/// True if [`Signal::Pause`] has an effect.
+/// True if [`Group::set_paused`] has an effect.
 pub(crate) const CAN_PAUSE: bool = true;
 
 /// How often the processes that have left a group are looked for, since they can fork while they are killed.
 const KILL_ROUNDS_MAX: usize = 10;
+/// How many milliseconds they may take to end.
+const END_WAIT_MS_MAX: usize = 2000;
 
 /// A process, and those that it starts.
 #[derive(Debug)]
 pub(crate) struct Group {
     pub(crate) child: Child,
+    /// While it is paused, the process groups that its descendants have founded.
+    subgroups: BTreeSet<u32>,
 }
 
 impl Group {
     pub(crate) fn spawn(mut command: Command, cleaner: &Cleaner) -> io::Result<Self> {
         let child = command.process_group(0).spawn()?;
         cleaner.set_watched(child.id(), true);
-        Ok(Self { child })
+        Ok(Self { child, subgroups: BTreeSet::new() })
     }
 
     pub(crate) fn signal(&mut self, signal: Signal) {
         let signal = match signal {
-            Signal::Pause => process::Signal::STOP,
-            Signal::Resume => process::Signal::CONT,
             Signal::Interrupt => process::Signal::INT,
             Signal::WriteStack => process::Signal::USR2,
             Signal::Kill => process::Signal::KILL,
         };
-        let _ = kill_process_group(Pid::from_child(&self.child), signal);
+        self.send(signal);
+    }
+
+    /// Stops or continues all processes, including descendants that have left the group.
+    pub(crate) fn set_paused(&mut self, is_paused: bool, cleaner: &Cleaner) {
+        if !is_paused {
+            self.send(process::Signal::CONT);
+            self.forget_subgroups(cleaner);
+            return;
+        }
+        // Those that still run can start more.
+        for _ in 0..KILL_ROUNDS_MAX {
+            self.send(process::Signal::STOP);
+            let found = family::find_groups(self.child.id(), &self.subgroups);
+            if found == self.subgroups {
+                break;
+            }
+            // A stopped process would not notice the end of its parent.
+            found.difference(&self.subgroups).for_each(|group| cleaner.set_watched(*group, true));
+            self.subgroups = found;
+        }
+    }
+
+    fn send(&self, signal: process::Signal) {
+        let groups = [self.child.id()].into_iter().chain(self.subgroups.iter().copied());
+        groups.filter_map(to_pid).for_each(|group| _ = kill_process_group(group, signal));
+    }
+
+    fn forget_subgroups(&mut self, cleaner: &Cleaner) {
+        std::mem::take(&mut self.subgroups)
+            .into_iter()
+            .for_each(|it| cleaner.set_watched(it, false));
+    }
+
+    /// They may hold what the next start of the program needs, such as shared memory.
+    fn wait_for_subgroups(&self) {
+        let is_running = || {
+            let processes = proc_fs::relatives(self.child.id());
+            processes.iter().any(|it| self.subgroups.contains(&it.group))
+        };
+        for _ in (0..END_WAIT_MS_MAX).take_while(|_| !self.subgroups.is_empty() && is_running()) {
+            thread::sleep(Duration::from_millis(1));
+        }
     }
 
     /// Kills all processes. On Linux these include those that have left the group but were started in `folder`.
@@ -48,16 +95,22 @@ impl Group {
         let _ = self.child.kill();
         cleaner.set_watched(self.child.id(), false);
         let _ = self.child.wait();
+        self.wait_for_subgroups();
+        self.forget_subgroups(cleaner);
         for _ in 0..KILL_ROUNDS_MAX {
             let survivors = proc_fs::measure(&[(self.child.id(), folder)]).remove(0).processes;
             if survivors.is_empty() {
                 break;
             }
-            for id in survivors.into_iter().filter_map(|id| Pid::from_raw(id.try_into().ok()?)) {
+            for id in survivors.into_iter().filter_map(to_pid) {
                 let _ = kill_process(id, process::Signal::KILL);
             }
         }
     }
+}
+
+fn to_pid(id: u32) -> Option<Pid> {
+    Pid::from_raw(id.try_into().ok()?)
 }
 
 /// The signal that has ended a process.

@@ -2,6 +2,7 @@
 
 pub(crate) mod cleaner;
 pub(crate) mod executables;
+mod family;
 pub(crate) mod group;
 pub(crate) mod measure;
 pub(crate) mod pipes;

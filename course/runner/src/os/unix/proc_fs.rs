@@ -4,6 +4,7 @@ use std::{fs, os::unix::ffi::OsStrExt, path::Path, time::Duration};
 
 use rustix::param::{clock_ticks_per_second, page_size};
 
+use super::family::Relative;
 use crate::{usage::Usage, workspace::FOLDER_VARIABLE};
 
 pub(super) fn exists() -> bool {
@@ -25,6 +26,15 @@ pub(super) fn measure(nodes: &[(u32, &Path)]) -> Vec<Usage> {
         usage.cpu += Duration::from_millis(stat.cpu_ticks * 1000 / clock_ticks_per_second());
     }
     usages
+}
+
+/// The processes that are not older than this group.
+pub(super) fn relatives(group: u32) -> Vec<Relative> {
+    let relative = |id| {
+        let Stat { parent, group, .. } = Stat::read(&format!("/proc/{id}/stat"))?;
+        Some(Relative { id, parent, group })
+    };
+    candidates(&[(group, Path::new(""))]).into_iter().filter_map(relative).collect()
 }
 
 /// True if a thread of these processes runs, or waits for a processor or the disk.

@@ -5,17 +5,31 @@ use std::{
     time::Duration,
 };
 
+use super::family::Relative;
 use crate::usage::Usage;
 
 /// Measures these groups. If `ps` fails, no process is found.
 pub(super) fn measure(groups: &[u32]) -> Vec<Usage> {
     let list = groups.iter().map(u32::to_string).collect::<Vec<_>>().join(",");
     // On macOS, -g selects process groups. Other systems list more, which is sorted out below.
+    parse(&run(&["-x", "-g", &list], &["pid=", "pgid=", "rss=", "time="]), groups)
+}
+
+/// All processes.
+pub(super) fn relatives() -> Vec<Relative> {
+    let relative = |row: &str| {
+        let mut numbers = row.split_whitespace().map_while(|word| word.parse().ok());
+        Some(Relative { id: numbers.next()?, parent: numbers.next()?, group: numbers.next()? })
+    };
+    run(&["-A"], &["pid=", "ppid=", "pgid="]).lines().filter_map(relative).collect()
+}
+
+fn run(options: &[&str], columns: &[&str]) -> String {
     let mut ps = Command::new("/bin/ps");
-    ps.args(["-x", "-g", &list]).env("LC_ALL", "C").stdin(Stdio::null());
-    ps.args(["pid=", "pgid=", "rss=", "time="].into_iter().flat_map(|column| ["-o", column]));
-    let table = ps.output().map(|output| output.stdout).unwrap_or_default();
-    parse(&String::from_utf8_lossy(&table), groups)
+    ps.args(options).env("LC_ALL", "C").stdin(Stdio::null());
+    ps.args(columns.iter().flat_map(|column| ["-o", column]));
+    String::from_utf8_lossy(&ps.output().map(|output| output.stdout).unwrap_or_default())
+        .into_owned()
 }
 
 fn parse(table: &str, groups: &[u32]) -> Vec<Usage> {

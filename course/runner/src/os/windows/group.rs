@@ -14,7 +14,7 @@ use win32job::{ExtendedLimitInfo, Job};
 use super::cleaner::Cleaner;
 use crate::os::Signal;
 
-/// True if [`Signal::Pause`] has an effect. Windows has no documented call that suspends a process.
+/// True if [`Group::set_paused`] has an effect. Windows has no documented call that suspends a process.
 pub(crate) const CAN_PAUSE: bool = false;
 
 /// Ctrl-C does not reach such a group, and Ctrl-Break can be sent to it alone.
@@ -44,12 +44,15 @@ impl Group {
 
     pub(crate) fn signal(&mut self, signal: Signal) {
         match signal {
-            Signal::Pause | Signal::Resume => {}
             // This is Ctrl-Break. Without a console it fails, and the report lacks the stack.
             Signal::Interrupt | Signal::WriteStack => drop(self.terminate()),
             Signal::Kill => self.job = None,
         }
     }
+
+    /// Does nothing: see [`CAN_PAUSE`].
+    #[expect(clippy::unused_self, reason = "it is a method on the other systems")]
+    pub(crate) const fn set_paused(&self, _: bool, _: &Cleaner) {}
 
     /// Kills all processes.
     pub(crate) fn end(&mut self, _: &Cleaner, _folder: &Path) {

@@ -1,0 +1,48 @@
+//! Finds the descendants of a process group that have left it, as each child of PostgreSQL does with `setsid`.
+
+use std::collections::BTreeSet;
+
+use super::{proc_fs, ps};
+
+/// A process with its parent and its process group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Relative {
+    pub(super) id: u32,
+    pub(super) parent: u32,
+    pub(super) group: u32,
+}
+
+/// The other process groups that descendants of this group have founded. `known` has those that were found earlier.
+pub(super) fn find_groups(group: u32, known: &BTreeSet<u32>) -> BTreeSet<u32> {
+    let processes = if proc_fs::exists() { proc_fs::relatives(group) } else { ps::relatives() };
+    groups_below(&processes, group, known)
+}
+
+fn groups_below(processes: &[Relative], group: u32, known: &BTreeSet<u32>) -> BTreeSet<u32> {
+    let mut groups = known.clone();
+    loop {
+        let members = processes.iter().filter(|it| it.group == group || groups.contains(&it.group));
+        let members: BTreeSet<u32> = members.map(|it| it.id).collect();
+        let founders =
+            processes.iter().filter(|it| it.id == it.group && members.contains(&it.parent));
+        let count = groups.len();
+        groups.extend(founders.map(|it| it.group));
+        if groups.len() == count {
+            return groups;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{BTreeSet, Relative, groups_below};
+
+    #[test]
+    fn only_the_groups_of_descendants_are_found() {
+        // 14 has joined the group of the lab, and 15 is another node.
+        let rows =
+            [(13, 12, 13), (10, 2, 10), (11, 10, 10), (12, 11, 12), (14, 10, 2), (15, 2, 15)];
+        let processes = rows.map(|(id, parent, group)| Relative { id, parent, group });
+        assert_eq!(groups_below(&processes, 10, &BTreeSet::new()), [12, 13].into());
+    }
+}
