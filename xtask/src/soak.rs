@@ -13,7 +13,7 @@ use std::{
 use serde_json::Value;
 
 use crate::{
-    fuzz, long,
+    conda, fuzz, long,
     nextest::{self, Tests},
     play, release,
     simulate::{SYSTEMS, WITH_SERVICES, simulate},
@@ -222,6 +222,7 @@ fn trials(root: &Path) -> Result<(), String> {
 fn tests_of_release(root: &Path, filter: &str) -> Result<Command, String> {
     long::needs(root)?;
     play::needs(root)?;
+    conda::install(root, "mongodb", &["mongodb=8.3.7"])?;
     let mut tests = nextest::command(root, Tests::All, filter, 1)?;
     tests.args(["--profile", "unhurried"]).env("ARCHIPEL_PROGRAM", release::program(root)?);
     Ok(tests)

@@ -7,6 +7,7 @@ use std::{
 };
 
 use ::chaos::{Scenario, ScenarioReport, Verdict};
+use ::checker::{Consistency, History};
 
 use super::{json, page};
 use crate::check::{self, history_file};
@@ -26,6 +27,16 @@ pub(super) fn remove_earlier(folder: &Path, scenarios: &[Scenario]) {
     }
 }
 
+/// The page of `archipel check` for the violation of the story: for its model, or else for its key.
+fn history_page(report: &ScenarioReport, history: History) -> Option<String> {
+    let Verdict::Violated(violation) = &report.verdict else { return None };
+    if let Some(model) = Consistency::ALL.into_iter().find(|model| model.name() == violation.rule) {
+        return check::page_of_model(HISTORY, history, model);
+    }
+    let key = report.operations[*violation.evidence.first()?].request["key"].as_str()?;
+    check::page_of_key(HISTORY, &history, key)
+}
+
 pub(super) fn save(report: &mut ScenarioReport) -> io::Result<()> {
     if report.operations.is_empty() {
         return Ok(());
@@ -39,8 +50,7 @@ pub(super) fn save(report: &mut ScenarioReport) -> io::Result<()> {
     let mut has_history_page = false;
     if let Some(history) = report.history.take() {
         history_file::write(&history, create(HISTORY)?)?;
-        let is_violated = matches!(report.verdict, Verdict::Violated(_));
-        if let Some(page) = is_violated.then(|| check::page_of(HISTORY, history)).flatten() {
+        if let Some(page) = history_page(report, history) {
             fs::write(report.folder.join(HISTORY_PAGE), page)?;
             has_history_page = true;
         }

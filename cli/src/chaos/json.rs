@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ::chaos::{Operation, Outcome, ScenarioReport, Verdict};
+use ::chaos::{Effect, LeaderFault, NodeOutcomes, Operation, Outcome, ScenarioReport, Verdict};
 use serde_json::{Value, json};
 
 use super::text;
@@ -29,6 +29,26 @@ pub(super) fn of_operation(report: &ScenarioReport, operation: &Operation) -> Va
     })
 }
 
+fn of_leader_fault(report: &ScenarioReport, fault: &LeaderFault) -> Value {
+    let (effect, successor, after) = match fault.effect {
+        Effect::Takeover { successor, after } => ("takeover", successor, Some(after)),
+        Effect::Unaffected => ("unaffected", None, None),
+        Effect::NoTakeover => ("no-takeover", None, None),
+        Effect::Bypassed => ("bypassed", None, None),
+        Effect::Interrupted => ("interrupted", None, None),
+    };
+    json!({
+        "kind": fault.kind.name(),
+        "node": report.nodes[fault.node],
+        "isGuess": fault.is_guess,
+        "began": seconds(fault.began),
+        "ended": fault.ended.map(seconds),
+        "effect": effect,
+        "successor": successor.map(|node| &report.nodes[node]),
+        "after": after.map(seconds),
+    })
+}
+
 pub(super) fn of_scenario(report: &ScenarioReport) -> Value {
     let [done, not_done, unknown] = report.outcomes();
     let faults = report.faults.iter().map(|fault| {
@@ -36,12 +56,19 @@ pub(super) fn of_scenario(report: &ScenarioReport) -> Value {
         let (began, ended) = (seconds(fault.began), fault.ended.map(seconds));
         json!({ "kind": fault.kind.name(), "nodes": nodes, "began": began, "ended": ended })
     });
+    let nodes = report.nodes.iter().enumerate().map(|(node, name)| {
+        let NodeOutcomes { done, not_done, unknown, redirected } = report.outcomes_at(node);
+        json!({ "name": name, "done": done, "notDone": not_done, "unknown": unknown, "redirected": redirected })
+    });
     let mut all = json!({
         "name": report.scenario.name(),
         "verdict": text::verdict_name(&report.verdict),
         "seconds": seconds(report.time),
         "requests": { "done": done, "notDone": not_done, "unknown": unknown },
+        "tested": report.tested(),
+        "nodes": nodes.collect::<Value>(),
         "faults": faults.collect::<Value>(),
+        "leaderFaults": report.leader_faults.iter().map(|it| of_leader_fault(report, it)).collect::<Value>(),
         "notes": report.notes,
     });
     match &report.verdict {

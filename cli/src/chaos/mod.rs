@@ -4,6 +4,7 @@ mod files;
 mod json;
 mod page;
 mod text;
+mod timeline;
 
 use std::{
     fs::{self, File},
@@ -13,7 +14,7 @@ use std::{
 };
 
 use ::chaos::{Config, ConfigError, EXAMPLE, Observer, Options, Scenario, ScenarioReport, Verdict};
-use clap::{Args, builder::PossibleValuesParser};
+use clap::{ArgMatches, Args, FromArgMatches, builder::PossibleValuesParser, parser::ValueSource};
 use command::{
     duration::{self, HOUR, SECOND},
     exit::{CommandError, CommandResult, Exit},
@@ -43,7 +44,7 @@ Exit codes:
   0  no violation
   1  a violation, or a node has crashed
   2  the file is wrong, or a node does not start
-  4  undecided: the cluster has not served requests, or not in time")]
+  4  undecided: a fault has missed, or the cluster has not served requests in time")]
 pub(crate) struct ChaosOptions {
     /// The file that describes the server.
     #[arg(value_name = "FILE", default_value = "cluster.toml")]
@@ -59,7 +60,11 @@ pub(crate) struct ChaosOptions {
         value_parser = PossibleValuesParser::new(Scenario::ALL.map(Scenario::name))
     )]
     scenario: Vec<String>,
-    /// The most time for all scenarios together. The random faults take what the others leave.
+    // It comes first, because clap takes `time` out of the matches when it fills that field.
+    #[command(flatten)]
+    is_time_given: IsTimeGiven,
+    /// The most time for all scenarios together. The random faults take what the others leave. Without this option, a
+    /// cluster that elects slowly gets longer.
     #[arg(
         long,
         value_name = "DURATION",
@@ -78,6 +83,30 @@ pub(crate) struct ChaosOptions {
     json: bool,
 }
 
+/// True if `--time` is on the command line. It adds no option.
+#[derive(Debug)]
+struct IsTimeGiven(bool);
+
+impl FromArgMatches for IsTimeGiven {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        Ok(Self(matches.value_source("time") == Some(ValueSource::CommandLine)))
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        Self::from_arg_matches(matches).map(|it| *self = it)
+    }
+}
+
+impl Args for IsTimeGiven {
+    fn augment_args(command: clap::Command) -> clap::Command {
+        command
+    }
+
+    fn augment_args_for_update(command: clap::Command) -> clap::Command {
+        command
+    }
+}
+
 /// Prints and saves each scenario when it has ended.
 struct Printer<'a> {
     options: &'a ChaosOptions,
@@ -86,6 +115,8 @@ struct Printer<'a> {
     /// What is printed after the table of all scenarios.
     details: Vec<String>,
     json: Vec<Value>,
+    /// What the scenarios that have passed do not show. The random one counts only if it runs alone.
+    caveats: Vec<String>,
 }
 
 impl Observer for Printer<'_> {
@@ -105,6 +136,9 @@ impl Observer for Printer<'_> {
             println!("{}", escape_lines(&text::row(&report)));
         }
         self.details.extend(text::details(&report));
+        let counts = report.scenario != Scenario::Random || self.verdicts.is_empty();
+        self.caveats
+            .extend(report.caveat().filter(|_| counts && report.verdict == Verdict::Passed));
         self.json.push(json::of_scenario(&report));
         self.verdicts.push((report.scenario, report.verdict));
     }
@@ -116,6 +150,11 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
         return write_example(options);
     }
     let config = read_config(&options.file)?;
+    let warnings = config.warnings().iter().map(|it| locate(&options.file, it));
+    let warnings: Vec<String> = warnings.collect();
+    warnings
+        .iter()
+        .for_each(|warning| eprintln!("{}", escape_line(&format!("Warning: {warning}"))));
     // Each connection has threads that allocate a few bytes. With huge pages, they would take several times the memory.
     #[cfg(target_os = "linux")]
     let _ = rustix::thread::disable_transparent_huge_pages(true);
@@ -140,11 +179,23 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
         println!("Testing {nodes} for {}, with seed {seed}.\n", config.guarantee());
     }
     let progress = Progress::new(options.json);
-    let mut printer =
-        Printer { options, progress, verdicts: Vec::new(), details: Vec::new(), json: Vec::new() };
+    let mut printer = Printer {
+        options,
+        progress,
+        verdicts: Vec::new(),
+        details: Vec::new(),
+        json: Vec::new(),
+        caveats: Vec::new(),
+    };
     let ran = ::chaos::run(
         &config,
-        Options { scenarios: &scenarios, seed, time: options.time, folder: &folder },
+        Options {
+            scenarios: &scenarios,
+            seed,
+            time: options.time,
+            is_time_limit: options.is_time_given.0,
+            folder: &folder,
+        },
         &mut printer,
     );
     printer.progress.clear();
@@ -156,7 +207,7 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
     }
     if options.json {
         print_json(
-            &json!({ "verdict": verdict, "seed": seed, "folder": folder, "scenarios": printer.json }),
+            &json!({ "verdict": verdict, "seed": seed, "folder": folder, "warnings": warnings, "caveats": printer.caveats, "scenarios": printer.json }),
         );
     } else {
         printer.details.iter().for_each(|details| println!("\n{}", escape_lines(details)));
@@ -165,6 +216,9 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
             "\n{}",
             escape_lines(&format!("{sentence}\nThe logs, requests and timelines are in {folder}."))
         );
+        if !printer.caveats.is_empty() {
+            println!("{} If that is by design, add failover = false.", printer.caveats.join(" "));
+        }
     }
     Ok(exit)
 }
@@ -210,11 +264,12 @@ fn read_config(file: &Path) -> CommandResult<Config> {
     }
     let whole =
         path::absolute(file).map_err(|error| CommandError::usage(format!("{name}: {error}.")))?;
-    Config::parse(&folder::text::decode(&bytes), whole.parent().unwrap_or(&whole)).map_err(
-        |ConfigError { line, message }| {
-            CommandError::usage(format!("{name}, line {line}: {message}"))
-        },
-    )
+    Config::parse(&folder::text::decode(&bytes), whole.parent().unwrap_or(&whole))
+        .map_err(|error| CommandError::usage(locate(file, &error)))
+}
+
+fn locate(file: &Path, ConfigError { line, message }: &ConfigError) -> String {
+    format!("{}, line {line}: {message}", file.display())
 }
 
 fn write_example(options: &ChaosOptions) -> CommandResult {

@@ -1,24 +1,14 @@
 //! The page of a scenario: its story, and a timeline with a lane for each node. It is one file without scripts.
 
-use std::{fmt::Write, time::Duration};
+use std::fmt::Write;
 
-use ::chaos::{Operation, Outcome, ScenarioReport, Verdict, Violation};
+use ::chaos::{NodeOutcomes, ScenarioReport, Verdict, Violation};
 use clusters::page::BASE_STYLE;
 
-use super::{files::HISTORY_PAGE, text};
+use super::{files::HISTORY_PAGE, text, timeline::Timeline};
 use crate::check::escape;
 
 const STYLE: &str = include_str!("page.css");
-
-const WIDTH_MIN_PX: f64 = 1100.0;
-const SECOND_MIN_PX: f64 = 120.0;
-const NAME_PX: f64 = 36.0;
-const TOP_PX: usize = 22;
-/// A lane has the names of its faults above a row for the writes and one for the reads.
-const LANE_PX: usize = 72;
-/// How much time is shown before and after a violation, and the most that is shown at all.
-const MARGIN: Duration = Duration::from_secs(3);
-const SHOWN_MAX: Duration = Duration::from_mins(1);
 
 pub(super) fn draw(report: &ScenarioReport, has_history_page: bool) -> String {
     let title = format!("{}: {}", report.scenario.name(), text::verdict_name(&report.verdict));
@@ -33,19 +23,23 @@ pub(super) fn draw(report: &ScenarioReport, has_history_page: bool) -> String {
          <style>\n{BASE_STYLE}{STYLE}</style>\n</head>\n<body>\n<main>\n<h1>{title}</h1>\n<p>{}</p>\n",
         escape(summary)
     );
+    page.extend(report.tested().map(|tested| format!("<p>Tested: {}.</p>\n", escape(&tested))));
     page.extend(violation.map(|violation| story_table(report, violation)));
     let _ = writeln!(
         page,
-        "<h2>Timeline</h2>\n<p>Each node has its writes above its reads. Point at a request for its details. In all, \
-         {}.</p>\n<ul class=\"legend\"><li><i class=\"done\"></i>done</li><li><i class=\"not-done\"></i>not done</li>\
+        "<h2>Timeline</h2>\n<p>Each node has its writes above its reads. A bar lasts from a request to its response; \
+         point at it for its details. In all, {}.</p>\n<ul class=\"legend\"><li><i class=\"done\"></i>done</li><li><i class=\"not-done\"></i>not done</li>\
          <li><i class=\"unknown\"></i>outcome unknown</li><li><i class=\"fault\"></i>fault</li>\
          <li><i class=\"evidence\"></i>in the story</li></ul>\n<div class=\"wide\">{}</div>",
         text::counts(report),
         Timeline::new(report, violation).svg()
     );
+    page += &outcomes_table(report);
     if has_history_page {
-        let _ =
-            writeln!(page, "<p><a href=\"{HISTORY_PAGE}\">Which consistency models hold</a></p>");
+        let _ = writeln!(
+            page,
+            "<p><a href=\"{HISTORY_PAGE}\">This violation in the history, with each consistency model</a></p>"
+        );
     }
     for (node, lines) in text::logs(report, 4) {
         let lines = escape(&lines.join("\n"));
@@ -55,6 +49,21 @@ pub(super) fn draw(report: &ScenarioReport, has_history_page: bool) -> String {
         );
     }
     page + "</main>\n</body>\n</html>\n"
+}
+
+fn outcomes_table(report: &ScenarioReport) -> String {
+    let mut rows = String::new();
+    for (node, name) in report.nodes.iter().enumerate() {
+        let NodeOutcomes { done, not_done, unknown, redirected } = report.outcomes_at(node);
+        let _ = writeln!(
+            rows,
+            "<tr><td>{name}</td><td>{done}</td><td>{not_done}</td><td>{unknown}</td><td>{redirected}</td></tr>"
+        );
+    }
+    format!(
+        "<h2>Requests at each node</h2>\n<div class=\"wide\"><table>\n<thead><tr><th>Node</th><th>Done</th>\
+         <th>Not done</th><th>Outcome unknown</th><th>Redirected</th></tr></thead>\n<tbody>\n{rows}</tbody>\n</table></div>\n"
+    )
 }
 
 fn story_table(report: &ScenarioReport, violation: &Violation) -> String {
@@ -84,109 +93,4 @@ fn story_table(report: &ScenarioReport, violation: &Violation) -> String {
         "<div class=\"wide\"><table>\n<thead><tr><th>Time</th><th></th><th>Node</th><th>Event</th>\
          <th>Response</th></tr></thead>\n<tbody>\n{rows}</tbody>\n</table></div>\n"
     )
-}
-
-struct Timeline<'a> {
-    report: &'a ScenarioReport,
-    evidence: &'a [usize],
-    from: Duration,
-    to: Duration,
-    second_px: f64,
-}
-
-impl<'a> Timeline<'a> {
-    fn new(report: &'a ScenarioReport, violation: Option<&'a Violation>) -> Self {
-        let (first, last) = violation.map_or((Duration::ZERO, report.time), |it| report.span(it));
-        let to = report.time.min(last + MARGIN);
-        let from = first.saturating_sub(MARGIN).max(to.saturating_sub(SHOWN_MAX));
-        let second_px = SECOND_MIN_PX.max(WIDTH_MIN_PX / (to - from).as_secs_f64().max(0.1));
-        Self { report, evidence: violation.map_or(&[], |it| &it.evidence), from, to, second_px }
-    }
-
-    fn x(&self, time: Duration) -> f64 {
-        NAME_PX + (time.clamp(self.from, self.to) - self.from).as_secs_f64() * self.second_px
-    }
-
-    fn svg(&self) -> String {
-        let (width, height) = (self.x(self.to) + 12.0, TOP_PX + self.report.nodes.len() * LANE_PX);
-        let mut svg = format!(
-            "<svg role=\"img\" aria-label=\"Requests and faults over time\" width=\"{width:.0}\" height=\"{height}\">\n"
-        );
-        for fault in self
-            .report
-            .faults
-            .iter()
-            .filter(|it| it.began < self.to && it.ended.is_none_or(|end| end > self.from))
-        {
-            let x = self.x(fault.began);
-            let (width, title, name) = (
-                (self.x(fault.ended.unwrap_or(self.to)) - x).max(2.0),
-                &fault.text.english,
-                fault.kind.name(),
-            );
-            for y in fault.nodes.iter().map(|node| TOP_PX + node * LANE_PX + 2) {
-                let _ = writeln!(
-                    svg,
-                    "<g><title>{title}</title><rect class=\"fault\" x=\"{x:.1}\" y=\"{y}\" width=\"{width:.1}\" \
-                     height=\"{}\"/>\
-                     <text class=\"fault-name\" x=\"{x:.1}\" y=\"{y}\" dx=\"4\" dy=\"13\">{name}</text></g>",
-                    LANE_PX - 4
-                );
-            }
-        }
-        for second in self.from.as_secs_f64().ceil() as u64..=self.to.as_secs() {
-            let x = self.x(Duration::from_secs(second));
-            let _ = writeln!(
-                svg,
-                "<line x1=\"{x:.1}\" x2=\"{x:.1}\" y2=\"{height}\"/>\
-                 <text x=\"{x:.1}\" dx=\"4\" y=\"14\">{second} s</text>"
-            );
-        }
-        for (node, name) in self.report.nodes.iter().enumerate() {
-            let y = TOP_PX + node * LANE_PX;
-            let _ = writeln!(
-                svg,
-                "<line x2=\"{width:.0}\" y1=\"{y}\" y2=\"{y}\"/><text x=\"8\" y=\"{y}\" dy=\"44\">{name}</text>"
-            );
-        }
-        let shown =
-            self.report.operations.iter().filter(|it| (self.from..=self.to).contains(&it.began));
-        svg.extend(shown.map(|operation| self.mark(operation, None)));
-        svg.extend(
-            (1..)
-                .zip(self.evidence)
-                .map(|(number, index)| self.mark(&self.report.operations[*index], Some(number))),
-        );
-        svg + "</svg>"
-    }
-
-    /// A tick where a request begins, or a numbered dot for one of the story.
-    fn mark(&self, operation: &Operation, number: Option<usize>) -> String {
-        let is_read = matches!(operation.kind(), "read" | "take");
-        let (x, y) = (
-            self.x(operation.began),
-            TOP_PX + operation.node * LANE_PX + if is_read { 46 } else { 22 },
-        );
-        let title = escape(&format!(
-            "{:.3} s, {} [{}]",
-            operation.began.as_secs_f64(),
-            operation.describe(),
-            operation.response
-        ));
-        if let Some(number) = number {
-            return format!(
-                "<g class=\"evidence\" transform=\"translate({x:.1} {})\"><title>{title}</title><circle r=\"10\"/>\
-                 <text dy=\"4\">{number}</text></g>\n",
-                y + 10
-            );
-        }
-        let class = match operation.outcome {
-            Outcome::Done(_) => "done",
-            Outcome::NotDone => "not-done",
-            Outcome::Unknown => "unknown",
-        };
-        format!(
-            "<rect class=\"{class}\" x=\"{x:.1}\" y=\"{y}\" width=\"2.5\" height=\"20\"><title>{title}</title></rect>\n"
-        )
-    }
 }

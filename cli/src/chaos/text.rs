@@ -34,7 +34,7 @@ pub(super) fn row(report: &ScenarioReport) -> String {
         report.time.as_secs_f64(),
         counts(report)
     );
-    for note in &report.notes {
+    for note in report.tested().iter().chain(&report.notes).flat_map(|text| text.lines()) {
         let _ = write!(row, "\n  {:<15} {note}", "");
     }
     row

@@ -7,12 +7,13 @@ mod page;
 mod report;
 
 use std::{
+    collections::BTreeSet,
     fs,
     io::{self, Read},
     path::{Path, PathBuf},
 };
 
-use ::checker::{Consistency, ConsistencyReport, History, Limits, ModelResult};
+use ::checker::{Consistency, ConsistencyReport, EventKind, History, Limits, ModelResult};
 use clap::Args;
 use command::exit::{CommandError, CommandResult, Exit};
 
@@ -116,11 +117,34 @@ pub(crate) fn run(options: &CheckOptions) -> CommandResult {
     })
 }
 
-/// The page for a history that was written to the file `name`, if it violates a model.
-pub(crate) fn page_of(name: &str, history: History) -> Option<String> {
+/// The page for a history that was written to the file `name`, with the evidence against this model.
+pub(crate) fn page_of_model(name: &str, history: History, model: Consistency) -> Option<String> {
     let lines = (1..=history.events().len()).collect();
     let results = ConsistencyReport::check(&history, ::chaos::CHECKER_LIMITS);
-    page::draw(&RecordedHistory { name: name.to_owned(), history, lines }, &results)
+    page::draw_for_model(
+        &RecordedHistory { name: name.to_owned(), history, lines },
+        &results,
+        model,
+    )
+}
+
+/// The page for one key of such a history, if that violates a model.
+pub(crate) fn page_of_key(name: &str, whole: &History, key: &str) -> Option<String> {
+    let (mut history, mut lines, mut open) = (History::default(), Vec::new(), BTreeSet::new());
+    for (line, event) in (1..).zip(whole.events()) {
+        let is_of_key = match &event.kind {
+            EventKind::Invoke { key: own, .. } => {
+                own == key.as_bytes() && open.insert(event.process)
+            }
+            _ => open.remove(&event.process),
+        };
+        if is_of_key {
+            history.push(event.clone()).expect("whole operations of a history are a history");
+            lines.push(line);
+        }
+    }
+    let results = ConsistencyReport::check(&history, ::chaos::CHECKER_LIMITS);
+    page::draw(&RecordedHistory { name: format!("Key {key} of {name}"), history, lines }, &results)
 }
 
 /// Writes the page if a model is violated, and returns a sentence about it. With `--json` the page is written only if

@@ -70,8 +70,14 @@ impl Request {
     #[must_use]
     pub fn encode(&self, port: u16) -> String {
         let Self { method, path, headers, body } = self;
-        let mut head =
-            format!("{method} {path} HTTP/1.1\r\nHost: 127.0.0.1:{port}\r\nConnection: close\r\n");
+        let mut head = format!("{method} {path} HTTP/1.1\r\n");
+        for (name, value) in
+            [("Host", format!("127.0.0.1:{port}").as_str()), ("Connection", "close")]
+        {
+            if find_header(headers, name).is_none() {
+                head += &format!("{name}: {value}\r\n");
+            }
+        }
         for (name, value) in headers {
             head += &format!("{name}: {value}\r\n");
         }
@@ -82,7 +88,8 @@ impl Request {
                 _ => "Content-Type: text/plain\r\n",
             };
         }
-        if method != "GET" || !body.is_empty() {
+        if (method != "GET" || !body.is_empty()) && find_header(headers, "content-length").is_none()
+        {
             head += &format!("Content-Length: {}\r\n", body.len());
         }
         format!("{head}\r\n{body}")
@@ -183,7 +190,13 @@ fn join_chunks(mut rest: &[u8]) -> Result<Option<Vec<u8>>, httparse::InvalidChun
 
 #[cfg(test)]
 mod tests {
-    use super::parse;
+    use super::{Request, parse};
+
+    #[test]
+    fn a_header_of_the_request_replaces_ours() {
+        let request = Request::get("/").header("host", "store.example").encode(80);
+        assert_eq!(request, "GET / HTTP/1.1\r\nConnection: close\r\nhost: store.example\r\n\r\n");
+    }
 
     #[test]
     fn a_response_counts_only_when_it_is_complete() {

@@ -8,6 +8,8 @@
 //! Each scenario is a trial on a new cluster. One thread decides and records everything, so the order of its
 //! records is safe to judge: a request is recorded before it is sent, and its end after the response has arrived.
 //!
+//! A pass needs evidence that the faults had their effect, such as a takeover. [`ScenarioReport::tested`] tells it.
+//!
 //! A violation never follows from a timeout alone. Where it takes waiting to tell, as for a task that never comes, the
 //! cluster must have kept responding meanwhile. Otherwise the verdict is undecided.
 //!
@@ -16,6 +18,7 @@
 mod clients;
 mod cluster;
 mod config;
+mod coverage;
 pub mod http;
 mod recorder;
 mod report;
@@ -32,6 +35,7 @@ use std::{
 
 pub use cluster::{Addresses, Cluster, log_excerpt};
 pub use config::{ClusterConfig, Config, ConfigError, EXAMPLE, NodeConfig, node_name};
+pub use coverage::{Effect, LeaderFault, NodeOutcomes};
 pub use recorder::{Operation, Outcome};
 pub use report::{Fault, FaultKind, ScenarioReport, StoryLine, Verdict, Violation};
 pub use scenarios::Scenario;
@@ -39,7 +43,10 @@ pub use template::split_words;
 pub use workloads::CHECKER_LIMITS;
 
 use kernel::Rng;
-use trial::Trial;
+use trial::{Pace, Schedule, Trial, TrialError};
+
+const SECOND_PORT_NOTE: &str = "The nodes have tried to listen twice on their {port}, so they were started again with a \
+                                second port for their peers. Add ports = [\"peer\"] to give it to them at once.";
 
 /// What a user chooses for one run.
 #[derive(Clone, Copy, Debug)]
@@ -48,8 +55,11 @@ pub struct Options<'a> {
     pub scenarios: &'a [Scenario],
     /// Decides the requests and the faults, but not how the nodes' threads interleave.
     pub seed: u64,
-    /// The most time that all scenarios together take, unless the configuration allows a slow recovery.
+    /// How long all scenarios together should take.
     pub time: Duration,
+    /// True if `time` ends any wait, unless the configuration allows a slow recovery. Otherwise a cluster that elects
+    /// slowly gets longer.
+    pub is_time_limit: bool,
     /// Gets a folder with the nodes' logs for each scenario.
     pub folder: &'a Path,
 }
@@ -71,19 +81,33 @@ pub fn run(
     options: Options<'_>,
     observer: &mut dyn Observer,
 ) -> Result<(), String> {
-    let (deadline, mut rng) = (Instant::now() + options.time, Rng::new(options.seed));
-    let mut have_all_passed = true;
+    let (planned_end, mut rng) = (Instant::now() + options.time, Rng::new(options.seed));
+    let deadline =
+        options.is_time_limit.then(|| planned_end + config.extra_time() - trial::FINAL_RESERVE);
+    let mut schedule = Schedule { planned_end, deadline, pace: Pace::default() };
+    let (mut config, mut have_all_passed) = (config.clone(), true);
     for &scenario in options.scenarios {
         if scenario == Scenario::Random && !have_all_passed {
             continue;
         }
-        let folder = options.folder.join(scenario.name());
+        let (folder, mut note) = (options.folder.join(scenario.name()), None);
         let mut on_step = |step: &str| observer.on_step(scenario, step);
-        let report = Trial::run(config, scenario, (rng.fork(), deadline), &folder, &mut on_step)?;
+        let mut report = loop {
+            match Trial::run(&config, (scenario, rng.fork()), &mut schedule, &folder, &mut on_step)
+            {
+                Ok(report) => break report,
+                Err(TrialError::Misconfigured(message)) => return Err(message),
+                Err(TrialError::PortBoundTwice) => {
+                    (config.cluster.has_peer_port, note) =
+                        (true, Some(SECOND_PORT_NOTE.to_owned()));
+                }
+            }
+        };
+        report.notes.extend(note);
         let is_undecided = matches!(report.verdict, Verdict::Undecided(_));
         have_all_passed &= matches!(report.verdict, Verdict::Passed | Verdict::Skipped(_));
         observer.on_report(report);
-        let is_time_up = Instant::now() + trial::FINAL_RESERVE >= deadline + config.extra_time();
+        let is_time_up = deadline.is_some_and(|deadline| Instant::now() >= deadline);
         // What does not work without faults will not work with them, and time that is up stays so.
         if is_undecided && (scenario == Scenario::NoFault || is_time_up) {
             break;

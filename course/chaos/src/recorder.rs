@@ -6,11 +6,11 @@ use std::{
     time::{Duration, Instant},
 };
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::{
     Config,
-    clients::{Call, Client, Response},
+    clients::{Call, Client, Doubt, Response, wording},
     config::Protocol,
 };
 
@@ -41,6 +41,8 @@ pub struct Operation {
     pub outcome: Outcome,
     /// The beginning of what the server has sent, or why it has not. It is not escaped.
     pub response: String,
+    /// Why the response was not understood.
+    pub(crate) doubt: Option<Doubt>,
     /// When it began, from the start of the scenario.
     pub began: Duration,
     /// When it ended.
@@ -67,10 +69,27 @@ impl Operation {
         if let Outcome::Done(result) = &self.outcome { Some(result) } else { None }
     }
 
+    /// True if it asks the server to store something new.
+    pub(crate) fn is_write(&self) -> bool {
+        matches!(self.kind(), "write" | "cas" | "put" | "post" | "pay")
+    }
+
+    /// The value, task or message that a write tries to store. No other write has it.
+    pub(crate) fn stored(&self) -> Option<&str> {
+        let mut fields = ["value", "to", "task", "text"].into_iter().filter(|_| self.is_write());
+        fields.find_map(|field| self.request[field].as_str())
+    }
+
+    /// The values, tasks or messages that it has returned.
+    pub(crate) fn observed(&self) -> impl Iterator<Item = &str> {
+        let result = self.result().unwrap_or(&Value::Null);
+        let texts = result["messages"].as_array().into_iter().flatten().map(|it| &it["text"]);
+        texts.chain([&result["value"], &result["task"]]).filter_map(Value::as_str)
+    }
+
     /// True if the server has confirmed that it has stored something new.
     pub(crate) fn is_acknowledged_write(&self) -> bool {
-        matches!(self.kind(), "write" | "cas" | "put" | "post" | "pay")
-            && self.result().is_some_and(|result| result["refused"] != true)
+        self.is_write() && self.result().is_some_and(|result| result["refused"] != true)
     }
 
     /// True if it had ended before the other one began.
@@ -115,10 +134,19 @@ pub(crate) struct Recorder {
     event_count: usize,
     arrivals: (mpsc::Sender<Arrival>, mpsc::Receiver<Arrival>),
     client_count: u64,
+    last_number: usize,
+    /// The wording of a response that was found to mean that a key has no value.
+    missing: Option<Vec<String>>,
 }
 
 impl Recorder {
-    pub(crate) fn new(client: Arc<dyn Client>, began: Instant, config: &Config) -> Self {
+    /// The requests get the numbers after `last_number`.
+    pub(crate) fn new(
+        client: Arc<dyn Client>,
+        began: Instant,
+        config: &Config,
+        last_number: usize,
+    ) -> Self {
         let (timeout, is_http) = (config.timeout, config.client.protocol == Protocol::Http);
         let (operations, arrivals) = (Vec::new(), mpsc::channel());
         let (open, idle, busy, killed) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
@@ -135,7 +163,21 @@ impl Recorder {
             event_count: 0,
             arrivals,
             client_count: 0,
+            last_number,
+            missing: None,
         }
+    }
+
+    pub(crate) const fn next_number(&mut self) -> usize {
+        self.last_number += 1;
+        self.last_number
+    }
+
+    /// From now on, a response to a read with this wording means that the key has no value.
+    pub(crate) fn learn_missing(&mut self, words: Vec<String>) {
+        let alike = self.operations.iter_mut().filter(|it| wording(&it.response) == words);
+        alike.for_each(|operation| operation.doubt = None);
+        self.missing = Some(words);
     }
 
     /// Sends a request. If its response `is_lost`, the client does not look at it.
@@ -143,10 +185,10 @@ impl Recorder {
         let known =
             self.idle.iter().rposition(|(own, _)| *own == node).map(|at| self.idle.remove(at).1);
         self.client_count += u64::from(known.is_none());
-        let (client, number) = (known.unwrap_or(self.client_count), self.operations.len());
+        let (client, index) = (known.unwrap_or(self.client_count), self.operations.len());
         let call = Call {
             node,
-            number,
+            number: self.next_number(),
             request: request.clone(),
             deadline: Instant::now() + self.timeout,
         };
@@ -156,6 +198,7 @@ impl Recorder {
             request,
             outcome: Outcome::Unknown,
             response: "no response yet".to_owned(),
+            doubt: None,
             began: self.began.elapsed(),
             ended: None,
             asked: node,
@@ -163,7 +206,7 @@ impl Recorder {
             positions: (self.event_count, None),
         });
         self.event_count += 1;
-        self.open.push((number, node));
+        self.open.push((index, node));
         self.busy.push((node, client));
         let (client, arrivals) = (Arc::clone(&self.client), self.arrivals.0.clone());
         let spawned = thread::Builder::new().spawn(move || {
@@ -173,7 +216,7 @@ impl Recorder {
                 (response.outcome, response.text) =
                     (Outcome::Unknown, "the response was lost on purpose".to_owned());
             }
-            let _ = arrivals.send((number, response, Instant::now()));
+            let _ = arrivals.send((index, response, Instant::now()));
         });
         if let Err(error) = spawned {
             let response = Response {
@@ -181,8 +224,9 @@ impl Recorder {
                 outcome: Outcome::NotDone,
                 text: format!("not sent: {error}"),
                 is_answered: false,
+                doubt: None,
             };
-            let _ = self.arrivals.0.send((number, response, Instant::now()));
+            let _ = self.arrivals.0.send((index, response, Instant::now()));
         }
     }
 
@@ -192,11 +236,18 @@ impl Recorder {
             self.arrivals.1.recv_timeout(until.saturating_duration_since(Instant::now())).ok()?;
         self.open.retain(|(open, _)| *open != index);
         let operation = &mut self.operations[index];
+        response.text = response.text.chars().take(TEXT_CHARACTERS_MAX).collect();
+        let is_doubtful_read = response.doubt.is_some() && operation.kind() == "read";
+        if is_doubtful_read
+            && self.missing.as_ref().is_some_and(|it| *it == wording(&response.text))
+        {
+            (response.outcome, response.doubt) = (Outcome::Done(json!({ "value": null })), None);
+        }
         let is_interrupted =
             self.killed.iter().any(|(node, count)| *node == response.node && index < *count);
         // A body that ends with its connection may have been cut short by the kill, or even its headers.
         if self.is_http && is_interrupted && matches!(operation.kind(), "read" | "take") {
-            response.outcome = Outcome::Unknown;
+            (response.outcome, response.doubt) = (Outcome::Unknown, None);
         }
         let continues = self.busy.iter().position(|(_, client)| *client == operation.client);
         let continues = continues.map(|at| self.busy.remove(at));
@@ -204,7 +255,7 @@ impl Recorder {
         self.idle.extend(continues.filter(|_| response.outcome != Outcome::Unknown));
         (operation.node, operation.outcome) = (response.node, response.outcome);
         operation.is_answered = response.is_answered;
-        operation.response = response.text.chars().take(TEXT_CHARACTERS_MAX).collect();
+        (operation.response, operation.doubt) = (response.text, response.doubt);
         operation.ended = Some(arrived.duration_since(self.began));
         operation.positions.1 = Some(self.event_count);
         self.event_count += 1;

@@ -8,7 +8,7 @@ use tester::{
     translate,
 };
 
-use crate::{Operation, Outcome, Scenario, sentences};
+use crate::{LeaderFault, Operation, Outcome, Scenario, sentences};
 
 /// A kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,11 +77,11 @@ pub struct Violation {
 /// The result of a scenario.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// The cluster has served requests after each fault, and the responses agree.
+    /// The faults have taken effect, the cluster has served requests after each, and the responses agree.
     Passed,
     /// They do not, or a node has crashed.
     Violated(Violation),
-    /// Too little has succeeded to tell, for this reason.
+    /// Too little has succeeded to tell, or a fault has missed, for this reason.
     Undecided(String),
     /// Its faults cannot be injected, for this reason.
     Skipped(String),
@@ -102,6 +102,10 @@ pub struct ScenarioReport {
     pub operations: Vec<Operation>,
     /// All faults, in the same order.
     pub faults: Vec<Fault>,
+    /// Those that were aimed at the leader, with their effects.
+    pub leader_faults: Vec<LeaderFault>,
+    /// False if the file says that no node ever takes over.
+    pub expects_failover: bool,
     /// What is worth knowing whatever the verdict is, such as a fault that cannot be injected.
     pub notes: Vec<String>,
     /// For registers, the operations as the checker has got them.

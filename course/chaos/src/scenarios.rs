@@ -61,6 +61,9 @@ const RANDOM: [&[Episode]; 2] = [
     ],
 ];
 
+/// So many of them are played at least, if the cluster is too slow for the usual time and the time is not limited.
+pub(crate) const DISTINCT_EPISODES: usize = RANDOM[0].len();
+
 impl Scenario {
     /// All of them, in the order of a run.
     pub const ALL: [Self; 5] =
@@ -95,18 +98,31 @@ impl Scenario {
     }
 }
 
+/// Injects a fault into the leader. If that changes nothing for the others, the guess was wrong, and the next node gets
+/// it. A repair may move the lead to a node that has had its turn, so a cluster that is known to have one gets two
+/// rounds.
+fn hit_leader(trial: &mut Trial<'_>, inject: fn(&mut Trial<'_>, &[usize]), ms: u64) -> Step {
+    let (count, mut tried) = (trial.all_but(&[]).len(), Vec::new());
+    let attempts_max = if trial.pace().has_takeover() { 2 * count } else { count };
+    loop {
+        let leader = trial.leader_other_than(&tried[tried.len() / count * count..])?;
+        inject(trial, &[leader]);
+        let has_effect = trial.wait_for_takeover(leader)?;
+        trial.wait(ms)?;
+        tried.push(leader);
+        if has_effect || tried.len() == attempts_max {
+            return Ok(());
+        }
+        trial.recover()?;
+    }
+}
+
 fn fail_over(trial: &mut Trial<'_>) -> Step {
-    let leader = trial.leader();
-    trial.kill(&[leader]);
-    trial.wait_for_takeover(leader)?;
-    trial.wait(400)
+    hit_leader(trial, |trial, nodes| trial.kill(nodes), 400)
 }
 
 fn cut_off_leader(trial: &mut Trial<'_>) -> Step {
-    let leader = trial.leader();
-    trial.cut_off(&[leader]);
-    trial.wait_for_takeover(leader)?;
-    trial.wait(600)
+    hit_leader(trial, |trial, nodes| trial.cut_off(nodes), 600)
 }
 
 fn restart_all(trial: &mut Trial<'_>) -> Step {
@@ -118,7 +134,7 @@ fn restart_all(trial: &mut Trial<'_>) -> Step {
 
 /// The leader stays, but can commit nothing. What it has accepted meanwhile takes effect when just enough nodes return.
 fn lose_majority(trial: &mut Trial<'_>) -> Step {
-    let leader = trial.leader();
+    let leader = trial.leader()?;
     trial.kill(&trial.all_but(&[leader]));
     trial.wait(2000)?;
     let absent = trial.minority_without(&[leader]);
@@ -129,7 +145,7 @@ fn lose_majority(trial: &mut Trial<'_>) -> Step {
 
 /// The leader continues with requests that have waited for it, and has not heard of its successor yet.
 fn pause_leader(trial: &mut Trial<'_>) -> Step {
-    let leader = trial.leader();
+    let leader = trial.leader()?;
     trial.pause(leader);
     trial.wait_for_takeover(leader)?;
     trial.wait(300)
@@ -137,7 +153,7 @@ fn pause_leader(trial: &mut Trial<'_>) -> Step {
 
 /// The same, but nobody tells it.
 fn resume_leader_alone(trial: &mut Trial<'_>) -> Step {
-    let leader = trial.leader();
+    let leader = trial.leader()?;
     trial.cut_off(&[leader]);
     trial.pause(leader);
     trial.wait_for_takeover(leader)?;
@@ -148,7 +164,7 @@ fn resume_leader_alone(trial: &mut Trial<'_>) -> Step {
 
 /// A follower that has missed writes must not win the next election.
 fn let_stale_follower_campaign(trial: &mut Trial<'_>) -> Step {
-    let leader = trial.leader();
+    let leader = trial.leader()?;
     let stale = trial.minority_without(&[leader]);
     trial.cut_off(&stale);
     trial.wait(900)?;
@@ -159,11 +175,13 @@ fn let_stale_follower_campaign(trial: &mut Trial<'_>) -> Step {
 
 /// What a leader has stored alone must be gone when it leads the next time. It is the only one that can win here.
 fn let_old_leader_lead_again(trial: &mut Trial<'_>) -> Step {
-    let old = trial.leader();
-    cut_off_leader(trial)?;
+    let old = trial.leader()?;
+    trial.cut_off(&[old]);
+    trial.wait_for_takeover(old)?;
+    trial.wait(600)?;
     trial.heal();
     trial.wait(400)?;
-    let new = trial.leader();
+    let new = trial.leader()?;
     trial.cut_off(&trial.all_but(&[old, new]));
     trial.wait(250)?;
     trial.cut_off(&[new]);
@@ -174,7 +192,7 @@ fn let_old_leader_lead_again(trial: &mut Trial<'_>) -> Step {
 /// Each leader is cut off soon after its election, while its predecessor returns.
 fn cut_off_leaders_in_turn(trial: &mut Trial<'_>) -> Step {
     for _ in 0..3 {
-        let leader = trial.leader();
+        let leader = trial.leader()?;
         trial.cut_off(&[leader]);
         trial.wait_for_takeover(leader)?;
         trial.wait_between(50, 250)?;
@@ -184,15 +202,16 @@ fn cut_off_leaders_in_turn(trial: &mut Trial<'_>) -> Step {
 
 /// Two nodes may compete for the lead, through the others that both can reach.
 fn cut_one_link(trial: &mut Trial<'_>) -> Step {
-    let leader = trial.leader();
+    let leader = trial.leader()?;
     let follower = trial.minority_without(&[leader])[0];
     trial.cut_link(leader, follower);
-    trial.wait_between(1200, 1800)
+    let election_ms = u64::try_from(trial.pace().takeover().as_millis()).unwrap_or_default();
+    trial.wait_between(election_ms.max(1200), election_ms.max(1200) * 3 / 2)
 }
 
 /// The followers alone must have every write that was acknowledged, also after their own restart.
 fn restart_without_leader(trial: &mut Trial<'_>) -> Step {
-    let leader = trial.leader();
+    let leader = trial.leader()?;
     let behind = trial.minority_without(&[leader]);
     trial.cut_off(&behind);
     trial.wait(400)?;
@@ -206,14 +225,16 @@ fn restart_without_leader(trial: &mut Trial<'_>) -> Step {
 
 /// What the leader has acknowledged must not be merely on its way to the others.
 fn lose_slow_leader(trial: &mut Trial<'_>) -> Step {
-    let leader = trial.leader();
+    let leader = trial.leader()?;
     trial.slow_down(leader);
     trial.wait(700)?;
-    cut_off_leader(trial)
+    trial.cut_off(&[leader]);
+    trial.wait_for_takeover(leader)?;
+    trial.wait(600)
 }
 
 fn slow_down_follower(trial: &mut Trial<'_>) -> Step {
-    let leader = trial.leader();
+    let leader = trial.leader()?;
     let follower = trial.minority_without(&[leader])[0];
     trial.slow_down(follower);
     trial.wait(1000)
@@ -226,7 +247,7 @@ fn lose_responses(trial: &mut Trial<'_>) -> Step {
 
 /// Nodes restart at once, also in the middle of an election.
 fn bounce_nodes(trial: &mut Trial<'_>) -> Step {
-    let mut victim = trial.leader();
+    let mut victim = trial.leader()?;
     for _ in 0..3 {
         trial.kill(&[victim]);
         trial.restart(&[victim])?;

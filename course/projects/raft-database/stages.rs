@@ -28,6 +28,7 @@ const CLIENTS: &str = r#"
 rate = 3
 timeout = "3s"
 recovery = "20s"
+failover = "20s"
 
 [client]
 write = "PUT /kv/{key} {value}"

@@ -1,12 +1,14 @@
 //! The files in `examples/chaos` give the verdicts that they announce.
 
-use std::{env, fs, thread};
+use std::{env, ffi::OsString, fs, thread};
 
-use harness::{foreign, require_program};
+use harness::{CommandResult, foreign, require_program};
+use rustix::process::getuid;
+use serde_json::Value;
 
 use super::{PATIENT, Setup, findings, finish, repository};
 
-const PLANTED: &str = "\
+pub(super) const PLANTED: &str = "\
 command = 'python3 planted_store.py --name {name} --port {port} --peers {peers} --data {folder} MISTAKE'
 peer = '{name}={address}'
 [client]
@@ -23,6 +25,31 @@ fn example(name: &str) -> String {
 fn assert_passes(text: &str, options: &[&str]) {
     let result = Setup::new(&format!("{PATIENT}{text}")).run(options);
     assert_eq!(result.code, Some(0), "{}{}", result.stdout, result.stderr);
+}
+
+/// The path, with these folders below `target/foreign` at its start and PostgreSQL's at its end.
+fn path_with(folders: &[&str]) -> OsString {
+    let mut path: Vec<_> = folders.iter().map(|folder| foreign(folder)).collect();
+    path.extend(env::split_paths(&env::var_os("PATH").unwrap()));
+    let versions = folder_listing::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
+    path.extend(versions.map(|version| version.path().join("bin")));
+    env::join_paths(path).unwrap()
+}
+
+/// Runs a file for Redis, MongoDB or PostgreSQL.
+fn run_with_servers(text: &str, options: &[&str]) -> CommandResult {
+    let programs = if text.contains("mongod") { "mongodb/bin" } else { "redis-8/bin" };
+    let setup = Setup::new(text);
+    // PostgreSQL refuses to run as root, so it gets a user namespace in which it has another id.
+    let mut command = harness::command(if getuid().is_root() { "unshare" } else { "env" });
+    command
+        .args(["--map-user=1000", "--map-group=1000"].into_iter().filter(|_| getuid().is_root()));
+    command
+        .arg(harness::program())
+        .args(["chaos", "--json"])
+        .args(options)
+        .current_dir(setup.0.path());
+    finish(command.env("PATH", path_with(&["python-databases/bin", programs])))
 }
 
 /// The named scenarios, and some random faults.
@@ -69,8 +96,7 @@ fn beanstalkd_passes_with_one_kill_and_with_lost_responses() {
 #[ignore = "needs etcd, Redis and PySyncObj: `cargo xtask ci --only real` runs it"]
 fn local_reads_are_stale_and_memory_forgets() {
     ["etcd", "redis-server"].into_iter().for_each(require_program);
-    let mut path = vec![foreign("python-pysyncobj/bin/python3").with_file_name("")];
-    path.extend(env::split_paths(&env::var_os("PATH").unwrap()));
+    let path = path_with(&["python-pysyncobj/bin"]);
     for (name, scenarios, rule) in [
         ("etcd-serializable", "no-fault,leader-cut-off", "stale-read"),
         ("pysyncobj", "no-fault,leader-cut-off", "stale-read"),
@@ -79,8 +105,80 @@ fn local_reads_are_stale_and_memory_forgets() {
     ] {
         let setup = Setup::new(&format!("{PATIENT}{}", example(name)));
         let mut command = setup.command(&["--json", "--scenario", scenarios]);
-        let result = finish(command.env("PATH", env::join_paths(&path).unwrap()));
+        let result = finish(command.env("PATH", &path));
         assert!(findings(&result).iter().any(|found| found == rule), "{name}: {}", result.stdout);
+    }
+}
+
+#[test]
+#[ignore = "needs Redis and PostgreSQL: `cargo xtask ci --only real` runs it"]
+fn replicas_and_shards_that_are_cut_off_lose_writes_or_serve_old_ones() {
+    let quick = example("redis-cluster")
+        .replace("--cluster-enabled", "--cluster-node-timeout 2000 --cluster-enabled");
+    for (text, rule) in [(example("postgresql-replica"), "stale-read"), (quick, "lost-write")] {
+        let result =
+            run_with_servers(&format!("{PATIENT}{text}"), &["--scenario", "leader-cut-off"]);
+        assert_eq!(findings(&result), [rule], "{result:?}");
+    }
+}
+
+#[test]
+#[ignore = "needs Redis: `cargo xtask ci --only real` runs it"]
+fn redis_cluster_does_not_pass_if_it_replicates_around_the_proxies() {
+    let text = example("redis-cluster")
+        .replace("--cluster-announce-port {announced_port}", "--cluster-node-timeout 2000");
+    let result = run_with_servers(&format!("{PATIENT}{text}"), &["--scenario", "leader-cut-off"]);
+    assert!(result.code == Some(1) || result.stdout.contains("without a proxy"), "{result:?}");
+    assert_ne!(result.code, Some(0));
+}
+
+#[test]
+#[ignore = "needs Redis: `cargo xtask ci --only real` runs it"]
+fn with_a_password_and_wait_no_write_is_acknowledged_while_the_replica_is_cut_off() {
+    let text = example("redis-replica")
+        .replace("--appendonly", "--requirepass pw --masterauth pw --appendonly");
+    // The replica lags even so, and refuses GETEX.
+    let client = "hello = ['AUTH pw']\nconfirm = 'WAIT 1 300'\nread = 'GETEX {key}'";
+    let result =
+        run_with_servers(&format!("{PATIENT}{text}{client}"), &["--scenario", "leader-cut-off"]);
+    let report: Value = serde_json::from_str(&result.stdout).unwrap();
+    let primary = &report["scenarios"][0]["nodes"][0];
+    assert!(result.code == Some(0) && primary["unknown"].as_u64() > Some(0), "{result:?}");
+}
+
+#[test]
+#[ignore = "needs etcd: `cargo xtask ci --only real` runs it"]
+fn serializable_reads_of_etcd_are_sequential() {
+    require_program("etcd");
+    assert_passes(&format!("model = 'sequential'\n{}", example("etcd-serializable")), &BRIEFLY);
+}
+
+#[test]
+#[ignore = "takes two hours: `cargo xtask soak` runs it"]
+fn soak_servers_with_asynchronous_copies_have_a_violation_in_nine_of_ten_runs() {
+    for name in ["mongodb-w1", "redis-sentinel", "postgresql-replica", "redis-cluster"] {
+        let codes = [(); 10].map(|()| run_with_servers(&example(name), &[]).code);
+        let count = |code| codes.iter().filter(|it| **it == Some(code)).count();
+        assert!(count(1) >= 9 && (name != "redis-cluster" || count(0) == 0), "{name}: {codes:?}");
+    }
+}
+
+#[test]
+#[ignore = "takes an hour: `cargo xtask soak` runs it"]
+fn soak_mongodb_with_majorities_has_takeovers_and_no_violation_in_ten_runs() {
+    (0..10).for_each(|_| {
+        assert_passed_with_takeovers(&run_with_servers(&example("mongodb-majority"), &[]));
+    });
+}
+
+fn assert_passed_with_takeovers(result: &CommandResult) {
+    assert_eq!(result.code, Some(0), "{result:?}");
+    let report: Value = serde_json::from_str(&result.stdout).unwrap();
+    for scenario in [1, 2] {
+        assert_eq!(
+            report["scenarios"][scenario]["leaderFaults"][0]["effect"], "takeover",
+            "{result:?}"
+        );
     }
 }
 
@@ -97,7 +195,12 @@ fn repeat(text: &str, count: usize) -> Vec<Vec<String>> {
 #[ignore = "takes 20 minutes: `cargo xtask soak` runs it"]
 fn soak_etcd_and_our_store_have_no_violation_in_twenty_runs() {
     for name in ["etcd", "archipel-kv"] {
-        assert_eq!(repeat(&example(name), 20), vec![["passed"]; 20], "{name}");
+        let run = || {
+            (0..10).for_each(|_| {
+                assert_passed_with_takeovers(&Setup::new(&example(name)).run(&["--json"]));
+            });
+        };
+        thread::scope(|scope| [scope.spawn(run), scope.spawn(run)].map(|it| it.join().unwrap()));
     }
 }
 

@@ -1,6 +1,7 @@
 //! `archipel chaos` as its users see it: on a toy server, on the examples, and on a store with planted mistakes.
 #![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
+mod effects;
 mod examples;
 mod toy;
 
@@ -50,7 +51,13 @@ impl Setup {
 }
 
 fn finish(command: &mut Command) -> CommandResult {
-    run_within(Duration::from_mins(10), command)
+    run_within(Duration::from_mins(20), command)
+}
+
+#[track_caller]
+fn assert_says(result: &CommandResult, code: i32, text: &str) {
+    let says = result.stdout.contains(text) || result.stderr.contains(text);
+    assert!(result.code == Some(code) && says, "{result:?}");
 }
 
 /// The rules that a run with `--json` has found broken, or else its verdict.

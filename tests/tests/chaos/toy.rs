@@ -2,9 +2,9 @@
 
 use std::{fs, io::ErrorKind, net::TcpListener};
 
-use harness::{CommandResult, Process, Signal, archipel, is_running, wait_for, wait_until};
+use harness::{Process, Signal, archipel, is_running, wait_for, wait_until};
 
-use super::{PATIENT, Setup, findings};
+use super::{PATIENT, Setup, assert_says, findings};
 
 const TOY: &str = "command = 'python3 toy_server.py {port} {folder}'
 nodes = 1
@@ -22,12 +22,6 @@ fn payments() -> Setup {
         "{PATIENT}command = 'python3 toy_server.py {{port}} {{folder}}'\nnodes = 1\nworkload = 'payments'\n\
          faults = ['lose-response']\nrate = 200\n[client]\npay = 'PUT /{{payment}} {{amount}}'\nread = 'GET /balance'"
     ))
-}
-
-#[track_caller]
-fn assert_says(result: &CommandResult, code: i32, text: &str) {
-    let says = result.stdout.contains(text) || result.stderr.contains(text);
-    assert!(result.code == Some(code) && says, "{result:?}");
 }
 
 #[test]
@@ -57,6 +51,9 @@ fn a_lost_write_is_told_with_its_requests_its_fault_and_the_log() {
             && !page.contains("<b>no")
             && saved.join("history.html").exists()
     );
+    let key = result.stdout.split_once(", read ").unwrap().1.split_once(':').unwrap().0;
+    let history_page = fs::read_to_string(saved.join("history.html")).unwrap();
+    assert!(history_page.contains(&format!("Key {key} of history.jsonl is not linearizable")));
     let checked = harness::run(archipel().arg("check").arg(saved.join("history.jsonl")));
     assert_says(&checked, 1, "is not linearizable");
 }
@@ -133,4 +130,31 @@ fn ctrl_c_leaves_no_process() {
     chaos.signal(Signal::INT);
     chaos.wait();
     wait_until("the end of the node", || !is_running(node));
+}
+
+#[test]
+fn a_node_gets_its_files_and_steps_and_a_failed_step_shows_its_error() {
+    let file =
+        "command = 'python3 server.py {port} {folder}'\nworking-folder = '{folder}'\nnodes = 1
+        prepare = ['cp {here}/toy_server.py first.py']\ninit = 'python3 conf/init.py'
+        files.'server.py' = 'import first'\nfiles.'conf/init.py' = 'open(\"ready-{name}\", \"x\")'
+        ready = { command = 'ls', match = 'ready-{name}' }
+        [client]\nwrite = 'PUT /{key} {value}'\nread = 'GET /{key}'\ncas = true";
+    let result = Setup::new(&format!("{PATIENT}{file}")).run(&["--scenario", "no-fault"]);
+    assert_says(&result, 0, "Warning: cluster.toml, line 14: `cas` has no effect");
+    let result = Setup::new(&file.replace("toy_server", "absent")).run(&[]);
+    assert_says(&result, 2, "A command of `prepare` for n1 ");
+    assert_says(&result, 2, "absent.py");
+}
+
+#[test]
+fn two_runs_with_one_seed_share_no_key() {
+    let setup = toy("", "");
+    let first_key = || {
+        setup.run(&["--scenario", "no-fault", "--seed", "1"]).success();
+        let requests =
+            fs::read_to_string(setup.0.join("cluster-results/no-fault/requests.jsonl")).unwrap();
+        requests.split_once("\"key\":\"").unwrap().1[..5].to_owned()
+    };
+    assert_ne!(first_key(), first_key());
 }

@@ -9,7 +9,7 @@ mod libraries;
 
 use std::{path::Path, process::Command};
 
-pub(crate) use libraries::{build_clients, cargo_outside, install_environments};
+pub(crate) use libraries::{DATABASES, build_clients, cargo_outside, install_environments};
 
 use crate::{
     conda, cores, debian,

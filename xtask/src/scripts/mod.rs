@@ -11,7 +11,7 @@ use std::{
     process::Command,
 };
 
-use crate::{conda, files, output_of, projects, python, succeed::succeed};
+use crate::{conda, files, foreign, output_of, projects, python, succeed::succeed};
 
 const EXEMPT: &str = include_str!("../../exempt-scripts.txt");
 /// Only files in this version of the list can be exempt. It has the scripts of 0e31c52c, in their present folders.
@@ -31,7 +31,7 @@ const TSC_OPTIONS: &str = "--strict --noEmit --allowJs --checkJs --allowImportin
 /// # Errors
 /// If one cannot be installed.
 pub(crate) fn needs(root: &Path) -> Result<(), String> {
-    python::install(root, "python-checks", FROM_PYPI)?;
+    python::install(root, "python-checks", &[FROM_PYPI, foreign::DATABASES].concat())?;
     go::install(root)?;
     projects::unpack_node_modules(root)?;
     conda::install(root, "javascript-checks", FROM_CONDA_FORGE)

@@ -3,7 +3,8 @@
 mod timeline;
 
 use ::checker::{
-    Consistency, ConsistencyReport, Counterexample, ModelResult, OpEnd, OpInput, Operation,
+    Consistency, ConsistencyReport, Counterexample, Evidence, ModelResult, OpEnd, OpInput,
+    Operation,
 };
 
 use clusters::page::BASE_STYLE;
@@ -24,23 +25,44 @@ pub(super) fn draw(recorded: &RecordedHistory, results: &ConsistencyReport) -> O
         ModelResult::Violated(evidence) => Some(evidence),
         _ => None,
     })?;
-    let title = escape(&report::verdict(recorded, results));
+    let title = report::verdict(recorded, results);
+    Some(draw_evidence(recorded, results, &title, (results.counterexample.as_ref(), broken)))
+}
+
+/// The same with the evidence against a model that is weaker than linearizability; `None` if it is not violated.
+pub(super) fn draw_for_model(
+    recorded: &RecordedHistory,
+    results: &ConsistencyReport,
+    model: Consistency,
+) -> Option<String> {
+    let ModelResult::Violated(evidence) = results.result(model) else { return None };
+    let title = format!("{} violates the model {}", recorded.name, model.name());
+    Some(draw_evidence(recorded, results, &title, (None, evidence)))
+}
+
+fn draw_evidence(
+    recorded: &RecordedHistory,
+    results: &ConsistencyReport,
+    title: &str,
+    (counterexample, broken): (Option<&Counterexample>, &Evidence),
+) -> String {
+    let title = escape(title);
     let mut page = format!(
         "{START}<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
          <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
          <meta name=\"color-scheme\" content=\"light dark\">\n\
          <title>{title}</title>\n<style>\n{BASE_STYLE}{STYLE}</style>\n</head>\n<body>\n<main>\n<h1>{title}</h1>\n"
     );
-    if let Some(witness) = &results.counterexample {
+    if let Some(witness) = counterexample {
         page.push_str(&introduction(recorded, witness));
     }
-    page.push_str(&timeline::draw(recorded, results.counterexample.as_ref(), broken));
+    page.push_str(&timeline::draw(recorded, counterexample, broken));
     page.push_str(&models_table(recorded, results));
-    if let Some(witness) = &results.counterexample {
+    if let Some(witness) = counterexample {
         page.push_str(&prefix_table(recorded, witness));
     }
     page.push_str("</main>\n</body>\n</html>\n");
-    Some(page)
+    page
 }
 
 fn introduction(recorded: &RecordedHistory, witness: &Counterexample) -> String {

@@ -120,6 +120,10 @@ impl Client for Adapters {
         let ((sender, receiver), id) = (mpsc::channel(), call.number as u64 + 1);
         let mut body = call.request.clone();
         body["msg_id"] = id.into();
+        // In `[ready]` and `[leader]`, the `request` is the type of the message.
+        if let Some(kind) = self.config.requests.get(call.kind()).filter(|it| !it.is_empty()) {
+            body["type"] = kind.as_str().into();
+        }
         if let Some(taken) = body.as_object_mut().and_then(|fields| fields.shift_remove("taken")) {
             body["token"] = taken["token"].clone();
         }

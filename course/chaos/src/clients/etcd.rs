@@ -3,35 +3,41 @@
 use base64::{Engine, prelude::BASE64_STANDARD};
 use serde_json::{Value, json};
 
-use super::{Call, Client, Context, Response, http};
+use super::{Call, Client, Response, http};
 use crate::{Outcome, config::Meaning, http::Request};
 
-pub(super) struct Etcd(pub(super) Context);
+pub(super) struct Etcd(pub(super) http::Http);
 
 impl Client for Etcd {
     fn call(&self, call: &Call) -> Response {
+        let Self(client @ http::Http(context)) = self;
+        // The file may ask whether a node is ready, or leads, with any request over HTTP.
+        if !context.template(call).is_empty() {
+            return client.call(call);
+        }
         let encoded = |field| BASE64_STANDARD.encode(call.text(field));
         let key = encoded("key");
         let (path, body) = match call.kind() {
             "read" => {
-                ("range", json!({ "key": key, "serializable": self.0.config.is_serializable }))
+                ("kv/range", json!({ "key": key, "serializable": context.config.is_serializable }))
             }
-            "write" => ("put", json!({ "key": key, "value": encoded("value") })),
+            "write" => ("kv/put", json!({ "key": key, "value": encoded("value") })),
+            "leader" => ("maintenance/status", json!({})),
             _ => {
                 let compare = json!({ "key": key, "target": "VALUE", "value": encoded("from") });
                 let put = json!({ "requestPut": { "key": key, "value": encoded("to") } });
-                ("txn", json!({ "compare": [compare], "success": [put] }))
+                ("kv/txn", json!({ "compare": [compare], "success": [put] }))
             }
         };
-        let request = Request::post(format!("/v3/kv/{path}")).json(&body);
-        let (call, received) = match http::exchange(&self.0, call, request) {
+        let request = Request::post(format!("/v3/{path}")).json(&body);
+        let (call, received) = match http::exchange(context, call, request) {
             Ok(exchanged) => exchanged,
             Err(failure) => return failure,
         };
         let response: Value = serde_json::from_str(&received.body).unwrap_or_default();
         if received.is_error || response["header"].is_null() {
             let is_refused =
-                received.meaning(&self.0.config, call.kind()) == Some(Meaning::NotDone);
+                received.meaning(&context.config, call.kind()) == Some(Meaning::NotDone);
             return call.end(
                 if is_refused { Outcome::NotDone } else { Outcome::Unknown },
                 received.text(),
@@ -41,6 +47,9 @@ impl Client for Etcd {
             response["kvs"][0]["value"].as_str().and_then(|text| BASE64_STANDARD.decode(text).ok());
         let result = match call.kind() {
             "read" => json!({ "value": value.as_deref().map(String::from_utf8_lossy) }),
+            "leader" if response["leader"] != response["header"]["member_id"] => {
+                return call.end(Outcome::NotDone, received.text());
+            }
             "cas" if response["succeeded"] != true => json!({ "refused": true }),
             _ => json!({}),
         };

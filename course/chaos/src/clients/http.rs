@@ -2,14 +2,15 @@
 
 use std::io::Write;
 
-use super::{Call, Client, Context, Response, TimedReader, escape_for_json, responses::Received};
+use super::{
+    Call, Client, Context, REDIRECTS_MAX, Response, TimedReader, escape_for_json,
+    responses::Received,
+};
 use crate::{
     Outcome,
     config::Meaning,
     http::{self, Request},
 };
-
-const REDIRECTS_MAX: usize = 3;
 
 pub(super) struct Http(pub(super) Context);
 
@@ -65,7 +66,7 @@ pub(super) fn exchange(
         };
         // Some servers send 301 or 302 after they have done the request. 307 and 308 ask for it to be repeated.
         let may_repeat = matches!(status, 307 | 308)
-            || matches!(call.kind(), "read" | "setup")
+            || matches!(call.kind(), "read" | "setup" | "ready" | "leader")
             || received.meaning(&context.config, call.kind()) == Some(Meaning::NotDone);
         if !may_repeat {
             let text = format!(

@@ -4,6 +4,7 @@
 //! `{"value": "7"}`. A client never repeats a request, and connects only to the ports of the nodes.
 
 mod adapter;
+mod doubts;
 mod etcd;
 mod http;
 mod lines;
@@ -21,6 +22,7 @@ use std::{
 
 use serde_json::Value;
 
+pub(crate) use self::doubts::{Doubt, wording};
 use crate::{
     Outcome,
     cluster::{Addresses, identity},
@@ -30,12 +32,13 @@ use crate::{
 
 /// The most bytes of a response.
 pub(crate) const RESPONSE_BYTES_MAX: usize = 4 << 20;
+const REDIRECTS_MAX: usize = 3;
 
 /// One request.
 #[derive(Clone, Debug)]
 pub(crate) struct Call {
     pub(crate) node: usize,
-    /// It is unique in a scenario.
+    /// It is unique in a scenario, and unlikely to have been used in an earlier one.
     pub(crate) number: usize,
     pub(crate) request: Value,
     pub(crate) deadline: Instant,
@@ -51,6 +54,8 @@ pub(crate) struct Response {
     pub(crate) text: String,
     /// False if the node has accepted no connection, or has not reacted in time.
     pub(crate) is_answered: bool,
+    /// Why the response was not understood.
+    pub(crate) doubt: Option<Doubt>,
 }
 
 pub(crate) trait Client: Send + Sync {
@@ -68,6 +73,8 @@ pub(crate) trait Client: Send + Sync {
 struct Context {
     config: ClientConfig,
     addresses: Addresses,
+    /// True if the nodes must follow the configuration, so that every response means what it says there.
+    is_trusted: bool,
     /// The response to the request `setup`.
     setup: OnceLock<Value>,
 }
@@ -77,11 +84,16 @@ pub(crate) fn create(
     addresses: Addresses,
     (logs, began): (&Path, Instant),
 ) -> Result<Arc<dyn Client>, String> {
-    let context = Context { config: config.client.clone(), addresses, setup: OnceLock::new() };
+    let context = Context {
+        config: config.client.clone(),
+        addresses,
+        is_trusted: config.is_trusted,
+        setup: OnceLock::new(),
+    };
     Ok(match config.client.protocol {
         Protocol::Http => Arc::new(http::Http(context)),
         Protocol::Redis => Arc::new(redis::Redis(context)),
-        Protocol::Etcd => Arc::new(etcd::Etcd(context)),
+        Protocol::Etcd => Arc::new(etcd::Etcd(http::Http(context))),
         Protocol::WebSocket => Arc::new(websocket::WebSockets::new(context)),
         Protocol::Lines => Arc::new(lines::Lines(context)),
         Protocol::Adapter => {
@@ -106,7 +118,12 @@ impl Call {
     }
 
     fn end(&self, outcome: Outcome, text: impl Into<String>) -> Response {
-        Response { node: self.node, outcome, text: text.into(), is_answered: true }
+        Response { node: self.node, outcome, text: text.into(), is_answered: true, doubt: None }
+    }
+
+    /// The response was not understood, so it tells nothing for certain.
+    fn doubt(&self, text: &str, doubt: Doubt) -> Response {
+        Response { doubt: Some(doubt), ..self.end(Outcome::Unknown, text) }
     }
 
     /// The request may have reached the node.

@@ -1,56 +1,122 @@
-//! Requests in the protocol of Redis, each over a connection of its own.
+//! Requests in the protocol of Redis, each over a connection of its own. They follow `MOVED` and `ASK` to other nodes.
 
-use std::io::{self, Read, Write};
+use std::{
+    io::{self, Read, Write},
+    net::TcpStream,
+};
 
 use resp::Reply;
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use super::{Call, Client, Context, RESPONSE_BYTES_MAX, Response, responses::Received};
+use super::{
+    Call, Client, Context, REDIRECTS_MAX, RESPONSE_BYTES_MAX, Response, responses::Received,
+};
 use crate::{Outcome, template::split_words};
 
 pub(super) struct Redis(pub(super) Context);
 
 impl Client for Redis {
     fn call(&self, call: &Call) -> Response {
-        self.exchange(call).unwrap_or_else(|failure| failure)
+        self.exchange(call.clone()).unwrap_or_else(|failure| failure)
     }
 }
 
 impl Redis {
-    fn exchange(&self, call: &Call) -> Result<Response, Response> {
-        let words = split_words(self.0.template(call)).expect("the templates are checked");
-        let words = words.iter().map(|word| self.0.fill(word, call, str::to_owned));
-        let command = resp::encode(&words.collect::<Result<Vec<_>, _>>()?);
+    fn exchange(&self, mut call: Call) -> Result<Response, Response> {
+        let mut is_asked = false;
+        for _ in 0..=REDIRECTS_MAX {
+            let command = self.fill(self.0.template(&call), &call)?;
+            let mut stream = self.open(&call, is_asked)?;
+            let reply = ask(&mut stream, &command, &call).map_err(|error| call.fail(&error))?;
+            let error = reply.error().unwrap_or_default();
+            let [kind @ ("MOVED" | "ASK"), _, address] = error.split(' ').collect::<Vec<_>>()[..]
+            else {
+                return Ok(self.confirm(&mut stream, &call, self.interpret(&call, reply)));
+            };
+            let elsewhere =
+                || call.end(Outcome::NotDone, format!("{error}, which is no node of this cluster"));
+            (call.node, is_asked) =
+                (self.0.addresses.node_at(address).ok_or_else(elsewhere)?, kind == "ASK");
+        }
+        Err(call.end(Outcome::NotDone, "too many redirects"))
+    }
+
+    fn fill(&self, template: &str, call: &Call) -> Result<Vec<String>, Response> {
+        let words = split_words(template).expect("the templates are checked");
+        words.iter().map(|word| self.0.fill(word, call, str::to_owned)).collect()
+    }
+
+    /// Connects, and sends the commands of `hello`. If one of them fails, the request is not sent.
+    fn open(&self, call: &Call, is_asked: bool) -> Result<TcpStream, Response> {
         let mut stream = self.0.connect(call)?;
-        let mut exchange = || {
-            stream.write_all(&command)?;
-            let (mut bytes, mut buffer) = (Vec::new(), [0; 4096]);
-            loop {
-                if let Ok(reply) = resp::take_reply(&mut &bytes[..])? {
-                    return Ok(reply);
-                }
-                stream.set_read_timeout(Some(call.remaining()?))?;
-                match stream.read(&mut buffer)? {
-                    count if count > 0 && bytes.len() < RESPONSE_BYTES_MAX => {
-                        bytes.extend(&buffer[..count]);
-                    }
-                    _ => return Err(io::Error::from(io::ErrorKind::UnexpectedEof)),
-                }
+        for template in
+            self.0.config.hello.iter().map(String::as_str).chain(is_asked.then_some("ASKING"))
+        {
+            let command = self.fill(template, call)?;
+            let reply = ask(&mut stream, &command, call);
+            let reply = reply
+                .map_err(|error| Response { outcome: Outcome::NotDone, ..call.fail(&error) })?;
+            if let Some(error) = reply.error() {
+                return Err(
+                    call.end(Outcome::NotDone, format!("{} has failed: {error}", command[0]))
+                );
             }
-        };
-        let reply = exchange().map_err(|error| call.fail(&error))?;
+        }
+        Ok(stream)
+    }
+
+    fn interpret(&self, call: &Call, reply: Reply) -> Response {
         if call.kind() == "cas" && matches!(reply, Reply::Nothing | Reply::Integer(0)) {
-            return Ok(call.end(
-                Outcome::Done(serde_json::json!({ "refused": true })),
-                to_json(reply).to_string(),
-            ));
+            return call.end(Outcome::Done(json!({ "refused": true })), to_text(reply));
         }
         let is_error = reply.error().is_some();
-        let body = match to_json(reply) {
-            Value::String(text) => text,
-            other => other.to_string(),
+        self.0.interpret(call, &Received { status: None, is_error, body: to_text(reply) })
+    }
+
+    /// A write counts as acknowledged only if `confirm` reports as many copies as it asks for.
+    fn confirm(&self, stream: &mut TcpStream, call: &Call, response: Response) -> Response {
+        let command = &self.0.config.confirm;
+        let is_change =
+            matches!(call.kind(), "write" | "cas" | "put" | "complete" | "post" | "pay");
+        let is_done =
+            matches!(&response.outcome, Outcome::Done(result) if result["refused"] != true);
+        let ([name, wanted @ .., _timeout], true) = (&command[..], is_change && is_done) else {
+            return response;
         };
-        Ok(self.0.interpret(call, &Received { status: None, is_error, body }))
+        let counts = match ask(stream, command, call) {
+            Ok(Reply::List(counts)) => counts,
+            Ok(count) => vec![count],
+            Err(error) => return call.fail(&error),
+        };
+        let is_enough = |(count, wanted): (&Reply, &String)| matches!(count, Reply::Integer(count) if wanted.parse().is_ok_and(|it: i64| *count >= it));
+        let is_confirmed = counts.len() == wanted.len() && counts.iter().zip(wanted).all(is_enough);
+        let counts: Vec<String> = counts.into_iter().map(to_text).collect();
+        let outcome = if is_confirmed { response.outcome } else { Outcome::Unknown };
+        call.end(outcome, format!("{}, {name}: {}", response.text, counts.join(" ")))
+    }
+}
+
+fn ask(stream: &mut TcpStream, command: &[String], call: &Call) -> io::Result<Reply> {
+    stream.write_all(&resp::encode(command))?;
+    let (mut bytes, mut buffer) = (Vec::new(), [0; 4096]);
+    loop {
+        if let Ok(reply) = resp::take_reply(&mut &bytes[..])? {
+            return Ok(reply);
+        }
+        stream.set_read_timeout(Some(call.remaining()?))?;
+        match stream.read(&mut buffer)? {
+            count if count > 0 && bytes.len() < RESPONSE_BYTES_MAX => {
+                bytes.extend(&buffer[..count]);
+            }
+            _ => return Err(io::ErrorKind::UnexpectedEof.into()),
+        }
+    }
+}
+
+fn to_text(reply: Reply) -> String {
+    match to_json(reply) {
+        Value::String(text) => text,
+        other => other.to_string(),
     }
 }
 

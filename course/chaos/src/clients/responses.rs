@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Call, Context, Response};
+use super::{Call, Context, Doubt, Response, doubts};
 use crate::{
     Outcome,
     config::{ClientConfig, Meaning, Pattern},
@@ -27,7 +27,7 @@ impl Received {
     /// What the most specific pattern says about it. Of two that are alike, the later one counts.
     pub(super) fn meaning(&self, config: &ClientConfig, kind: &str) -> Option<Meaning> {
         let applies = |meaning| match meaning {
-            Meaning::NotDone | Meaning::Unknown => true,
+            Meaning::Done | Meaning::NotDone | Meaning::Unknown => true,
             Meaning::Missing => matches!(kind, "read" | "cas" | "take"),
             Meaning::Mismatch => kind == "cas",
             Meaning::Declined => kind == "pay",
@@ -64,7 +64,16 @@ impl Context {
             Some(Meaning::Mismatch | Meaning::Declined) => Ok(json!({ "refused": true })),
             Some(Meaning::Missing) if call.kind() == "cas" => Ok(json!({ "refused": true })),
             Some(Meaning::Missing) => extract(&self.config, call, &Value::Null),
-            None if !received.is_error => extract(&self.config, call, &parsed()),
+            Some(Meaning::Done) => extract(&self.config, call, &parsed()),
+            None if !received.is_error => {
+                let result = extract(&self.config, call, &parsed());
+                let plain = serde_json::from_str(body).unwrap_or_else(|_| body.into());
+                let doubt = result.as_ref().ok().and_then(|it| doubts::find(call, &plain, it));
+                if let Some(doubt) = doubt.filter(|_| !self.is_trusted) {
+                    return call.doubt(&received.text(), doubt);
+                }
+                result
+            }
             Some(Meaning::Unknown) | None => return call.end(Outcome::Unknown, received.text()),
         };
         if call.kind() == "setup" {
@@ -75,21 +84,15 @@ impl Context {
 }
 
 /// A response that lacks a field tells nothing for certain.
-pub(super) fn conclude(call: &Call, result: Result<Value, &str>, text: &str) -> Response {
+pub(super) fn conclude(call: &Call, result: Result<Value, Doubt>, text: &str) -> Response {
     match result {
         Ok(result) => call.end(Outcome::Done(result), text),
-        Err(field) => {
-            call.end(Outcome::Unknown, format!("no integer `{field}` in the response: {text}"))
-        }
+        Err(doubt) => call.doubt(text, doubt),
     }
 }
 
-/// The result of a request that was done. The error is the name of a field that `body` lacks.
-pub(super) fn extract<'a>(
-    config: &'a ClientConfig,
-    call: &Call,
-    body: &Value,
-) -> Result<Value, &'a str> {
+/// The result of a request that was done. The error says which field `body` lacks.
+pub(super) fn extract(config: &ClientConfig, call: &Call, body: &Value) -> Result<Value, Doubt> {
     // A response that is no object or list is the value itself.
     let field = |name| match body {
         Value::Object(_) | Value::Array(_) => {
@@ -98,7 +101,7 @@ pub(super) fn extract<'a>(
         _ => Some(body),
     };
     let text = |name| field(name).and_then(text_of).filter(|text| !text.is_empty()).map(shorten);
-    let integer = |name| field(name).and_then(integer_of).ok_or_else(|| config.field(name));
+    let integer = |name| field(name).and_then(integer_of);
     Ok(match call.kind() {
         "read" if call.request["key"].is_string() => json!({ "value": text("value") }),
         "read" if call.request["after"].is_number() => {
@@ -111,13 +114,13 @@ pub(super) fn extract<'a>(
             }
             json!({ "messages": messages })
         }
-        "read" => json!({ "balance": integer("balance")? }),
+        "read" => json!({ "balance": integer("balance").ok_or(Doubt::NoBalance)? }),
         "take" => {
             let task = text("task");
             let is_ours = task.as_ref().is_some_and(|task| task.starts_with(TASK_PREFIX));
             json!({ "task": task, "taken": is_ours.then_some(body) })
         }
-        "post" => json!({ "number": integer("number")? }),
+        "post" => json!({ "number": integer("number").ok_or(Doubt::NoNumber)? }),
         _ => json!({}),
     })
 }
@@ -172,18 +175,31 @@ mod tests {
 
     #[test]
     fn the_most_specific_pattern_decides_and_any_other_failure_is_unknown() {
-        let patterns =
-            "not-done = [500, 'not leader']\nunknown = '500 timeout'\nfields.value = 'pair.v'";
+        let patterns = "not-done = [500, 'not leader']\nunknown = '500 timeout'\ndone = 'errors: 0'\nfields.value = 'pair.v'";
         let text = EXAMPLE.replace("not-done = [503]", patterns).replace("[404]", "['500 no key']");
         let config = Config::parse(&text, Path::new(".")).unwrap().client;
         let addresses = Addresses { ports: Vec::new(), aliases: Vec::new() };
-        let context = Context { config, addresses, setup: OnceLock::new() };
+        let context = Context { config, addresses, is_trusted: false, setup: OnceLock::new() };
         let found = |value| Outcome::Done(json!({ "value": value }));
         for (kind, status, body, outcome) in [
             ("read", 200, "7\n", found(Some("7"))),
             ("read", 200, "\"7\"", found(Some("7"))),
             ("read", 200, r#"{"data":[{"pair":{"v":7}}]}"#, found(Some("7"))),
             ("read", 200, r#"{"pair":null}"#, found(None)),
+            ("read", 200, r#"{"error":"no quorum"}"#, Outcome::Unknown),
+            ("read", 200, r#"{"pair":{"v":""},"leader":2}"#, Outcome::Unknown),
+            ("read", 200, r#"{"pair":{"v":7},"error":"late"}"#, found(Some("7"))),
+            ("read", 200, "try later", Outcome::Unknown),
+            ("write", 200, r#"{"results":[{"error":"no quorum"}]}"#, Outcome::Unknown),
+            ("write", 200, r#"{"success":false}"#, Outcome::Unknown),
+            ("write", 200, "FAILED", Outcome::Unknown),
+            (
+                "write",
+                200,
+                r#"{"error":null,"err":"OK","created":false}"#,
+                Outcome::Done(json!({})),
+            ),
+            ("write", 200, "errors: 0", Outcome::Done(json!({}))),
             ("read", 500, "there is no key", found(None)),
             ("read", 404, "", Outcome::Unknown),
             ("write", 500, "there is no key", Outcome::NotDone),

@@ -28,8 +28,8 @@ struct Writer {
 #[derive(Debug)]
 pub(crate) struct Log {
     writer: Arc<Mutex<Writer>>,
-    /// Is disconnected when the latest pipe has been read to its end.
-    end: Option<mpsc::Receiver<()>>,
+    /// Each is disconnected when its pipe has been read to its end.
+    ends: Vec<mpsc::Receiver<()>>,
 }
 
 impl Writer {
@@ -49,7 +49,7 @@ impl Log {
         let path = folder.join(format!("{name}.log"));
         let _ = fs::remove_file(path.with_added_extension("old"));
         let writer = Writer { file: File::create(&path)?, path, bytes: 0, began };
-        Ok(Self { writer: Arc::new(Mutex::new(writer)), end: None })
+        Ok(Self { writer: Arc::new(Mutex::new(writer)), ends: Vec::new() })
     }
 
     /// Adds a line of our own.
@@ -79,13 +79,16 @@ impl Log {
             }
             drop(is_open);
         })?;
-        self.end = Some(end);
+        self.ends.push(end);
         Ok(pipe)
     }
 
-    /// Waits until all that an ended process has printed is in the file.
+    /// Waits until all that the ended processes have printed is in the file.
     pub(crate) fn wait_for_end(&mut self) {
-        let _ = self.end.take().map(|end| end.recv_timeout(END_WAIT_MAX));
+        let until = Instant::now() + END_WAIT_MAX;
+        for end in self.ends.drain(..) {
+            let _ = end.recv_timeout(until.saturating_duration_since(Instant::now()));
+        }
     }
 }
 

@@ -1,12 +1,16 @@
 //! [`Cluster`]: the processes of the nodes, and the proxies between them.
 
 mod logs;
+mod placeholders;
 mod ports;
 mod senders;
+mod task;
 
 use std::{
+    collections::BTreeSet,
     fs,
     io::{self, PipeWriter},
+    net::{Ipv4Addr, TcpStream},
     path::{Path, PathBuf},
     process::{Command, ExitStatus, Stdio},
     time::{Duration, Instant},
@@ -16,16 +20,24 @@ use fault_proxy::Network;
 use runner::{FairClock, Process, ScratchFolder, find_on_path};
 
 pub use self::logs::log_excerpt;
-pub(crate) use self::{logs::Log, senders::can_find_senders};
-use self::{ports::Ports, senders::Senders};
-use crate::{
-    config::{ClusterConfig, Proxy, node_name},
-    template,
+pub(crate) use self::{
+    logs::Log,
+    placeholders::identity,
+    senders::{DirectConnection, can_find_senders},
+    task::Task,
 };
+use self::{
+    ports::{FOR_CLIENTS, FOR_PEERS, Ports},
+    senders::Senders,
+};
+use crate::config::{ClusterConfig, Proxy, node_name};
+
+/// Windows takes two seconds to refuse a connection.
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(100);
 
 struct Node {
-    /// `None` while it is down.
-    process: Option<Process>,
+    /// Its program, and then its sidecars. There are none while it is down.
+    processes: Vec<Process>,
     log: Log,
 }
 
@@ -47,11 +59,14 @@ impl Addresses {
         }
         let rest = location.trim_start_matches("http://");
         let (address, path) = rest.split_once('/').unwrap_or((rest, ""));
+        Some((self.node_at(address)?, format!("/{path}")))
+    }
+
+    /// The node that a host and a port lead to.
+    pub(crate) fn node_at(&self, address: &str) -> Option<usize> {
         let (host, port) = address.rsplit_once(':')?;
         let (_, node) = self.aliases.iter().find(|(known, _)| port.parse() == Ok(*known))?;
-        ["127.0.0.1", "localhost", "0.0.0.0", ""]
-            .contains(&host)
-            .then(|| (*node, format!("/{path}")))
+        ["127.0.0.1", "localhost", "0.0.0.0", ""].contains(&host).then_some(*node)
     }
 }
 
@@ -75,20 +90,28 @@ impl Cluster {
     pub fn new(config: ClusterConfig, logs: &Path, began: Instant) -> io::Result<Self> {
         let (count, data, senders) =
             (config.nodes.len(), ScratchFolder::new()?, Senders::default());
-        let ports = Ports::reserve()?;
-        let for_peers: Vec<u16> = (0..count).map(|node| peer_port(&config, &ports, node)).collect();
-        let network = match config.proxy {
+        let ports = Ports::reserve(config.ports.len())?;
+        let for_peers = |node| {
+            ports.get(if config.has_peer_port(node) { FOR_PEERS } else { FOR_CLIENTS }, node)
+        };
+        let for_peers: Vec<u16> = (0..count).map(for_peers).collect();
+        let mut network = match config.proxy {
             Proxy::PerLink => Network::per_link(&for_peers)?,
             Proxy::PerNode => {
                 let senders = senders.clone();
                 Network::per_node(&for_peers, move |stream| senders.find(stream))?
             }
         };
+        for number in 1..=config.ports.len() {
+            network.add_proxies(
+                &(0..count).map(|node| ports.get(FOR_PEERS + number, node)).collect::<Vec<_>>(),
+            )?;
+        }
         fs::create_dir_all(logs)?;
         let mut nodes = Vec::new();
         for name in (0..count).map(node_name) {
             fs::create_dir(data.path().join(&name))?;
-            nodes.push(Node { process: None, log: Log::create(logs, &name, began)? });
+            nodes.push(Node { processes: Vec::new(), log: Log::create(logs, &name, began)? });
         }
         Ok(Self { config, nodes, network, clock: FairClock::default(), senders, ports, data })
     }
@@ -100,10 +123,9 @@ impl Cluster {
         let mut aliases = Vec::new();
         for to in nodes.clone() {
             let proxies = nodes.clone().map(|from| self.network.port(from, to));
-            let own = [self.ports.for_clients(to), self.ports.for_peers(to)];
-            aliases.extend(proxies.chain(own).map(|port| (port, to)));
+            aliases.extend(proxies.chain(self.ports.all_of(to)).map(|port| (port, to)));
         }
-        Addresses { ports: nodes.map(|node| self.ports.for_clients(node)).collect(), aliases }
+        Addresses { ports: nodes.map(|node| self.ports.get(FOR_CLIENTS, node)).collect(), aliases }
     }
 
     /// The folder that a node keeps across restarts.
@@ -125,105 +147,119 @@ impl Cluster {
 
     /// See [`FairClock::advance`].
     pub fn advance_clock(&mut self) {
-        let processes: Vec<&Process> =
-            self.nodes.iter().filter_map(|node| node.process.as_ref()).collect();
+        let processes: Vec<&Process> = self.nodes.iter().flat_map(|node| &node.processes).collect();
         self.clock.advance(&processes);
     }
 
     /// True if the node was started, and is not known to have ended.
     #[must_use]
     pub fn is_up(&self, node: usize) -> bool {
-        self.nodes[node].process.is_some()
+        !self.nodes[node].processes.is_empty()
+    }
+
+    /// True if something accepts connections on the node's port for clients.
+    pub(crate) fn is_listening(&self, node: usize) -> bool {
+        let address = (Ipv4Addr::LOCALHOST, self.ports.get(FOR_CLIENTS, node)).into();
+        TcpStream::connect_timeout(&address, CONNECT_TIMEOUT).is_ok()
+    }
+
+    /// True if something still listens on the port of a node that was killed.
+    pub(crate) fn has_survivor(&self, node: usize) -> bool {
+        self.ports.wait_until_free(node);
+        !self.ports.is_free(node) && self.is_listening(node)
+    }
+
+    /// The open connections between nodes that pass no proxy, as far as this system tells.
+    pub(crate) fn direct_connections(&self) -> BTreeSet<DirectConnection> {
+        self.senders.direct_connections()
+    }
+
+    /// Writes the configuration files of a node.
+    pub(crate) fn write_files(&self, node: usize) -> Result<(), String> {
+        for (name, text) in &self.config.nodes[node].files {
+            let path = self.data_folder(node).join(name);
+            let write = |()| fs::write(&path, self.fill(node, text));
+            let written = path.parent().map_or(Ok(()), fs::create_dir_all).and_then(write);
+            written.map_err(|error| format!("The file {name} cannot be written: {error}."))?;
+        }
+        Ok(())
+    }
+
+    /// A command with the placeholders, the environment and the working folder of a node, and its words as one text.
+    pub(crate) fn command(
+        &self,
+        node: usize,
+        words: &[String],
+    ) -> Result<(Command, String), String> {
+        let own = &self.config.nodes[node];
+        let words: Vec<String> = words.iter().map(|word| self.fill(node, word)).collect();
+        let mut command = command(&words, &own.folder)?;
+        if let Some(text) = &own.working_folder {
+            let folder = own.folder.join(self.fill(node, text));
+            if !folder.is_dir() {
+                return Err(format!("The `working-folder` {} does not exist.", folder.display()));
+            }
+            command.env("PWD", &folder).current_dir(folder);
+        }
+        command
+            .envs(own.env.iter().map(|(name, text)| (name, self.fill(node, text))))
+            .stdin(Stdio::null());
+        Ok((command, words.join(" ")))
+    }
+
+    /// Adds a line of our own to a node's log.
+    pub(crate) fn note(&self, node: usize, text: &str) {
+        self.nodes[node].log.note(text);
     }
 
     /// Starts a node that is down.
     ///
     /// # Errors
-    /// Why its command cannot be executed.
+    /// Why one of its commands cannot be executed.
     pub fn start(&mut self, node: usize) -> Result<(), String> {
         self.ports.wait_until_free(node);
         let own = &self.config.nodes[node];
-        let fill = |text: &String| {
-            // A command that does not come from `cluster.toml` may have a path with braces.
-            let value_of =
-                |name: &str| self.value_of(node, name).or_else(|| Some(format!("{{{name}}}")));
-            template::fill(text, value_of).expect("each placeholder has a value")
-        };
-        let words: Vec<String> = own.command.iter().map(fill).collect();
-        let mut command = command(&words, &own.folder)?;
-        command.envs(own.env.iter().map(|(name, text)| (name, fill(text)))).stdin(Stdio::null());
-        let log = &mut self.nodes[node].log;
-        log.note(&format!("starts: {}", words.join(" ")));
-        let spawn = |output: PipeWriter| {
-            command.stdout(output.try_clone()?).stderr(output);
-            Process::start_command(command)
-        };
-        let process = log.open_pipe().and_then(spawn);
-        let process =
-            process.map_err(|error| format!("{} cannot be started: {error}.", words[0]))?;
-        self.senders.add(process.id(), node);
-        self.nodes[node].process = Some(process);
+        let commands = [&own.command].into_iter().chain(&own.sidecars);
+        let commands =
+            commands.map(|words| self.command(node, words)).collect::<Result<Vec<_>, _>>()?;
+        for (mut command, line) in commands {
+            let (Node { processes, log }, program) =
+                (&mut self.nodes[node], command.get_program().to_owned());
+            log.note(&format!("starts: {line}"));
+            let spawn = |output: PipeWriter| {
+                command.stdout(output.try_clone()?).stderr(output);
+                Process::start_command(command)
+            };
+            let process = log.open_pipe().and_then(spawn);
+            let process = process
+                .map_err(|error| format!("{} cannot be started: {error}.", program.display()))?;
+            self.senders.add(process.id(), node);
+            processes.push(process);
+        }
         Ok(())
     }
 
     /// Kills these nodes at the same moment.
     pub fn kill(&mut self, nodes: &[usize]) {
-        let mut processes: Vec<Process> =
-            nodes.iter().filter_map(|node| self.nodes[*node].process.take()).collect();
+        let mut processes: Vec<Process> = nodes
+            .iter()
+            .flat_map(|node| std::mem::take(&mut self.nodes[*node].processes))
+            .collect();
         processes.iter_mut().for_each(Process::kill);
     }
 
     pub(crate) fn set_paused(&mut self, node: usize, is_paused: bool) {
-        if let Some(process) = &mut self.nodes[node].process {
-            process.set_paused(is_paused);
-        }
+        self.nodes[node].processes.iter_mut().for_each(|process| process.set_paused(is_paused));
     }
 
-    /// A node whose process has ended by itself. Its log is then complete.
+    /// A node of which a process has ended by itself. The node is then down, and its log is complete.
     pub fn find_ended(&mut self) -> Option<(usize, ExitStatus)> {
-        self.nodes.iter_mut().enumerate().find_map(|(index, node)| {
-            let status = node.process.as_mut()?.exit_status()?;
-            node.process = None;
-            node.log.wait_for_end();
-            Some((index, status))
-        })
-    }
-
-    fn value_of(&self, node: usize, placeholder: &str) -> Option<String> {
-        let nodes = 0..self.nodes.len();
-        let list = |nodes: &mut dyn Iterator<Item = usize>| {
-            nodes
-                .map(|peer| self.describe_peer(node, peer))
-                .collect::<Vec<_>>()
-                .join(&self.config.separator)
-        };
-        Some(match placeholder {
-            "port" => self.ports.for_clients(node).to_string(),
-            "peer_port" => self.ports.for_peers(node).to_string(),
-            "address" => self.address(node, node),
-            "folder" => self.data_folder(node).display().to_string(),
-            "peers" => list(&mut nodes.filter(|peer| *peer != node)),
-            "cluster" => list(&mut { nodes }),
-            _ => match nodes.clone().find(|peer| node_name(*peer) == placeholder) {
-                Some(peer) => self.describe_peer(node, peer),
-                None => identity(node, placeholder)?,
-            },
-        })
-    }
-
-    fn address(&self, from: usize, to: usize) -> String {
-        format!("127.0.0.1:{}", self.network.port(from, to))
-    }
-
-    /// What the node `from` is told about the node `to`.
-    fn describe_peer(&self, from: usize, to: usize) -> String {
-        let value_of = |placeholder: &str| match placeholder {
-            "address" => Some(self.address(from, to)),
-            "port" => Some(self.network.port(from, to).to_string()),
-            "client_port" => Some(self.ports.for_clients(to).to_string()),
-            _ => identity(to, placeholder),
-        };
-        template::fill(&self.config.peer, value_of).expect("the placeholders are checked")
+        let (node, status) = self.nodes.iter_mut().enumerate().find_map(|(index, node)| {
+            Some((index, node.processes.iter_mut().find_map(Process::exit_status)?))
+        })?;
+        self.kill(&[node]);
+        self.nodes[node].log.wait_for_end();
+        Some((node, status))
     }
 }
 
@@ -231,25 +267,6 @@ impl Drop for Cluster {
     fn drop(&mut self) {
         self.kill(&(0..self.nodes.len()).collect::<Vec<_>>());
         self.nodes.iter_mut().for_each(|node| node.log.wait_for_end());
-    }
-}
-
-/// A node that is not told a second port has one for both clients and peers.
-fn peer_port(config: &ClusterConfig, ports: &Ports, node: usize) -> u16 {
-    if config.nodes[node].uses("peer_port") {
-        ports.for_peers(node)
-    } else {
-        ports.for_clients(node)
-    }
-}
-
-/// The value of a placeholder that says which node this is.
-pub(crate) fn identity(node: usize, placeholder: &str) -> Option<String> {
-    match placeholder {
-        "name" => Some(node_name(node)),
-        "number" => Some((node + 1).to_string()),
-        "index" => Some(node.to_string()),
-        _ => None,
     }
 }
 

@@ -19,10 +19,22 @@ const FIRST: u16 = 9_400;
 const BLOCK_COUNT: u16 = 90;
 const BLOCK_SIZE: u16 = 2 * NODES_MAX + 2;
 
+/// Which of a node's ports is meant. The named ones follow these two.
+pub(super) const FOR_CLIENTS: usize = 0;
+pub(super) const FOR_PEERS: usize = 1;
+
+/// Two ports for each node.
 #[derive(Debug)]
-pub(super) struct Ports {
+struct Block {
     first: u16,
     _reservation: TcpListener,
+}
+
+#[derive(Debug)]
+pub(super) struct Ports {
+    blocks: Vec<Block>,
+    /// How many each node has.
+    count: usize,
 }
 
 /// The socket does not listen. A process that another thread is starting has a copy of it for a moment, which would
@@ -36,8 +48,8 @@ fn is_free(port: u16) -> bool {
     Socket::new(Domain::IPV4, Type::STREAM, None).and_then(bind).is_ok()
 }
 
-impl Ports {
-    pub(super) fn reserve() -> io::Result<Self> {
+impl Block {
+    fn reserve() -> io::Result<Self> {
         let start = (RandomState::new().hash_one(()) % u64::from(BLOCK_COUNT)) as u16;
         let bind = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).ok();
         let reserve = |block: u16| {
@@ -51,23 +63,35 @@ impl Ports {
             io::Error::other(format!("too many ports from {FIRST} to {last} are in use"))
         })
     }
+}
+
+impl Ports {
+    pub(super) fn reserve(named_count: usize) -> io::Result<Self> {
+        let count = FOR_PEERS + 1 + named_count;
+        let blocks = (0..count.div_ceil(2)).map(|_| Block::reserve()).collect::<io::Result<_>>()?;
+        Ok(Self { blocks, count })
+    }
 
     /// A node that a script has started may outlive that script for a moment, although both were killed.
     pub(super) fn wait_until_free(&self, node: usize) {
         let until = Instant::now() + Duration::from_secs(2);
-        for port in [self.for_clients(node), self.for_peers(node)] {
+        for port in self.all_of(node) {
             while !is_free(port) && Instant::now() < until {
                 thread::sleep(Duration::from_millis(5));
             }
         }
     }
 
-    /// Its last digit is the node's number.
-    pub(super) const fn for_clients(&self, node: usize) -> u16 {
-        self.first + 1 + node as u16
+    pub(super) fn is_free(&self, node: usize) -> bool {
+        self.all_of(node).all(is_free)
     }
 
-    pub(super) const fn for_peers(&self, node: usize) -> u16 {
-        self.for_clients(node) + BLOCK_SIZE / 2
+    /// Its last digit is the node's number.
+    pub(super) fn get(&self, kind: usize, node: usize) -> u16 {
+        self.blocks[kind / 2].first + (kind % 2) as u16 * BLOCK_SIZE / 2 + 1 + node as u16
+    }
+
+    pub(super) fn all_of(&self, node: usize) -> impl Iterator<Item = u16> {
+        (0..self.count).map(move |kind| self.get(kind, node))
     }
 }

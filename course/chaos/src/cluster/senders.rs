@@ -1,10 +1,10 @@
-//! [`Senders`]: finds the node that has opened a connection, by its source port. Only Linux tells.
+//! [`Senders`]: finds the node that has opened a connection, by its source port, and the connections that avoid
+//! the proxies. Only Linux tells.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs,
     net::{Ipv4Addr, TcpListener, TcpStream},
-    path::Path,
     sync::{Arc, Mutex, PoisonError},
 };
 
@@ -18,6 +18,14 @@ pub(crate) fn can_find_senders() -> bool {
     find_own().is_some()
 }
 
+/// A connection between two nodes that passes no proxy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct DirectConnection {
+    pub(crate) from: usize,
+    pub(crate) to: usize,
+    pub(crate) port: u16,
+}
+
 /// The nodes, by their process groups.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Senders(Arc<Mutex<BTreeMap<u32, usize>>>);
@@ -29,16 +37,63 @@ impl Senders {
 
     /// `None` if the sender has closed its socket already, or is no node.
     pub(super) fn find(&self, accepted: &TcpStream) -> Option<usize> {
-        let socket = format!("socket:[{}]", inode_of_sender(accepted)?);
-        let groups = self.0.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        fs::read_dir("/proc").ok()?.flatten().find_map(|process| {
-            let node = groups.get(&group_of(&process.path())?)?;
-            let mut files = fs::read_dir(process.path().join("fd")).ok()?.flatten();
-            files
-                .any(|file| fs::read_link(file.path()).is_ok_and(|to| to == Path::new(&socket)))
-                .then_some(*node)
-        })
+        let inode = inode_of_sender(accepted)?;
+        let mut processes = self.processes().into_iter();
+        processes.find(|(id, _)| sockets_of(*id).any(|it| it == inode)).map(|(_, node)| node)
     }
+
+    /// The open connections that lead from one node straight to another.
+    pub(super) fn direct_connections(&self) -> BTreeSet<DirectConnection> {
+        let owners = |(id, node)| sockets_of(id).map(move |inode| (inode, node));
+        let owners: BTreeMap<u32, usize> = self.processes().into_iter().flat_map(owners).collect();
+        let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(fs::read_to_string);
+        let mut sockets = BTreeMap::new();
+        // The columns are those of proc_net(5). A socket that listens has the remote port 0.
+        for row in tables.iter().flatten().flat_map(|table| table.lines()) {
+            let columns: Vec<&str> = row.split_whitespace().collect();
+            let port =
+                |at: usize| u16::from_str_radix(columns.get(at)?.rsplit(':').next()?, 16).ok();
+            let owner = columns.get(9).and_then(|inode| owners.get(&inode.parse().ok()?));
+            sockets.extend(port(1).zip(port(2)).zip(owner.copied()));
+        }
+        let direct = |(&(own, port), &from): (&(u16, u16), &usize)| {
+            let to = *sockets.get(&(port, own))?;
+            (from != to && sockets.contains_key(&(port, 0))).then_some(DirectConnection {
+                from,
+                to,
+                port,
+            })
+        };
+        sockets.iter().filter_map(direct).collect()
+    }
+
+    /// The processes of the nodes: those in their groups, and the descendants of these.
+    fn processes(&self) -> BTreeMap<u32, usize> {
+        let groups = self.0.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
+        let ids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+        let all: Vec<_> = ids.filter_map(|id| Some((id, parent_and_group(id)?))).collect();
+        let mut processes = BTreeMap::new();
+        loop {
+            let count = processes.len();
+            for (id, (parent, group)) in &all {
+                let node = groups.get(group).or_else(|| processes.get(parent)).copied();
+                processes.extend(node.map(|node| (*id, node)));
+            }
+            if processes.len() == count {
+                return processes;
+            }
+        }
+    }
+}
+
+/// The inodes of the sockets that a process has open.
+fn sockets_of(process: u32) -> impl Iterator<Item = u32> {
+    let files = fs::read_dir(format!("/proc/{process}/fd")).into_iter().flatten().flatten();
+    files.filter_map(|file| {
+        let target = fs::read_link(file.path()).ok()?;
+        target.to_str()?.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok()
+    })
 }
 
 /// Asks for the socket at the other end, as sock_diag(7) describes. `/proc/net/tcp` has it too, but takes tens of
@@ -93,14 +148,15 @@ const fn inode_of_sender(_: &TcpStream) -> Option<u32> {
     None
 }
 
-fn group_of(process: &Path) -> Option<u32> {
-    let stat = fs::read_to_string(process.join("stat")).ok()?;
-    stat.rsplit_once(") ")?.1.split(' ').nth(2)?.parse().ok()
+fn parent_and_group(process: u32) -> Option<(u32, u32)> {
+    let stat = fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
+    let mut numbers = stat.rsplit_once(") ")?.1.split(' ').skip(1).map(|it| it.parse().ok());
+    numbers.next()?.zip(numbers.next()?)
 }
 
 #[cfg(all(test, target_os = "linux"))]
 mod tests {
-    use super::{Path, Senders, TcpListener, TcpStream, group_of};
+    use super::{Senders, TcpListener, TcpStream, parent_and_group};
 
     #[test]
     fn a_connection_belongs_to_the_node_whose_process_has_its_socket() {
@@ -108,7 +164,7 @@ mod tests {
         let _sender = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
         let (accepted, _) = listener.accept().unwrap();
         assert_eq!(senders.find(&accepted), None);
-        senders.add(group_of(Path::new("/proc/self")).unwrap(), 2);
+        senders.add(parent_and_group(std::process::id()).unwrap().1, 2);
         assert_eq!(senders.find(&accepted), Some(2));
     }
 }

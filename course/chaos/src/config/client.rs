@@ -16,8 +16,16 @@ const OF_REQUEST: &[&str] = &["request", "name", "port"];
 /// The fields of responses.
 const FIELDS: [&str; 5] = ["value", "task", "number", "text", "balance"];
 /// With these errors, Redis has not executed a command.
-const REFUSED_BY_REDIS: [&str; 6] =
-    ["READONLY", "LOADING", "MASTERDOWN", "MOVED", "CLUSTERDOWN", "NOREPLICAS"];
+const REFUSED_BY_REDIS: [&str; 8] = [
+    "READONLY",
+    "LOADING",
+    "MASTERDOWN",
+    "MOVED",
+    "CLUSTERDOWN",
+    "NOREPLICAS",
+    "TRYAGAIN",
+    "NOAUTH",
+];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Protocol {
@@ -29,9 +37,11 @@ pub(crate) enum Protocol {
     Adapter,
 }
 
-/// What a response can mean, other than plain success.
+/// What a pattern says about a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Meaning {
+    /// It is a success, even if it looks like an error.
+    Done,
     NotDone,
     Unknown,
     /// The key has no value, or the queue no task.
@@ -57,13 +67,20 @@ pub(crate) struct ClientConfig {
     pub(crate) headers: BTreeMap<String, String>,
     pub(crate) path: String,
     pub(crate) hello: Vec<String>,
+    /// For Redis, the words of a `WAIT` or `WAITAOF` that follows each write.
+    pub(crate) confirm: Vec<String>,
     pub(crate) reply: Vec<Pattern>,
     pub(crate) is_serializable: bool,
     pub(crate) adapter: Vec<String>,
 }
 
 impl ClientConfig {
-    pub(super) fn of(table: &Spanned<Client>, workload: WorkloadKind) -> Checked<Self> {
+    /// `questions` are the requests of `[ready]` and `[leader]`.
+    pub(super) fn of(
+        table: &Spanned<Client>,
+        workload: WorkloadKind,
+        questions: &[(&'static str, &Text)],
+    ) -> Checked<Self> {
         let client = table.get_ref();
         let protocols = [
             ("http", Protocol::Http),
@@ -95,16 +112,17 @@ impl ClientConfig {
         for text in client.hello.iter().chain(&client.path).chain(client.headers.values()) {
             check_request_placeholders(client, text, &[])?;
         }
-        if let Some(hello) = client.hello.first().filter(|_| client.reply.is_none()) {
-            return Err(at(
-                hello,
-                "With `hello`, add a pattern `reply` that tells a response from other messages.",
-            ));
+        check_hello(client, protocol)?;
+        let mut requests = read_requests(table, workload, protocol)?;
+        for &(kind, text) in questions {
+            let syntax = if protocol == Protocol::Etcd { Protocol::Http } else { protocol };
+            check_template(client, syntax, (kind, text), &[], &[])?;
+            requests.insert(kind, text.get_ref().clone());
         }
         let plain = |text: &Text| text.get_ref().clone();
         Ok(Self {
             protocol,
-            requests: read_requests(table, workload, protocol)?,
+            requests,
             meanings: read_meanings(client, protocol)?,
             fields,
             headers: client
@@ -114,8 +132,9 @@ impl ClientConfig {
                 .collect(),
             path: client.path.as_ref().map_or_else(|| "/".to_owned(), plain),
             hello: client.hello.iter().map(plain).collect(),
+            confirm: client.confirm.as_ref().map_or_else(|| Ok(Vec::new()), read_confirm)?,
             reply: client.reply.as_ref().map_or_else(|| Ok(Vec::new()), patterns)?,
-            is_serializable: client.serializable,
+            is_serializable: client.serializable.as_ref().is_some_and(|it| *it.get_ref()),
             adapter,
         })
     }
@@ -126,8 +145,33 @@ impl ClientConfig {
     }
 }
 
+fn check_hello(client: &Client, protocol: Protocol) -> Checked<()> {
+    if protocol == Protocol::Redis {
+        return client
+            .hello
+            .iter()
+            .try_for_each(|it| check_template(client, protocol, ("hello", it), &[], &[]));
+    }
+    let Some(hello) = client.hello.first().filter(|_| client.reply.is_none()) else {
+        return Ok(());
+    };
+    Err(at(hello, "With `hello`, add a pattern `reply` that tells a response from other messages."))
+}
+
+fn read_confirm(text: &Text) -> Checked<Vec<String>> {
+    let words: Vec<String> = text.get_ref().split_whitespace().map(str::to_uppercase).collect();
+    let is_wait = matches!(
+        (words.first().map(String::as_str), words.len()),
+        (Some("WAIT"), 3) | (Some("WAITAOF"), 4)
+    );
+    if is_wait && words[1..].iter().all(|it| it.parse::<u32>().is_ok()) {
+        return Ok(words);
+    }
+    Err(at(text, "Write WAIT or WAITAOF with its numbers, as in \"WAIT 1 1000\"."))
+}
+
 /// The types of a workload's requests. Each has the placeholders that it needs, and those that it may have.
-const fn request_types(
+pub(super) const fn request_types(
     workload: WorkloadKind,
 ) -> &'static [(&'static str, &'static [&'static str], &'static [&'static str])] {
     match workload {
@@ -263,6 +307,7 @@ fn read_meanings(client: &Client, protocol: Protocol) -> Checked<Vec<(Pattern, M
     for (meaning, written, default) in [
         (Meaning::NotDone, &client.not_done, refused),
         (Meaning::Unknown, &client.unknown, Vec::new()),
+        (Meaning::Done, &client.done, Vec::new()),
         (Meaning::Missing, &client.missing, vec![status(404)]),
         (Meaning::Mismatch, &client.mismatch, vec![status(409), status(412)]),
         (Meaning::Declined, &client.declined, vec![status(402)]),
@@ -276,7 +321,7 @@ fn read_meanings(client: &Client, protocol: Protocol) -> Checked<Vec<(Pattern, M
 }
 
 /// One pattern, or a list of them.
-fn patterns(written: &Any) -> Checked<Vec<Pattern>> {
+pub(super) fn patterns(written: &Any) -> Checked<Vec<Pattern>> {
     let status = |text: &str| text.parse().ok().filter(|status| (100..600).contains(status));
     let read = |item: &Value| match item {
         Value::Integer(number) => {

@@ -9,6 +9,52 @@ pub(super) type Text = Spanned<String>;
 /// A value that may be written in several ways, such as one item or a list.
 pub(super) type Any = Spanned<Value>;
 
+/// The keys that are not tables, for the warning about one that stands in the wrong table.
+pub(super) const KEYS_OF_FILE: [&str; 18] = [
+    "command",
+    "nodes",
+    "peer",
+    "separator",
+    "proxy",
+    "ports",
+    "working-folder",
+    "sidecars",
+    "prepare",
+    "init",
+    "failover",
+    "workload",
+    "model",
+    "lease",
+    "timeout",
+    "recovery",
+    "rate",
+    "faults",
+];
+pub(super) const KEYS_OF_CLIENT: [&str; 22] = [
+    "protocol",
+    "setup",
+    "read",
+    "write",
+    "cas",
+    "put",
+    "take",
+    "complete",
+    "post",
+    "join",
+    "pay",
+    "not-done",
+    "unknown",
+    "done",
+    "missing",
+    "mismatch",
+    "declined",
+    "path",
+    "hello",
+    "confirm",
+    "reply",
+    "serializable",
+];
+
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct File {
@@ -17,8 +63,19 @@ pub(super) struct File {
     #[serde(default)]
     pub(super) env: BTreeMap<String, Any>,
     pub(super) peer: Option<Text>,
-    pub(super) separator: Option<String>,
+    pub(super) separator: Option<Text>,
     pub(super) proxy: Option<Text>,
+    #[serde(default)]
+    pub(super) ports: Vec<Text>,
+    pub(super) working_folder: Option<Text>,
+    #[serde(default)]
+    pub(super) files: BTreeMap<String, Any>,
+    pub(super) sidecars: Option<Any>,
+    pub(super) prepare: Option<Any>,
+    pub(super) init: Option<Any>,
+    pub(super) ready: Option<Spanned<Question>>,
+    pub(super) leader: Option<Spanned<Question>>,
+    pub(super) failover: Option<Any>,
     pub(super) workload: Option<Text>,
     pub(super) model: Option<Text>,
     pub(super) lease: Option<Any>,
@@ -32,12 +89,25 @@ pub(super) struct File {
 }
 
 /// What differs for one node.
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Node {
     pub(super) command: Option<Any>,
     #[serde(default)]
     pub(super) env: BTreeMap<String, Any>,
+    #[serde(default)]
+    pub(super) files: BTreeMap<String, Any>,
+    pub(super) sidecars: Option<Any>,
+    pub(super) prepare: Option<Any>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Question {
+    pub(super) request: Option<Text>,
+    pub(super) command: Option<Any>,
+    #[serde(rename = "match")]
+    pub(super) matches: Option<Any>,
 }
 
 #[derive(Deserialize)]
@@ -56,6 +126,7 @@ pub(super) struct Client {
     pub(super) pay: Option<Text>,
     pub(super) not_done: Option<Any>,
     pub(super) unknown: Option<Any>,
+    pub(super) done: Option<Any>,
     pub(super) missing: Option<Any>,
     pub(super) mismatch: Option<Any>,
     pub(super) declined: Option<Any>,
@@ -66,8 +137,8 @@ pub(super) struct Client {
     pub(super) path: Option<Text>,
     #[serde(default)]
     pub(super) hello: Vec<Text>,
+    pub(super) confirm: Option<Text>,
     pub(super) reply: Option<Any>,
-    #[serde(default)]
-    pub(super) serializable: bool,
+    pub(super) serializable: Option<Spanned<bool>>,
     pub(super) command: Option<Any>,
 }

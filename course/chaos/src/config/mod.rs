@@ -1,10 +1,12 @@
 //! [`Config`]: reads and checks `cluster.toml`, so that a mistake is reported with its line before a node starts.
 
 mod client;
+mod cluster;
 mod file;
+mod question;
+mod warnings;
 
 use std::{
-    collections::BTreeMap,
     ops::{Range, RangeInclusive},
     path::{Path, PathBuf},
     time::Duration,
@@ -13,23 +15,24 @@ use std::{
 use checker::Consistency;
 use toml::{Spanned, Value};
 
-pub(crate) use self::client::{ClientConfig, Meaning, Pattern, Protocol};
+pub use self::cluster::{ClusterConfig, NodeConfig, node_name};
 use self::file::{Any, File, Text};
+pub(crate) use self::{
+    client::{ClientConfig, Meaning, Pattern, Protocol},
+    cluster::{NODES_MAX, Proxy},
+    question::{Question, Topic},
+};
 use crate::{FaultKind, template, workloads::WorkloadKind};
 
 /// A file to begin with.
 pub const EXAMPLE: &str = include_str!("example.toml");
 
-/// The placeholders in a node's command and environment, besides the names of the nodes.
-const OF_NODE: &[&str] =
-    &["name", "number", "index", "port", "peer_port", "address", "folder", "peers", "cluster"];
-/// Those in the text for one peer.
-const OF_PEER: &[&str] = &["name", "number", "index", "address", "port", "client_port"];
-pub(crate) const NODES_MAX: u16 = 9;
 const DEFAULT_RECOVERY_S: u64 = 8;
+/// Redis Sentinel and Patroni take 30 s with their default timers.
+const DEFAULT_FAILOVER_S: u64 = 60;
 
-/// A mistake in the file.
-#[derive(Debug, PartialEq, Eq)]
+/// A mistake in the file, or a warning.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConfigError {
     /// Its line, from 1.
     pub line: usize,
@@ -41,61 +44,6 @@ pub struct ConfigError {
 struct Mistake(Range<usize>, String);
 
 type Checked<T> = Result<T, Mistake>;
-
-/// How the nodes' connections pass through proxies.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Proxy {
-    PerLink,
-    PerNode,
-}
-
-/// How one node is started. Words and values have placeholders.
-#[derive(Clone, Debug)]
-pub struct NodeConfig {
-    /// The program and its arguments.
-    pub command: Vec<String>,
-    /// What is added to its environment.
-    pub env: BTreeMap<String, String>,
-    /// Where it runs.
-    pub folder: PathBuf,
-}
-
-/// The nodes, and how they find each other.
-#[derive(Clone, Debug)]
-pub struct ClusterConfig {
-    pub(crate) nodes: Vec<NodeConfig>,
-    pub(crate) peer: String,
-    pub(crate) separator: String,
-    pub(crate) proxy: Proxy,
-}
-
-impl ClusterConfig {
-    /// These nodes, with a proxy for each link.
-    ///
-    /// # Panics
-    /// If there are more than nine.
-    #[must_use]
-    pub fn new(nodes: Vec<NodeConfig>) -> Self {
-        assert!(nodes.len() <= NODES_MAX.into(), "each node has ports of its own");
-        Self {
-            nodes,
-            peer: "{address}".to_owned(),
-            separator: ",".to_owned(),
-            proxy: Proxy::PerLink,
-        }
-    }
-
-    fn of(file: &File, folder: &Path) -> Checked<Self> {
-        let default = Self::new(read_nodes(file, folder)?);
-        let proxies = [("link", Proxy::PerLink), ("node", Proxy::PerNode)];
-        Ok(Self {
-            nodes: default.nodes,
-            peer: file.peer.clone().map_or(default.peer, Spanned::into_inner),
-            separator: file.separator.clone().unwrap_or(default.separator),
-            proxy: choose(file.proxy.as_ref(), &proxies)?,
-        })
-    }
-}
 
 /// A server, and how to test it.
 #[derive(Clone, Debug)]
@@ -110,10 +58,16 @@ pub struct Config {
     pub(crate) lease: Duration,
     pub(crate) timeout: Duration,
     pub(crate) recovery: Duration,
+    pub(crate) is_recovery_written: bool,
+    /// The longest wait for a node to take over from the leader. `None` if the file says that none ever does.
+    pub(crate) failover: Option<Duration>,
+    pub(crate) ready: Option<Question>,
+    pub(crate) leader: Option<Question>,
     /// Requests a second, for each node.
     pub(crate) rate: u32,
     pub(crate) faults: Vec<FaultKind>,
     pub(crate) client: ClientConfig,
+    warnings: Vec<ConfigError>,
 }
 
 impl Config {
@@ -139,11 +93,21 @@ impl Config {
         folder: &Path,
         cluster: Option<ClusterConfig>,
     ) -> Result<Self, ConfigError> {
-        let file = toml::from_str(text).map_err(|error| explain(&error, text));
-        file.and_then(|file| Self::of(file, folder, cluster)).map_err(|Mistake(span, message)| {
+        let locate = |Mistake(span, message)| {
             let line = text.as_bytes()[..span.start].iter().filter(|it| **it == b'\n').count() + 1;
             ConfigError { line, message }
-        })
+        };
+        let file: File = toml::from_str(text).map_err(|error| locate(explain(&error, text)))?;
+        let config = Self::of(&file, folder, cluster).map_err(locate)?;
+        let warnings =
+            file.client.iter().flat_map(|it| warnings::find(&file, it.get_ref(), &config));
+        Ok(Self { warnings: warnings.map(locate).collect(), ..config })
+    }
+
+    /// The keys of the file that have no effect.
+    #[must_use]
+    pub fn warnings(&self) -> &[ConfigError] {
+        &self.warnings
     }
 
     /// The number of nodes.
@@ -168,7 +132,7 @@ impl Config {
         self.recovery.saturating_sub(Duration::from_secs(DEFAULT_RECOVERY_S)) * 2
     }
 
-    fn of(file: File, folder: &Path, cluster: Option<ClusterConfig>) -> Checked<Self> {
+    fn of(file: &File, folder: &Path, cluster: Option<ClusterConfig>) -> Checked<Self> {
         let workload = choose(file.workload.as_ref(), &WorkloadKind::ALL)?;
         let models = Consistency::ALL.map(|model| (model.name(), model));
         if let Some(model) = file.model.as_ref().filter(|_| workload != WorkloadKind::Registers) {
@@ -177,7 +141,10 @@ impl Config {
         if workload == WorkloadKind::Queue && file.lease.is_none() {
             let advice =
                 "Add how long a worker keeps a task that it has taken, as in lease = \"2s\".";
-            return Err(Mistake(file.workload.map_or(0..0, |it| it.span()), advice.to_owned()));
+            return Err(Mistake(
+                file.workload.as_ref().map_or(0..0, Spanned::span),
+                advice.to_owned(),
+            ));
         }
         let kinds = FaultKind::ALL.map(|kind| (kind.name(), kind));
         let faults = match &file.faults {
@@ -186,16 +153,25 @@ impl Config {
             }
             None => FaultKind::ALL.to_vec(),
         };
-        if let Some(peer) = &file.peer {
-            check_placeholders(peer.get_ref(), peer.span(), OF_PEER)?;
-        }
         let client = file.client.as_ref().ok_or_else(|| {
             Mistake(0..0, "Add a table [client] that says how to send requests.".to_owned())
         })?;
+        let is_trusted = cluster.is_some();
+        let cluster = cluster.map_or_else(|| ClusterConfig::of(file, folder), Ok)?;
+        let allowed = cluster.placeholders_of_node();
+        let ask =
+            |table: &Option<_>| table.as_ref().map(|it| Question::of(it, &allowed)).transpose();
+        let client = ClientConfig::of(client, workload, &question::requests(file))?;
+        let of_etcd = Question { is_built_in: true, ..Question::default() };
         Ok(Self {
             folder: folder.to_owned(),
-            is_trusted: cluster.is_some(),
-            cluster: cluster.map_or_else(|| ClusterConfig::of(&file, folder), Ok)?,
+            is_trusted,
+            cluster,
+            is_recovery_written: file.recovery.is_some(),
+            failover: failover(file.failover.as_ref())?,
+            ready: ask(&file.ready)?,
+            leader: ask(&file.leader)?
+                .or_else(|| (client.protocol == Protocol::Etcd).then_some(of_etcd)),
             workload,
             model: choose(file.model.as_ref(), &models)?,
             lease: duration(file.lease.as_ref(), 0)?,
@@ -203,52 +179,9 @@ impl Config {
             recovery: duration(file.recovery.as_ref(), DEFAULT_RECOVERY_S)?,
             rate: number(file.rate.as_ref(), 30, 1..=200)?.into(),
             faults,
-            client: ClientConfig::of(client, workload)?,
+            client,
+            warnings: Vec::new(),
         })
-    }
-}
-
-/// The name of the node with this index.
-#[must_use]
-pub fn node_name(index: usize) -> String {
-    format!("n{}", index + 1)
-}
-
-fn read_nodes(file: &File, folder: &Path) -> Checked<Vec<NodeConfig>> {
-    let count = number(file.nodes.as_ref(), 3, 1..=NODES_MAX)?;
-    let names: Vec<String> = (0..count.into()).map(node_name).collect();
-    if let Some(name) = file.node.keys().find(|name| !names.contains(name.get_ref())) {
-        return Err(at(name, format!("The nodes are {}.", names.join(", "))));
-    }
-    let allowed: Vec<&str> =
-        OF_NODE.iter().copied().chain(names.iter().map(String::as_str)).collect();
-    let read = |name: &String| {
-        let own = file.node.iter().find(|(key, _)| key.get_ref() == name).map(|(_, node)| node);
-        let command = own.and_then(|own| own.command.as_ref()).or(file.command.as_ref());
-        let command = command.ok_or_else(|| {
-            Mistake(0..0, "Add the `command` that starts a node, above all tables.".to_owned())
-        })?;
-        let mut env = BTreeMap::new();
-        for (key, value) in file.env.iter().chain(own.iter().flat_map(|own| &own.env)) {
-            let text =
-                value.get_ref().as_str().map_or_else(|| value.get_ref().to_string(), str::to_owned);
-            check_placeholders(&text, value.span(), &allowed)?;
-            env.insert(key.clone(), text);
-        }
-        let node =
-            NodeConfig { command: words(command, &allowed)?, env, folder: folder.to_owned() };
-        if !["port", "address", "cluster"].into_iter().any(|name| node.uses(name)) {
-            return Err(at(command, "The command or its `env` must tell the node its {port}."));
-        }
-        Ok(node)
-    };
-    names.iter().map(read).collect()
-}
-
-impl NodeConfig {
-    pub(crate) fn uses(&self, placeholder: &str) -> bool {
-        let texts = self.command.iter().chain(self.env.values());
-        texts.flat_map(|text| template::placeholders(text)).any(|name| name == placeholder)
     }
 }
 
@@ -305,8 +238,20 @@ fn duration(value: Option<&Any>, default_s: u64) -> Checked<Duration> {
     })
 }
 
+fn failover(value: Option<&Any>) -> Checked<Option<Duration>> {
+    if let Some(is_expected) = value.and_then(|it| it.get_ref().as_bool()) {
+        return Ok(is_expected.then_some(Duration::from_secs(DEFAULT_FAILOVER_S)));
+    }
+    duration(value, DEFAULT_FAILOVER_S).map(Some).map_err(|Mistake(span, _)| {
+        Mistake(
+            span,
+            "Write false, or the longest wait for a takeover in quotes, such as \"2m\".".to_owned(),
+        )
+    })
+}
+
 /// A command, which is one text or a list of words.
-fn words(command: &Any, allowed: &[&str]) -> Checked<Vec<String>> {
+fn words(command: &Any, allowed: &[impl AsRef<str>]) -> Checked<Vec<String>> {
     let words = match command.get_ref() {
         Value::String(text) => template::split_words(text),
         Value::Array(items) => items.iter().map(|it| it.as_str().map(str::to_owned)).collect(),
@@ -317,18 +262,24 @@ fn words(command: &Any, allowed: &[&str]) -> Checked<Vec<String>> {
     })?;
     let is_for_shell = |word: &String| ["&&", "|", ">", "&", ";"].contains(&word.as_str());
     if words[0].contains('=') || (command.get_ref().is_str() && words.iter().any(is_for_shell)) {
-        let advice = "No shell runs this command. Put variables into [env], and several commands into a script.";
+        let advice = "No shell runs this command. Put variables into [env], and other commands into `prepare`, `init` or `sidecars`.";
         return Err(at(command, advice));
     }
     words.iter().try_for_each(|word| check_placeholders(word, command.span(), allowed))?;
     Ok(words)
 }
 
-fn check_placeholders(text: &str, span: Range<usize>, allowed: &[&str]) -> Checked<()> {
-    let Some(name) = template::placeholders(text).find(|name| !allowed.contains(name)) else {
+fn check_placeholders(text: &str, span: Range<usize>, allowed: &[impl AsRef<str>]) -> Checked<()> {
+    let allowed = || allowed.iter().map(AsRef::as_ref);
+    let Some(name) = template::placeholders(text).find(|name| !allowed().any(|it| it == *name))
+    else {
         return Ok(());
     };
-    let known: Vec<String> = allowed.iter().map(|name| format!("{{{name}}}")).collect();
+    // For `{n2.prot}`, the list has what can be said about that node.
+    let node_of = |name: &str| name.split_once('.').map(|(node, _)| node.to_owned());
+    let node = node_of(name).filter(|node| allowed().any(|it| it == node));
+    let known: Vec<String> =
+        allowed().filter(|it| node_of(it) == node).map(|it| format!("{{{it}}}")).collect();
     Err(Mistake(
         span,
         format!("There is no placeholder {{{name}}} here, only {}.", known.join(", ")),
@@ -350,6 +301,13 @@ mod tests {
             ("nodes = 3", "faults = [\"crash\"]", "not one of \"kill\""),
             ("nodes = 3", "node.n4.env.A = 1", "The nodes are n1, n2, n3."),
             ("nodes = 3", "model = “causal”", "typographic quotes"),
+            ("nodes = 3", "ports = ['client']", "different names"),
+            ("nodes = 3", "files.'../a' = ''", "within the node's {folder}"),
+            ("nodes = 3", "files.a = '{bus_port}'", "no placeholder {bus_port}"),
+            ("nodes = 3", "prepare = ['initdb', '-D']", "a whole command"),
+            ("nodes = 3", "init = 'a {n2.prot}'", "only {n2.name}"),
+            ("nodes = 3", "leader = { match = 'a' }", "either a `request`"),
+            ("nodes = 3", "ready.request = 'status'", "a method and a path"),
             ("--port {port}", "--port {prot}", "no placeholder {prot}"),
             ("--port {port}", "--port 80", "its {port}"),
             ("\"python3", "\"A=1 python3", "No shell"),

@@ -1,6 +1,6 @@
 //! What an episode can do to the cluster of a trial. Each fault is recorded, and so is its repair.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use tester::language::Translated;
 
@@ -8,15 +8,12 @@ use super::{Step, Stop, Trial};
 use crate::{
     Fault,
     FaultKind::{self, Delay, Kill, KillAll, LoseResponse, Partition, Pause},
+    config::node_name,
     sentences,
 };
 
-/// How long an episode waits for a node to take over. Not every system has failover, so it then goes on.
-const TAKEOVER_WAIT_MAX: Duration = Duration::from_secs(3);
 /// Of so many responses between nodes, one is lost.
 const LOSS_INTERVAL: u64 = 5;
-/// How many acknowledged writes show which nodes accept any.
-const RECENT_WRITES: usize = 4;
 
 impl Trial<'_> {
     pub(crate) fn all_but(&self, excluded: &[usize]) -> Vec<usize> {
@@ -30,59 +27,6 @@ impl Trial<'_> {
             nodes.swap_remove(self.rng.below(nodes.len() as u64) as usize);
         }
         nodes
-    }
-
-    /// A guess: the node that has acknowledged the latest writes. If several have, they forward them, and the leader is
-    /// the one that exchanges the most bytes with the others.
-    pub(crate) fn leader(&self) -> usize {
-        let writes = self.recorder.operations.iter().rev().filter(|it| it.is_acknowledged_write());
-        let writers: Vec<usize> = writes.take(RECENT_WRITES).map(|it| it.node).collect();
-        let (oldest, network) = (self.load.traffic.front(), &self.cluster.network);
-        let traffic =
-            |node: usize| network.passed_bytes(node) - oldest.map_or(0, |bytes| bytes[node]);
-        let mut recent = self.recorder.operations.iter().rev().take(10 * RECENT_WRITES);
-        let is_refused_elsewhere = recent
-            .any(|it| it.ended.is_some() && it.result().is_none() && !writers.contains(&it.node));
-        let latest = writers.first().copied().unwrap_or_default();
-        if is_refused_elsewhere && writers.iter().all(|node| *node == latest) {
-            return latest;
-        }
-        self.all_but(&[])
-            .into_iter()
-            .max_by_key(|node| (traffic(*node), *node == latest))
-            .unwrap_or(latest)
-    }
-
-    /// When an episode stops waiting for the nodes. It leaves time for the repair and the review.
-    pub(super) fn takeover_deadline(&self) -> Instant {
-        let now = Instant::now();
-        now + TAKEOVER_WAIT_MAX
-            .min(self.deadline.saturating_duration_since(now + 2 * TAKEOVER_WAIT_MAX))
-    }
-
-    /// Waits for a write that another node than these acknowledges. Returns false if none does soon.
-    fn wait_for_write_elsewhere(&mut self, nodes: &[usize]) -> Step<bool> {
-        let first = self.recorder.operations.len();
-        self.wait_until(self.takeover_deadline(), |trial| trial.has_write_since(first, nodes))
-    }
-
-    /// Returns right after the next acknowledgement, which is the worst moment for a crash.
-    pub(crate) fn wait_for_write(&mut self) -> Step {
-        self.wait_for_write_elsewhere(&[]).map(drop)
-    }
-
-    /// Waits until the other nodes serve without this one.
-    pub(crate) fn wait_for_takeover(&mut self, leader: usize) -> Step {
-        if self.config.node_count() > 1
-            && !self.wait_for_write_elsewhere(&[leader])?
-            && self.faults.len() == 1
-        {
-            let seconds = TAKEOVER_WAIT_MAX.as_secs();
-            self.notes.insert(format!(
-                "Without the leader, no other node acknowledged a write within {seconds} s."
-            ));
-        }
-        Ok(())
     }
 
     fn record(&mut self, kind: FaultKind, nodes: &[usize], text: Translated) {
@@ -102,6 +46,8 @@ impl Trial<'_> {
         for fault in self.faults.iter_mut().filter(|it| it.ended.is_none() && is_chosen(it)) {
             fault.ended = Some(now);
             nodes.extend(&fault.nodes);
+            let aimed = self.leader_faults.iter_mut().filter(|it| it.began == fault.began);
+            aimed.filter(|it| fault.nodes.contains(&it.node)).for_each(|it| it.ended = Some(now));
         }
         nodes
     }
@@ -129,9 +75,17 @@ impl Trial<'_> {
         }
         self.end(|fault| is_kill(fault) && fault.nodes.iter().all(is_started));
         for &node in nodes {
-            if !self.cluster.is_up(node) {
-                self.cluster.start(node).map_err(Stop::Misconfigured)?;
+            if self.cluster.is_up(node) {
+                continue;
             }
+            if self.is_warm && !self.config.is_trusted && self.cluster.has_survivor(node) {
+                return Err(Stop::Undecided(format!(
+                    "{} was killed, but its port still accepts connections, so the kill shows nothing. Its server must \
+                     be the process of its `command`, or a descendant of that.",
+                    node_name(node)
+                )));
+            }
+            self.cluster.start(node).map_err(Stop::Misconfigured)?;
         }
         Ok(())
     }
@@ -149,6 +103,7 @@ impl Trial<'_> {
 
     /// Separates these nodes from the others, in place of any earlier partition.
     pub(crate) fn cut_off(&mut self, nodes: &[usize]) {
+        self.inspect_cut();
         let is_replacement = !self.end(|fault| fault.kind == Partition).is_empty();
         let text = sentences::cut_off(nodes, &self.all_but(nodes), is_replacement);
         self.record(Partition, nodes, text);
@@ -173,6 +128,7 @@ impl Trial<'_> {
     }
 
     pub(crate) fn heal(&mut self) {
+        self.inspect_cut();
         self.end(|fault| matches!(fault.kind, Partition | Delay | LoseResponse));
         self.cluster.network.heal();
     }

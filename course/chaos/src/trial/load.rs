@@ -11,7 +11,9 @@ use serde_json::Value;
 use tester::language::Language;
 
 use super::{Step, Stop, Trial};
-use crate::{FaultKind, Outcome, Violation, config::node_name, log_excerpt, workloads::FollowUp};
+use crate::{
+    FaultKind, Operation, Outcome, Violation, config::node_name, log_excerpt, workloads::FollowUp,
+};
 
 /// The most open requests at one node.
 const OPEN_MAX: usize = 80;
@@ -20,9 +22,12 @@ const OPEN_IN_REVIEW_MAX: usize = 3;
 /// How often the processes are looked at, and the traffic between them is measured.
 const TICK: Duration = Duration::from_millis(50);
 /// How far back the signs of a leader count.
-pub(super) const RECENT_TICKS: usize = 6;
+const RECENT_TICKS: usize = 40;
 /// If this thread wakes later than that, the machine is too busy for a verdict that rests on waiting.
 const LATENESS_MAX: Duration = Duration::from_millis(500);
+/// How glibc and macOS, musl, Node and Windows say that a port is in use.
+const PORT_IN_USE: [&str; 4] =
+    ["address already in use", "address in use", "eaddrinuse", "one usage of each socket address"];
 
 pub(super) struct Load {
     pub(super) is_on: bool,
@@ -70,9 +75,20 @@ impl Trial<'_> {
                 >= 8
         };
         self.load.is_read_only = true;
-        self.wait_until(self.takeover_deadline(), has_read)?;
+        self.wait_until(self.election_deadline(), has_read)?;
         self.load.is_read_only = false;
         Ok(())
+    }
+
+    /// Returns right after the next acknowledgement, which is the worst moment for a crash.
+    pub(crate) fn wait_for_write(&mut self) -> Step {
+        let first = self.recorder.operations.len();
+        self.wait_until(self.election_deadline(), |trial| trial.has_write_since(first)).map(drop)
+    }
+
+    /// When to stop waiting for a response that may need an election, and may never come.
+    fn election_deadline(&self) -> Instant {
+        Instant::now() + Duration::from_secs(3) + 2 * self.pace.takeover()
     }
 
     /// Sends requests and records responses until a condition holds. Returns false if it does not by then.
@@ -152,6 +168,11 @@ impl Trial<'_> {
         };
         let (own, others) = (operation.node, self.all_but(&[operation.node]));
         let node = self.rng.pick(&others).copied().filter(|_| is_elsewhere).unwrap_or(own);
+        self.try_send(node, request);
+    }
+
+    /// Sends a request, unless the node is down or has too many.
+    pub(super) fn try_send(&mut self, node: usize, request: Value) {
         if self.can_send(node, OPEN_MAX) {
             self.send(node, request);
         }
@@ -181,10 +202,9 @@ impl Trial<'_> {
         self.wait_until(self.deadline, |trial| open_at(trial, None) == 0).map(drop)
     }
 
-    /// True if another node than these has acknowledged a write, from the operation `first` on.
-    pub(super) fn has_write_since(&self, first: usize, others_than: &[usize]) -> bool {
-        let mut operations = self.recorder.operations[first..].iter();
-        operations.any(|it| it.is_acknowledged_write() && !others_than.contains(&it.node))
+    /// True if a write was acknowledged, from the operation `first` on.
+    pub(super) fn has_write_since(&self, first: usize) -> bool {
+        self.recorder.operations[first..].iter().any(Operation::is_acknowledged_write)
     }
 
     /// True if requests have succeeded since then, none had an unknown outcome, and this thread was never late.
@@ -193,6 +213,12 @@ impl Trial<'_> {
         recent().filter(|it| it.result().is_some()).count() >= 10
             && recent().all(|it| it.outcome != Outcome::Unknown)
             && self.load.late_at.is_none_or(|late_at| late_at < since)
+    }
+
+    pub(super) fn has_logged_port_in_use(&self, node: usize) -> bool {
+        let log =
+            log_excerpt(self.folder, &node_name(node), Duration::MAX, 100).concat().to_lowercase();
+        PORT_IN_USE.iter().any(|text| log.contains(text))
     }
 
     fn tick(&mut self, now: Instant) -> Step {
@@ -212,14 +238,15 @@ impl Trial<'_> {
         let Some((node, status)) = self.cluster.find_ended() else { return Ok(()) };
         let (name, ended) = (node_name(node), describe_exit(status, Language::English));
         let lines = log_excerpt(self.folder, &name, Duration::MAX, 25);
-        let is_in_use =
-            lines.iter().any(|line| line.to_lowercase().contains("address already in use"));
         let advice = match status.success() {
             true => " A node must stay in the foreground.",
-            false if is_in_use => {
+            false if !self.has_logged_port_in_use(node) => "",
+            false if self.is_warm => {
                 " To listen on its port again right after a restart, a node must set SO_REUSEADDR."
             }
-            false => "",
+            false => {
+                " Each port on which it listens must come from a placeholder of its own; `ports` adds more."
+            }
         };
         if !self.is_warm && !self.config.is_trusted {
             let lines = lines.join("\n");

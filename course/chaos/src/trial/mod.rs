@@ -3,44 +3,70 @@
 //! ```text
 //!   start ─▶ warm up ─▶ episode of faults ─▶ repair ─▶ review ─▶ check ─▶ … ─▶ last review ─▶ check
 //! ```
-//! `load` sends requests whenever a step waits, and `faults` has what an episode can do.
+//! `load` sends requests whenever a step waits. `faults` has what an episode can do, `takeover` holds a fault until its
+//! effect is seen, and `misses` finds the faults that had none.
 
 mod faults;
 mod load;
+mod misses;
+mod questions;
+mod service;
+mod start;
+mod takeover;
 
 use std::{
     collections::{BTreeSet, VecDeque},
+    hash::{BuildHasher, RandomState},
     path::Path,
     time::{Duration, Instant},
 };
 
-use checker::{Consistency, SEQUENTIAL_OPERATIONS_MAX};
+use checker::Consistency;
 use kernel::Rng;
 use runner::Process;
-use serde_json::json;
-use tester::language::Language;
 
+pub(crate) use self::takeover::Pace;
 use crate::{
-    Config, Fault, FaultKind, Operation, Outcome, Scenario, ScenarioReport, Verdict, Violation,
-    clients,
+    Config, Effect, Fault, FaultKind, LeaderFault, Operation, Scenario, ScenarioReport, Verdict,
+    Violation, clients,
     cluster::{Cluster, can_find_senders},
     config::{Proxy, node_name},
     recorder::Recorder,
-    scenarios::Episode,
-    sentences::list_nodes,
+    scenarios::{DISTINCT_EPISODES, Episode},
     workloads::{self, Workload, WorkloadKind},
 };
 
 /// The time before the planned end at which no episode begins any more: for one episode, its repair and its review.
-const RESERVE: Duration = Duration::from_secs(12);
+/// An episode has up to three takeovers, which come on top.
+const RESERVE: Duration = Duration::from_secs(9);
 /// The same for waiting at all.
 pub(crate) const FINAL_RESERVE: Duration = Duration::from_secs(2);
+/// Unless the time is limited, `random` plays so many episodes at least.
+const EPISODES_MIN: usize = 3;
 /// How often a review must have asked in vain, before what it misses counts as lost.
 const IDLE_ROUNDS_MIN: usize = 20;
-/// How long the nodes may take to start, besides the time to recover.
-const START_TIME: Duration = Duration::from_secs(10);
+/// The memory of the check for sequential consistency grows with the square of this number.
+const SEQUENTIAL_REQUESTS_MAX: usize = 5_000;
 
 const NO_TRAFFIC: &str = "the nodes have sent nothing over TCP to the {address} of a peer";
+
+/// What the trials of a run share.
+pub(crate) struct Schedule {
+    /// When the run should end. Unless there is a deadline, a cluster that elects slowly gets longer.
+    pub(crate) planned_end: Instant,
+    /// When all waiting ends.
+    pub(crate) deadline: Option<Instant>,
+    pub(crate) pace: Pace,
+}
+
+/// Why a trial has no report.
+#[derive(Debug)]
+pub(crate) enum TrialError {
+    /// What is wrong with the configuration.
+    Misconfigured(String),
+    /// The nodes seem to listen for their peers on a second port, which they were not given.
+    PortBoundTwice,
+}
 
 /// Why a trial does not go on.
 #[derive(Debug)]
@@ -63,12 +89,22 @@ pub(crate) struct Trial<'a> {
     workload: Box<dyn Workload>,
     rng: Rng,
     began: Instant,
-    /// When the whole run should end, and when waiting does.
+    scenario: Scenario,
     planned_end: Instant,
+    /// When all waiting ends. Without a time limit it is never reached.
     deadline: Instant,
+    has_time_limit: bool,
+    pace: &'a mut Pace,
     folder: &'a Path,
     on_step: &'a mut dyn FnMut(&str),
     faults: Vec<Fault>,
+    leader_faults: Vec<LeaderFault>,
+    /// The nodes that said that they led, when they were last asked before a fault.
+    leaders: Vec<usize>,
+    /// The first operation that shows the cluster as it is since the last takeover or repair.
+    period_first: usize,
+    /// True if the proxies can tell which node has opened a connection.
+    can_tell_senders: bool,
     notes: BTreeSet<String>,
     load: load::Load,
     /// False until all nodes have started once.
@@ -76,55 +112,93 @@ pub(crate) struct Trial<'a> {
 }
 
 impl<'a> Trial<'a> {
-    /// The error says what is wrong with the configuration.
     pub(crate) fn run(
         config: &'a Config,
-        scenario: Scenario,
-        (mut rng, planned_end): (Rng, Instant),
+        (scenario, rng): (Scenario, Rng),
+        schedule: &'a mut Schedule,
         folder: &'a Path,
         on_step: &'a mut dyn FnMut(&str),
-    ) -> Result<ScenarioReport, String> {
+    ) -> Result<ScenarioReport, TrialError> {
         let began = Instant::now();
         let cluster = Cluster::new(config.cluster.clone(), folder, began).map_err(|error| {
-            format!("The cluster cannot be prepared, with logs in {}: {error}.", folder.display())
+            let folder = folder.display();
+            TrialError::Misconfigured(format!(
+                "The cluster cannot be prepared, with logs in {folder}: {error}."
+            ))
         })?;
-        let client = clients::create(config, cluster.addresses(), (folder, began))?;
+        let client = clients::create(config, cluster.addresses(), (folder, began))
+            .map_err(TrialError::Misconfigured)?;
+        let mut unseeded = Rng::new(RandomState::new().hash_one(began));
         let mut trial = Self {
             config,
             cluster,
-            recorder: Recorder::new(client, began, config),
-            workload: workloads::create(config, &mut rng),
+            recorder: Recorder::new(client, began, config, unseeded.below(1 << 30) as usize),
+            workload: workloads::create(config, workloads::draw_tag(&mut unseeded)),
             rng,
             began,
-            planned_end,
-            deadline: planned_end.max(began) + config.extra_time() - FINAL_RESERVE,
+            scenario,
+            planned_end: schedule.planned_end,
+            deadline: schedule.deadline.unwrap_or(began + Duration::from_hours(24)),
+            has_time_limit: schedule.deadline.is_some(),
+            pace: &mut schedule.pace,
             folder,
             on_step,
             faults: Vec::new(),
+            leader_faults: Vec::new(),
+            leaders: Vec::new(),
+            period_first: 0,
+            can_tell_senders: config.cluster.proxy == Proxy::PerLink || can_find_senders(),
             notes: BTreeSet::new(),
             load: load::Load::new(began),
             is_warm: false,
         };
-        let played = trial.play(scenario);
-        let verdict = trial.judge(played)?;
-        let Self { cluster, recorder, workload, faults, notes, .. } = trial;
-        drop(cluster);
-        let history = workload.history(&recorder.operations);
-        let (operations, nodes) =
-            (recorder.operations, (0..config.node_count()).map(node_name).collect());
-        let (time, notes, folder) =
-            (began.elapsed(), notes.into_iter().collect(), folder.to_owned());
-        Ok(ScenarioReport {
-            scenario,
+        let played = trial.play().and_then(|()| trial.require_effects());
+        let may_be_bound_twice =
+            !trial.is_warm && !config.is_trusted && config.cluster.may_bind_port_twice();
+        if may_be_bound_twice && (0..config.node_count()).any(|it| trial.has_logged_port_in_use(it))
+        {
+            return Err(TrialError::PortBoundTwice);
+        }
+        let verdict = trial.judge(played).map_err(TrialError::Misconfigured)?;
+        Ok(trial.into_report(verdict))
+    }
+
+    fn into_report(mut self, verdict: Verdict) -> ScenarioReport {
+        self.notes.extend(self.describe_doubts());
+        drop(self.cluster);
+        ScenarioReport {
+            scenario: self.scenario,
             verdict,
-            time,
-            nodes,
-            operations,
-            faults,
-            notes,
-            history,
-            folder,
-        })
+            time: self.began.elapsed(),
+            nodes: (0..self.config.node_count()).map(node_name).collect(),
+            history: self.workload.history(&self.recorder.operations),
+            operations: self.recorder.operations,
+            faults: self.faults,
+            leader_faults: self.leader_faults,
+            expects_failover: self.config.failover.is_some(),
+            notes: self.notes.into_iter().collect(),
+            folder: self.folder.to_owned(),
+        }
+    }
+
+    /// Shows one of the responses that were not understood, for each type of request.
+    fn describe_doubts(&self) -> Vec<String> {
+        let doubtful = || self.recorder.operations.iter().filter(|it| it.doubt.is_some());
+        let describe = |kind| {
+            let example = doubtful().rfind(|it| it.kind() == kind)?;
+            Some(format!(
+                "A response to `{kind}` was not understood ({} in all), so its outcome is unknown: {}\n{}",
+                doubtful().filter(|it| it.kind() == kind).count(),
+                example.response.split_whitespace().collect::<Vec<_>>().join(" "),
+                example.doubt?.advice()
+            ))
+        };
+        doubtful()
+            .map(Operation::kind)
+            .collect::<BTreeSet<_>>()
+            .into_iter()
+            .filter_map(describe)
+            .collect()
     }
 
     fn judge(&mut self, played: Step) -> Result<Verdict, String> {
@@ -141,6 +215,13 @@ impl<'a> Trial<'a> {
             Err(Stop::Violated(violation)) => Verdict::Violated(self.with_doubt(violation)),
             Err(Stop::Undecided(reason)) => Verdict::Undecided(reason),
             Err(Stop::Skipped(reason)) => Verdict::Skipped(reason),
+            Err(Stop::OutOfTime) if self.leader_faults.last().is_some_and(|it| it.effect == Effect::Interrupted) => {
+                Verdict::Undecided(
+                    "The time was up before another node had taken over. Give more with --time, or leave it out. If \
+                     this cluster never fails over, add failover = false."
+                        .to_owned(),
+                )
+            }
             Err(Stop::OutOfTime) => {
                 Verdict::Undecided("The time was up. Give more with --time.".to_owned())
             }
@@ -162,23 +243,19 @@ impl<'a> Trial<'a> {
         violation
     }
 
-    fn play(&mut self, scenario: Scenario) -> Step {
-        self.possible_episodes(scenario)?;
+    fn play(&mut self) -> Step {
+        self.possible_episodes()?;
         self.warm_up()?;
-        let mut episodes = VecDeque::new();
+        let (mut episodes, mut count) = (VecDeque::new(), 0);
         loop {
             let Some(episode) = episodes.pop_front() else {
-                episodes = self.possible_episodes(scenario)?.into();
+                episodes = self.possible_episodes()?.into();
                 continue;
             };
             (episode.play)(self)?;
             self.recover()?;
-            let reserve = RESERVE + self.config.lease;
-            let is_full = self.config.model == Consistency::Sequential
-                && self.recorder.operations.len() > SEQUENTIAL_OPERATIONS_MAX / 2;
-            let is_last = scenario != Scenario::Random
-                || is_full
-                || Instant::now() + reserve >= self.planned_end;
+            count += 1;
+            let is_last = !self.has_time_for_episode(count);
             self.review(is_last)?;
             if is_last {
                 return Ok(());
@@ -186,8 +263,23 @@ impl<'a> Trial<'a> {
         }
     }
 
+    /// True if another episode follows after so many.
+    fn has_time_for_episode(&self, count: usize) -> bool {
+        let reserve =
+            RESERVE + 3 * self.pace.takeover().max(Duration::from_secs(1)) + self.config.lease;
+        let is_full = self.config.model == Consistency::Sequential
+            && self.recorder.operations.len() > SEQUENTIAL_REQUESTS_MAX;
+        let is_slow = self.pace.is_slow() || Instant::now() > self.planned_end;
+        let is_owed =
+            !self.has_time_limit && count < if is_slow { DISTINCT_EPISODES } else { EPISODES_MIN };
+        self.scenario == Scenario::Random
+            && !is_full
+            && (is_owed || Instant::now() + reserve < self.planned_end)
+    }
+
     /// The episodes whose faults can be injected. The others leave a note.
-    fn possible_episodes(&mut self, scenario: Scenario) -> Step<Vec<Episode>> {
+    fn possible_episodes(&mut self) -> Step<Vec<Episode>> {
+        let scenario = self.scenario;
         let (mut possible, mut reason) = (Vec::new(), "it needs more nodes".to_owned());
         for episode in scenario
             .episodes(&mut self.rng)
@@ -231,8 +323,7 @@ impl<'a> Trial<'a> {
             Some("`faults` does not list it")
         } else if kind == FaultKind::Pause && !Process::CAN_PAUSE {
             Some("Windows cannot pause a process")
-        } else if needs_proxy && self.config.cluster.proxy == Proxy::PerNode && !can_find_senders()
-        {
+        } else if needs_proxy && !self.can_tell_senders {
             Some(
                 "with proxy = \"node\", this system does not tell which node has opened a connection",
             )
@@ -243,74 +334,6 @@ impl<'a> Trial<'a> {
         }
     }
 
-    /// Starts the nodes, and waits until they serve.
-    fn warm_up(&mut self) -> Step {
-        (self.on_step)("starting the nodes");
-        let nodes = self.all_but(&[]);
-        self.restart(&nodes)?;
-        let limit = START_TIME + self.config.recovery;
-        let (until, mut node) = (Instant::now() + limit, 0);
-        let first_requests =
-            self.config.client.requests.contains_key("setup").then(|| json!({ "type": "setup" }));
-        for request in first_requests.into_iter().chain(self.workload.first_request()) {
-            loop {
-                self.send_all(vec![(node, request.clone())])?;
-                if self.recorder.operations.last().is_some_and(|last| last.result().is_some()) {
-                    break;
-                }
-                if Instant::now() > until {
-                    return Err(self.undecided("No first request has succeeded", limit, 0));
-                }
-                node = (node + 1) % nodes.len();
-                self.wait(100)?;
-            }
-        }
-        self.load.is_on = true;
-        self.wait_for_service("Since the start", 0, limit)?;
-        self.is_warm = true;
-        self.wait(500)
-    }
-
-    /// Repairs everything, and waits until the cluster serves again.
-    fn recover(&mut self) -> Step {
-        self.heal();
-        self.resume();
-        self.restart(&self.all_but(&[]))?;
-        self.wait_for_service(
-            "After the repair",
-            self.recorder.operations.len(),
-            self.config.recovery,
-        )?;
-        self.wait(300)
-    }
-
-    /// Waits until a write is acknowledged and every node has responded somehow, from the operation `first` on.
-    fn wait_for_service(&mut self, since: &str, first: usize, limit: Duration) -> Step {
-        let silent_nodes = |trial: &Self| {
-            let responses = trial.recorder.operations[first..].iter().filter(|it| it.is_answered);
-            trial.all_but(&responses.map(|it| it.asked).collect::<Vec<_>>())
-        };
-        let serves =
-            |trial: &Self| trial.has_write_since(first, &[]) && silent_nodes(trial).is_empty();
-        if self.config.is_trusted {
-            let end = self.cluster.fair_time() + limit;
-            self.wait_until(self.deadline, |trial| {
-                serves(trial) || trial.cluster.fair_time() >= end
-            })?;
-            return if serves(self) { Ok(()) } else { Err(self.unavailable(first)) };
-        }
-        if self.wait_until(Instant::now() + limit, serves)? {
-            return Ok(());
-        }
-        let what = match silent_nodes(self) {
-            silent if silent.is_empty() => "no write was acknowledged".to_owned(),
-            silent => {
-                format!("no response has come from {}", list_nodes(&silent, Language::English))
-            }
-        };
-        Err(self.undecided(&format!("{since}, {what}"), limit, first))
-    }
-
     /// Reads back what was written, and checks the history.
     fn review(&mut self, is_last: bool) -> Step {
         (self.on_step)("reading back what was written");
@@ -319,8 +342,8 @@ impl<'a> Trial<'a> {
             self.wait_until(self.deadline, |trial| trial.recorder.open.is_empty())?;
         }
         self.workload.begin_review(self.recorder.operations.len(), is_last);
-        let (first, limit) =
-            (self.recorder.operations.len(), self.config.recovery + self.config.lease);
+        let first = self.recorder.operations.len();
+        let limit = self.config.recovery.max(2 * self.pace.takeover()) + self.config.lease;
         let (began, mut requests) = (Instant::now(), self.workload.review());
         // The time counts from the last progress, so a review that is merely slow misses nothing.
         let (mut progress, mut progress_at, mut idle_rounds) = (self.workload.progress(), began, 0);
@@ -353,45 +376,5 @@ impl<'a> Trial<'a> {
         let first_fault = self.faults.first().map_or(Duration::MAX, |fault| fault.began);
         self.workload
             .check(&self.recorder.operations, workloads::Circumstances { is_overdue, first_fault })
-    }
-
-    /// The cluster does not serve. The evidence is each node's latest failure, from the operation `first` on.
-    fn unavailable(&self, first: usize) -> Stop {
-        let operations = &self.recorder.operations;
-        let latest = |node: usize| {
-            let has_failed =
-                |it: &Operation| it.asked == node && it.ended.is_some() && it.result().is_none();
-            (first..operations.len()).rfind(|index| has_failed(&operations[*index]))
-        };
-        // With the last success, the story also has the faults since then.
-        let success = operations[..first].iter().rposition(Operation::is_acknowledged_write);
-        let evidence = (0..self.config.node_count()).filter_map(latest).chain(success).collect();
-        let summary = "The cluster does not serve, although nothing is broken.".to_owned();
-        Stop::Violated(Violation { rule: "unavailable", summary, evidence, crash: None })
-    }
-
-    /// Says what has not happened in time, with the latest response of each node from the operation `first` on.
-    fn undecided(&self, what: &str, limit: Duration, first: usize) -> Stop {
-        let ended =
-            || self.recorder.operations[first..].iter().rev().filter(|it| it.ended.is_some());
-        let latest = |node: usize| {
-            let failed = ended()
-                .filter(|it| it.node == node)
-                .take(10)
-                .find(|it| !matches!(it.outcome, Outcome::Done(_)));
-            let operation = failed.or_else(|| ended().find(|it| it.node == node))?;
-            Some(format!(
-                "\n  {}: {} ({})",
-                node_name(node),
-                operation.describe(),
-                operation.response
-            ))
-        };
-        let responses: String = (0..self.config.node_count()).filter_map(latest).collect();
-        Stop::Undecided(format!(
-            "{what} within {:.0} s. If the cluster or this machine is just slow, raise `recovery` and `timeout`. The \
-             latest responses:{responses}",
-            limit.as_secs_f64()
-        ))
     }
 }

@@ -19,6 +19,7 @@ use crate::{
 
 /// How the name of each task begins.
 pub(crate) const TASK_PREFIX: &str = "task-";
+const TAG_LETTERS: usize = 5;
 /// What a search for an order of the operations may take.
 pub const CHECKER_LIMITS: Limits = Limits { steps_max: 2_000_000, memory_bytes_max: 32 << 20 };
 
@@ -63,6 +64,19 @@ pub(crate) trait Workload {
     /// The next requests for a node, which are sent at the same moment.
     fn requests(&mut self, node: usize, rng: &mut Rng) -> Vec<Value>;
 
+    /// A write that shows whether a node accepts any. If the workload has keys, it is for this one.
+    fn probe(&mut self, key: Option<&str>) -> Value;
+
+    /// A read of the key of this write, if the workload has keys.
+    fn read_back(&self, _write: &Operation) -> Option<Value> {
+        None
+    }
+
+    /// A read of a key that nobody writes.
+    fn unwritten_read(&self) -> Option<Value> {
+        None
+    }
+
     /// A read of something that was written lately, if reads must be up to date.
     fn recent_read(&self, _rng: &mut Rng) -> Option<Value> {
         None
@@ -93,13 +107,29 @@ pub(crate) trait Workload {
     }
 }
 
-pub(crate) fn create(config: &Config, rng: &mut Rng) -> Box<dyn Workload> {
+/// Letters for the names of a trial's keys, tasks, messages and payments. A server may keep data outside its folder,
+/// where a later trial finds it, so they must not follow from the seed.
+pub(crate) fn draw_tag(rng: &mut Rng) -> String {
+    (0..TAG_LETTERS).map(|_| char::from(b'a' + rng.below(26) as u8)).collect()
+}
+
+/// True if a name has a prefix, the tag of another trial, and a number.
+fn is_of_other_trial(name: &str, prefix: &str, tag: &str) -> bool {
+    let parts = name.strip_prefix(prefix).and_then(|rest| rest.split_at_checked(TAG_LETTERS));
+    parts.is_some_and(|(letters, number)| {
+        letters != tag
+            && letters.bytes().all(|it| it.is_ascii_lowercase())
+            && number.parse::<u64>().is_ok()
+    })
+}
+
+pub(crate) fn create(config: &Config, tag: String) -> Box<dyn Workload> {
     let node_count = config.node_count();
     match config.workload {
-        WorkloadKind::Registers => Box::new(registers::Registers::new(config, rng)),
-        WorkloadKind::Queue => Box::new(queue::Queue::new(node_count, config.lease)),
-        WorkloadKind::Room => Box::new(room::Room::new(node_count)),
-        WorkloadKind::Payments => Box::new(payments::Payments::new(node_count)),
+        WorkloadKind::Registers => Box::new(registers::Registers::new(config, tag)),
+        WorkloadKind::Queue => Box::new(queue::Queue::new(node_count, config.lease, tag)),
+        WorkloadKind::Room => Box::new(room::Room::new(node_count, tag)),
+        WorkloadKind::Payments => Box::new(payments::Payments::new(node_count, &tag)),
     }
 }
 
@@ -178,7 +208,7 @@ mod tests {
             "command = 'a {{port}}'\nnodes = 1\n{workload}\n[client]\nprotocol = 'adapter'\ncommand = 'b'"
         );
         let mut rng = Rng::new(1);
-        let mut workload = create(&Config::parse(&text, Path::new(".")).unwrap(), &mut rng);
+        let mut workload = create(&Config::parse(&text, Path::new(".")).unwrap(), String::new());
         (0..20).for_each(|_| drop(workload.requests(0, &mut rng)));
         let mut operations = Vec::new();
         for (index, (request, result)) in steps.iter().cloned().enumerate() {
@@ -193,6 +223,7 @@ mod tests {
                 request,
                 outcome,
                 response,
+                doubt: None,
                 began,
                 ended,
                 positions,
@@ -232,6 +263,11 @@ mod tests {
         let rules = |lease, steps: &[_]| {
             broken_rules(&format!("workload = 'queue'\nlease = '{lease}'"), steps)
         };
+        let of_other_trial = (json!({ "type": "take" }), json!({ "task": "task-abcde7" }));
+        assert_eq!(
+            rules("5s", &[put("task-a"), of_other_trial, take.clone(), complete.clone()]),
+            [None; 2]
+        );
         let done = [put("task-a"), take.clone(), take.clone(), complete];
         assert_eq!(rules("1s", &done), [None; 2]);
         assert_eq!(rules("5s", &done), [Some("two-holders"); 2]);

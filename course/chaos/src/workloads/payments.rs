@@ -28,6 +28,8 @@ struct Payment {
 
 pub(super) struct Payments {
     node_count: usize,
+    /// How each id begins.
+    prefix: String,
     payments: Vec<Payment>,
     /// The first balance, and the final one at each node, with the indexes of their reads.
     first: Option<(usize, i64)>,
@@ -39,19 +41,20 @@ const fn amount(number: usize) -> u64 {
     number as u64 % AMOUNT_MAX + 1
 }
 
-fn pay(number: usize) -> Value {
-    json!({ "type": "pay", "payment": format!("p{number}"), "amount": amount(number) })
-}
-
 impl Payments {
-    pub(super) const fn new(node_count: usize) -> Self {
+    pub(super) fn new(node_count: usize, tag: &str) -> Self {
         Self {
             node_count,
+            prefix: format!("p{tag}"),
             payments: Vec::new(),
             first: None,
             last: BTreeMap::new(),
             is_in_last_review: false,
         }
+    }
+
+    fn pay(&self, number: usize) -> Value {
+        json!({ "type": "pay", "payment": format!("{}{number}", self.prefix), "amount": amount(number) })
     }
 
     fn unresolved(&self) -> impl Iterator<Item = usize> {
@@ -92,14 +95,18 @@ impl Workload for Payments {
 
     fn requests(&mut self, _: usize, rng: &mut Rng) -> Vec<Value> {
         if let Some(number) = self.unresolved().next().filter(|_| rng.ratio(1, 2)) {
-            return vec![pay(number)];
+            return vec![self.pay(number)];
         }
         if rng.ratio(1, 2) {
             return Vec::new();
         }
-        self.payments.push(Payment::default());
         // A customer who clicks twice.
-        vec![pay(self.payments.len() - 1); if rng.ratio(1, 10) { 2 } else { 1 }]
+        vec![self.probe(None); if rng.ratio(1, 10) { 2 } else { 1 }]
+    }
+
+    fn probe(&mut self, _: Option<&str>) -> Value {
+        self.payments.push(Payment::default());
+        self.pay(self.payments.len() - 1)
     }
 
     fn may_lose(&self, _: &Value) -> bool {
@@ -113,7 +120,7 @@ impl Workload for Payments {
                 Some(_) => drop(self.last.insert(operation.node, (index, balance))),
             }
         }
-        let number: usize = operation.text("payment").strip_prefix('p')?.parse().ok()?;
+        let number: usize = operation.text("payment").strip_prefix(&self.prefix)?.parse().ok()?;
         let payment = &mut self.payments[number];
         payment.attempts.push(index);
         payment.may_be_paid |= operation.outcome != Outcome::NotDone;
@@ -122,7 +129,7 @@ impl Workload for Payments {
             .or_else(|| operation.result().map(|_| operation.is_acknowledged_write()));
         let repeats = payment.attempts.len() == 1
             && (operation.outcome == Outcome::Unknown || rng.ratio(1, 10));
-        repeats.then(|| FollowUp { request: pay(number), is_elsewhere: rng.ratio(1, 2) })
+        repeats.then(|| FollowUp { request: self.pay(number), is_elsewhere: rng.ratio(1, 2) })
     }
 
     fn begin_review(&mut self, _: usize, is_last: bool) {
@@ -130,7 +137,7 @@ impl Workload for Payments {
     }
 
     fn review(&mut self) -> Vec<(usize, Value)> {
-        let mut requests: Vec<Value> = self.unresolved().map(pay).collect();
+        let mut requests: Vec<Value> = self.unresolved().map(|number| self.pay(number)).collect();
         // A balance may lag behind the payments, but is never ahead of them.
         if requests.is_empty()
             && self.changes().min().is_none_or(|(change, _)| change < self.paid())

@@ -10,7 +10,8 @@ use kernel::Rng;
 use serde_json::{Value, json};
 
 use super::{
-    Circumstances, FollowUp, TASK_PREFIX, Workload, convert_history, require_read_back, violation,
+    Circumstances, FollowUp, TASK_PREFIX, Workload, convert_history, is_of_other_trial,
+    require_read_back, violation,
 };
 use crate::{
     Operation, Outcome,
@@ -20,6 +21,7 @@ use crate::{
 pub(super) struct Queue {
     node_count: usize,
     lease: Duration,
+    tag: String,
     task_count: u64,
     delivery_count: u64,
     accepted: BTreeSet<String>,
@@ -29,11 +31,12 @@ pub(super) struct Queue {
 }
 
 impl Queue {
-    pub(super) fn new(node_count: usize, lease: Duration) -> Self {
+    pub(super) fn new(node_count: usize, lease: Duration, tag: String) -> Self {
         let (accepted, completed) = (BTreeSet::new(), BTreeSet::new());
         Self {
             node_count,
             lease,
+            tag,
             task_count: 0,
             delivery_count: 0,
             accepted,
@@ -84,12 +87,14 @@ fn check_configuration(operations: &[Operation]) -> Step {
 impl Workload for Queue {
     fn requests(&mut self, _: usize, rng: &mut Rng) -> Vec<Value> {
         if rng.ratio(2, 5) {
-            self.task_count += 1;
-            return vec![
-                json!({ "type": "put", "task": format!("{TASK_PREFIX}{}", self.task_count) }),
-            ];
+            return vec![self.probe(None)];
         }
         vec![json!({ "type": "take" }); if rng.ratio(1, 8) { 2 } else { 1 }]
+    }
+
+    fn probe(&mut self, _: Option<&str>) -> Value {
+        self.task_count += 1;
+        json!({ "type": "put", "task": format!("{TASK_PREFIX}{}{}", self.tag, self.task_count) })
     }
 
     fn may_lose(&self, request: &Value) -> bool {
@@ -141,8 +146,13 @@ impl Workload for Queue {
                 evidence,
             );
         }
-        let (history, origins) =
-            convert_history(operations, |operation| convert(operation).into_iter().collect());
+        let (history, origins) = convert_history(operations, |operation| {
+            let task = taken(operation).unwrap_or_else(|| operation.text("task"));
+            convert(operation)
+                .filter(|_| !is_of_other_trial(task, TASK_PREFIX, &self.tag))
+                .into_iter()
+                .collect()
+        });
         let Some(found) = check_deliveries(&history, is_overdue) else { return Ok(()) };
         let (rule, summary) = match found.rule {
             Rule::NeverPut => {

@@ -39,7 +39,6 @@ pub(super) struct Registers {
     model: Consistency,
     has_cas: bool,
     node_count: usize,
-    /// A server may keep data outside its folder, so each trial has keys of its own.
     prefix: String,
     keys: Vec<Key>,
     hot: usize,
@@ -53,12 +52,12 @@ pub(super) struct Registers {
 }
 
 impl Registers {
-    pub(super) fn new(config: &Config, rng: &mut Rng) -> Self {
+    pub(super) fn new(config: &Config, prefix: String) -> Self {
         Self {
             model: config.model,
             has_cas: config.client.requests.contains_key("cas"),
             node_count: config.node_count(),
-            prefix: (0..3).map(|_| char::from(b'a' + rng.below(26) as u8)).collect(),
+            prefix,
             keys: vec![Key::default(), Key::default()],
             hot: 1,
             readable: BTreeSet::new(),
@@ -81,6 +80,10 @@ impl Registers {
             Some(from) => json!({ "type": "cas", "key": name, "from": from, "to": value }),
             None => json!({ "type": "write", "key": name, "value": value }),
         }
+    }
+
+    fn number_of(&self, key: &str) -> Option<usize> {
+        key.strip_prefix(&self.prefix)?.parse().ok()
     }
 
     fn add_key(&mut self) -> usize {
@@ -176,6 +179,18 @@ impl Workload for Registers {
         }
     }
 
+    fn probe(&mut self, key: Option<&str>) -> Value {
+        self.write(key.and_then(|key| self.number_of(key)).unwrap_or(self.hot), false)
+    }
+
+    fn read_back(&self, write: &Operation) -> Option<Value> {
+        Some(self.read(self.number_of(write.text("key"))?))
+    }
+
+    fn unwritten_read(&self) -> Option<Value> {
+        Some(self.read(UNWRITTEN))
+    }
+
     fn recent_read(&self, rng: &mut Rng) -> Option<Value> {
         let written = self.keys.iter().enumerate().rev().filter(|(_, key)| key.is_acknowledged);
         let latest: Vec<usize> =
@@ -184,7 +199,7 @@ impl Workload for Registers {
     }
 
     fn observe(&mut self, index: usize, operation: &Operation, rng: &mut Rng) -> Option<FollowUp> {
-        let number: usize = operation.text("key").strip_prefix(&self.prefix)?.parse().ok()?;
+        let number = self.number_of(operation.text("key"))?;
         let key = &mut self.keys[number];
         operation.result()?;
         if operation.kind() == "read" {
@@ -198,7 +213,7 @@ impl Workload for Registers {
         if !operation.is_acknowledged_write() {
             return None;
         }
-        (key.value, key.is_acknowledged) = (written(operation).map(str::to_owned), true);
+        (key.value, key.is_acknowledged) = (operation.stored().map(str::to_owned), true);
         // Replication that lags shows only to a read right after the write.
         rng.ratio(1, 3)
             .then(|| FollowUp { request: self.read(number), is_elsewhere: rng.ratio(3, 4) })
@@ -240,7 +255,7 @@ impl Workload for Registers {
         operations: &[Operation],
         Circumstances { is_overdue, .. }: Circumstances,
     ) -> Step {
-        let values: BTreeSet<&str> = operations.iter().filter_map(written).collect();
+        let values: BTreeSet<&str> = operations.iter().filter_map(Operation::stored).collect();
         let has_read_back = operations.iter().filter_map(found).any(|value| values.contains(value));
         require_read_back(has_read_back, operations, ("read", "value"))?;
         self.check_missing(operations, &values)?;
@@ -284,11 +299,6 @@ fn found(operation: &Operation) -> Option<&str> {
     operation.result()?["value"].as_str()
 }
 
-/// The value that a request tries to store.
-fn written(operation: &Operation) -> Option<&str> {
-    operation.request["value"].as_str().or_else(|| operation.request["to"].as_str())
-}
-
 /// Names the kind of a violation on one key: its rule, a summary, and the operations that show it.
 fn explain(
     all: &[Operation],
@@ -303,7 +313,7 @@ fn explain(
             .filter(|it| all[*it].kind() == "read" && all[*it].result().is_some())
             .collect()
     };
-    let writer_of = |value| of_key.iter().copied().find(|it| written(&all[*it]) == Some(value));
+    let writer_of = |value| of_key.iter().copied().find(|it| all[*it].stored() == Some(value));
     let unexplained = "No order of these requests explains their responses.";
     let Some(&read) = reads(&evidence).iter().max_by_key(|it| all[**it].positions.1) else {
         return ("not-linearizable", unexplained, evidence);
@@ -325,7 +335,7 @@ fn explain(
     }
     // What the read should have seen: an operation before it that wrote or returned another value.
     let is_newer = |it: &&usize| {
-        let (operation, seen) = (&all[**it], found(&all[**it]).or_else(|| written(&all[**it])));
+        let (operation, seen) = (&all[**it], found(&all[**it]).or_else(|| all[**it].stored()));
         operation.precedes(&all[read])
             && operation.result().is_some()
             && seen.is_some()

@@ -7,8 +7,17 @@ use checker::chat::{ChatInput, ChatOutput, Guarantees, Rule, ShownMessage, check
 use kernel::Rng;
 use serde_json::{Value, json};
 
-use super::{Circumstances, FollowUp, Workload, convert_history, require_read_back, violation};
-use crate::{Operation, recorder::events, trial::Step};
+use super::{
+    Circumstances, FollowUp, Workload, convert_history, is_of_other_trial, require_read_back,
+    violation,
+};
+use crate::{
+    Operation,
+    recorder::events,
+    trial::{Step, Stop},
+};
+
+const TEXT_PREFIX: &str = "message-";
 
 struct Reader {
     node: usize,
@@ -21,6 +30,7 @@ struct Reader {
 
 pub(super) struct Room {
     node_count: usize,
+    tag: String,
     /// One for each node, and in the last review a second one, which begins with the first message.
     readers: Vec<Reader>,
     post_count: u64,
@@ -32,9 +42,10 @@ pub(super) struct Room {
 }
 
 impl Room {
-    pub(super) fn new(node_count: usize) -> Self {
+    pub(super) fn new(node_count: usize, tag: String) -> Self {
         let mut room = Self {
             node_count,
+            tag,
             readers: Vec::new(),
             post_count: 0,
             highest: (0, 0),
@@ -62,7 +73,7 @@ impl Room {
 
     fn post(&mut self) -> Value {
         self.post_count += 1;
-        json!({ "type": "post", "id": self.post_count, "text": format!("message-{}", self.post_count) })
+        json!({ "type": "post", "id": self.post_count, "text": format!("{TEXT_PREFIX}{}{}", self.tag, self.post_count) })
     }
 
     /// The readers of the last review that do not have all messages yet.
@@ -93,6 +104,10 @@ impl Workload for Room {
             return if self.readers[node].is_reading { Vec::new() } else { vec![self.read(node)] };
         }
         vec![self.post()]
+    }
+
+    fn probe(&mut self, _: Option<&str>) -> Value {
+        self.post()
     }
 
     fn observe(&mut self, index: usize, operation: &Operation, _: &mut Rng) -> Option<FollowUp> {
@@ -132,6 +147,15 @@ impl Workload for Room {
         operations: &[Operation],
         Circumstances { is_overdue, .. }: Circumstances,
     ) -> Step {
+        let mut shown = operations.iter().flat_map(messages);
+        if let Some((_, text)) =
+            shown.find(|(_, text)| is_of_other_trial(text, TEXT_PREFIX, &self.tag))
+        {
+            return Err(Stop::Misconfigured(format!(
+                "The room has {text}, which an earlier cluster has stored. Let the nodes keep their data in {{folder}}, \
+                 or add working-folder = \"{{folder}}\"."
+            )));
+        }
         let texts: BTreeSet<&str> = operations.iter().map(|it| it.text("text")).collect();
         let has_read_back =
             operations.iter().flat_map(messages).any(|(_, text)| texts.contains(text));

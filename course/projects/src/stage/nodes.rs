@@ -142,7 +142,12 @@ impl Run<'_> {
             let mut env =
                 BTreeMap::from(usual.map(|(name, value)| (name.to_owned(), value.to_owned())));
             env.extend(nodes[index].env.clone());
-            NodeConfig { command: server.words(), env, folder: server.folder.clone() }
+            NodeConfig {
+                command: server.words(),
+                env,
+                folder: server.folder.clone(),
+                ..NodeConfig::default()
+            }
         };
         let config = ClusterConfig::new(members.iter().enumerate().map(configure).collect());
         let rejected = members.iter().enumerate().find_map(|(node, Member { server, .. })| {

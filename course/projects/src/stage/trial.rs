@@ -10,7 +10,7 @@ use tester::{blame::quote, language::Translated};
 
 use super::{Node, Run, Step, broken, crash::Crash, story::Line};
 
-/// Every check sends the same requests.
+/// Every check sends the same requests, apart from the names of keys and tasks.
 const SEED: u64 = 1;
 /// A named scenario ends after a few seconds, unless the machine is slow. The random one uses its time.
 const TIME_MAX: Duration = Duration::from_secs(120);
@@ -39,7 +39,13 @@ impl Run<'_> {
             "la vérification repart de zéro, avec de nombreux clients à la fois ; voici les requêtes qui comptent"
         ));
         let time = if scenario == Scenario::Random { RANDOM_TIME } else { TIME_MAX };
-        let options = Options { scenarios: &[scenario], seed: SEED, time, folder: &self.folder };
+        let options = Options {
+            scenarios: &[scenario],
+            seed: SEED,
+            time,
+            is_time_limit: true,
+            folder: &self.folder,
+        };
         let mut last = LastReport(None);
         chaos::run(&config, options, &mut last).map_err(broken)?;
         let report = last.0.expect("each scenario has a report");

@@ -1,0 +1,121 @@
+//! Finds responses that have a status of success, but do not say what a success would. Such a response is no
+//! observation: taken for one, a refusal would become a stale read or a lost write.
+
+use serde_json::Value;
+
+use super::Call;
+
+/// Why a response was not understood.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Doubt {
+    NoValue,
+    NoNumber,
+    NoBalance,
+    ErrorForRead,
+    ErrorForCas,
+    ErrorForWrite,
+}
+
+impl Doubt {
+    /// Names the keys of the file that would explain the response.
+    pub(crate) const fn advice(self) -> &'static str {
+        match self {
+            Self::NoValue => {
+                "It has no integer value. List it under `not-done` if it is a refusal, or under `missing` if the key \
+                 has no value. Otherwise name its field with `fields.value`."
+            }
+            Self::NoNumber => {
+                "It has no integer number. List it under `not-done` if it is a refusal. Otherwise name its field with \
+                 `fields.number`."
+            }
+            Self::NoBalance => {
+                "It has no integer balance. List it under `not-done` if it is a refusal. Otherwise name its field \
+                 with `fields.balance`."
+            }
+            Self::ErrorForRead => {
+                "It looks like an error. List it under `not-done` if it is a refusal, or under `missing` if there is \
+                 nothing to return."
+            }
+            Self::ErrorForCas => {
+                "It looks like an error. List it under `mismatch`, under `not-done` if it is a refusal, or under \
+                 `done` if it is a success."
+            }
+            Self::ErrorForWrite => {
+                "It looks like an error. List it under `not-done` if it is a refusal, or under `done` if it is a \
+                 success."
+            }
+        }
+    }
+}
+
+/// Why a result that was extracted from `body` cannot be trusted. `body` is a text unless the response is JSON.
+pub(super) fn find(call: &Call, body: &Value, result: &Value) -> Option<Doubt> {
+    let doubt = match call.kind() {
+        "read" if call.request["key"].is_string() => {
+            let is_understood = result["value"]
+                .as_str()
+                .map_or_else(|| is_blank(body), |it| it.parse::<i64>().is_ok());
+            return (!is_understood).then_some(Doubt::NoValue);
+        }
+        "read" if result["messages"].as_array().is_some_and(Vec::is_empty) => Doubt::ErrorForRead,
+        "take" if result["task"].is_null() => Doubt::ErrorForRead,
+        "cas" => Doubt::ErrorForCas,
+        "write" | "put" | "complete" | "post" | "pay" => Doubt::ErrorForWrite,
+        _ => return None,
+    };
+    reports_failure(body).then_some(doubt)
+}
+
+/// True if it has nothing but nulls and empty texts.
+fn is_blank(value: &Value) -> bool {
+    match value {
+        Value::Null => true,
+        Value::String(text) => text.is_empty(),
+        Value::Array(items) => items.iter().all(is_blank),
+        Value::Object(fields) => fields.values().all(is_blank),
+        Value::Bool(_) | Value::Number(_) => false,
+    }
+}
+
+fn reports_failure(body: &Value) -> bool {
+    let in_field = |(name, value): (&String, &Value)| match name.to_lowercase().as_str() {
+        "error" | "errors" | "err" => !is_blank(value) && !denies_error(value),
+        "ok" | "success" => *value == false,
+        "status" | "message" | "msg" | "result" | "reason" => reports_failure(value),
+        _ => !value.is_string() && reports_failure(value),
+    };
+    match body {
+        Value::String(text) => {
+            let text = text.to_lowercase();
+            let signs = [
+                "error",
+                "fail",
+                "not ",
+                "not_",
+                "no leader",
+                "unavailable",
+                "timeout",
+                "timed out",
+            ];
+            !denies_error(body) && signs.iter().any(|sign| text.contains(sign))
+        }
+        Value::Array(items) => items.iter().any(reports_failure),
+        Value::Object(fields) => fields.iter().any(in_field),
+        _ => false,
+    }
+}
+
+fn denies_error(value: &Value) -> bool {
+    let text =
+        value.as_str().map_or_else(|| value.to_string(), str::to_lowercase).replace([' ', '_'], "");
+    ["false", "0", "ok", "none", "nil", "success", "noerror"].contains(&text.as_str())
+}
+
+/// What stays the same in the responses for different keys: the words without a digit. Every key has one.
+pub(crate) fn wording(response: &str) -> Vec<String> {
+    let words = response.split(|it: char| !it.is_alphanumeric());
+    words
+        .filter(|word| !word.is_empty() && !word.contains(char::is_numeric))
+        .map(str::to_owned)
+        .collect()
+}

@@ -1,0 +1,89 @@
+//! The values of the placeholders in a node's commands, variables and files. `docs/chaos.md` lists them.
+
+use super::{
+    Cluster,
+    ports::{FOR_CLIENTS, FOR_PEERS},
+};
+use crate::{config::node_name, template};
+
+/// The value of a placeholder that says which node this is.
+pub(crate) fn identity(node: usize, placeholder: &str) -> Option<String> {
+    match placeholder {
+        "name" => Some(node_name(node)),
+        "number" => Some((node + 1).to_string()),
+        "index" => Some(node.to_string()),
+        _ => None,
+    }
+}
+
+impl Cluster {
+    /// The text as it is for this node.
+    pub(crate) fn fill(&self, node: usize, text: &str) -> String {
+        // A command that does not come from `cluster.toml` may have a path with braces.
+        let value_of =
+            |name: &str| self.value_of(node, name).or_else(|| Some(format!("{{{name}}}")));
+        template::fill(text, value_of).expect("each placeholder has a value")
+    }
+
+    /// The placeholder for a port on which a node listens.
+    pub(crate) fn placeholder_of_port(&self, node: usize, port: u16) -> Option<String> {
+        Some(match self.ports.all_of(node).position(|own| own == port)? {
+            FOR_CLIENTS => "{port}".to_owned(),
+            FOR_PEERS => "{peer_port}".to_owned(),
+            kind => format!("{{{}_port}}", self.config.ports[kind - FOR_PEERS - 1]),
+        })
+    }
+
+    /// Divides a placeholder such as `bus_port` into the number of that named port, from 1, and the rest. Without the
+    /// name of a port, the number is 0.
+    fn split_port<'a>(&self, placeholder: &'a str) -> (usize, &'a str) {
+        let split = |(number, name): (usize, &String)| {
+            let rest = placeholder.strip_prefix(name.as_str())?.strip_prefix('_')?;
+            ["port", "address", "announced_port"].contains(&rest).then_some((number, rest))
+        };
+        (1..).zip(&self.config.ports).find_map(split).unwrap_or((0, placeholder))
+    }
+
+    fn value_of(&self, node: usize, placeholder: &str) -> Option<String> {
+        let nodes = 0..self.nodes.len();
+        let (name, detail) = placeholder.split_once('.').unwrap_or((placeholder, ""));
+        if let Some(peer) = nodes.clone().find(|peer| node_name(*peer) == name) {
+            return match detail {
+                "" => Some(self.describe_peer(node, peer)),
+                _ => self.value_for_peer(node, peer, detail),
+            };
+        }
+        let list = |nodes: &mut dyn Iterator<Item = usize>| {
+            let peers: Vec<String> = nodes.map(|peer| self.describe_peer(node, peer)).collect();
+            peers.join(&self.config.separator)
+        };
+        Some(match self.split_port(placeholder) {
+            (0, "port") => self.ports.get(FOR_CLIENTS, node).to_string(),
+            (number, "port" | "peer_port") => self.ports.get(FOR_PEERS + number, node).to_string(),
+            (number, "announced_port") => self.network.nth_port(number, node, node).to_string(),
+            (_, "address") => self.value_for_peer(node, node, placeholder)?,
+            (_, "folder") => self.data_folder(node).display().to_string(),
+            (_, "here") => self.config.nodes[node].folder.display().to_string(),
+            (_, "peers") => list(&mut nodes.filter(|peer| *peer != node)),
+            (_, "cluster") => list(&mut { nodes }),
+            _ => identity(node, placeholder)?,
+        })
+    }
+
+    /// What the node `from` is told about the node `to`.
+    fn value_for_peer(&self, from: usize, to: usize, placeholder: &str) -> Option<String> {
+        let (number, rest) = self.split_port(placeholder);
+        let port = self.network.nth_port(number, from, to);
+        match rest {
+            "address" => Some(format!("127.0.0.1:{port}")),
+            "port" | "peer_port" => Some(port.to_string()),
+            "client_port" => Some(self.ports.get(FOR_CLIENTS, to).to_string()),
+            _ => identity(to, placeholder),
+        }
+    }
+
+    fn describe_peer(&self, from: usize, to: usize) -> String {
+        template::fill(&self.config.peer, |name| self.value_for_peer(from, to, name))
+            .expect("the placeholders are checked")
+    }
+}

@@ -1,0 +1,257 @@
+//! [`ClusterConfig`]: how the nodes are prepared and started, and how they find each other.
+
+use std::{
+    collections::BTreeMap,
+    path::{Component, Path, PathBuf},
+};
+
+use toml::{Spanned, Value};
+
+use super::{
+    Checked, Mistake, at, check_placeholders, choose,
+    file::{Any, File, Node, Text},
+    number, words,
+};
+use crate::template;
+
+/// The placeholders that describe a node to itself, besides those of its named ports and of the other nodes.
+const OF_NODE: [&str; 11] = [
+    "name",
+    "number",
+    "index",
+    "port",
+    "peer_port",
+    "address",
+    "announced_port",
+    "folder",
+    "here",
+    "peers",
+    "cluster",
+];
+/// Those that describe it to another node.
+const OF_PEER: [&str; 7] =
+    ["name", "number", "index", "address", "port", "peer_port", "client_port"];
+pub(crate) const NODES_MAX: u16 = 9;
+const NAMED_PORTS_MAX: usize = 6;
+
+/// How the nodes' connections pass through proxies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Proxy {
+    PerLink,
+    PerNode,
+}
+
+/// How one node is started. All texts have placeholders.
+#[derive(Clone, Debug, Default)]
+pub struct NodeConfig {
+    /// The program and its arguments.
+    pub command: Vec<String>,
+    /// What is added to its environment.
+    pub env: BTreeMap<String, String>,
+    /// Where the paths of its programs begin, and by default where they run.
+    pub folder: PathBuf,
+    /// Where its programs run instead.
+    pub working_folder: Option<String>,
+    /// More programs, which are started, paused and killed with it.
+    pub sidecars: Vec<Vec<String>>,
+    /// What is written into its data folder before its first start, by path.
+    pub files: BTreeMap<String, String>,
+    /// The commands that then run once.
+    pub prepare: Vec<Vec<String>>,
+}
+
+/// The nodes, and how they find each other.
+#[derive(Clone, Debug)]
+pub struct ClusterConfig {
+    pub(crate) nodes: Vec<NodeConfig>,
+    pub(crate) peer: String,
+    pub(crate) separator: String,
+    pub(crate) proxy: Proxy,
+    /// True if all nodes have a port of their own for their peers, even those whose texts do not name it.
+    pub(crate) has_peer_port: bool,
+    /// The names of further ports, each of which has proxies.
+    pub(crate) ports: Vec<String>,
+    /// The commands that run once, after all nodes have started for the first time.
+    pub(crate) init: Vec<Vec<String>>,
+}
+
+/// The name of the node with this index.
+#[must_use]
+pub fn node_name(index: usize) -> String {
+    format!("n{}", index + 1)
+}
+
+impl NodeConfig {
+    /// The placeholders in all its texts.
+    pub(crate) fn placeholders(&self) -> impl Iterator<Item = &str> {
+        let commands = [&self.command].into_iter().chain(&self.sidecars).chain(&self.prepare);
+        let texts = commands.flatten().chain(self.env.values()).chain(self.files.values());
+        texts.flat_map(|text| template::placeholders(text))
+    }
+
+    pub(crate) fn uses(&self, placeholder: &str) -> bool {
+        self.placeholders().any(|name| name == placeholder)
+    }
+}
+
+impl ClusterConfig {
+    /// These nodes, with a proxy for each link.
+    ///
+    /// # Panics
+    /// If there are more than nine.
+    #[must_use]
+    pub fn new(nodes: Vec<NodeConfig>) -> Self {
+        assert!(nodes.len() <= NODES_MAX.into(), "each node has ports of its own");
+        Self {
+            nodes,
+            peer: "{address}".to_owned(),
+            separator: ",".to_owned(),
+            proxy: Proxy::PerLink,
+            has_peer_port: false,
+            ports: Vec::new(),
+            init: Vec::new(),
+        }
+    }
+
+    pub(super) fn of(file: &File, folder: &Path) -> Checked<Self> {
+        let count = number(file.nodes.as_ref(), 3, 1..=NODES_MAX)?.into();
+        let names: Vec<String> = (0..count).map(node_name).collect();
+        if let Some(name) = file.node.keys().find(|name| !names.contains(name.get_ref())) {
+            return Err(at(name, format!("The nodes are {}.", names.join(", "))));
+        }
+        let mut config = Self::new(vec![NodeConfig::default(); count]);
+        config.read_ports(&file.ports)?;
+        if let Some(peer) = &file.peer {
+            check_placeholders(peer.get_ref(), peer.span(), &config.placeholders_of_peer())?;
+            config.has_peer_port |=
+                template::placeholders(peer.get_ref()).any(|it| it == "peer_port");
+            config.peer.clone_from(peer.get_ref());
+        }
+        let (allowed, default) = (config.placeholders_of_node(), Node::default());
+        for (node, name) in config.nodes.iter_mut().zip(&names) {
+            let own = file.node.iter().find(|(key, _)| key.get_ref() == name);
+            *node = read_node(file, own.map_or(&default, |(_, own)| own), folder, &allowed)?;
+        }
+        let proxies = [("link", Proxy::PerLink), ("node", Proxy::PerNode)];
+        Ok(Self {
+            separator: file.separator.clone().map_or(config.separator, Spanned::into_inner),
+            proxy: choose(file.proxy.as_ref(), &proxies)?,
+            init: commands(file.init.as_ref(), &allowed)?,
+            ..config
+        })
+    }
+
+    fn read_ports(&mut self, names: &[Text]) -> Checked<()> {
+        for written in names {
+            let name = written.get_ref();
+            let is_word = name.starts_with(|it: char| it.is_ascii_lowercase())
+                && name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_');
+            let is_taken = ["client", "announced"].contains(&name.as_str())
+                || name.ends_with("_announced")
+                || self.ports.contains(name);
+            if name == "peer" {
+                self.has_peer_port = true;
+            } else if !is_word || is_taken || self.ports.len() == NAMED_PORTS_MAX {
+                let advice = format!(
+                    "List at most {NAMED_PORTS_MAX} different names in small letters, other than \"client\" and \
+                     \"announced\", as in ports = [\"bus\"]."
+                );
+                return Err(at(written, advice));
+            } else {
+                self.ports.push(name.clone());
+            }
+        }
+        Ok(())
+    }
+
+    fn with_named_ports(&self, fixed: &[&str], endings: &[&str]) -> Vec<String> {
+        let named =
+            self.ports.iter().flat_map(|name| endings.iter().map(move |it| format!("{name}_{it}")));
+        fixed.iter().map(|name| (*name).to_owned()).chain(named).collect()
+    }
+
+    fn placeholders_of_peer(&self) -> Vec<String> {
+        self.with_named_ports(&OF_PEER, &["port", "address"])
+    }
+
+    /// All that a node's texts may have. `{n2.port}` and its like come last.
+    pub(super) fn placeholders_of_node(&self) -> Vec<String> {
+        let mut all = self.with_named_ports(&OF_NODE, &["port", "address", "announced_port"]);
+        let names = || (0..self.nodes.len()).map(node_name);
+        all.extend(names());
+        for name in names() {
+            all.extend(self.placeholders_of_peer().iter().map(|it| format!("{name}.{it}")));
+        }
+        all
+    }
+
+    /// False if the node has one port for both clients and peers.
+    pub(crate) fn has_peer_port(&self, node: usize) -> bool {
+        self.has_peer_port || self.nodes[node].uses("peer_port")
+    }
+
+    /// True if a node may take its port for peers from its own entry in `{cluster}`, which has its port for clients.
+    pub(crate) fn may_bind_port_twice(&self) -> bool {
+        let is_ambiguous = |(index, node): (usize, &NodeConfig)| {
+            let has_own_entry =
+                ["cluster", "address", &node_name(index)].iter().any(|it| node.uses(it));
+            !self.has_peer_port(index) && node.uses("port") && has_own_entry
+        };
+        self.nodes.iter().enumerate().any(is_ambiguous)
+    }
+}
+
+fn read_node(file: &File, own: &Node, folder: &Path, allowed: &[String]) -> Checked<NodeConfig> {
+    let command = own.command.as_ref().or(file.command.as_ref()).ok_or_else(|| {
+        Mistake(0..0, "Add the `command` that starts a node, above all tables.".to_owned())
+    })?;
+    let checked = |text: &Text| {
+        check_placeholders(text.get_ref(), text.span(), allowed).map(|()| text.get_ref().clone())
+    };
+    let mut node = NodeConfig {
+        command: words(command, allowed)?,
+        folder: folder.to_owned(),
+        working_folder: file.working_folder.as_ref().map(checked).transpose()?,
+        sidecars: commands(own.sidecars.as_ref().or(file.sidecars.as_ref()), allowed)?,
+        prepare: commands(own.prepare.as_ref().or(file.prepare.as_ref()), allowed)?,
+        ..NodeConfig::default()
+    };
+    for (key, value) in file.env.iter().chain(&own.env) {
+        let text =
+            value.get_ref().as_str().map_or_else(|| value.get_ref().to_string(), str::to_owned);
+        node.env.insert(key.clone(), checked(&Text::new(value.span(), text))?);
+    }
+    for (path, content) in file.files.iter().chain(&own.files) {
+        let is_inside = Path::new(path).components().all(|it| matches!(it, Component::Normal(_)));
+        if !is_inside || path.is_empty() || path.contains('{') {
+            let advice =
+                "Name a file by its path within the node's {folder}, as in \"conf/server.conf\".";
+            return Err(at(content, advice));
+        }
+        let text = content.get_ref().as_str().ok_or_else(|| {
+            at(content, "Put a file's name between quotes, as in \"server.conf\" = '''its text'''.")
+        })?;
+        node.files.insert(path.clone(), checked(&Text::new(content.span(), text.to_owned()))?);
+    }
+    if !["port", "address", "cluster"].into_iter().any(|name| node.uses(name)) {
+        return Err(at(
+            command,
+            "The command, its `env` or its `files` must tell the node its {port}.",
+        ));
+    }
+    Ok(node)
+}
+
+/// One command, or a list of them.
+fn commands(written: Option<&Any>, allowed: &[String]) -> Checked<Vec<Vec<String>>> {
+    let Some(written) = written else { return Ok(Vec::new()) };
+    let Value::Array(items) = written.get_ref() else { return Ok(vec![words(written, allowed)?]) };
+    let read = |item: &Value| {
+        let command = words(&Any::new(written.span(), item.clone()), allowed)?;
+        if command[0].starts_with('-') {
+            return Err(at(written, "Each item of this list is a whole command."));
+        }
+        Ok(command)
+    };
+    items.iter().map(read).collect()
+}

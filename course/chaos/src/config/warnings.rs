@@ -1,0 +1,208 @@
+//! Finds the keys of a valid file that have no effect. They are no errors, because such files have always worked.
+
+use std::ops::Range;
+
+use toml::Spanned;
+
+use super::{
+    Config, Mistake, Protocol,
+    client::{patterns, request_types},
+    file::{Client, File, KEYS_OF_CLIENT, KEYS_OF_FILE},
+    node_name,
+};
+use crate::{template, workloads::WorkloadKind};
+
+#[derive(Default)]
+struct Warnings(Vec<Mistake>);
+
+impl Warnings {
+    /// Warns about a key if it is written, and `is_idle`.
+    fn add(&mut self, is_idle: bool, key: &str, span: Option<Range<usize>>, reason: &str) {
+        let warn = |span| Mistake(span, format!("`{key}` has no effect, because {reason}."));
+        self.0.extend(span.filter(|_| is_idle).map(warn));
+    }
+}
+
+fn span<T>(value: Option<&Spanned<T>>) -> Option<Range<usize>> {
+    value.map(Spanned::span)
+}
+
+/// In the order of the file.
+pub(super) fn find(file: &File, client: &Client, config: &Config) -> Vec<Mistake> {
+    let mut warnings = Warnings::default();
+    of_misplaced_keys(&mut warnings, file, client);
+    of_cluster(&mut warnings, file, config);
+    of_protocol(&mut warnings, client, config);
+    of_responses(&mut warnings, client, config);
+    warnings.0.sort_by_key(|Mistake(span, _)| span.start);
+    warnings.0
+}
+
+/// These tables accept any key, so they swallow one of ours that is written below them.
+fn of_misplaced_keys(warnings: &mut Warnings, file: &File, client: &Client) {
+    let variables = file.env.iter().chain(file.node.values().flat_map(|node| &node.env));
+    let files = file.files.iter().chain(file.node.values().flat_map(|node| &node.files));
+    let keys = variables
+        .map(|(key, value)| (key, value.span(), "an environment variable"))
+        .chain(files.map(|(key, value)| (key, value.span(), "the name of a file")))
+        .chain(client.headers.iter().map(|(key, value)| (key, value.span(), "a header")));
+    for (key, span, what) in keys {
+        let is_ours = KEYS_OF_FILE.iter().chain(&KEYS_OF_CLIENT).any(|ours| ours == key);
+        let reason = format!("it belongs to the last [table] above it, where it is {what}");
+        warnings.add(is_ours, key, Some(span), &reason);
+    }
+}
+
+fn of_cluster(warnings: &mut Warnings, file: &File, config: &Config) {
+    let cluster = &config.cluster;
+    let questions = config.ready.iter().chain(&config.leader);
+    let texts = questions.flat_map(|it| {
+        it.command.iter().flatten().chain(it.patterns.iter().map(|pattern| &pattern.text))
+    });
+    let texts = texts.chain(cluster.init.iter().flatten()).chain([&cluster.peer]);
+    let used: Vec<&str> = texts
+        .flat_map(|text| template::placeholders(text))
+        .chain(cluster.nodes.iter().flat_map(|node| node.placeholders()))
+        .collect();
+    let has_list = used.contains(&"peers") || used.contains(&"cluster");
+    let has_peer = (0..cluster.nodes.len()).any(|node| used.contains(&node_name(node).as_str()));
+    let reason = "nothing uses {peers}, {cluster} or a node such as {n1}";
+    warnings.add(!has_list && !has_peer, "peer", span(file.peer.as_ref()), reason);
+    let reason = "nothing uses {peers} or {cluster}";
+    warnings.add(!has_list, "separator", span(file.separator.as_ref()), reason);
+    for name in file.ports.iter().filter(|name| name.get_ref() != "peer") {
+        let (key, prefix) = (name.get_ref(), format!("{}_", name.get_ref()));
+        let is_used = used.iter().flat_map(|it| it.split('.')).any(|it| it.starts_with(&prefix));
+        warnings.add(!is_used, key, Some(name.span()), &format!("nothing uses {{{prefix}port}}"));
+    }
+    let is_overridden = |has_own: fn(&super::file::Node) -> bool| {
+        file.node.values().filter(|node| has_own(node)).count() == cluster.nodes.len()
+    };
+    for (key, value, is_idle) in [
+        ("command", &file.command, is_overridden(|it| it.command.is_some())),
+        ("prepare", &file.prepare, is_overridden(|it| it.prepare.is_some())),
+        ("sidecars", &file.sidecars, is_overridden(|it| it.sidecars.is_some())),
+    ] {
+        warnings.add(is_idle, key, span(value.as_ref()), "every node has its own");
+    }
+    for (key, span) in [
+        ("proxy", span(file.proxy.as_ref())),
+        ("failover", span(file.failover.as_ref())),
+        ("leader", span(file.leader.as_ref())),
+    ] {
+        warnings.add(cluster.nodes.len() == 1, key, span, "there is only one node");
+    }
+    let is_queue = config.workload == WorkloadKind::Queue;
+    warnings.add(!is_queue, "lease", span(file.lease.as_ref()), "the `workload` is not \"queue\"");
+}
+
+fn of_protocol(warnings: &mut Warnings, client: &Client, config: &Config) {
+    use Protocol::{Etcd, Http, Lines, Redis, WebSocket};
+    let protocol = config.client.protocol;
+    for (key, span, protocols) in [
+        ("serializable", span(client.serializable.as_ref()), &[Etcd][..]),
+        ("headers", span(client.headers.values().next()), &[Http, Etcd, WebSocket]),
+        ("path", span(client.path.as_ref()), &[WebSocket]),
+        ("hello", span(client.hello.first()), &[WebSocket, Redis]),
+        ("confirm", span(client.confirm.as_ref()), &[Redis]),
+        ("reply", span(client.reply.as_ref()), &[WebSocket, Lines]),
+    ] {
+        warnings.add(!protocols.contains(&protocol), key, span, "this `protocol` does not use it");
+    }
+    let requests = &config.client.requests;
+    let cas = client.cas.as_ref().filter(|it| it.get_ref().as_bool() != Some(false));
+    let reason = match config.workload {
+        WorkloadKind::Registers => {
+            "this `protocol` needs a request with {key}, {from} and {to} there"
+        }
+        _ => "the `workload` is not \"registers\"",
+    };
+    warnings.add(!requests.contains_key("cas"), "cas", span(cas), reason);
+    let reason = "readers use `join`";
+    warnings.add(requests.contains_key("join"), "read", span(client.read.as_ref()), reason);
+    let types = request_types(config.workload).iter();
+    let of_types = types.flat_map(|(_, needed, optional)| needed.iter().chain(*optional));
+    let known: Vec<&str> =
+        of_types.copied().chain(["request", "name", "number", "index", "port"]).collect();
+    // A placeholder may also name a field of the response to `setup` or `take`.
+    let may_be_field = client.setup.is_some() || config.workload == WorkloadKind::Queue;
+    for (name, text) in client.headers.iter().filter(|_| !may_be_field) {
+        if let Some(unknown) = template::placeholders(text.get_ref()).find(|it| !known.contains(it))
+        {
+            warnings.add(true, name, Some(text.span()), &format!("no request has a {{{unknown}}}"));
+        }
+    }
+}
+
+fn of_responses(warnings: &mut Warnings, client: &Client, config: &Config) {
+    let (protocol, requests) = (config.client.protocol, &config.client.requests);
+    let is_built_in = matches!(protocol, Protocol::Etcd | Protocol::Adapter);
+    for (key, written, request) in [
+        ("not-done", &client.not_done, None),
+        ("unknown", &client.unknown, None),
+        ("done", &client.done, None),
+        ("missing", &client.missing, None),
+        ("mismatch", &client.mismatch, Some("cas")),
+        ("declined", &client.declined, Some("pay")),
+    ] {
+        let Some(written) = written else { continue };
+        let has_status =
+            patterns(written).is_ok_and(|all| all.iter().any(|it| it.status.is_some()));
+        let reason = match request {
+            _ if protocol == Protocol::Etcd && ["not-done", "unknown"].contains(&key) => continue,
+            _ if is_built_in => "this `protocol` has responses with fixed meanings".to_owned(),
+            Some(request) if !requests.contains_key(request) => {
+                format!("there is no request `{request}`")
+            }
+            _ if has_status && protocol != Protocol::Http => {
+                "only HTTP has a status, so a pattern that begins with one never matches".to_owned()
+            }
+            _ => continue,
+        };
+        warnings.add(true, key, Some(written.span()), &reason);
+    }
+    let fields: &[&str] = match config.workload {
+        _ if protocol == Protocol::Etcd => &[],
+        WorkloadKind::Registers => &["value"],
+        WorkloadKind::Queue => &["task"],
+        WorkloadKind::Room => &["number", "text"],
+        WorkloadKind::Payments => &["balance"],
+    };
+    for name in client.fields.keys() {
+        let is_read = fields.iter().any(|it| it.eq_ignore_ascii_case(name.get_ref().trim()));
+        let (key, reason) =
+            (format!("fields.{name}"), "this `workload` and `protocol` read no such field");
+        warnings.add(!is_read, &key, Some(name.span()), reason);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use crate::{Config, EXAMPLE};
+
+    #[test]
+    fn a_key_without_an_effect_gets_a_warning_with_its_line() {
+        assert_eq!(Config::parse(EXAMPLE, Path::new(".")).unwrap().warnings(), []);
+        for (old, new, key) in [
+            ("missing = [404]", "cas = true", "cas"),
+            ("missing = [404]", "serializable = true", "serializable"),
+            ("missing = [404]", "mismatch = 409", "mismatch"),
+            ("missing = [404]", "fields.task = 'a'", "fields.task"),
+            ("missing = [404]", "headers.Id = '{reqest}'", "Id"),
+            ("missing = [404]", "headers.read = 'GET /'", "read"),
+            ("nodes = 3", "env.nodes = 5", "nodes"),
+            ("nodes = 3", "lease = '1s'", "lease"),
+            ("nodes = 3", "ports = ['bus']", "bus"),
+        ] {
+            let config = Config::parse(&EXAMPLE.replace(old, new), Path::new(".")).unwrap();
+            let line = EXAMPLE.lines().position(|line| line.contains(old)).unwrap() + 1;
+            let [warning] = config.warnings() else { panic!("{new}: {:?}", config.warnings()) };
+            assert!(
+                warning.line == line && warning.message.starts_with(&format!("`{key}`")),
+                "{warning:?}"
+            );
+        }
+    }
+}

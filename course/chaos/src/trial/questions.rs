@@ -1,0 +1,172 @@
+//! Asks the nodes whether they are ready, or whether they lead. The load goes on meanwhile.
+
+use std::{
+    sync::Arc,
+    thread::{self, JoinHandle},
+    time::{Duration, Instant},
+};
+
+use serde_json::json;
+
+use super::{Step, Stop, Trial};
+use crate::{
+    Outcome,
+    clients::{Call, Response},
+    cluster::Task,
+    config::{Pattern, Question, Topic, node_name},
+};
+
+/// How much longer than a request a command may take. It has to start first.
+const COMMAND_TIME: Duration = Duration::from_secs(8);
+const SHOWN_CHARACTERS_MAX: usize = 300;
+
+pub(super) struct Answer {
+    pub(super) node: usize,
+    pub(super) is_yes: bool,
+    text: String,
+}
+
+enum Asked {
+    Request(JoinHandle<Response>),
+    Command(Box<Task>),
+}
+
+impl Asked {
+    fn has_ended(&mut self) -> bool {
+        match self {
+            Self::Request(thread) => thread.is_finished(),
+            Self::Command(task) => task.exit_status().is_some(),
+        }
+    }
+
+    /// Whether the node itself has responded with a success, and the text.
+    fn result(self, node: usize) -> (bool, String) {
+        match self {
+            Self::Request(thread) => {
+                let response = thread.join().expect("a client does not panic");
+                (
+                    matches!(response.outcome, Outcome::Done(_)) && response.node == node,
+                    response.text,
+                )
+            }
+            Self::Command(mut task) => {
+                (task.exit_status().is_some_and(|it| it.success()), task.output())
+            }
+        }
+    }
+}
+
+impl<'a> Trial<'a> {
+    const fn question(&self, topic: Topic) -> Option<&'a Question> {
+        match topic {
+            Topic::Ready => self.config.ready.as_ref(),
+            Topic::Leader => self.config.leader.as_ref(),
+        }
+    }
+
+    /// Asks these nodes at once. There are no answers if the file does not say how to ask.
+    pub(super) fn ask(&mut self, topic: Topic, nodes: &[usize]) -> Step<Vec<Answer>> {
+        let Some(question) = self.question(topic) else { return Ok(Vec::new()) };
+        let begin =
+            |node: &usize| self.begin_asking(topic, question, *node).map_err(Stop::Misconfigured);
+        let mut asked = nodes.iter().map(begin).collect::<Step<Vec<_>>>()?;
+        let until = Instant::now() + self.config.timeout + COMMAND_TIME;
+        while !asked.iter_mut().all(Asked::has_ended) && Instant::now() < until {
+            self.wait(2)?;
+        }
+        let answer = |(&node, asked): (&usize, Asked)| {
+            let (is_success, text) = asked.result(node);
+            let matches = |pattern: &Pattern| {
+                pattern.status.is_none_or(|status| text.starts_with(&status.to_string()))
+                    && text.contains(&self.cluster.fill(node, &pattern.text))
+            };
+            let is_yes = is_success
+                && (question.patterns.is_empty() || question.patterns.iter().any(matches));
+            Answer { node, is_yes, text }
+        };
+        Ok(nodes.iter().zip(asked).map(answer).collect())
+    }
+
+    fn begin_asking(
+        &mut self,
+        topic: Topic,
+        question: &Question,
+        node: usize,
+    ) -> Result<Asked, String> {
+        if let Some(words) = &question.command {
+            let (command, line) = self.cluster.command(node, words)?;
+            let task = Task::start(command)
+                .map_err(|error| format!("{line} cannot be started: {error}."))?;
+            return Ok(Asked::Command(Box::new(task)));
+        }
+        let (number, deadline) =
+            (self.recorder.next_number(), Instant::now() + self.config.timeout);
+        let call = Call { node, number, request: json!({ "type": topic.name() }), deadline };
+        let client = Arc::clone(&self.recorder.client);
+        let thread = thread::Builder::new().spawn(move || client.call(&call));
+        thread.map(Asked::Request).map_err(|error| format!("No thread can be started: {error}."))
+    }
+
+    /// Waits until each node has said that it is ready.
+    pub(super) fn wait_until_ready(&mut self, limit: Duration) -> Step {
+        let (until, mut nodes) = (Instant::now() + limit, self.all_but(&[]));
+        loop {
+            let mut answers = self.ask(Topic::Ready, &nodes)?;
+            answers.retain(|answer| !answer.is_yes);
+            if answers.is_empty() {
+                return Ok(());
+            }
+            if Instant::now() > until {
+                return Err(unanswered(
+                    "Not all nodes have become ready",
+                    Topic::Ready,
+                    limit,
+                    &answers,
+                ));
+            }
+            (self.on_step)("waiting until the nodes are ready");
+            nodes = answers.iter().map(|answer| answer.node).collect();
+            self.wait(200)?;
+        }
+    }
+
+    /// Waits until a node says that it leads, so that a mistake in `[leader]` does not go unnoticed.
+    pub(super) fn wait_for_leader(&mut self, limit: Duration) -> Step {
+        let until = Instant::now() + limit;
+        while self.config.leader.as_ref().is_some_and(|it| !it.is_built_in) {
+            let answers = self.ask(Topic::Leader, &self.all_but(&[]))?;
+            if answers.iter().any(|answer| answer.is_yes) {
+                break;
+            }
+            if Instant::now() > until {
+                return Err(unanswered(
+                    "No node has said that it leads",
+                    Topic::Leader,
+                    limit,
+                    &answers,
+                ));
+            }
+            (self.on_step)("waiting until a node says that it leads");
+            self.wait(200)?;
+        }
+        Ok(())
+    }
+}
+
+fn unanswered(what: &str, topic: Topic, limit: Duration, answers: &[Answer]) -> Stop {
+    let line = |answer: &Answer| {
+        let text = answer.text.split_whitespace().collect::<Vec<_>>().join(" ");
+        format!(
+            "\n  {}: {}",
+            node_name(answer.node),
+            text.chars().take(SHOWN_CHARACTERS_MAX).collect::<String>()
+        )
+    };
+    Stop::Undecided(format!(
+        "{what} within {} s. Check the table [{}], or raise `recovery` if the cluster is just slow. The latest \
+         answers:{}",
+        limit.as_secs(),
+        topic.name(),
+        answers.iter().map(line).collect::<String>()
+    ))
+}

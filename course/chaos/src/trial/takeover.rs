@@ -1,0 +1,301 @@
+//! Finds the leader, and holds a fault on it until another node has taken over.
+//!
+//! A write that another node acknowledges is not enough to show a takeover. It may belong to another shard, so its key
+//! must be one that the leader had. Or the fault has hit a follower, so the writes must have paused first.
+
+use std::{
+    cmp::Reverse,
+    collections::BTreeSet,
+    time::{Duration, Instant},
+};
+
+use super::{Step, Trial};
+use crate::{Effect, Fault, FaultKind, LeaderFault, Operation, Scenario, config::Topic};
+
+/// How long a fault lasts if no takeover is expected.
+const SHORT_FAULT: Duration = Duration::from_secs(2);
+/// A cluster that takes longer for a takeover cannot be tested within a minute.
+const QUICK_TAKEOVER_MAX: Duration = Duration::from_secs(5);
+/// Writes that go on sooner after a fault, or within three times their usual latency, have waited for no election.
+const ELECTION_MIN: Duration = Duration::from_millis(100);
+/// How often the other nodes get a write that shows whether they have taken over, unless the `rate` is low.
+const PROBE_INTERVAL_MIN: Duration = Duration::from_millis(200);
+/// How many operations show the state before a fault, and how many acknowledged writes show who accepts any.
+const RECENT_OPERATIONS: usize = 300;
+const RECENT_WRITES: usize = 12;
+/// How many writes of each side of a cut are read on the other side.
+const CROSSING_READS: usize = 4;
+
+/// What the scenarios so far have shown about the cluster's failover.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Pace {
+    slowest: Option<Duration>,
+    has_waited_in_vain: bool,
+}
+
+impl Pace {
+    /// The slowest takeover, or zero.
+    pub(crate) fn takeover(self) -> Duration {
+        self.slowest.unwrap_or_default()
+    }
+
+    pub(crate) const fn has_takeover(self) -> bool {
+        self.slowest.is_some()
+    }
+
+    pub(super) fn is_slow(self) -> bool {
+        self.has_waited_in_vain || self.takeover() > QUICK_TAKEOVER_MAX
+    }
+}
+
+/// How writes were served just before a fault.
+struct Baseline {
+    /// The keys for which the leader has acknowledged writes, the oldest first. Without keys, each is empty.
+    keys: Vec<String>,
+    /// True if no other node has, so that the node that acknowledges one next is the successor.
+    is_exclusive: bool,
+    election_min: Duration,
+}
+
+impl Baseline {
+    fn of(recent: &[Operation], leader: usize) -> Self {
+        let writes = || recent.iter().filter(|it| it.is_acknowledged_write());
+        let keys: Vec<String> =
+            writes().filter(|it| it.node == leader).map(|it| it.text("key").to_owned()).collect();
+        let is_shared =
+            writes().any(|it| it.node != leader && keys.iter().any(|key| key == it.text("key")));
+        let mut latencies: Vec<Duration> =
+            writes().filter_map(|it| Some(it.ended? - it.began)).collect();
+        latencies.sort_unstable();
+        let usual = latencies.get(latencies.len() * 9 / 10).copied().unwrap_or_default();
+        let is_exclusive = !keys.is_empty() && !is_shared && recent.iter().any(is_passed_on);
+        Self { keys, is_exclusive, election_min: ELECTION_MIN.max(3 * usual) }
+    }
+
+    fn has_key_of(&self, write: &Operation) -> bool {
+        self.keys.is_empty() || self.keys.iter().any(|key| key == write.text("key"))
+    }
+}
+
+/// True for a write that the node which was asked has answered, but not served itself.
+fn is_passed_on(operation: &Operation) -> bool {
+    let is_served = operation.result().is_some() && operation.node == operation.asked;
+    operation.is_write() && operation.is_answered && !is_served
+}
+
+impl Trial<'_> {
+    pub(crate) const fn pace(&self) -> Pace {
+        *self.pace
+    }
+
+    /// From now on, earlier requests and traffic say nothing about who leads.
+    pub(super) fn begin_period(&mut self) {
+        let last_write =
+            self.recorder.operations.iter().rposition(Operation::is_acknowledged_write);
+        self.period_first = last_write.unwrap_or_default();
+        self.load.traffic.clear();
+    }
+
+    fn recent_operations(&self) -> &[Operation] {
+        let operations = &self.recorder.operations;
+        &operations[self.period_first.max(operations.len().saturating_sub(RECENT_OPERATIONS))..]
+    }
+
+    /// The open fault that has taken this node away from the others, if there is one.
+    fn fault_on(&self, node: usize) -> Option<&Fault> {
+        let is_open = |fault: &&Fault| fault.ended.is_none() && fault.nodes.contains(&node);
+        self.faults
+            .iter()
+            .filter(is_open)
+            .rfind(|it| !matches!(it.kind, FaultKind::Delay | FaultKind::LoseResponse))
+    }
+
+    fn unharmed_nodes(&self) -> Vec<usize> {
+        self.all_but(&[]).into_iter().filter(|node| self.fault_on(*node).is_none()).collect()
+    }
+
+    /// Sends each node a write to one key, so that the recent operations show which nodes accept any.
+    fn probe_nodes(&mut self) -> Step {
+        let first = self.recorder.operations.len();
+        for node in self.unharmed_nodes() {
+            let request = self.workload.probe(None);
+            self.try_send(node, request);
+        }
+        let probes = first..self.recorder.operations.len();
+        // A random episode may have to go on while a node still hangs.
+        let limit = if self.scenario == Scenario::Random {
+            PROBE_INTERVAL_MIN
+        } else {
+            self.config.timeout
+        };
+        let have_ended =
+            |trial: &Self| trial.recorder.open.iter().all(|(index, _)| !probes.contains(index));
+        self.wait_until(Instant::now() + limit, have_ended).map(drop)
+    }
+
+    /// The nodes that no fault has hit, and that say that they lead.
+    fn ask_for_leaders(&mut self) -> Step<Vec<usize>> {
+        let answers = self.ask(Topic::Leader, &self.unharmed_nodes())?;
+        Ok(answers.into_iter().filter(|it| it.is_yes).map(|it| it.node).collect())
+    }
+
+    pub(crate) fn leader(&mut self) -> Step<usize> {
+        self.leader_other_than(&[])
+    }
+
+    /// A node that says that it leads. Otherwise a guess: of the nodes that do not refuse writes, the one that exchanges
+    /// the most bytes with the others.
+    pub(crate) fn leader_other_than(&mut self, excluded: &[usize]) -> Step<usize> {
+        self.probe_nodes()?;
+        self.leaders = self.ask_for_leaders()?;
+        // If all of them lead, none can take over, and the answers are of no use.
+        if self.leaders.len() == self.config.node_count() {
+            self.leaders.clear();
+        }
+        let recent = self.recent_operations();
+        let writers =
+            recent.iter().rev().filter(|it| it.is_acknowledged_write()).take(RECENT_WRITES);
+        let writers: Vec<usize> = writers.map(|it| it.node).collect();
+        let likelihood = |node: &usize| {
+            let age = writers.iter().position(|it| it == node);
+            let refuses =
+                age.is_none() && recent.iter().any(|it| it.asked == *node && is_passed_on(it));
+            let earlier = self.load.traffic.front().map_or(0, |bytes| bytes[*node]);
+            let traffic = self.cluster.network.passed_bytes(*node) - earlier;
+            let is_whole = self.fault_on(*node).is_none();
+            (self.leaders.contains(node), is_whole, !refuses, traffic, age.map(Reverse))
+        };
+        Ok(self.all_but(excluded).into_iter().max_by_key(likelihood).expect("a node is left"))
+    }
+
+    /// How long to wait for a takeover.
+    fn takeover_limit(&self) -> Duration {
+        let Some(longest) = self.config.failover else { return SHORT_FAULT };
+        match (self.scenario, self.pace.slowest) {
+            // Some combinations of faults leave no node that may take over.
+            (Scenario::Random, Some(slowest)) => SHORT_FAULT + 3 * slowest,
+            (Scenario::Random, None) if self.pace.has_waited_in_vain => SHORT_FAULT,
+            _ => longest.max(3 * self.pace.takeover()),
+        }
+    }
+
+    /// Waits until the other nodes serve in place of this one, which a fault has just hit. Returns false if the fault
+    /// has changed nothing for them.
+    pub(crate) fn wait_for_takeover(&mut self, leader: usize) -> Step<bool> {
+        let Some(fault) = self.fault_on(leader).filter(|_| self.config.node_count() > 1) else {
+            return Ok(true);
+        };
+        let (kind, began, first) = (fault.kind, fault.began, self.recorder.operations.len());
+        let baseline = Baseline::of(self.recent_operations(), leader);
+        self.leader_faults.push(LeaderFault {
+            kind,
+            node: leader,
+            is_guess: !baseline.is_exclusive && !self.leaders.contains(&leader),
+            began,
+            ended: None,
+            effect: Effect::Interrupted,
+            direct: BTreeSet::new(),
+        });
+        // An episode may have done other things since the fault.
+        let earlier = self.began.elapsed() - began;
+        let mut effect = self.hold(leader, &baseline)?;
+        match &mut effect {
+            Effect::Takeover { after, .. } => {
+                *after += earlier;
+                self.pace.slowest = self.pace.slowest.max(Some(*after));
+            }
+            Effect::NoTakeover => {
+                self.pace.has_waited_in_vain |=
+                    self.config.failover.is_some() && !self.pace.has_takeover();
+            }
+            Effect::Unaffected => self.wait(200)?,
+            Effect::Bypassed | Effect::Interrupted => {}
+        }
+        self.leader_faults.last_mut().expect("it was added").effect = effect;
+        if kind == FaultKind::Partition {
+            self.read_across_cut(leader, first);
+        }
+        self.begin_period();
+        Ok(effect != Effect::Unaffected)
+    }
+
+    fn hold(&mut self, leader: usize, baseline: &Baseline) -> Step<Effect> {
+        let (began, until) = (self.began.elapsed(), Instant::now() + self.takeover_limit());
+        let interval = PROBE_INTERVAL_MIN.max(Duration::from_secs(2) / self.config.rate);
+        let (mut first, mut shown_s) = (self.recorder.operations.len(), 1);
+        while Instant::now() < until {
+            for node in self.all_but(&[leader]) {
+                let request = self.workload.probe(baseline.keys.first().map(String::as_str));
+                self.try_send(node, request);
+            }
+            let is_elsewhere = |it: &&Operation| {
+                it.node != leader && it.is_acknowledged_write() && baseline.has_key_of(it)
+            };
+            let find = |trial: &Self| {
+                let writes = trial.recorder.operations[first..].iter().filter(is_elsewhere);
+                writes.filter_map(|it| Some((it.ended?.saturating_sub(began), it.node))).min()
+            };
+            self.wait_until(until.min(Instant::now() + interval), |trial| find(trial).is_some())?;
+            let found = find(self);
+            first = self
+                .recorder
+                .open
+                .iter()
+                .map(|(index, _)| *index)
+                .min()
+                .unwrap_or(self.recorder.operations.len())
+                .max(first);
+            if let Some((after, node)) = found {
+                if let Some(effect) = self.judge_write(leader, (after, node), baseline)? {
+                    return Ok(effect);
+                }
+                self.wait(200)?;
+                first = self.recorder.operations.len();
+            }
+            let seconds = (self.began.elapsed() - began).as_secs();
+            if seconds > std::mem::replace(&mut shown_s, seconds.max(1)) {
+                if seconds.is_power_of_two() && self.has_write_left_cut() {
+                    return Ok(Effect::Bypassed);
+                }
+                (self.on_step)(&format!("waiting for a node to take over, for {seconds} s so far"));
+            }
+        }
+        Ok(Effect::NoTakeover)
+    }
+
+    /// What it means that another node has acknowledged a write, so long after the fault. `None` if no new leader is
+    /// known yet.
+    fn judge_write(
+        &mut self,
+        leader: usize,
+        (after, node): (Duration, usize),
+        baseline: &Baseline,
+    ) -> Step<Option<Effect>> {
+        if self.leaders.contains(&leader) {
+            let successor =
+                self.ask_for_leaders()?.into_iter().find(|it| !self.leaders.contains(it));
+            return Ok(successor.map(|it| Effect::Takeover { successor: Some(it), after }));
+        }
+        Ok(Some(match baseline.is_exclusive {
+            false if after < baseline.election_min => Effect::Unaffected,
+            is_known => Effect::Takeover { successor: is_known.then_some(node), after },
+        }))
+    }
+
+    /// Reads on each side of a cut what the other side has acknowledged last. If the cut is real, no read finds it.
+    fn read_across_cut(&mut self, leader: usize, first: usize) {
+        let others = self.all_but(&[leader]);
+        for (writers, readers) in [(&[leader][..], &others[..]), (&others, &[leader])] {
+            let writes = self.recorder.operations[first..].iter().rev();
+            let writes =
+                writes.filter(|it| it.is_acknowledged_write() && writers.contains(&it.node));
+            let reads: Vec<_> =
+                writes.take(CROSSING_READS).filter_map(|it| self.workload.read_back(it)).collect();
+            for (node, read) in
+                readers.iter().flat_map(|node| reads.iter().map(move |it| (*node, it)))
+            {
+                self.try_send(node, read.clone());
+            }
+        }
+    }
+}

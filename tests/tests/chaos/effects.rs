@@ -1,0 +1,130 @@
+//! A pass means that the faults have had their effect, and a response that is not understood is no violation.
+
+use serde_json::Value;
+
+use super::{PATIENT, Setup, assert_says, examples::PLANTED, findings};
+
+const CLUSTER: &str = "command = 'python3 toy_cluster.py {name} {port} {n1}'
+nodes = 2
+rate = 10
+[client]
+write = 'PUT /{key} {value}'
+read = 'GET /{key}'
+not-done = 503
+";
+
+const CUT: [&str; 2] = ["--scenario", "leader-cut-off"];
+
+/// The toy cluster with more keys at the top of its file.
+fn cluster(keys: &str) -> Setup {
+    Setup::new(&format!("{PATIENT}{keys}\n{CLUSTER}"))
+}
+
+fn only_scenario(setup: &Setup, name: &str) -> Value {
+    let result = setup.run(&["--json", "--scenario", name]);
+    let mut report: Value =
+        serde_json::from_str(&result.stdout).unwrap_or_else(|_| panic!("{result:?}"));
+    report["scenarios"][0].take()
+}
+
+#[test]
+fn a_cut_lasts_until_a_slow_takeover_and_so_finds_two_primaries() {
+    let scenario = only_scenario(&cluster("env.TAKEOVER = 6"), "leader-cut-off");
+    let cut = &scenario["leaderFaults"][0];
+    assert_eq!(scenario["verdict"], "violated", "{scenario}");
+    assert_eq!(
+        [&cut["node"], &cut["effect"], &cut["successor"]],
+        ["n1", "takeover", "n2"],
+        "{scenario}"
+    );
+    assert!(scenario["tested"].as_str().unwrap().starts_with("n1 led, and was cut off for "));
+}
+
+#[test]
+fn without_a_takeover_the_last_line_says_so_unless_the_file_expects_none() {
+    let result = cluster("failover = '1s'").run(&CUT);
+    let last = result.stdout.lines().last().unwrap();
+    assert!(
+        result.code == Some(0) && last.starts_with("No node took over while n1 was cut off"),
+        "{result:?}"
+    );
+    let result = cluster("failover = false").run(&CUT);
+    assert_says(&result, 0, "the file expects no failover");
+    assert!(!result.stdout.contains("No node took over"));
+}
+
+#[test]
+fn a_time_that_ends_the_wait_for_a_takeover_is_no_pass() {
+    let result = Setup::new(CLUSTER).run(&["--scenario", "leader-cut-off", "--time", "8s"]);
+    assert_says(&result, 4, "The time was up");
+}
+
+#[test]
+fn copies_that_avoid_the_proxies_make_a_cut_undecided() {
+    // The sidecar sends some bytes through a proxy, and only the cut's own writes show the bypass.
+    let keys = "failover = '4s'\nmodel = 'eventual'\nenv.LOCAL_READS = 1\npeer = '127.0.0.1:{client_port}'
+        sidecars = 'python3 toy_cluster.py {name} {spare_port} {n1.spare_address}'\nports = ['spare']";
+    let result = cluster(keys).run(&CUT);
+    assert_says(&result, 4, "The cut has not isolated n");
+    assert_says(&result, 4, "These requests were on different sides of it");
+}
+
+#[test]
+fn a_node_that_never_serves_is_not_healthy() {
+    let failing = "failover = '1s'\nenv.REFUSAL = 500";
+    assert_says(&cluster(failing).run(&CUT), 4, "n2 has served no request and has not taken over");
+    let text = format!(
+        "recovery = '1s'\nnode.n3.env.REFUSAL = 500\n{}",
+        CLUSTER.replace("nodes = 2", "nodes = 3")
+    );
+    assert_says(&Setup::new(&text).run(&["--scenario", "no-fault"]), 4, "n3: ");
+}
+
+#[test]
+fn a_refusal_with_status_200_is_shown_and_is_no_violation() {
+    let setup = cluster("env.REFUSAL = 200");
+    let scenario = only_scenario(&setup, "no-fault");
+    assert_eq!(
+        (&scenario["verdict"], &scenario["nodes"][1]["done"]),
+        (&"passed".into(), &0.into()),
+        "{scenario}"
+    );
+    let notes = scenario["notes"].to_string();
+    assert!(
+        notes.contains("ask n1") && notes.contains("`not-done`") && !notes.contains("no key"),
+        "{notes}"
+    );
+}
+
+#[test]
+fn a_port_for_peers_that_only_the_list_of_nodes_has_is_a_second_one() {
+    let result = cluster("env.PEER_ADDRESS = '{cluster}'").run(&["--scenario", "no-fault"]);
+    assert_says(&result, 0, "Add ports = [\"peer\"]");
+}
+
+#[test]
+fn the_leader_is_asked_for_and_a_wrong_question_is_reported() {
+    let question = |text: &str| {
+        format!("failover = false\nleader = {{ request = 'GET /role', match = '{text}' }}")
+    };
+    // The answer counts, although the other node acknowledges the writes.
+    let scenario = only_scenario(&cluster(&question("copy")), "leader-cut-off");
+    assert_eq!(scenario["leaderFaults"][0]["node"], "n2", "{scenario}");
+    let text = format!("recovery = '1s'\n{}\n{CLUSTER}", question("master"));
+    assert_says(&Setup::new(&text).run(&["--scenario", "no-fault"]), 4, "n1: ");
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn if_a_fault_changes_nothing_the_next_node_gets_it() {
+    // The sidecars make n2 and n3 exchange far more bytes than the leader, wherever that is.
+    let noise =
+        "ports = ['noise']\nsidecars = 'python3 noise.py {name} {noise_port} {n3.noise_port}'\n";
+    let setup = Setup::new(&format!(
+        "{PATIENT}{noise}{}",
+        PLANTED.replace("MISTAKE", "--mistake early-ack")
+    ));
+    let result = setup.run(&["--json", "--scenario", "leader-cut-off"]);
+    assert_ne!(findings(&result), ["passed"], "{result:?}");
+    assert_eq!(result.code, Some(1), "{result:?}");
+}
