@@ -119,6 +119,23 @@ struct Printer<'a> {
     caveats: Vec<String>,
 }
 
+impl<'a> Printer<'a> {
+    fn new(options: &'a ChaosOptions) -> Self {
+        let (verdicts, details, json, caveats) = Default::default();
+        Self { options, progress: Progress::new(options.json), verdicts, details, json, caveats }
+    }
+
+    fn print_end(&self, sentence: &str, folder: &Path) {
+        self.details.iter().for_each(|details| println!("\n{}", escape_lines(details)));
+        let end =
+            format!("{sentence}\nThe logs, requests and timelines are in {}.", folder.display());
+        println!("\n{}", escape_lines(&end));
+        if !self.caveats.is_empty() {
+            println!("{} If that is by design, add failover = false.", self.caveats.join(" "));
+        }
+    }
+}
+
 impl Observer for Printer<'_> {
     fn on_step(&mut self, scenario: Scenario, step: &str) {
         self.progress.show(&format!("  {:<15} {step} …", scenario.name()));
@@ -150,11 +167,7 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
         return write_example(options);
     }
     let config = read_config(&options.file)?;
-    let warnings = config.warnings().iter().map(|it| locate(&options.file, it));
-    let warnings: Vec<String> = warnings.collect();
-    warnings
-        .iter()
-        .for_each(|warning| eprintln!("{}", escape_line(&format!("Warning: {warning}"))));
+    let warnings = warn(&options.file, &config);
     // Each connection has threads that allocate a few bytes. With huge pages, they would take several times the memory.
     #[cfg(target_os = "linux")]
     let _ = rustix::thread::disable_transparent_huge_pages(true);
@@ -178,15 +191,7 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
         };
         println!("Testing {nodes} for {}, with seed {seed}.\n", config.guarantee());
     }
-    let progress = Progress::new(options.json);
-    let mut printer = Printer {
-        options,
-        progress,
-        verdicts: Vec::new(),
-        details: Vec::new(),
-        json: Vec::new(),
-        caveats: Vec::new(),
-    };
+    let mut printer = Printer::new(options);
     let ran = ::chaos::run(
         &config,
         Options {
@@ -206,19 +211,16 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
         ran => ran.map_err(CommandError::usage)?,
     }
     if options.json {
-        print_json(
-            &json!({ "verdict": verdict, "seed": seed, "folder": folder, "warnings": warnings, "caveats": printer.caveats, "scenarios": printer.json }),
-        );
+        print_json(&json!({
+            "verdict": verdict,
+            "seed": seed,
+            "folder": folder,
+            "warnings": warnings,
+            "caveats": printer.caveats,
+            "scenarios": printer.json,
+        }));
     } else {
-        printer.details.iter().for_each(|details| println!("\n{}", escape_lines(details)));
-        let folder = folder.display();
-        println!(
-            "\n{}",
-            escape_lines(&format!("{sentence}\nThe logs, requests and timelines are in {folder}."))
-        );
-        if !printer.caveats.is_empty() {
-            println!("{} If that is by design, add failover = false.", printer.caveats.join(" "));
-        }
+        printer.print_end(&sentence, &folder);
     }
     Ok(exit)
 }
@@ -266,6 +268,13 @@ fn read_config(file: &Path) -> CommandResult<Config> {
         path::absolute(file).map_err(|error| CommandError::usage(format!("{name}: {error}.")))?;
     Config::parse(&folder::text::decode(&bytes), whole.parent().unwrap_or(&whole))
         .map_err(|error| CommandError::usage(locate(file, &error)))
+}
+
+/// Prints the warnings about a file, and returns them.
+fn warn(file: &Path, config: &Config) -> Vec<String> {
+    let warnings: Vec<String> = config.warnings().iter().map(|it| locate(file, it)).collect();
+    warnings.iter().for_each(|warning| eprintln!("Warning: {}", escape_line(warning)));
+    warnings
 }
 
 fn locate(file: &Path, ConfigError { line, message }: &ConfigError) -> String {

@@ -28,7 +28,8 @@ pub(super) fn draw(report: &ScenarioReport, has_history_page: bool) -> String {
     let _ = writeln!(
         page,
         "<h2>Timeline</h2>\n<p>Each node has its writes above its reads. A bar lasts from a request to its response; \
-         point at it for its details. In all, {}.</p>\n<ul class=\"legend\"><li><i class=\"done\"></i>done</li><li><i class=\"not-done\"></i>not done</li>\
+         point at it for its details. In all, {}.</p>\n\
+         <ul class=\"legend\"><li><i class=\"done\"></i>done</li><li><i class=\"not-done\"></i>not done</li>\
          <li><i class=\"unknown\"></i>outcome unknown</li><li><i class=\"fault\"></i>fault</li>\
          <li><i class=\"evidence\"></i>in the story</li></ul>\n<div class=\"wide\">{}</div>",
         text::counts(report),
@@ -62,7 +63,8 @@ fn outcomes_table(report: &ScenarioReport) -> String {
     }
     format!(
         "<h2>Requests at each node</h2>\n<div class=\"wide\"><table>\n<thead><tr><th>Node</th><th>Done</th>\
-         <th>Not done</th><th>Outcome unknown</th><th>Redirected</th></tr></thead>\n<tbody>\n{rows}</tbody>\n</table></div>\n"
+         <th>Not done</th><th>Outcome unknown</th><th>Redirected</th></tr></thead>\n\
+         <tbody>\n{rows}</tbody>\n</table></div>\n"
     )
 }
 

@@ -45,8 +45,8 @@ pub use workloads::CHECKER_LIMITS;
 use kernel::Rng;
 use trial::{Pace, Schedule, Trial, TrialError};
 
-const SECOND_PORT_NOTE: &str = "The nodes have tried to listen twice on their {port}, so they were started again with a \
-                                second port for their peers. Add ports = [\"peer\"] to give it to them at once.";
+const SECOND_PORT_NOTE: &str = "The nodes have tried to listen twice on their {port}, so they were started again with \
+                                a second port for their peers. Add ports = [\"peer\"] to give it to them at once.";
 
 /// What a user chooses for one run.
 #[derive(Clone, Copy, Debug)]

@@ -88,7 +88,10 @@ impl Redis {
             Ok(count) => vec![count],
             Err(error) => return call.fail(&error),
         };
-        let is_enough = |(count, wanted): (&Reply, &String)| matches!(count, Reply::Integer(count) if wanted.parse().is_ok_and(|it: i64| *count >= it));
+        let is_enough = |(count, wanted): (&Reply, &String)| {
+            let wanted = wanted.parse().unwrap_or(i64::MAX);
+            matches!(count, Reply::Integer(count) if *count >= wanted)
+        };
         let is_confirmed = counts.len() == wanted.len() && counts.iter().zip(wanted).all(is_enough);
         let counts: Vec<String> = counts.into_iter().map(to_text).collect();
         let outcome = if is_confirmed { response.outcome } else { Outcome::Unknown };

@@ -175,7 +175,8 @@ mod tests {
 
     #[test]
     fn the_most_specific_pattern_decides_and_any_other_failure_is_unknown() {
-        let patterns = "not-done = [500, 'not leader']\nunknown = '500 timeout'\ndone = 'errors: 0'\nfields.value = 'pair.v'";
+        let patterns = "not-done = [500, 'not leader']\nunknown = '500 timeout'\n\
+                        done = 'errors: 0'\nfields.value = 'pair.v'";
         let text = EXAMPLE.replace("not-done = [503]", patterns).replace("[404]", "['500 no key']");
         let config = Config::parse(&text, Path::new(".")).unwrap().client;
         let addresses = Addresses { ports: Vec::new(), aliases: Vec::new() };

@@ -262,7 +262,8 @@ fn words(command: &Any, allowed: &[impl AsRef<str>]) -> Checked<Vec<String>> {
     })?;
     let is_for_shell = |word: &String| ["&&", "|", ">", "&", ";"].contains(&word.as_str());
     if words[0].contains('=') || (command.get_ref().is_str() && words.iter().any(is_for_shell)) {
-        let advice = "No shell runs this command. Put variables into [env], and other commands into `prepare`, `init` or `sidecars`.";
+        let advice = "No shell runs this command. Put variables into [env], and other commands into \
+                      `prepare`, `init` or `sidecars`.";
         return Err(at(command, advice));
     }
     words.iter().try_for_each(|word| check_placeholders(word, command.span(), allowed))?;

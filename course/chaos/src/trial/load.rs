@@ -12,7 +12,10 @@ use tester::language::Language;
 
 use super::{Step, Stop, Trial};
 use crate::{
-    FaultKind, Operation, Outcome, Violation, config::node_name, log_excerpt, workloads::FollowUp,
+    FaultKind, Operation, Outcome, Violation,
+    config::{Proxy, node_name},
+    log_excerpt,
+    workloads::FollowUp,
 };
 
 /// The most open requests at one node.
@@ -243,6 +246,10 @@ impl Trial<'_> {
             false if !self.has_logged_port_in_use(node) => "",
             false if self.is_warm => {
                 " To listen on its port again right after a restart, a node must set SO_REUSEADDR."
+            }
+            false if self.config.cluster.proxy == Proxy::PerNode => {
+                " With proxy = \"node\", its {address} and its entry in {cluster} are those of its proxy. It must \
+                 listen on {port}, {peer_port} or one of its `ports` instead."
             }
             false => {
                 " Each port on which it listens must come from a placeholder of its own; `ports` adds more."

@@ -37,19 +37,27 @@ impl Trial<'_> {
         cut.is_some_and(|cut| self.find_crossing_of(cut, |write| write.node == cut.node).is_some())
     }
 
-    /// Before a cut ends, looks for the connections that would explain why it has missed. That can take seconds, so it is
-    /// done only then.
+    /// Before a cut ends, looks for connections around it. That can take seconds on a busy machine, so a random episode
+    /// does it only if the cut seems to have missed.
     pub(super) fn inspect_cut(&mut self) {
-        let is_suspect = |cut: &&LeaderFault| {
-            let is_open = cut.kind == FaultKind::Partition && cut.ended.is_none();
-            is_open && (cut.effect == Effect::NoTakeover || self.find_crossing(cut).is_some())
+        let is_due = |cut: &LeaderFault| {
+            self.scenario != Scenario::Random
+                || cut.effect == Effect::NoTakeover
+                || self.find_crossing(cut).is_some()
         };
-        let Some(node) = self.leader_faults.last().filter(is_suspect).map(|cut| cut.node) else {
-            return;
-        };
-        let mut direct = self.cluster.direct_connections();
-        direct.retain(|it| it.from == node || it.to == node);
-        self.leader_faults.last_mut().expect("it was found").direct = direct;
+        if self.leader_faults.last().is_some_and(|it| it.ended.is_none() && is_due(it)) {
+            self.note_direct_connections();
+        }
+    }
+
+    /// Adds to the latest cut the connections that pass it at this moment.
+    pub(super) fn note_direct_connections(&mut self) {
+        if let Some(cut) =
+            self.leader_faults.last_mut().filter(|it| it.kind == FaultKind::Partition)
+        {
+            let (node, direct) = (cut.node, self.cluster.direct_connections());
+            cut.direct.extend(direct.into_iter().filter(|it| it.from == node || it.to == node));
+        }
     }
 
     fn is_adapter(&self) -> bool {
@@ -59,7 +67,10 @@ impl Trial<'_> {
     /// Says what has passed a cut.
     fn find_bypass(&self, cut: &LeaderFault) -> Option<String> {
         let crossing = self.find_crossing(cut);
+        let addresses = self.cluster.addresses();
         let is_bypassed = match cut.effect {
+            // Only a node's port for clients may be in use for something else than the cluster's own protocol.
+            _ if cut.direct.iter().any(|it| it.port != addresses.ports[it.to]) => true,
             // An adapter that finds the leader by itself makes data seem to cross.
             Effect::Takeover { .. } => {
                 crossing.is_some() && !(self.is_adapter() && cut.direct.is_empty())
@@ -173,8 +184,8 @@ impl Trial<'_> {
             .filter(|it| is_expected && it.effect == Effect::NoTakeover)?;
         Some(format!(
             "No node has taken over from {}, although one did in an earlier scenario. If this takes longer, raise \
-             `failover`. If the nodes notice only a closed connection, or watch each other over UDP, leave \"partition\" \
-             out of `faults`.",
+             `failover`. If the nodes notice only a closed connection, or watch each other over UDP, leave \
+             \"partition\" out of `faults`.",
             node_name(fault.node)
         ))
     }

@@ -143,8 +143,8 @@ impl Trial<'_> {
         self.leader_other_than(&[])
     }
 
-    /// A node that says that it leads. Otherwise a guess: of the nodes that do not refuse writes, the one that exchanges
-    /// the most bytes with the others.
+    /// A node that says that it leads. Otherwise a guess: of the nodes that do not refuse writes, the one that
+    /// exchanges the most bytes with the others.
     pub(crate) fn leader_other_than(&mut self, excluded: &[usize]) -> Step<usize> {
         self.probe_nodes()?;
         self.leaders = self.ask_for_leaders()?;
@@ -253,9 +253,15 @@ impl Trial<'_> {
                 first = self.recorder.operations.len();
             }
             let seconds = (self.began.elapsed() - began).as_secs();
-            if seconds > std::mem::replace(&mut shown_s, seconds.max(1)) {
-                if seconds.is_power_of_two() && self.has_write_left_cut() {
-                    return Ok(Effect::Bypassed);
+            if seconds > shown_s {
+                // Connections come and go: a takeover ends that of a replica to its former master, for example.
+                if seconds.ilog2() > std::mem::replace(&mut shown_s, seconds).ilog2() {
+                    if self.scenario != Scenario::Random {
+                        self.note_direct_connections();
+                    }
+                    if self.has_write_left_cut() {
+                        return Ok(Effect::Bypassed);
+                    }
                 }
                 (self.on_step)(&format!("waiting for a node to take over, for {seconds} s so far"));
             }

@@ -73,7 +73,8 @@ impl Room {
 
     fn post(&mut self) -> Value {
         self.post_count += 1;
-        json!({ "type": "post", "id": self.post_count, "text": format!("{TEXT_PREFIX}{}{}", self.tag, self.post_count) })
+        let text = format!("{TEXT_PREFIX}{}{}", self.tag, self.post_count);
+        json!({ "type": "post", "id": self.post_count, "text": text })
     }
 
     /// The readers of the last review that do not have all messages yet.
@@ -152,8 +153,8 @@ impl Workload for Room {
             shown.find(|(_, text)| is_of_other_trial(text, TEXT_PREFIX, &self.tag))
         {
             return Err(Stop::Misconfigured(format!(
-                "The room has {text}, which an earlier cluster has stored. Let the nodes keep their data in {{folder}}, \
-                 or add working-folder = \"{{folder}}\"."
+                "The room has {text}, which an earlier cluster has stored. Let the nodes keep their data in \
+                 {{folder}}, or add working-folder = \"{{folder}}\"."
             )));
         }
         let texts: BTreeSet<&str> = operations.iter().map(|it| it.text("text")).collect();
