@@ -269,7 +269,7 @@ impl<'a> Trial<'a> {
             RESERVE + 3 * self.pace.takeover().max(Duration::from_secs(1)) + self.config.lease;
         let is_full = self.config.model == Consistency::Sequential
             && self.recorder.operations.len() > SEQUENTIAL_REQUESTS_MAX;
-        let is_slow = self.pace.is_slow() || Instant::now() > self.planned_end;
+        let is_slow = self.pace.is_slow() || self.began > self.planned_end;
         let is_owed =
             !self.has_time_limit && count < if is_slow { DISTINCT_EPISODES } else { EPISODES_MIN };
         self.scenario == Scenario::Random

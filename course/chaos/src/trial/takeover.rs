@@ -29,6 +29,7 @@ const CROSSING_READS: usize = 4;
 /// What the scenarios so far have shown about the cluster's failover.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Pace {
+    quickest: Option<Duration>,
     slowest: Option<Duration>,
     has_waited_in_vain: bool,
 }
@@ -43,8 +44,9 @@ impl Pace {
         self.slowest.is_some()
     }
 
+    /// One late takeover, as after a split vote, does not make a cluster slow.
     pub(super) fn is_slow(self) -> bool {
-        self.has_waited_in_vain || self.takeover() > QUICK_TAKEOVER_MAX
+        self.has_waited_in_vain || self.quickest > Some(QUICK_TAKEOVER_MAX)
     }
 }
 
@@ -202,6 +204,7 @@ impl Trial<'_> {
         match &mut effect {
             Effect::Takeover { after, .. } => {
                 *after += earlier;
+                self.pace.quickest = Some(self.pace.quickest.unwrap_or(*after).min(*after));
                 self.pace.slowest = self.pace.slowest.max(Some(*after));
             }
             Effect::NoTakeover => {
