@@ -37,6 +37,13 @@ pub(crate) enum Protocol {
     Adapter,
 }
 
+impl Protocol {
+    /// True if its requests and responses need no templates and patterns.
+    pub(crate) const fn has_fixed_meanings(self) -> bool {
+        matches!(self, Self::Etcd | Self::Adapter)
+    }
+}
+
 /// What a pattern says about a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Meaning {
@@ -212,7 +219,7 @@ fn read_requests(
         ("join", &client.join),
         ("pay", &client.pay),
     ];
-    let has_templates = !matches!(protocol, Protocol::Etcd | Protocol::Adapter);
+    let has_templates = !protocol.has_fixed_meanings();
     let types = request_types(workload);
     let mut requests = BTreeMap::new();
     for (kind, text) in written.into_iter().filter_map(|(kind, text)| Some((kind, text.as_ref()?)))

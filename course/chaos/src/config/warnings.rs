@@ -136,7 +136,6 @@ fn of_protocol(warnings: &mut Warnings, client: &Client, config: &Config) {
 
 fn of_responses(warnings: &mut Warnings, client: &Client, config: &Config) {
     let (protocol, requests) = (config.client.protocol, &config.client.requests);
-    let is_built_in = matches!(protocol, Protocol::Etcd | Protocol::Adapter);
     for (key, written, request) in [
         ("not-done", &client.not_done, None),
         ("unknown", &client.unknown, None),
@@ -150,7 +149,9 @@ fn of_responses(warnings: &mut Warnings, client: &Client, config: &Config) {
             patterns(written).is_ok_and(|all| all.iter().any(|it| it.status.is_some()));
         let reason = match request {
             _ if protocol == Protocol::Etcd && ["not-done", "unknown"].contains(&key) => continue,
-            _ if is_built_in => "this `protocol` has responses with fixed meanings".to_owned(),
+            _ if protocol.has_fixed_meanings() => {
+                "this `protocol` has responses with fixed meanings".to_owned()
+            }
             Some(request) if !requests.contains_key(request) => {
                 format!("there is no request `{request}`")
             }

@@ -41,8 +41,8 @@ use crate::{
 const RESERVE: Duration = Duration::from_secs(9);
 /// The same for waiting at all.
 pub(crate) const FINAL_RESERVE: Duration = Duration::from_secs(2);
-/// Unless the time is limited, `random` plays so many episodes at least.
-const EPISODES_MIN: usize = 3;
+/// If the named scenarios leave less, the cluster or the machine is too slow for the planned time.
+const RANDOM_TIME_MIN: Duration = Duration::from_secs(18);
 /// How often a review must have asked in vain, before what it misses counts as lost.
 const IDLE_ROUNDS_MIN: usize = 20;
 /// The memory of the check for sequential consistency grows with the square of this number.
@@ -269,9 +269,8 @@ impl<'a> Trial<'a> {
             RESERVE + 3 * self.pace.takeover().max(Duration::from_secs(1)) + self.config.lease;
         let is_full = self.config.model == Consistency::Sequential
             && self.recorder.operations.len() > SEQUENTIAL_REQUESTS_MAX;
-        let is_slow = self.pace.is_slow() || self.began > self.planned_end;
-        let is_owed =
-            !self.has_time_limit && count < if is_slow { DISTINCT_EPISODES } else { EPISODES_MIN };
+        let is_slow = self.pace.is_slow() || self.began + RANDOM_TIME_MIN > self.planned_end;
+        let is_owed = !self.has_time_limit && is_slow && count < DISTINCT_EPISODES;
         self.scenario == Scenario::Random
             && !is_full
             && (is_owed || Instant::now() + reserve < self.planned_end)

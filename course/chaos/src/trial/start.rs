@@ -134,8 +134,9 @@ impl Trial<'_> {
     /// A server may report a missing key and a refusal in the same way, as in `200 {"error": …}`. What a node says
     /// about a key that nobody has written, between two reads that it serves, is no refusal.
     fn learn_missing_response(&mut self) -> Step {
-        let Some(unwritten) = self.workload.unwritten_read().filter(|_| !self.config.is_trusted)
-        else {
+        let has_fixed_meanings =
+            self.config.is_trusted || self.config.client.protocol.has_fixed_meanings();
+        let Some(unwritten) = self.workload.unwritten_read().filter(|_| !has_fixed_meanings) else {
             return Ok(());
         };
         let until = Instant::now() + READ_BACK_TIME;
