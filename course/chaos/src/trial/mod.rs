@@ -38,11 +38,11 @@ use crate::{
 
 /// The time before the planned end at which no episode begins any more: for one episode, its repair and its review.
 /// An episode has up to three takeovers, which come on top.
-const RESERVE: Duration = Duration::from_secs(9);
+const RESERVE: Duration = Duration::from_secs(12);
 /// The same for waiting at all.
 pub(crate) const FINAL_RESERVE: Duration = Duration::from_secs(2);
 /// If the named scenarios leave less, the cluster or the machine is too slow for the planned time.
-const RANDOM_TIME_MIN: Duration = Duration::from_secs(18);
+const RANDOM_TIME_MIN: Duration = Duration::from_secs(20);
 /// How often a review must have asked in vain, before what it misses counts as lost.
 const IDLE_ROUNDS_MIN: usize = 20;
 /// The memory of the check for sequential consistency grows with the square of this number.
