@@ -3,6 +3,7 @@
 use std::fs;
 
 use harness::{Cluster, Node, wait_for, wait_until};
+use serde_json::Value;
 
 use crate::real::{
     cluster::{run, start_node, use_default_timeouts},
@@ -36,12 +37,12 @@ fn doctor_reports(addresses: &str, text: &str) -> String {
     })
 }
 
-/// A cluster that one node has created, and two have joined.
-fn grown_cluster(system: &str) -> Cluster {
+/// A cluster that one node has created, and the others have joined.
+fn grown_cluster(system: &str, nodes: usize) -> Cluster {
     let (mut cluster, _) = start_node(system, &[]);
     use_default_timeouts(&mut cluster.nodes[0]);
-    for name in ["node2", "node3"] {
-        let mut node = Node::new(&cluster.folder, name);
+    for number in 2..=nodes {
+        let mut node = Node::new(&cluster.folder, &format!("node{number}"));
         node.add_options(&["--system", system, "--join", &cluster.nodes[0].address()]);
         node.start();
         wait_until("it has joined", || {
@@ -64,7 +65,7 @@ fn cluster_without_node1() -> Cluster {
 
 #[test]
 fn the_erased_founder_of_a_grown_cluster_is_fenced_until_it_joins_again() {
-    let mut cluster = grown_cluster("kv");
+    let mut cluster = grown_cluster("kv", 3);
     let ports = cluster.client_ports();
     put_key(ports[0], "a", "old");
     erase(&mut cluster.nodes[0]);
@@ -97,7 +98,7 @@ fn the_erased_founder_of_a_grown_cluster_is_fenced_until_it_joins_again() {
 fn a_founder_that_nobody_reached_in_time_gives_way_to_two_earlier_members_but_not_to_one() {
     // The id of a single chat node's cluster is random.
     for system in ["queue", "chat", "dynamo"] {
-        let mut cluster = grown_cluster(system);
+        let mut cluster = grown_cluster(system, 3);
         cluster.nodes.iter_mut().for_each(|node| _ = node.stop());
         erase(&mut cluster.nodes[0]);
         start(&mut cluster, &[0]);
@@ -109,6 +110,31 @@ fn a_founder_that_nobody_reached_in_time_gives_way_to_two_earlier_members_but_no
         let members = cluster.status(0).unwrap()["members"].as_array().unwrap().len();
         assert_eq!(members, 1, "earlier members with --join stay out of the new cluster");
     }
+}
+
+/// The id of a single chat node's cluster is random, so the earlier members belong to another cluster.
+#[test]
+fn a_founder_that_serves_gives_way_to_three_of_five_earlier_voters_but_not_to_two() {
+    let mut cluster = grown_cluster("chat", 5);
+    let voters = |status: Value| {
+        status["members"]
+            .as_array()
+            .map(|all| all.iter().filter(|it| it["part"] == "voter").count())
+    };
+    wait_until("all nodes list five voters", || {
+        (0..5).all(|index| cluster.status(index).and_then(voters) == Some(5))
+    });
+    cluster.nodes.iter_mut().for_each(|node| _ = node.stop());
+    erase(&mut cluster.nodes[0]);
+    start(&mut cluster, &[0]);
+    cluster.nodes[1..3].iter_mut().for_each(Node::start);
+    wait_until("both strays are refused", || {
+        let conflicts = |it: Value| it["bootstrap"]["conflicts"].as_array().map(Vec::len);
+        cluster.status(0).and_then(conflicts) == Some(2)
+    });
+    assert_eq!(cluster.status(0).unwrap()["bootstrap"]["state"], "serving");
+    cluster.nodes[3].start();
+    wait_until_fenced(&cluster.nodes[0]);
 }
 
 #[test]

@@ -7,6 +7,9 @@
 //! ```
 //! An *earlier member* is a node that has stored another disk for this founder. The founder stays fenced, also after a
 //! restart, unless all those nodes have lost their disks too.
+//!
+//! A founder with a folder from before format 17 passes on no disks of its peers. It only refuses a peer whose disk has
+//! changed, and may be unable to reach that peer. So new disks join each other only if it has accepted all or none.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use core::time::Duration;
@@ -29,7 +32,7 @@ pub const PEERS_MAX: usize = 1024;
 
 /// The node to which an [`Admission`] belongs.
 #[derive(Clone, Copy, Debug)]
-pub struct LocalNode {
+pub struct AdmissionOwner {
     /// Its cluster.
     pub cluster: ClusterId,
     /// Its id.
@@ -57,7 +60,7 @@ struct RecentConflict {
 /// must send the new [`Hello`] before any later message.
 #[derive(Clone, Debug)]
 pub struct Admission {
-    me: LocalNode,
+    me: AdmissionOwner,
     known: KnownDisks,
     /// The earlier members that have fenced this node.
     fenced_by: Disks,
@@ -67,6 +70,10 @@ pub struct Admission {
     listened_ticks: u32,
     /// The founders that have responded since the start, or that are known to a node that has.
     confirmed: BTreeSet<NodeId>,
+    /// The founders that are known to a node that was admitted since the start.
+    vouched_for: BTreeSet<NodeId>,
+    /// The founders without a hello that have accepted this node while it listens. They are admitted when it starts.
+    waiting_founders: Disks,
     /// The nodes that were admitted since the start, and this one.
     admitted: BTreeSet<NodeId>,
     /// True once those have included a node of every majority.
@@ -78,7 +85,12 @@ impl Admission {
     /// The admission of a node that starts with this stored state. A founder that is not among the known founders has a
     /// new disk.
     #[must_use]
-    pub fn new(me: LocalNode, known: KnownDisks, fenced_by: Disks, members: &Membership) -> Self {
+    pub fn new(
+        me: AdmissionOwner,
+        known: KnownDisks,
+        fenced_by: Disks,
+        members: &Membership,
+    ) -> Self {
         let mut admission = Self {
             me,
             known,
@@ -87,6 +99,8 @@ impl Admission {
             founders: BTreeSet::new(),
             listened_ticks: 0,
             confirmed: [me.node].into(),
+            vouched_for: BTreeSet::new(),
+            waiting_founders: Disks::new(),
             admitted: [me.node].into(),
             has_caught_up: false,
             conflicts: BTreeMap::new(),
@@ -161,21 +175,13 @@ impl Admission {
     /// # Errors
     /// The reason for which the sender is refused.
     pub fn admit(&mut self, hello: &Hello) -> Result<bool, Conflict> {
-        self.fenced_by.retain(|node, disk| *node != hello.node || *disk == hello.disk);
-        if let Some(conflict) = Conflict::between(&self.hello(), hello) {
-            // Nodes that have returned without their majority are no cluster to which a serving one could give way.
-            let counts = self.is_empty() || !hello.may_be_outdated;
-            let is_earlier = counts && hello.known.contradicts(self.me.node, self.me.disk);
-            self.record(hello.node, conflict, is_earlier.then_some(hello.disk));
-            return Err(conflict);
-        }
-        self.check_limit(hello)?;
-        self.conflicts.remove(&hello.node);
-        let is_confirmed = |node: &&NodeId| **node == hello.node || hello.known.contains(**node);
-        self.confirmed.extend(self.founders.iter().filter(is_confirmed));
+        self.check(hello)?;
+        let is_known = |node: &&NodeId| **node == hello.node || hello.known.contains(**node);
+        self.confirmed.extend(self.founders.iter().filter(is_known));
         if !self.is_serving() || !hello.is_serving {
             return Ok(false);
         }
+        self.vouched_for.extend(self.founders.iter().filter(is_known));
         for (founder, disk) in &hello.known.founders {
             self.known.founders.entry(*founder).or_insert(*disk);
         }
@@ -185,36 +191,51 @@ impl Admission {
         Ok(true)
     }
 
-    /// Like [`Self::admit`], for a node of a version before format 17.
+    /// Like [`Self::admit`], for a node of a version before format 17 that has accepted this node's disk.
     ///
     /// # Errors
     /// The reason for which the node is refused.
     pub fn admit_without_hello(&mut self, node: NodeId, disk: DiskId) -> Result<bool, Conflict> {
-        let is_new = |node| self.known.founders.get(&node).is_some_and(|disk| disk.created_ms > 0);
+        self.check_without_hello(node, disk)?;
+        if self.has_new_disk() && self.founders.contains(&node) {
+            self.waiting_founders.insert(node, disk);
+        }
+        self.admit(&self.implied_hello(node, disk))
+    }
+
+    /// Checks a node of a version before format 17 without storing it, because it may still refuse this node's disk.
+    ///
+    /// # Errors
+    /// The reason for which the node is refused.
+    pub fn check_without_hello(&mut self, node: NodeId, disk: DiskId) -> Result<(), Conflict> {
+        let is_new = |node| self.known.is_new_founder(node);
         let is_new_cluster = is_new(self.me.node) && self.is_majority(is_new);
-        if is_new_cluster && self.absent_founders().any(|absent| absent == node) {
+        let is_known = self.known.contains(node) || self.vouched_for.contains(&node);
+        if is_new_cluster && self.founders.contains(&node) && !is_known {
             self.record(node, Conflict::NoHello(node), None);
             return Err(Conflict::NoHello(node));
         }
-        let is_founder = self.founders.contains(&node);
-        self.admit(&Hello {
-            node,
-            disk,
-            is_founder,
-            is_serving: true,
-            is_empty: true,
-            ..Hello::default()
-        })
+        self.check(&self.implied_hello(node, disk))
     }
 
-    /// Handles an earlier member that was recognized without a hello, and returns the conflict with it.
-    pub fn meet_earlier_member(&mut self, node: NodeId, disk: DiskId) -> Conflict {
+    /// Handles an earlier member that was recognized by its handshake, and returns the conflict with it. Only its
+    /// `hello` can show that it has reached half of its voters.
+    pub fn meet_earlier_member(
+        &mut self,
+        node: NodeId,
+        disk: DiskId,
+        hello: Option<&Hello>,
+    ) -> Conflict {
         let me = self.me.node;
         let conflict = match self.is_empty() {
             true => Conflict::AnotherDisk(me),
             false => Conflict::TwoClusters { founder: me, earlier: node, later: me },
         };
-        self.record(node, conflict, Some(disk));
+        // This node's own voters can outnumber its cluster only while that has no majority.
+        let counts = self.is_empty()
+            || self.voters.contains(&node)
+            || hello.is_some_and(|hello| !hello.may_be_outdated);
+        self.record(node, conflict, counts.then_some(disk));
         conflict
     }
 
@@ -239,7 +260,54 @@ impl Admission {
         if self.listened_ticks >= LISTEN_TICKS && !lacks_founder {
             let disk = FounderDisk { id: self.me.disk, created_ms: wall_ms.max(1) };
             self.known.founders.insert(self.me.node, disk);
+            for (node, disk) in core::mem::take(&mut self.waiting_founders) {
+                // A conflict is recorded, and ends the node's connection at its next message.
+                let _ = self.admit_without_hello(node, disk);
+            }
         }
+    }
+
+    /// Records the conflict with the sender of a hello, or that there is none.
+    fn check(&mut self, hello: &Hello) -> Result<(), Conflict> {
+        self.fenced_by.retain(|node, disk| *node != hello.node || *disk == hello.disk);
+        let own = self.hello();
+        let conflict = Conflict::between(&own, hello)
+            .or_else(|| self.unmet_old_founder(&own, hello))
+            .or_else(|| self.unmet_old_founder(hello, &own));
+        if let Some(conflict) = conflict {
+            // Nodes that have returned without their majority are no cluster to which a serving one could give way.
+            let counts = self.is_empty() || !hello.may_be_outdated;
+            let is_earlier = counts && hello.known.contradicts(self.me.node, self.me.disk);
+            self.record(hello.node, conflict, is_earlier.then_some(hello.disk));
+            return Err(conflict);
+        }
+        self.check_limit(hello)?;
+        self.conflicts.remove(&hello.node);
+        Ok(())
+    }
+
+    /// The conflict between two founders with new disks, if only `member` has met a founder from before format 17.
+    /// That one may have data from an earlier disk of `newcomer`, and `member` would connect the two histories.
+    fn unmet_old_founder(&self, member: &Hello, newcomer: &Hello) -> Option<Conflict> {
+        let (known, other) = (&member.known, &newcomer.known);
+        let are_new = known.is_new_founder(member.node) && other.is_new_founder(newcomer.node);
+        let adds_founders = other.founders.keys().any(|node| !known.founders.contains_key(node));
+        // An earlier history needed one of these voters, which would have stored its disks.
+        let new_voters = self.voters.iter().filter(|node| known.is_new_founder(**node)).count();
+        if !are_new || !adds_founders || new_voters > self.voters.len() / 2 {
+            return None;
+        }
+        let is_unmet = |node: &NodeId| {
+            known.peers.contains_key(node) && !known.is_new_founder(*node) && !other.contains(*node)
+        };
+        let old = self.founders.iter().copied().find(is_unmet)?;
+        Some(Conflict::UnmetOldFounder { founder: newcomer.node, old })
+    }
+
+    /// What can be assumed of a node that sends no hello.
+    fn implied_hello(&self, node: NodeId, disk: DiskId) -> Hello {
+        let is_founder = self.founders.contains(&node);
+        Hello { node, disk, is_founder, is_serving: true, is_empty: true, ..Hello::default() }
     }
 
     fn record(&mut self, node: NodeId, conflict: Conflict, earlier_member: Option<DiskId>) {

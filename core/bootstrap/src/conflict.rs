@@ -35,6 +35,13 @@ pub enum Conflict {
     },
     /// A founder has missed the bootstrap, and is too old to send a [`Hello`].
     NoHello(NodeId),
+    /// Only a founder from before format 17 can tell whether another one has lost its disk, and they have not met.
+    UnmetOldFounder {
+        /// The founder with a new disk.
+        founder: NodeId,
+        /// The founder from before format 17.
+        old: NodeId,
+    },
     /// A node is unknown, and no more nodes can be stored.
     TooManyPeers(NodeId),
 }
@@ -107,6 +114,11 @@ impl fmt::Display for Conflict {
                 formatter,
                 "node {node} was absent when this cluster was created, and its version cannot say whether its data \
                  belongs to another one. Upgrade it."
+            ),
+            Self::UnmetOldFounder { founder, old } => write!(
+                formatter,
+                "node {founder} has a new data folder and has never met node {old}, whose folder is of an earlier \
+                 version and may belong to another cluster. Start node {old}, and let the two reach each other."
             ),
             Self::TooManyPeers(node) => {
                 write!(

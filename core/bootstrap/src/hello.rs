@@ -49,6 +49,11 @@ impl KnownDisks {
     pub(crate) fn contains(&self, node: NodeId) -> bool {
         self.disk_of(node).is_some()
     }
+
+    /// True if `node` is a founder whose disk was first used by a version that sends a [`Hello`].
+    pub(crate) fn is_new_founder(&self, node: NodeId) -> bool {
+        self.founders.get(&node).is_some_and(|disk| disk.created_ms > 0)
+    }
 }
 
 /// What a node tells others about its bootstrap.

@@ -23,7 +23,8 @@
 //! 4. A majority of the founders can create a cluster, and the others can start later.
 //! 5. A node with an erased disk, or one of another bootstrap, cannot stop a cluster that serves. Only a larger
 //!    group of earlier members can, which has at least half of its voters.
-//! 6. Nodes of versions without a [`Hello`] stay members while the others are upgraded.
+//! 6. Nodes of versions without a [`Hello`] stay members while the others are upgraded, and can create a cluster
+//!    with later versions if they start together.
 //!
 //! `archipel sim --erase-disks` checks the first five.
 #![no_std]
@@ -41,7 +42,7 @@ use alloc::format;
 use kernel::{ClusterId, NodeId};
 use xxhash_rust::xxh3::xxh3_64;
 
-pub use admission::{Admission, LocalNode, PEERS_MAX, TICK};
+pub use admission::{Admission, AdmissionOwner, PEERS_MAX, TICK};
 pub use conflict::{ANOTHER_DISK, Conflict, TWO_CLUSTERS};
 pub use hello::{Disks, FounderDisk, Hello, KnownDisks};
 

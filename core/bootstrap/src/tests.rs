@@ -5,7 +5,8 @@ use alloc::{format, vec::Vec};
 use kernel::{ClusterId, DiskId, Member, Membership, NodeId, Wire};
 
 use crate::{
-    Admission, Conflict, Disks, FounderDisk, Hello, KnownDisks, LocalNode, PEERS_MAX, founder_id,
+    Admission, AdmissionOwner, Conflict, Disks, FounderDisk, Hello, KnownDisks, PEERS_MAX,
+    founder_id,
 };
 
 const CLUSTER: ClusterId = ClusterId(7);
@@ -14,17 +15,33 @@ fn id(number: u8) -> NodeId {
     founder_id(CLUSTER, &format!("n{number}"))
 }
 
-/// One of three founders, after it has listened for earlier members.
-fn founder(number: u8, disk: u128, known: KnownDisks) -> Admission {
+/// One of `count` founders, just after its start.
+fn listening((number, count): (u8, u8), disk: u128, known: KnownDisks) -> Admission {
     let member = |number| (id(number), Member { name: format!("n{number}"), ..Member::default() });
-    let members = Membership::of_voters([1, 2, 3].map(member).into());
+    let members = Membership::of_voters((1..=count).map(member).collect());
     let (node, disk) = (id(number), DiskId(disk));
-    let me = LocalNode { cluster: CLUSTER, node, disk, is_founder: true, waits_for_all: false };
-    let mut admission = Admission::new(me, known, Disks::new(), &members);
+    let me =
+        AdmissionOwner { cluster: CLUSTER, node, disk, is_founder: true, waits_for_all: false };
+    Admission::new(me, known, Disks::new(), &members)
+}
+
+fn serving(mut admission: Admission) -> Admission {
     while !admission.is_serving() {
         admission.tick(1000);
     }
     admission
+}
+
+/// One of three founders, after it has listened for earlier members.
+fn founder(number: u8, disk: u128, known: KnownDisks) -> Admission {
+    serving(listening((number, 3), disk, known))
+}
+
+/// One of `count` founders with a new disk, which the last one has accepted meanwhile. That one sends no hello.
+fn beside_old_founder((number, count): (u8, u8), disk: u128) -> Admission {
+    let mut admission = listening((number, count), disk, KnownDisks::default());
+    assert_eq!(admission.admit_without_hello(id(count), DiskId(30)), Ok(false));
+    serving(admission)
 }
 
 /// A founder whose folder is of a version before format 17, in which it has met `peers`.
@@ -79,18 +96,97 @@ fn a_founder_that_starts_during_an_upgrade_admits_both_versions() {
     assert_eq!(one.admit_without_hello(id(3), DiskId(30)), Ok(true));
 }
 
+/// n3 has data from a cluster with n2, which has lost its disk since, and which n3 cannot reach.
+#[test]
+fn a_new_founder_does_not_connect_an_old_one_with_an_erased_one() {
+    let mut after_start = founder(1, 10, KnownDisks::default());
+    assert_eq!(after_start.admit_without_hello(id(3), DiskId(30)), Ok(true));
+    let (mut three, mut after_upgrade) = (upgraded(3, 30, &[(2, 20)]), after_start.clone());
+    three.admit_without_hello(id(2), DiskId(20)).unwrap();
+    assert_eq!(connect(&mut after_upgrade, &mut three), Ok(true));
+    for mut one in [beside_old_founder((1, 3), 10), after_start, after_upgrade] {
+        let conflict = Conflict::UnmetOldFounder { founder: id(2), old: id(3) };
+        assert_eq!(connect(&mut one, &mut founder(2, 21, KnownDisks::default())), Err(conflict));
+        assert_eq!(one.admit_without_hello(id(3), DiskId(30)), Ok(true));
+    }
+}
+
+#[test]
+fn a_handshake_of_an_old_founder_does_not_show_that_it_accepts_a_disk() {
+    let mut two = founder(2, 21, KnownDisks::default());
+    assert_eq!(two.check_without_hello(id(3), DiskId(30)), Ok(()));
+    assert!(connect(&mut beside_old_founder((1, 3), 10), &mut two).is_err());
+    two.meet_earlier_member(id(3), DiskId(30), None);
+    assert!(!two.is_serving());
+}
+
+#[test]
+fn a_node_that_was_never_admitted_does_not_vouch_for_an_old_founder() {
+    let mut one = listening((1, 3), 10, KnownDisks::default());
+    let known = KnownDisks { peers: [(id(3), DiskId(30))].into(), ..KnownDisks::default() };
+    let hello = Hello { node: NodeId(4), is_serving: true, known, ..Hello::default() };
+    assert_eq!(one.admit(&hello), Ok(false));
+    let mut one = serving(one);
+    assert_eq!(connect(&mut one, &mut founder(2, 21, KnownDisks::default())), Ok(true));
+    assert_eq!(one.admit_without_hello(id(3), DiskId(30)), Err(Conflict::NoHello(id(3))));
+}
+
+#[test]
+fn founders_of_both_versions_create_a_cluster_once_all_have_met_the_old_one() {
+    let mut late = founder(2, 20, KnownDisks::default());
+    assert!(connect(&mut beside_old_founder((1, 3), 10), &mut late).is_err());
+    assert_eq!(late.admit_without_hello(id(3), DiskId(30)), Ok(true));
+    for mut two in [beside_old_founder((2, 3), 20), late] {
+        let mut one = beside_old_founder((1, 3), 10);
+        assert_eq!(connect(&mut one, &mut two), Ok(true));
+        for node in [&mut one, &mut two] {
+            assert_eq!(node.admit_without_hello(id(3), DiskId(30)), Ok(true));
+        }
+    }
+}
+
+#[test]
+fn a_majority_of_new_founders_admits_a_late_one_without_the_old_one() {
+    let mut one = beside_old_founder((1, 5), 10);
+    let mut others = [2, 3].map(|number| beside_old_founder((number, 5), number.into()));
+    for other in &mut others {
+        assert_eq!(connect(&mut one, other), Ok(true));
+    }
+    let mut four = serving(listening((4, 5), 40, KnownDisks::default()));
+    for member in [&mut one, &mut others[1]] {
+        assert_eq!(connect(member, &mut four), Ok(true));
+    }
+    assert_eq!(four.admit_without_hello(id(5), DiskId(30)), Ok(true));
+}
+
+#[test]
+fn strays_fence_a_single_node_that_serves_only_if_they_have_half_of_their_voters() {
+    let (current, outdated) =
+        (Hello::default(), Hello { may_be_outdated: true, ..Hello::default() });
+    for (hello, serves) in [(None, true), (Some(&outdated), true), (Some(&current), false)] {
+        let mut empty = listening((1, 1), 10, KnownDisks::default());
+        let mut single = serving(empty.clone());
+        for stray in [2, 3].map(NodeId) {
+            single.meet_earlier_member(stray, DiskId(1), hello);
+        }
+        assert_eq!((single.is_serving(), single.conflicts().count()), (serves, 2), "{hello:?}");
+        empty.meet_earlier_member(NodeId(2), DiskId(1), hello);
+        assert!(!empty.fenced_by().is_empty(), "any stray fences a node that still listens");
+    }
+}
+
 #[test]
 fn earlier_members_count_only_while_they_run() {
-    let mut one = new_cluster();
+    let (mut one, hello) = (new_cluster(), Hello::default());
     for stray in 1..=3 {
-        one.meet_earlier_member(NodeId(stray), DiskId(1));
+        one.meet_earlier_member(NodeId(stray), DiskId(1), Some(&hello));
         while one.needs_ticks() {
             one.tick(1000);
         }
     }
     for stray in 1..=3 {
         assert!(one.is_serving());
-        one.meet_earlier_member(NodeId(stray), DiskId(1));
+        one.meet_earlier_member(NodeId(stray), DiskId(1), Some(&hello));
     }
     assert!(!one.is_serving());
 }

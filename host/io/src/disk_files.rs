@@ -17,7 +17,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use bootstrap::{Admission, Conflict, Disks, FounderDisk, Hello, KnownDisks, LocalNode};
+use bootstrap::{Admission, AdmissionOwner, Conflict, Disks, FounderDisk, Hello, KnownDisks};
 use kernel::{DiskId, Membership, NodeId};
 
 use crate::{
@@ -60,8 +60,13 @@ impl StoredDisks {
         membership: &Membership,
     ) -> Admission {
         let FolderIdentity { cluster, node, disk, .. } = *identity;
-        let me =
-            LocalNode { cluster, node, disk, is_founder: identity.is_founder(), waits_for_all };
+        let me = AdmissionOwner {
+            cluster,
+            node,
+            disk,
+            is_founder: identity.is_founder(),
+            waits_for_all,
+        };
         Admission::new(me, self.known, self.earlier_members, membership)
     }
 }

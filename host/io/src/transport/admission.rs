@@ -25,6 +25,9 @@ use crate::{
 pub const FENCED: &str = "serves no clients, because it has lost the data folder with which it belonged to a cluster, \
                           and has met members of that cluster. See \"A node is fenced\" in `archipel docs disaster`.";
 
+/// Ends the refusal of an earlier member that expects another id here. Its next handshake then has its hello.
+pub(super) const ASKS_FOR_HELLO: &str = "The node there may have lost its data folder.";
+
 /// Versions before format 17 say this in place of [`ANOTHER_DISK`] once most voters have lost their disks.
 const FORMER_MAJORITY_REPLACED: &str = "most voters have another disk than before";
 
@@ -90,10 +93,16 @@ impl Transport {
 
     /// Checks the handshake of a node that has opened a connection.
     pub(super) fn check_request(&mut self, handshake: &Handshake) -> Result<(), String> {
-        let peer = &handshake.identity;
-        if self.is_for_predecessor(handshake) {
-            self.admission.rules.meet_earlier_member(peer.node, peer.disk);
+        if !self.is_for_predecessor(handshake) {
+            return self.check_identities(handshake);
         }
+        let Handshake { identity: peer, hello, .. } = handshake;
+        self.admission.rules.meet_earlier_member(peer.node, peer.disk, hello.as_ref());
+        self.check_identities(handshake).map_err(|reason| format!("{reason} {ASKS_FOR_HELLO}"))
+    }
+
+    fn check_identities(&mut self, handshake: &Handshake) -> Result<(), String> {
+        let peer = &handshake.identity;
         let (me, admission) = (&self.identity, &mut self.admission);
         check_cluster(me, peer)?;
         if peer.node == me.node {
@@ -110,7 +119,10 @@ impl Transport {
             return Err(Conflict::AnotherDisk(peer.node).to_string());
         }
         admission.check_incarnation(peer)?;
-        if handshake.offers_hello() { Ok(()) } else { admission.admit(peer, None).map(drop) }
+        if handshake.offers_hello() {
+            return Ok(());
+        }
+        admission.rules.check_without_hello(peer.node, peer.disk).map_err(|it| it.to_string())
     }
 
     /// True if a handshake is meant for the member that ran here before this founder, under another id. That one had
@@ -139,7 +151,7 @@ impl Transport {
             if hello.is_some() || refusal.is_empty() {
                 admission.admit(&peer, hello.as_ref())?;
             } else if refusal.contains(ANOTHER_DISK) || refusal.contains(FORMER_MAJORITY_REPLACED) {
-                return Err(admission.rules.meet_earlier_member(node, peer.disk).to_string());
+                return Err(admission.rules.meet_earlier_member(node, peer.disk, None).to_string());
             }
         }
         if !refusal.is_empty() {

@@ -8,8 +8,9 @@
 //!        address with length | refusal with length        empty: accepted
 //!        hello                                            only in version 2
 //! ```
-//! The node that connects always sends version 1, which every build can read. Builds before format 17 ignore its
-//! refusal, so later ones put the word `hello` there, and get a response of version 2.
+//! The node that connects sends version 1, which every build can read, unless the last refusal has asked for its hello.
+//! Builds before format 17 ignore its refusal, so later ones put the word `hello` there, and get a response of
+//! version 2.
 
 use bootstrap::Hello;
 use bytes::Bytes;
@@ -44,14 +45,14 @@ pub(super) struct Handshake {
     pub(super) to: NodeId,
     /// Why the other side is refused; empty if it is accepted.
     pub(super) refusal: String,
-    /// The hello of the node that responds, if the other one can read it.
+    /// The hello of the node that sends it, if the other one can read it.
     pub(super) hello: Option<Hello>,
 }
 
 impl Handshake {
     /// The handshake of the node that connects.
-    pub(super) fn request(identity: NodeIdentity, to: NodeId) -> Self {
-        Self { identity, to, refusal: String::from(OFFERS_HELLO), hello: None }
+    pub(super) fn request(identity: NodeIdentity, to: NodeId, hello: Option<Hello>) -> Self {
+        Self { identity, to, refusal: String::from(OFFERS_HELLO), hello }
     }
 
     /// True if the node that connects can send and read a hello.

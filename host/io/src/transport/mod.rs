@@ -419,6 +419,8 @@ impl Transport {
     fn link_refused(&mut self, link: &mut Outgoing, reason: String, now: Instant) {
         self.metrics.peers_refused.add(1);
         self.report_once(format!("No connection to node {}: {reason}", link.node()));
+        link.asked_hello =
+            reason.ends_with(admission::ASKS_FOR_HELLO).then(|| self.admission.hello.clone());
         link.refuse(reason);
         self.link_failed(link, now);
     }

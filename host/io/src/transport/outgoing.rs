@@ -61,6 +61,8 @@ pub(super) struct Outgoing {
     is_down: bool,
     is_overflowing: bool,
     refusal: Option<String>,
+    /// The hello for the next handshake, if the last refusal has asked for one.
+    pub(super) asked_hello: Option<Hello>,
     /// True if the link connects once even if it is not needed.
     is_probing: bool,
     has_changed: bool,
@@ -115,6 +117,7 @@ impl Outgoing {
             is_down: false,
             is_overflowing: false,
             refusal: None,
+            asked_hello: None,
             is_probing: false,
             has_changed: true,
         }
@@ -337,7 +340,8 @@ impl Outgoing {
         if !matches!(socket.take_error(), Ok(None)) || socket.peer_addr().is_err() {
             return Progress::Failed;
         }
-        let handshake = Handshake::request(me.clone(), self.node).to_wire();
+        let handshake =
+            Handshake::request(me.clone(), self.node, self.asked_hello.take()).to_wire();
         if stream.write_all(&handshake).is_err() {
             return Progress::Failed;
         }

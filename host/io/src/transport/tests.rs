@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant as SystemInstant},
 };
 
-use bootstrap::{Admission, Disks, KnownDisks, LocalNode};
+use bootstrap::{Admission, AdmissionOwner, Disks, KnownDisks};
 use kernel::{
     ClusterId, DiskId, GroupId, Incarnation, Index, Instant, Member, Membership, NodeId, Wire,
     Writer,
@@ -55,7 +55,7 @@ impl TestNode {
         let limits =
             TransportLimits { frame_bytes_max: 1000, queue_bytes_max: 10_000, incoming_max: 4 };
         let NodeIdentity { cluster, node, disk, .. } = identity;
-        let me = LocalNode { cluster, node, disk, is_founder: false, waits_for_all: false };
+        let me = AdmissionOwner { cluster, node, disk, is_founder: false, waits_for_all: false };
         let rules = Admission::new(me, KnownDisks::default(), Disks::new(), &Membership::default());
         let transport = Transport::new(
             poll.registry().try_clone().unwrap(),
@@ -200,7 +200,7 @@ fn a_node_with_another_disk_than_before_is_refused() {
 #[test]
 fn a_second_process_with_the_same_id_or_an_earlier_incarnation_is_refused() {
     let mut one = TestNode::new(identity(1, 1, 11));
-    let mut check = |peer| one.transport.check_request(&Handshake::request(peer, NodeId(1)));
+    let mut check = |peer| one.transport.check_request(&Handshake::request(peer, NodeId(1), None));
     assert!(check(identity(1, 1, 12)).unwrap_err().contains("two nodes"));
     assert_eq!(check(NodeIdentity { incarnation: Incarnation(2), ..identity(1, 2, 22) }), Ok(()));
     assert!(check(identity(1, 2, 22)).unwrap_err().contains("earlier incarnation"));

@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use bootstrap::{LocalNode, founder_id};
+use bootstrap::{AdmissionOwner, founder_id};
 use engine::{Observer, OpenNetwork, Settings, TraceEvent};
 use kernel::{Bytes, ClusterId, DiskId, Instant, Member, Membership, NodeId, PeerId, Rng, Role};
 use raft::{Config, MembershipChange, Request};
@@ -138,7 +138,7 @@ impl Machines {
             false => (NodeId(self.rng.next()), BTreeMap::new()),
         };
         let (disk, waits_for_all) = (DiskId(self.rng.next().into()), self.waits_for_all);
-        let owner = LocalNode { cluster: CLUSTER, node, disk, is_founder, waits_for_all };
+        let owner = AdmissionOwner { cluster: CLUSTER, node, disk, is_founder, waits_for_all };
         Folder::new(owner, Membership::of_voters(members))
     }
 }

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use bootstrap::{Admission, Disks, Hello, KnownDisks, LocalNode, TICK};
+use bootstrap::{Admission, AdmissionOwner, Disks, Hello, KnownDisks, TICK};
 use kernel::{
     Bytes, ClusterTime, Datagram, DecodeError, DiskSpace, Effect, Effects, Entry, EntryId,
     EntryKind, HardState, Incarnation, Index, Input, Instant, Membership, Node, NodeId, PeerId,
@@ -19,7 +19,7 @@ const CALL_TICKS: u64 = 5;
 /// A data folder.
 #[derive(Clone, Debug)]
 pub(super) struct Folder {
-    pub(super) owner: LocalNode,
+    pub(super) owner: AdmissionOwner,
     pub(super) incarnation: Incarnation,
     pub(super) known: KnownDisks,
     pub(super) entries: Vec<Entry>,
@@ -29,7 +29,7 @@ pub(super) struct Folder {
 }
 
 impl Folder {
-    pub(super) fn new(owner: LocalNode, first_members: Membership) -> Self {
+    pub(super) fn new(owner: AdmissionOwner, first_members: Membership) -> Self {
         Self {
             owner,
             incarnation: Incarnation(0),
