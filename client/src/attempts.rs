@@ -289,7 +289,8 @@ impl<'a> Attempts<'a> {
 
     fn error(&self) -> Error {
         let reason = self.failure.text();
-        if self.may_have_happened {
+        let has_lost_write = !self.request.is_read() && self.has_lost_copy.load(Ordering::Relaxed);
+        if self.may_have_happened || has_lost_write {
             return Error::Unknown(format!(
                 "The outcome is unknown: the request may have taken effect, or may still do so. Read to find out. \
                  {reason}"
@@ -405,6 +406,26 @@ mod tests {
         for lost in [UNKNOWN, DISCONNECT] {
             assert_eq!(write_to_node(&[NO_LEADER, lost, KEY_REFUSED]).await.0, [true; 4]);
         }
+    }
+
+    /// The node stops after it has received the write, so the client cannot connect again.
+    #[tokio::test]
+    async fn a_write_that_is_lost_on_an_idle_connection_has_an_unknown_outcome() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let cluster = Cluster::new(vec![listener.local_addr().unwrap().to_string()]);
+        let node = async {
+            let (mut stream, _) = listener.accept().await.unwrap();
+            drop(listener);
+            assert!(stream.read(&mut [0; 4096]).await.unwrap() > 0);
+            stream.write_all(OK.as_bytes()).await.unwrap();
+            assert!(stream.read(&mut [0; 4096]).await.unwrap() > 0);
+        };
+        let client = async {
+            cluster.send(&Request::get("/status")).await.unwrap();
+            cluster.with_timeout(SILENCE_MAX).send(&Request::post("/kv", "{}")).await
+        };
+        let (result, ()) = tokio::join!(client, node);
+        assert!(matches!(result, Err(Error::Unknown(_))), "{result:?}");
     }
 
     #[tokio::test]

@@ -218,11 +218,25 @@ impl Cluster {
         self.notify
     }
 
-    /// Sends a request only to the node at `address`.
+    /// Sends a request only to the node at `address`. It has no idempotency key, so only a `GET` is ever sent twice.
     ///
     /// # Errors
     /// [`SendError`] tells whether the request was sent.
     pub async fn send_to(
+        &self,
+        address: &str,
+        request: &Request<'_>,
+        wait: Duration,
+    ) -> Result<Reply, SendError> {
+        Ok(self.send_raw_to(address, request, wait).await?.0)
+    }
+
+    /// As [`Cluster::send_to`], for a request that may safely take effect twice. If an idle connection fails, the
+    /// request is sent again on a new one.
+    ///
+    /// # Errors
+    /// [`SendError`] tells whether the last copy was sent.
+    pub async fn send_idempotent_to(
         &self,
         address: &str,
         request: &Request<'_>,
@@ -241,7 +255,8 @@ impl Cluster {
         request: &Request<'_>,
         wait: Duration,
     ) -> Result<(Reply, Vec<u8>), SendError> {
-        Ok(self.exchange(address, &self.encode(address, request, ""), wait, || true).await?)
+        let bytes = self.encode(address, request, "");
+        Ok(self.exchange(address, &bytes, wait, || request.is_read()).await?)
     }
 
     pub(crate) fn encode(&self, address: &str, request: &Request<'_>, headers: &str) -> Vec<u8> {
@@ -324,5 +339,83 @@ impl Pool {
 
     fn idle(&self) -> MutexGuard<'_, Vec<Connection>> {
         self.idle.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{
+        io::{Read, Write},
+        net::{TcpListener, TcpStream},
+        thread,
+        time::{Duration, Instant},
+    };
+
+    use super::{Cluster, Reply, Request, SendError};
+
+    const HOUR: Duration = Duration::from_secs(3600);
+    const READ: Request<'static> = Request::get("/counter/visits");
+    const ADDITION: Request<'static> = Request::post("/counter/visits", "");
+
+    fn receive(stream: &mut TcpStream) {
+        assert!(stream.read(&mut [0; 4096]).unwrap() > 0);
+    }
+
+    /// Accepts a connection, and responds to its first request.
+    fn respond(listener: &TcpListener) -> TcpStream {
+        let mut stream = listener.accept().unwrap().0;
+        receive(&mut stream);
+        stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n").unwrap();
+        stream
+    }
+
+    /// Returns a node, its address, and a client with an idle connection to it, whose other end is returned too.
+    async fn connected() -> (TcpListener, String, Cluster, TcpStream) {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = listener.local_addr().unwrap().to_string();
+        let cluster = Cluster::new(vec![address.clone()]);
+        let node = thread::spawn(move || (respond(&listener), listener));
+        cluster.send_to(&address, &READ, HOUR).await.unwrap();
+        let (stream, listener) = node.join().unwrap();
+        (listener, address, cluster, stream)
+    }
+
+    /// The node receives the request on an idle connection, and closes that. It responds only to a second copy.
+    async fn lose_response(
+        send: impl AsyncFnOnce(&Cluster, &str) -> Result<Reply, SendError>,
+    ) -> Result<Reply, SendError> {
+        let (listener, address, cluster, mut stream) = connected().await;
+        thread::spawn(move || {
+            receive(&mut stream);
+            drop(stream);
+            respond(&listener);
+        });
+        send(&cluster, &address).await
+    }
+
+    #[tokio::test]
+    async fn only_a_read_or_an_idempotent_request_is_sent_again_when_an_idle_connection_fails() {
+        let write = lose_response(async |it, to| it.send_to(to, &ADDITION, HOUR).await).await;
+        assert!(matches!(write, Err(SendError::Lost(_))), "{write:?}");
+        lose_response(async |it, to| it.send_to(to, &READ, HOUR).await).await.unwrap();
+        let token = Request::post("/tokens", "");
+        lose_response(async |it, to| it.send_idempotent_to(to, &token, HOUR).await).await.unwrap();
+    }
+
+    /// The runtime does not run between the two requests, so it has not noticed that the connection is closed.
+    #[tokio::test]
+    async fn a_write_is_not_sent_on_a_connection_that_the_node_has_closed() {
+        let (listener, address, cluster, stream) = connected().await;
+        drop(stream);
+        let start = Instant::now();
+        while cluster.pool.idle()[0].is_open() {
+            assert!(
+                start.elapsed() < Duration::from_secs(60),
+                "the connection still counts as open"
+            );
+            thread::yield_now();
+        }
+        thread::spawn(move || respond(&listener));
+        assert_eq!(cluster.send_to(&address, &ADDITION, HOUR).await.unwrap().status, 200);
     }
 }

@@ -1,7 +1,8 @@
 //! [`Connection`]: a minimal HTTP/1.1 client for one node, with keep-alive.
 
-use std::{io, str, time::Duration};
+use std::{io, mem::MaybeUninit, str, time::Duration};
 
+use socket2::SockRef;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     time::timeout,
@@ -57,7 +58,8 @@ impl Connection {
             Either::Left(socket) => socket,
             Either::Right(session) => session.get_ref().0,
         };
-        let read = socket.try_read(&mut [0]);
+        // The runtime's own state of the socket is outdated if it has not run since the last request.
+        let read = SockRef::from(socket).peek(&mut [MaybeUninit::uninit()]);
         read.is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
     }
 

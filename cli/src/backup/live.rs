@@ -86,7 +86,7 @@ async fn record_backup(cluster: &Cluster, origin: &Origin) {
         let members = Node { cluster, address }.probe(cluster.timeout()).await;
         if members.is_some_and(|members| members.cluster == origin.cluster) {
             let request = Request::post("/last-backup", "");
-            let _ = cluster.send_to(address, &request, cluster.timeout()).await;
+            let _ = cluster.send_idempotent_to(address, &request, cluster.timeout()).await;
         }
     }
 }
@@ -181,7 +181,7 @@ impl Node<'_> {
     async fn end(self, path: &str, watchdog: &Watchdog) {
         let end = Request { method: "DELETE", path, body: "" };
         // Without this request, the node ends the backup when its lease expires.
-        let _ = self.cluster.send_to(self.address, &end, PROBE_TIMEOUT).await;
+        let _ = self.cluster.send_idempotent_to(self.address, &end, PROBE_TIMEOUT).await;
         watchdog.forget_lease();
     }
 

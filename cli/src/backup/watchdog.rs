@@ -115,7 +115,8 @@ async fn renew_leases(held: &Mutex<Held>) -> Infallible {
         let lease = lock(held).lease.clone();
         if let Some(Lease { cluster, address, path }) = lease {
             // If the lease has expired, the request for the next part says so.
-            let _ = cluster.send_to(&address, &Request::post(&path, ""), cluster.timeout()).await;
+            let renewal = Request::post(&path, "");
+            let _ = cluster.send_idempotent_to(&address, &renewal, cluster.timeout()).await;
         }
     }
 }

@@ -140,7 +140,7 @@ pub(super) async fn send(
 /// Sends a request to each of the bank's nodes until one responds.
 async fn request_any_node(bank: &Cluster, request: &Request<'_>) -> Option<Reply> {
     for address in bank.addresses() {
-        let reply = bank.ask_one(address, request, BANK_TIMEOUT).await;
+        let reply = bank.send_idempotent_to(address, request, BANK_TIMEOUT).await;
         if let Some(reply) = reply.ok().filter(|reply| reply.status < 500) {
             return Some(reply);
         }

@@ -68,8 +68,8 @@ async fn deliver(collector: String, node: String, mut queue: Receiver<Span>) {
     while queue.recv_many(&mut spans, BATCH_SPANS_MAX).await > 0 {
         let body = otlp::document(&node, &spans).to_string();
         spans.clear();
-        let result =
-            cluster.send_to(&collector, &Request::post("/v1/traces", &body), REQUEST_TIMEOUT).await;
+        let request = Request::post("/v1/traces", &body);
+        let result = cluster.send_idempotent_to(&collector, &request, REQUEST_TIMEOUT).await;
         let error = match result {
             Ok(reply) if reply.status < 300 => None,
             Ok(reply) => Some(format!("it responds with status {}", reply.status)),
