@@ -54,10 +54,16 @@ pub trait StateMachine: Send + 'static {
         String::new()
     }
 
-    /// How much a command can add to the tables. This decides whether a nearly full disk accepts it, and whether
-    /// the [`DiskLimits`](crate::DiskLimits) apply. All replicas must agree on the latter, so a change needs a format.
+    /// How much a command can add to the tables. This decides whether the [`DiskLimits`](crate::DiskLimits) apply. All
+    /// replicas must agree on that, so a change needs a format.
     fn growth(_command: &Bytes) -> Growth {
         Growth::Unbounded
+    }
+
+    /// The growth that decides whether a nearly full disk accepts a command. It may be lower for one that finishes
+    /// work in progress. One node decides this before the log, so a change needs no format.
+    fn admission_growth(command: &Bytes) -> Growth {
+        Self::growth(command)
     }
 
     /// The cluster time at which the next tick is needed.

@@ -128,7 +128,7 @@ impl HostParts {
             added_latency: config.added_latency,
             delayed: VecDeque::new(),
             task: None,
-            growth: S::growth,
+            growth: S::admission_growth,
             state: LoopState::default(),
         };
         let mut threads = HostThreads::new(Arc::clone(&shared), folder);

@@ -122,6 +122,6 @@ impl<C: SimulatedSystem> Simulation<C> {
     /// True if a node refuses this request for lack of space.
     pub(crate) fn lacks_space_for(&self, node: NodeId, request: &RequestOf<C>) -> bool {
         let limited = self.process(node).and_then(|process| process.node.limited_command(request));
-        limited.is_some_and(|(space, command)| !space.admits(C::Machine::growth(command)))
+        limited.is_some_and(|(space, command)| !space.admits(C::Machine::admission_growth(command)))
     }
 }

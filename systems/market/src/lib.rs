@@ -13,8 +13,8 @@ use alloc::{format, string::String};
 
 use bytes::Bytes;
 use kernel::{
-    AppliedResponses, ClusterTime, DecodeError, Entry, FatalError, ReadView, Reader, StateMachine,
-    TableId, Tables, Wire, Writer,
+    AppliedResponses, ClusterTime, DecodeError, Entry, FatalError, Growth, ReadView, Reader,
+    StateMachine, TableId, Tables, Wire, Writer,
 };
 use shop::{OrderId, OutboxMessage};
 
@@ -101,6 +101,14 @@ impl<const IS_ATOMIC: bool> StateMachine for Market<IS_ATOMIC> {
             bank::BankMachine::describe(command)
         } else {
             shop::ShopMachine::describe(command)
+        }
+    }
+
+    fn admission_growth(command: &Bytes) -> Growth {
+        if bank::is_command(command) {
+            bank::BankMachine::admission_growth(command)
+        } else {
+            shop::ShopMachine::admission_growth(command)
         }
     }
 

@@ -4,7 +4,27 @@ use kernel::Growth;
 
 use crate::Command;
 
+/// The longest result or error that is accepted when most of the reserve is used. A few results of a megabyte would
+/// take the rest, which deletions need.
+const SHORT_TEXT_BYTES_MAX: usize = 1 << 10;
+
 impl Command {
+    /// A worker can always end its lease, or its task would run again. No new leases are granted when the reserve runs
+    /// low, so there are only so many of these commands.
+    pub(crate) const fn admission_growth(&self) -> Growth {
+        match self {
+            Self::Complete { result: text, .. }
+            | Self::Fail { error: text, .. }
+            | Self::Bury { error: text, .. }
+                if text.len() <= SHORT_TEXT_BYTES_MAX =>
+            {
+                Growth::None
+            }
+            Self::Release { .. } => Growth::None,
+            _ => self.growth(),
+        }
+    }
+
     /// How much the command can add to the tables.
     pub(crate) const fn growth(&self) -> Growth {
         match self {

@@ -9,8 +9,8 @@ use alloc::{
 
 use bytes::Bytes;
 use kernel::{
-    AppliedResponses, ClusterTime, Entry, EntryKind, FatalError, ReadView, StateMachine, TableId,
-    Tables, Wire, command_name,
+    AppliedResponses, ClusterTime, Entry, EntryKind, FatalError, Growth, ReadView, StateMachine,
+    TableId, Tables, Wire, command_name,
 };
 
 use crate::{
@@ -87,6 +87,16 @@ impl StateMachine for ShopMachine {
 
     fn describe(command: &Bytes) -> String {
         command_name::<Command>(command)
+    }
+
+    /// A full disk must not keep an order open whose card is charged already. Ending it replaces rows or deletes them.
+    fn admission_growth(command: &Bytes) -> Growth {
+        match Command::from_bytes(command.clone()) {
+            Ok(Command::RecordPaymentResult { .. } | Command::RemoveFromBasket { .. }) => {
+                Growth::None
+            }
+            _ => Growth::Unbounded,
+        }
     }
 
     /// The only query returns the whole [`ShopState`].

@@ -45,6 +45,10 @@ impl StateMachine for MutableQueueMachine {
         QueueMachine::growth(command)
     }
 
+    fn admission_growth(command: &Bytes) -> Growth {
+        QueueMachine::admission_growth(command)
+    }
+
     fn describe(command: &Bytes) -> String {
         QueueMachine::describe(command)
     }

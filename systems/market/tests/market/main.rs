@@ -2,6 +2,7 @@
 //! a deliberate change, run the test with `UPDATE_GOLDENFILES=1` and read the difference.
 
 mod order_lists;
+mod overhead;
 mod script;
 mod test_market;
 

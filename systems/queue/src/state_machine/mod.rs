@@ -85,6 +85,10 @@ impl StateMachine for QueueMachine {
         Command::from_bytes(command.clone()).map_or(Growth::Unbounded, |command| command.growth())
     }
 
+    fn admission_growth(command: &Bytes) -> Growth {
+        Command::from_bytes(command.clone()).map_or(Growth::Unbounded, |it| it.admission_growth())
+    }
+
     fn describe(command: &Bytes) -> String {
         command_name::<Command>(command)
     }

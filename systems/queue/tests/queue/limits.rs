@@ -1,10 +1,11 @@
 //! An entry does a bounded amount of work, and the state is correct before the rest of the work is done.
 
 use bytes::Bytes;
-use kernel::{EntryKind, FormatVersion};
+use kernel::{DiskSpace, EntryKind, FormatVersion, Growth, StateMachine, Wire};
 use queue::{
     Command, Counts, Failure, Invalid, LeaseOwner, NAME_BYTES_MAX, PAYLOAD_BYTES_MAX, Put,
-    QUEUES_MAX, Query, Response, Retry, Schedule, TASKS_PER_ENTRY_MAX, Take, TaskAttributes,
+    QUEUES_MAX, Query, QueueMachine, Response, Retry, Schedule, TASKS_PER_ENTRY_MAX, Take,
+    TaskAttributes,
 };
 
 use crate::{
@@ -132,6 +133,35 @@ fn a_command_over_a_limit_changes_nothing() {
     assert_eq!(store.query(&Query::Queue { queue: "q".into() }), Response::Missing);
     store.apply(&Command::Put(Put { queue: long(NAME_BYTES_MAX), ..put("q") }));
     store.check();
+}
+
+#[test]
+fn a_nearly_spent_reserve_lets_workers_finish_but_takes_no_long_result_and_grants_no_lease() {
+    let (claim, task) = (LeaseOwner::Token(1), queue::TaskId(1));
+    let ends = |bytes: usize| {
+        let text = || Bytes::from(vec![b'x'; bytes]);
+        [
+            Command::Complete { task, claim, result: text() },
+            Command::Fail { task, claim, error: text() },
+            Command::Bury { task, claim, priority: None, error: text() },
+        ]
+    };
+    let admitted = |command: &Command| {
+        let growth = QueueMachine::admission_growth(&command.to_bytes());
+        [DiskSpace::Low, DiskSpace::Scarce].map(|space| space.admits(growth))
+    };
+    for command in ends(1024) {
+        assert_eq!(admitted(&command), [true, true], "{command:?}");
+        assert_eq!(
+            QueueMachine::growth(&command.to_bytes()),
+            Growth::Small,
+            "as in older replicas"
+        );
+    }
+    for command in ends(1025).into_iter().chain([Command::Take(take("q", 1))]) {
+        assert_eq!(admitted(&command), [true, false], "{command:?}");
+    }
+    assert_eq!(admitted(&Command::Put(put("q"))), [false, false]);
 }
 
 /// A newer replica may know a command that this build does not, so this one must stop. A malformed command of a known

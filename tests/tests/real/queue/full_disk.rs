@@ -56,6 +56,37 @@ fn a_full_disk_refuses_tasks_and_loses_none() {
     cluster.kill_all();
 }
 
+#[test]
+#[ignore = "needs root: `cargo xtask ci --only real` runs it"]
+fn workers_finish_their_tasks_when_long_results_have_used_most_of_the_reserve() {
+    let mut cluster = Cluster::new("queue-reserve", 1);
+    let disk = SmallDisk::mount(&mut cluster, 100);
+    cluster.start_all_steady(&[OPTIONS, SYSTEM].concat());
+    cluster.wait_for_latest_format();
+    let mut client = cluster.client_without_retries(0);
+    let mut lease = |_| {
+        put(&mut client, &email("small"));
+        take(&mut client, "?leaseMs=3600000")
+    };
+    let mut held: Vec<_> = (0..100).map(&mut lease).collect();
+    disk.fill();
+
+    let long = json!({ "result": "x".repeat(VALUE_BYTES) });
+    let refused = wait_for("a long result is refused", || {
+        let task = held.pop().expect("the disk holds fewer results");
+        (end(&mut client, "complete", &task, long.clone()) == 507).then_some(task)
+    });
+    assert_eq!(end(&mut client, "complete", &refused, json!({ "result": 1 })), 200);
+    assert_eq!(end(&mut client, "fail", &held.pop().unwrap(), json!({ "error": "no" })), 200);
+    for task in &held {
+        assert_eq!(end(&mut client, "complete", task, json!({})), 200);
+    }
+    let id = refused["id"].as_str().unwrap();
+    assert_eq!(get(&mut client, id)["result"], 1);
+    assert!(client.request("DELETE", &format!("/task/{id}"), &[], b"").unwrap().status < 300);
+    cluster.kill_all();
+}
+
 /// Sends a beanstalkd request and returns the reply.
 pub(super) fn reply_to(port: u16, request: &str) -> String {
     let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
