@@ -34,7 +34,7 @@ use chat::{
 };
 use kernel::{FatalError, ReadView, Session, Wire};
 use raft::Request;
-use service::{BARRIER_TIMEOUT, LocalNode, RequestFailure, RetryBudget, Thread};
+use service::{AttemptError, BARRIER_TIMEOUT, LocalNode, RequestFailure, RetryBudget, Thread};
 use tokio::sync::{Notify, Semaphore, SemaphorePermit, watch};
 
 pub use events::{EncodedMessage, RoomEvent};
@@ -138,11 +138,23 @@ impl ChatService {
     }
 
     /// Executes a command, and retries it during a change of leaders. With a session it takes effect once, however
-    /// often it is sent.
+    /// often it is sent. A message is deleted even if the session cannot be stored: a second copy finds no message.
     ///
     /// # Errors
     /// If the state machine has not responded.
     pub async fn write(
+        &self,
+        command: &Command,
+        session: Option<Session>,
+    ) -> Result<Response, RequestFailure> {
+        let is_deletion = matches!(command, Command::EditMessage(edit) if edit.text.is_empty());
+        match self.submit(command, session).await {
+            Err(error) if error.is_key_refused() && is_deletion => self.submit(command, None).await,
+            result => result,
+        }
+    }
+
+    async fn submit(
         &self,
         command: &Command,
         session: Option<Session>,

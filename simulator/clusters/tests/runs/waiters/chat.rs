@@ -1,11 +1,11 @@
 //! Subscribers of the chat.
 
 use chat::{
-    ChatMachine, ClaimNick, Command, Flag, MaskList, MessageKind, Mode, PostMessage, Role,
-    RoomChange,
+    ChatMachine, ClaimNick, Command, EditMessage, Failure, Flag, MaskList, MessageKind, Mode,
+    PostMessage, Response, Role, RoomChange,
 };
 use chat_service::{ChatService, ResumeFrom, SubscriptionEvent};
-use kernel::{Bytes, ClientId, FormatVersion};
+use kernel::{Bytes, ClientId, FormatVersion, Session};
 
 use super::node::{Call, TestNode};
 
@@ -88,4 +88,29 @@ fn a_guest_does_not_become_operator_while_the_format_would_delete_messages_for_i
         });
         assert_eq!(joining.result().unwrap().unwrap().details.role, role);
     }
+}
+
+#[test]
+fn without_room_for_its_key_a_message_is_deleted_once_but_neither_posted_nor_edited() {
+    let mut node = TestNode::<ChatMachine>::new(FormatVersion::LATEST);
+    let service = ChatService::start(node.local.clone());
+    node.write(&claim(USER));
+    node.write(&Command::OpenRoom { room: "den".into(), user: USER });
+    node.write(&post("den"));
+    node.refuse_keys();
+    let mut write = |command: Command| {
+        let (service, session) = (service.clone(), Some(Session::new(ClientId(7), 1)));
+        node.call(async move { service.write(&command, session).await.ok() }).result().unwrap()
+    };
+    let edit = |text: &'static str| {
+        Command::EditMessage(EditMessage {
+            room: "den".into(),
+            user: USER,
+            number: 1,
+            text: text.into(),
+        })
+    };
+    assert_eq!([post("den"), edit("new")].map(&mut write), [None, None]);
+    assert!(matches!(write(edit("")), Some(Response::Posted { number: 2, .. })));
+    assert_eq!(write(edit("")), Some(Response::Failed(Failure::NoMessage)));
 }

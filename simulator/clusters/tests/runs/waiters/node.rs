@@ -10,7 +10,9 @@ use std::{
     time::Instant,
 };
 
-use kernel::{Bytes, FatalError, FormatVersion, Index, PeerId, ReadView, StateMachine, Wire};
+use kernel::{
+    Bytes, FatalError, FormatVersion, Index, PeerId, ReadView, Refusal, StateMachine, Wire,
+};
 use raft::Request;
 use service::{
     BoxFuture, Clock, Freshness, LocalLoop, LocalNode, NodeStatus, PendingResponse, RequestError,
@@ -60,6 +62,7 @@ impl<M: StateMachine + Default + Debug> TestNode<M> {
             replica: Mutex::new(replica),
             applied: watch::Sender::new(Index(0)),
             spawned: Mutex::default(),
+            refuses_keys: false.into(),
             now: Instant::now(),
         });
         Self { local: LocalNode(runtime.clone()), runtime, tasks: Vec::new(), polls: 0 }
@@ -112,6 +115,11 @@ impl<M: StateMachine + Default + Debug> TestNode<M> {
         self.run();
     }
 
+    /// From now on, the node has no room for idempotency keys.
+    pub(super) fn refuse_keys(&self) {
+        self.runtime.refuses_keys.store(true, Ordering::Relaxed);
+    }
+
     /// Advances the cluster time.
     pub(super) fn wait_ms(&self, wait_ms: u64) {
         self.runtime.replica().wait_ms(wait_ms);
@@ -141,6 +149,7 @@ struct TestRuntime<M> {
     replica: Mutex<SingleReplica<M>>,
     applied: watch::Sender<Index>,
     spawned: Mutex<Vec<BoxFuture<'static, ()>>>,
+    refuses_keys: AtomicBool,
     now: Instant,
 }
 
@@ -191,7 +200,14 @@ impl<M: StateMachine> Runtime for TestRuntime<M> {
     }
 
     fn submit(&self, request: Request) -> PendingResponse {
-        let Request::Command { data, .. } = request else { panic!("{request:?} is no command") };
+        let Request::Command { data, session } = request else {
+            panic!("{request:?} is no command")
+        };
+        if session.is_some() && self.refuses_keys.load(Ordering::Relaxed) {
+            return Box::pin(std::future::ready(Err(RequestError::Refused(
+                Refusal::TooManySessions,
+            ))));
+        }
         Box::pin(std::future::ready(Ok(self.apply(&data))))
     }
 
