@@ -143,6 +143,12 @@ fn tombstones(view: &ReadView, partitions: &[Partition]) -> Result<Vec<(Key, u12
     Ok(found)
 }
 
+/// True if a result of [`Query::Purgeable`] is so large that it may have left out some keys.
+pub(crate) fn is_full_batch(found: &[(Key, u128)]) -> bool {
+    let bytes: usize = found.iter().map(|(key, _)| key.name.len() + size_of::<u128>()).sum();
+    bytes >= OBJECTS_BYTES_MAX
+}
+
 fn count_tombstones(view: &ReadView) -> Result<u64, FatalError> {
     let (mut from, mut count) = (Bytes::new(), 0);
     while count < TOMBSTONES_COUNTED_MAX {

@@ -198,10 +198,10 @@ pub struct Dynamo {
     kept: BTreeMap<Partition, Instant>,
     /// The partitions that this node has copied to their new replicas in the current layout.
     copied: BTreeSet<Partition>,
-    purge: Option<Purge>,
+    purges: Vec<Purge>,
     purge_at: Instant,
-    /// What other nodes want to remove, by node.
-    reviews: BTreeMap<NodeId, Review>,
+    /// What other nodes want to remove, by node and first round.
+    reviews: BTreeMap<(NodeId, OperationId), Review>,
     transfers: Transfers,
     operation_numbers: Numbers,
     row_numbers: Numbers,
@@ -252,7 +252,7 @@ impl Dynamo {
             handed_off: BTreeMap::new(),
             kept: BTreeMap::new(),
             copied: BTreeSet::new(),
-            purge: None,
+            purges: Vec::new(),
             purge_at: boot.now,
             reviews: BTreeMap::new(),
             transfers: Transfers::default(),
@@ -464,7 +464,7 @@ impl Dynamo {
             self.compare_at = now.after(COMPARE_EVERY);
             self.start_comparison(now, effects);
             self.look_for_misplaced(effects);
-            self.run_purge(now, effects);
+            self.run_purges(now, effects);
             self.transfers.expire(now);
         }
         self.end_silent_hand_off(now);

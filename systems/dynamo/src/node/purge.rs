@@ -14,6 +14,9 @@
 //! accepts its objects. Neither can an old copy of a member's disk: each member raises its checkpoint in the first
 //! round, and responds in the second one only once all others have stored it (`checkpoint.rs`).
 //!
+//! The wait makes a purge last over half a minute, and its keys must fit into a message. So purges of different
+//! partitions overlap while more tombstones are waiting, or a steady load of deletions would fill the disks.
+//!
 //! The same rounds prune the version vectors of keys that are not deleted. Members then compare only what would be
 //! removed (`prune.rs`).
 
@@ -32,7 +35,7 @@ use crate::{
     layout::Stage,
     message::{Message, OperationId},
     object::Object,
-    query::Query,
+    query::{self, Query},
     store,
 };
 
@@ -42,6 +45,10 @@ const PURGE_EVERY: Duration = Duration::from_secs(5);
 /// How often a question is repeated, because it may be lost.
 const REPEAT_EVERY: Duration = Duration::from_secs(1);
 
+/// How long a node watches tombstones for another one. The purge has ended by then, and no copy of its questions can
+/// still arrive.
+const REVIEW_LIFETIME: Duration = MESSAGE_LIFETIME.saturating_mul(3);
+
 /// Tombstones that this node wants to remove from all members.
 #[derive(Clone, Debug)]
 pub(super) struct Purge {
@@ -50,6 +57,10 @@ pub(super) struct Purge {
     first: Option<OperationId>,
     /// Those that all members so far have confirmed.
     tombstones: BTreeMap<Key, u128>,
+    /// Their partitions, which no other purge takes meanwhile.
+    partitions: BTreeSet<Partition>,
+    /// True if more tombstones may have been waiting than fit into a message.
+    is_full: bool,
     /// The last write of this node before the first round. It must be durable, or a crash would bring back an earlier
     /// version.
     written: PersistNumber,
@@ -65,39 +76,61 @@ pub(super) struct Purge {
 pub(super) struct Review {
     id: OperationId,
     tombstones: BTreeMap<Key, u128>,
+    /// Their partitions, so that a write need not search each review.
+    partitions: BTreeSet<Partition>,
     /// The checkpoint of this node from the first round. Earlier copies of its disk may have other versions.
     checkpoint: u64,
+    expires_at: Instant,
 }
 
 impl Dynamo {
-    /// Looks for tombstones, repeats a question, or begins the second round.
-    pub(super) fn run_purge(&mut self, now: Instant, effects: &mut Effects<Message>) {
+    /// Looks for tombstones, repeats questions, and begins second rounds.
+    pub(super) fn run_purges(&mut self, now: Instant, effects: &mut Effects<Message>) {
+        self.reviews.retain(|_, review| now < review.expires_at);
         let is_stable = self.members.state().layout.stage == Stage::Stable;
-        let is_possible = is_stable && self.members.behind().next().is_none();
-        let Some(purge) = &mut self.purge else {
-            if is_possible && self.purge_at <= now {
-                self.purge_at = now.after(PURGE_EVERY);
-                let placement = self.members.placement();
-                let is_first =
-                    |it: &Partition| placement.read_replicas(*it).first() == Some(&self.me.node);
-                let own = Partition::all().filter(is_first).collect();
-                self.ask(&Query::Purgeable(own), Question::Tombstones, effects);
-            }
+        if !is_stable || self.members.behind().next().is_some() {
+            self.purges.clear();
             return;
-        };
-        let is_durable = purge.first.is_none() || self.log.is_durable(purge.written);
-        if !is_possible || !is_durable || purge.deadline <= now {
-            self.purge = None;
-        } else if purge.next_at <= now {
+        }
+        if self.may_start_purge() && self.purge_at <= now {
+            self.purge_at = now.after(PURGE_EVERY);
+            let placement = self.members.placement();
+            let is_first =
+                |it: &Partition| placement.read_replicas(*it).first() == Some(&self.me.node);
+            let own = Partition::all().filter(is_first).filter(|it| !self.is_purging(*it));
+            self.ask(&Query::Purgeable(own.collect()), Question::Tombstones, effects);
+        }
+        self.purges.retain(|purge| {
+            (purge.first.is_none() || self.log.is_durable(purge.written)) && now < purge.deadline
+        });
+        for index in 0..self.purges.len() {
+            let purge = &mut self.purges[index];
+            if now < purge.next_at {
+                continue;
+            }
             purge.next_at = now.after(REPEAT_EVERY);
             if purge.waits_for.is_empty() {
                 // All members have responded in the first round, and what was sent before that has arrived.
                 purge.first = Some(purge.id);
-                self.start_round(now, effects);
+                self.start_round(now, index, effects);
             } else {
-                self.ask_for_review(effects);
+                self.ask_for_review(index, effects);
             }
         }
+    }
+
+    /// Purges overlap only while there is a backlog, and only one is in its first round: that fails while a member is
+    /// away.
+    fn may_start_purge(&self) -> bool {
+        let is_past_first_round =
+            |purge: &Purge| purge.first.is_some() || purge.waits_for.is_empty();
+        self.purges.is_empty()
+            || self.purges.iter().any(|purge| purge.is_full)
+                && self.purges.iter().all(is_past_first_round)
+    }
+
+    fn is_purging(&self, partition: Partition) -> bool {
+        self.purges.iter().any(|purge| purge.partitions.contains(&partition))
     }
 
     /// Begins to remove the tombstones that were found.
@@ -107,33 +140,41 @@ impl Dynamo {
         tombstones: Vec<(Key, u128)>,
         effects: &mut Effects<Message>,
     ) {
-        if self.purge.is_some() || tombstones.is_empty() {
+        let partitions: BTreeSet<_> = tombstones.iter().map(|(key, _)| key.partition()).collect();
+        let is_taken = partitions.iter().any(|partition| self.is_purging(*partition));
+        if !self.may_start_purge() || tombstones.is_empty() || is_taken {
             return;
         }
-        self.purge = Some(Purge {
+        let is_full = query::is_full_batch(&tombstones);
+        if is_full {
+            self.purge_at = now;
+        }
+        self.purges.push(Purge {
             id: OperationId::default(),
             first: None,
             tombstones: tombstones.into_iter().collect(),
+            partitions,
+            is_full,
             written: self.log.last_write(),
             waits_for: BTreeSet::new(),
             deadline: now,
             next_at: now,
         });
-        self.start_round(now, effects);
+        self.start_round(now, self.purges.len() - 1, effects);
     }
 
-    fn start_round(&mut self, now: Instant, effects: &mut Effects<Message>) {
+    fn start_round(&mut self, now: Instant, index: usize, effects: &mut Effects<Message>) {
         let id = OperationId(self.round_numbers.next());
-        let purge = self.purge.as_mut().expect("it has begun");
+        let purge = &mut self.purges[index];
         purge.id = id;
         purge.waits_for = self.members.nodes().collect();
         purge.deadline = now.after(PURGE_EVERY);
         purge.next_at = now.after(REPEAT_EVERY);
-        self.ask_for_review(effects);
+        self.ask_for_review(index, effects);
     }
 
-    fn ask_for_review(&mut self, effects: &mut Effects<Message>) {
-        let Some(purge) = &self.purge else { return };
+    fn ask_for_review(&mut self, index: usize, effects: &mut Effects<Message>) {
+        let purge = &self.purges[index];
         let tombstones: Vec<_> =
             purge.tombstones.iter().map(|(key, hash)| (key.clone(), *hash)).collect();
         let (id, first) = (purge.id, purge.first);
@@ -154,33 +195,46 @@ impl Dynamo {
         tombstones: Vec<(Key, u128)>,
         effects: &mut Effects<Message>,
     ) {
+        let purge = (from, first.unwrap_or(id));
+        // A copy of a first round's question, after its second round or a later purge has begun.
+        let is_later = |(other, review): (&(NodeId, OperationId), &Review)| {
+            other.0 == from && *other >= purge && review.id > id
+        };
+        if first.is_none() && self.reviews.iter().any(is_later) {
+            return;
+        }
         let mut tombstones: BTreeMap<Key, u128> = tombstones.into_iter().collect();
-        let checkpoint = match self.reviews.get(&from) {
-            // A copy of an earlier question.
-            Some(review) if review.id > id => return,
-            Some(review) if review.id == id || Some(review.id) == first => {
+        let checkpoint = match self.reviews.get(&purge) {
+            Some(review) => {
                 tombstones.retain(|key, hash| review.tombstones.get(key) == Some(hash));
                 Some(review.checkpoint)
             }
             // This node has restarted since the first round, and may have received anything before.
-            _ if first.is_some() => {
+            None if first.is_some() => {
                 tombstones.clear();
                 Some(0)
             }
-            _ => self.announce_checkpoint(),
+            None => self.announce_checkpoint(),
         };
         // The question is repeated, so a response can wait for the gossip of the other members.
         let is_safe = |it: &u64| first.is_none() || self.is_stored_by_all(*it);
         let Some(checkpoint) = checkpoint.filter(is_safe) else { return };
         let keys = tombstones.keys().cloned().collect();
-        self.reviews.insert(from, Review { id, tombstones, checkpoint });
+        let partitions = tombstones.keys().map(Key::partition).collect();
+        let expires_at = self.last_input_at.after(REVIEW_LIFETIME);
+        self.reviews.insert(purge, Review { id, tombstones, partitions, checkpoint, expires_at });
         self.ask(&Query::ReviewHashes(keys), Question::Review(from, id), effects);
     }
 
     /// Ends the watch of keys for which this node receives something else than the tombstone.
     pub(super) fn end_reviews_of(&mut self, objects: &[(Key, Object)]) {
-        for review in self.reviews.values_mut() {
-            for (key, object) in objects {
+        if self.reviews.is_empty() {
+            return;
+        }
+        for (key, object) in objects {
+            let partition = key.partition();
+            for review in self.reviews.values_mut().filter(|it| it.partitions.contains(&partition))
+            {
                 if review
                     .tombstones
                     .get(key)
@@ -200,7 +254,8 @@ impl Dynamo {
         own: &[(Key, u128)],
         effects: &mut Effects<Message>,
     ) {
-        let Some(review) = self.reviews.get_mut(&to).filter(|review| review.id == id) else {
+        let mut reviews = self.reviews.iter_mut();
+        let Some((_, review)) = reviews.find(|((from, _), it)| *from == to && it.id == id) else {
             return;
         };
         for (key, hash) in own {
@@ -227,21 +282,21 @@ impl Dynamo {
         confirmed: &[Key],
         effects: &mut Effects<Message>,
     ) {
-        let Some(purge) = self.purge.as_mut().filter(|purge| purge.id == id) else { return };
+        let Some(index) = self.purges.iter().position(|purge| purge.id == id) else { return };
+        let purge = &mut self.purges[index];
         if !purge.waits_for.remove(&from) {
             return;
         }
         let confirmed: BTreeSet<&Key> = confirmed.iter().collect();
         purge.tombstones.retain(|key, _| confirmed.contains(key));
         if purge.tombstones.is_empty() {
-            self.purge = None;
+            self.purges.remove(index);
         } else if purge.waits_for.is_empty() && purge.first.is_none() {
             // An operation may send what it read up to its end.
             purge.next_at = now.after(MESSAGE_LIFETIME).after(2 * TIMEOUT);
             purge.deadline = purge.next_at.after(PURGE_EVERY);
         } else if purge.waits_for.is_empty() {
-            let tombstones: Vec<_> = core::mem::take(&mut purge.tombstones).into_iter().collect();
-            self.purge = None;
+            let tombstones: Vec<_> = self.purges.remove(index).tombstones.into_iter().collect();
             self.purge_at = now;
             for node in self.members.nodes().filter(|node| *node != self.me.node) {
                 send(effects, node, Message::Purge(tombstones.clone()));
