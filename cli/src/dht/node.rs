@@ -7,7 +7,10 @@ use command::{
     exit::{CommandError, CommandResult, Exit},
     stop_signals::StopSignals,
 };
-use dht::{Dht, Outcome, Request};
+use dht::{
+    Dht, Outcome, Request, Status,
+    storage::{ITEMS_MAX, TORRENTS_MAX},
+};
 use host_io::DatagramHost;
 use kernel::{Endpoint, Wire as _};
 use torrent::join::{DEFAULT_PORT, JoinOptions, start_node};
@@ -40,8 +43,11 @@ pub(super) fn run(options: &NodeOptions) -> CommandResult {
     let bind = Endpoint { ip: options.listen.octets(), port: options.port };
     let (host, endpoint, id) = start_node(bind, &options.join, false)?;
     println!("Node {id} is at {endpoint}.");
-    wait_for_stop(|| host.is_running())?;
-    if !host.is_running() {
+    let mut reported = Vec::new();
+    wait_for_stop(|| {
+        host.status().inspect(|status| report_limits(status, &mut reported)).is_some()
+    })?;
+    if host.status().is_none() {
         return Err(CommandError::new(
             Exit::InternalError,
             "The node has stopped: an invariant was violated.",
@@ -49,6 +55,20 @@ pub(super) fn run(options: &NodeOptions) -> CommandResult {
     }
     println!("{}", leave(&host));
     Ok(Exit::Success)
+}
+
+/// Warns once of each limit that the node has reached.
+fn report_limits(status: &Status, reported: &mut Vec<&str>) {
+    let limits = [("values", status.items, ITEMS_MAX), ("torrents", status.torrents, TORRENTS_MAX)];
+    for (name, used, max) in limits {
+        if used >= max && !reported.contains(&name) {
+            eprintln!(
+                "The node has reached its limit of {max} {name}, and evicts those farthest from its id. More nodes \
+                 would share the load."
+            );
+            reported.push(name);
+        }
+    }
 }
 
 /// Makes a node leave the network, and describes the result in a sentence.
@@ -70,7 +90,7 @@ pub(super) fn leave(host: &DatagramHost<Dht>) -> String {
 }
 
 /// Waits for a signal to stop, but only while `is_running` returns true.
-pub(super) fn wait_for_stop(is_running: impl Fn() -> bool) -> CommandResult<()> {
+pub(super) fn wait_for_stop(mut is_running: impl FnMut() -> bool) -> CommandResult<()> {
     command::block_on(async {
         let mut signals = StopSignals::listen()?;
         while is_running() {

@@ -2,7 +2,12 @@
 
 use std::{io::ErrorKind, net::UdpSocket};
 
-use harness::{Folder, Process, archipel, free_ports};
+use dht::{
+    Id,
+    krpc::{self, Body, Method, Query, Want},
+    storage::TORRENTS_MAX,
+};
+use harness::{Folder, Process, TIMEOUT, archipel, free_ports};
 
 use crate::real::cluster::run;
 
@@ -82,6 +87,34 @@ fn a_node_without_peers_reports_that_it_handed_over_no_value() {
     assert!(output.contains("Stored on 1 node for"), "{output}");
     assert!(node.stop().success());
     node.wait_for_line("It handed over 0 of 1 value");
+}
+
+#[test]
+fn a_node_reports_that_it_has_reached_its_limit_of_torrents() {
+    let node = Process::watch(archipel().args(["dht", "node", "--port", "0"]));
+    let line = node.wait_for_line("is at ");
+    let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
+    socket.connect(line.rsplit(' ').next().unwrap().trim_end_matches('.')).unwrap();
+    socket.set_read_timeout(Some(TIMEOUT)).unwrap();
+    // Returns the token in the reply.
+    let ask = |method: Method<'_>| {
+        let query = krpc::encode_query(b"t", &Query { sender: Id([1; 20]), method }, true);
+        socket.send(&query.0).unwrap();
+        let mut datagram = [0; 1500];
+        let length = socket.recv(&mut datagram).unwrap();
+        let Body::Reply(reply) = krpc::decode(&datagram[..length]).unwrap().body else {
+            panic!("the query is refused");
+        };
+        reply.token.map(<[u8]>::to_vec)
+    };
+    let want = Want { n4: true, n6: false };
+    let token = &ask(Method::GetPeers { info_hash: Id([0; 20]), want }).unwrap();
+    for number in 0..=TORRENTS_MAX {
+        let info_hash = Id::hash(&[&number.to_le_bytes()]);
+        ask(Method::AnnouncePeer { info_hash, port: None, token });
+    }
+    node.wait_for_line("reached its limit of 2048 torrents");
+    assert!(!node.output().contains("values"), "{}", node.output());
 }
 
 #[test]

@@ -4,4 +4,4 @@ mod items;
 mod peers;
 
 pub use items::{ITEMS_MAX, Items, check_replacement};
-pub use peers::Peers;
+pub use peers::{Peers, TORRENTS_MAX};

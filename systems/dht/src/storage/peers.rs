@@ -8,7 +8,7 @@ use kernel::{Endpoint, Instant, Rng};
 use crate::id::Id;
 
 /// The most torrents. If there are more, the one farthest from this node's id is evicted.
-const TORRENTS_MAX: usize = 2048;
+pub const TORRENTS_MAX: usize = 2048;
 /// The most peers of one torrent. If there are more, the one with the oldest announcement is evicted.
 const PEERS_MAX: usize = 256;
 /// The most peers in a reply, so that it stays below one kilobyte.
