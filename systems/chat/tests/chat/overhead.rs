@@ -1,33 +1,75 @@
 //! What the chat stores about visitors has a limit, and is deleted or overwritten.
 
 use chat::{
-    ChatMachine, ClaimNick, Command, Failure, PresenceChange, PresenceReport, PresenceStatus,
-    Profile, ROOMS_MAX, Response, feed::EVENTS_MAX, names::LOBBY, query::count_nicks_and_rooms,
+    ChatMachine, ClaimNick, Command, EditMessage, Failure, KEEP_MS, MessageKind,
+    NICK_RESERVED_MS_MAX, PostMessage, PresenceChange, PresenceReport, PresenceStatus, Profile,
+    ROOMS_MAX, Response,
+    feed::EVENTS_MAX,
+    names::{LOBBY, direct_room},
+    query::count_nicks_and_rooms,
 };
 use kernel::{Bytes, ClientId, FormatVersion, Incarnation, NodeId, TableId, Wire};
 use standalone::SingleReplica;
 
 type Chat = SingleReplica<ChatMachine>;
 
+const HOUR_MS: u64 = 3_600_000;
+const ANNA: Bytes = Bytes::from_static(b"anna");
+
+fn new_chat() -> Chat {
+    let mut chat = Chat::of_format(FormatVersion::LATEST);
+    chat.applies_twice = false;
+    chat
+}
+
+fn apply(chat: &mut Chat, command: &Command) -> Result<(), Failure> {
+    match Response::from_bytes(chat.apply_command(&command.to_bytes()).unwrap()).unwrap() {
+        Response::Failed(failure) => Err(failure),
+        Response::Invalid(invalid) => panic!("{command:?}: {invalid:?}"),
+        _ => Ok(()),
+    }
+}
+
 fn claim(chat: &mut Chat, name: Bytes) -> Result<(), Failure> {
+    claim_for(chat, name, 60_000)
+}
+
+fn claim_for(chat: &mut Chat, name: Bytes, reserve_ms: u64) -> Result<(), Failure> {
     let command = Command::ClaimNick(ClaimNick {
         name,
         client: ClientId(1),
         password_hash: Bytes::new(),
         allow_multiple: true,
-        reserve_ms: 60_000,
+        reserve_ms,
         address: None,
     });
-    match Response::from_bytes(chat.apply_command(&command.to_bytes()).unwrap()).unwrap() {
-        Response::Failed(failure) => Err(failure),
-        _ => Ok(()),
-    }
+    apply(chat, &command)
+}
+
+fn open(chat: &mut Chat, room: Bytes) -> Result<(), Failure> {
+    apply(chat, &Command::OpenRoom { room, user: ANNA })
+}
+
+fn post(chat: &mut Chat, room: Bytes) -> Result<(), Failure> {
+    let (kind, text, fields) = (MessageKind::Message, "hello".into(), Vec::new());
+    apply(
+        chat,
+        &Command::PostMessage(PostMessage { room, user: ANNA, kind, text, reply_to: 0, fields }),
+    )
+}
+
+fn wait(chat: &mut Chat, wait_ms: u64) {
+    chat.wait_ms(wait_ms);
+    chat.run_ticks();
+}
+
+fn counts(chat: &Chat) -> (u64, u64) {
+    count_nicks_and_rooms(&chat.read_view()).unwrap()
 }
 
 #[test]
 fn a_steady_stream_of_visitors_stops_growing() {
-    let chat = &mut Chat::of_format(FormatVersion::LATEST);
-    chat.applies_twice = false;
+    let chat = &mut new_chat();
     let mut visit = |number: u64| {
         let name = Bytes::from(format!("visitor{number:05}"));
         claim(chat, name.clone()).unwrap();
@@ -62,4 +104,74 @@ fn at_the_limit_of_nicknames_owners_return_and_others_wait_for_a_reservation_to_
     chat.wait_ms(3_600_000);
     chat.run_ticks();
     assert_eq!(claim(chat, "ben".into()), Ok(()));
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
+fn a_million_visitors_reach_the_limit_of_nicknames_and_leave_nothing_behind() {
+    let chat = &mut new_chat();
+    let name = |number: u64| Bytes::from(format!("visitor{number:07}"));
+    for number in 0..ROOMS_MAX {
+        claim_for(chat, name(number), NICK_RESERVED_MS_MAX).unwrap();
+        let changes = vec![(LOBBY, name(number), PresenceChange::LeftWithReason(Bytes::new()))];
+        let report = PresenceReport { node: NodeId(1), incarnation: Incarnation(1), changes };
+        apply(chat, &Command::ReportPresence(report)).unwrap();
+        wait(chat, 100);
+    }
+    assert_eq!(counts(chat), (ROOMS_MAX, 0));
+    let bytes = chat.tables.growth_bytes().unsigned_abs();
+    assert!(bytes < 200 * ROOMS_MAX, "{bytes} bytes");
+    assert_eq!(claim(chat, ANNA), Err(Failure::Full));
+    assert_eq!(claim(chat, name(0)), Ok(()), "an owner returns");
+
+    wait(chat, NICK_RESERVED_MS_MAX);
+    assert_eq!(counts(chat), (0, 0));
+    assert!(chat.tables.growth_bytes() < 1000, "{} bytes", chat.tables.growth_bytes());
+    assert_eq!(claim(chat, ANNA), Ok(()));
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only models` runs it"]
+fn at_the_limit_of_rooms_the_others_stay_usable_and_empty_ones_make_way() {
+    let chat = &mut new_chat();
+    let room = |number: u64| Bytes::from(format!("room{number:07}"));
+    for number in 0..ROOMS_MAX {
+        open(chat, room(number)).unwrap();
+        wait(chat, 1);
+    }
+    assert_eq!(counts(chat), (0, ROOMS_MAX));
+    [ANNA, "ben".into()].into_iter().try_for_each(|name| claim(chat, name)).unwrap();
+    assert_eq!(open(chat, "another".into()), Err(Failure::Full));
+    assert_eq!(post(chat, direct_room(b"anna", b"ben")), Err(Failure::Full));
+    open(chat, room(0)).unwrap();
+    (0..2).try_for_each(|_| post(chat, room(0))).unwrap();
+    let deletion = EditMessage { room: room(0), user: ANNA, number: 1, text: Bytes::new() };
+    apply(chat, &Command::EditMessage(deletion)).unwrap();
+
+    wait(chat, HOUR_MS);
+    assert_eq!(counts(chat), (0, 1), "a room with messages stays");
+    assert!(chat.tables.growth_bytes() < 50 * EVENTS_MAX.cast_signed(), "only the feed is left");
+    assert_eq!(open(chat, "another".into()), Ok(()));
+}
+
+#[test]
+fn rooms_and_conversations_go_with_their_last_messages() {
+    let chat = &mut new_chat();
+    let mut month = |month: u64| {
+        claim(chat, ANNA).unwrap();
+        for number in month * EVENTS_MAX / 2..(month + 1) * EVENTS_MAX / 2 {
+            let name = Bytes::from(format!("name{number:05}"));
+            claim(chat, name.clone()).unwrap();
+            open(chat, name.clone()).unwrap();
+            post(chat, direct_room(&ANNA, &name)).unwrap();
+            post(chat, name).unwrap();
+            chat.wait_ms(1);
+        }
+        assert_eq!(counts(chat).1, EVENTS_MAX);
+        wait(chat, KEEP_MS);
+        assert_eq!(counts(chat), (0, 0));
+        chat.tables.growth_bytes()
+    };
+    let [first, second] = [0, 1].map(&mut month);
+    assert!(second <= first + 100, "{second} bytes after {first}");
 }

@@ -257,3 +257,25 @@ fn a_key_that_is_given_no_time_during_an_import_is_deleted_afterwards_and_so_are
     stay_idle(replica);
     assert_eq!(used_bytes(replica), 0);
 }
+
+#[test]
+#[ignore = "needs 5 GiB of memory: `cargo xtask soak` runs it"]
+fn soak_unfinished_requests_reach_the_limit_of_chunks_and_leave_nothing_behind() {
+    let replica = &mut nearly_full_cache(FormatVersion::LATEST);
+    replica.applies_twice = false;
+    let stored = replica.tables.growth_bytes();
+    let usage = |replica: &Replica| OverheadUsage::of(&replica.read_view()).unwrap().chunks;
+    let chunk = Command::Chunk { object: 0, number: 0, bytes: text(1 << 20).into() };
+    let accepted = (0..5000).take_while(|_| replica.apply(&chunk).starts_with(b":")).count();
+    assert_eq!(accepted, 4095, "each row has a key, too");
+    assert!(replica.apply(&chunk).starts_with(b"-ERR Too many large"));
+    let (bytes, bytes_max) = usage(replica);
+    assert!((bytes_max / 100 * 99..=bytes_max).contains(&bytes), "the limit is reported: {bytes}");
+    assert_eq!(replica.run("set key0 w"), "+OK\r\n");
+    assert_eq!(replica.run("del key0"), ":1\r\n");
+    assert_eq!(replica.run("dbsize"), ":99\r\n");
+    stay_idle(replica);
+    assert_eq!(usage(replica).0, 0);
+    assert!(replica.tables.growth_bytes() < stored + 100);
+    send_chunk(replica, 0, 0);
+}
