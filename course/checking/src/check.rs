@@ -1,6 +1,10 @@
 //! [`Check`]: runs the steps of a [`Grade`] with processes, and scenes and seeds side by side.
 
-use std::thread;
+use std::{
+    sync::atomic::{AtomicUsize, Ordering},
+    thread,
+    time::Duration,
+};
 
 use folder::{CourseResult, LearnerFolder, Sources};
 use labs::{CodeLanguage, Grade, Lab, Place, Plan, SCENE_SEED, Seeds, Step, Version};
@@ -22,6 +26,8 @@ use crate::{
 
 /// Some runs of the course last minutes of virtual time. By the wall clock, nobody would wait for them.
 const REAL_TIME_LIMIT_NS: u64 = 25 * tester::SECOND_NS;
+/// A turn of our solutions takes a hundredth of this. See [`runner::Limits::turn_average`].
+const TURN_AVERAGE: Duration = Duration::from_millis(25);
 
 /// What is checked, and with which programs.
 #[derive(Clone, Debug)]
@@ -96,7 +102,8 @@ impl Check {
     }
 
     /// It runs in virtual time if all programs can, and `wish` allows it.
-    fn new(plan: Plan, own: Program, others: Vec<(usize, Program)>, wish: TimeWish) -> Self {
+    fn new(plan: Plan, mut own: Program, others: Vec<(usize, Program)>, wish: TimeWish) -> Self {
+        own.limits.turn_average = Some(TURN_AVERAGE);
         let programs: Vec<Program> =
             others.iter().map(|(_, program)| program).chain([&own]).cloned().collect();
         let Time { is_virtual, notice } = runner::choose_time(&programs, wish);
@@ -147,8 +154,11 @@ impl Check {
     ) -> CourseResult<()> {
         let scenes = grade.upcoming_scenes();
         let is_search = grade.search_progress().is_some();
+        // It only falls, so a scene that has exceeded it is not counted when its turn comes.
+        let work_max = AtomicUsize::new(grade.scene_work_max());
         let work = |task: Task<'_>| {
-            let outcome = self.play(scenes[task.number as usize]);
+            let goes_on = |work| task.is_needed() && work <= work_max.load(Ordering::Relaxed);
+            let outcome = self.play(scenes[task.number as usize], &goes_on);
             if outcome.stop.as_ref().is_some_and(|stop| is_search || self.plan.ends_at(stop)) {
                 task.cancel_later_tasks();
             }
@@ -170,19 +180,20 @@ impl Check {
                     scene,
                     machine_failure::check_scene(outcome, self.plan.language)?,
                 );
+                work_max.store(grade.scene_work_max(), Ordering::Relaxed);
                 on_step(grade);
             }
             Ok(())
         })
     }
 
-    fn play(&self, scene: &Scene) -> Outcome {
+    fn play(&self, scene: &Scene, goes_on: &dyn Fn(usize) -> bool) -> Outcome {
         let mut node: Box<dyn Nodes> = if self.plan.is_real_time {
             Box::new(Paced::new(self.own.clone()))
         } else {
             Box::new(Lockstep::new(vec![self.own.clone()]).expect("there is a program"))
         };
-        scene.play(node.as_mut(), SCENE_SEED, self.plan.language)
+        scene.play_while(node.as_mut(), SCENE_SEED, self.plan.language, goes_on)
     }
 
     /// Runs all kinds of runs side by side, and records the smallest form of the first run that fails.

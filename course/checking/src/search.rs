@@ -10,9 +10,8 @@ use tester::{
     options::Options,
     report::{Failure, Report},
     run::Run,
-    shrink::shrink_within,
+    shrink::{attempt_work_max, shrink_within},
     trace::SentMessage,
-    turn::Nodes,
 };
 
 use crate::{
@@ -78,14 +77,14 @@ impl Runner {
         Ok(self.run_while(options, seed, |_| true)?.expect("nothing has stopped it"))
     }
 
-    /// Runs one seed. In virtual time, it is given up as soon as `goes_on` returns false for the time of the run.
+    /// Runs one seed. In virtual time, it is given up as soon as `goes_on` returns false for it.
     fn run_while(
         &mut self,
         options: &Options,
         seed: u64,
-        mut goes_on: impl FnMut(u64) -> bool,
+        goes_on: impl FnMut(&Run) -> bool,
     ) -> CourseResult<Option<Report>> {
-        let mut run = Run::new(options, seed)?;
+        let run = Run::new(options, seed)?;
         if options.is_real_time {
             return machine_failure::check_run(runner::run_in_real_time(run, &self.programs))
                 .map(Some);
@@ -94,13 +93,7 @@ impl Runner {
             Some(nodes) => nodes,
             none => none.insert(Lockstep::new(self.programs.clone())?),
         };
-        while run.step_with(nodes) {
-            if !goes_on(run.now_ns()) {
-                (0..options.node_count).for_each(|node| nodes.kill(node));
-                return Ok(None);
-            }
-        }
-        machine_failure::check_run(run.finish_with(nodes)).map(Some)
+        run.finish_while(nodes, goes_on).map(machine_failure::check_run).transpose()
     }
 }
 
@@ -161,10 +154,10 @@ fn run_seed(
 ) -> CourseResult<Option<Report>> {
     let (seconds, mut shown_at) = (setup.options.time_limit_ns.div_ceil(SECOND_NS), Instant::now());
     on_status(Status::Text(&format!("Sending requests for {seconds} seconds …")));
-    let report = Runner::new(setup.programs.clone()).run_while(&setup.options, seed, |now_ns| {
+    let report = Runner::new(setup.programs.clone()).run_while(&setup.options, seed, |run| {
         if shown_at.elapsed() > PROGRESS_INTERVAL {
             shown_at = Instant::now();
-            let now = (now_ns / SECOND_NS).min(seconds);
+            let now = (run.now_ns() / SECOND_NS).min(seconds);
             on_status(Status::Count(now as usize, seconds as usize, "seconds"));
         }
         task.is_needed()
@@ -235,14 +228,14 @@ fn examine(
     }
     outcome.repetition = Some(Repetition::Same);
     if let Some(attempts) = attempts {
-        let mut attempt = 0;
+        let (mut attempt, work_max) = (0, attempt_work_max(first));
         let shrunk = shrink_within(attempts, second, |options| {
             attempt += 1;
             on_status(Status::Text(&format!(
                 "Seed {} is invalid. Looking for a smaller run: attempt {attempt} of at most {attempts} …",
                 first.seed
             )));
-            runner.run(options, first.seed).ok()
+            runner.run_while(options, first.seed, |run| run.work() <= work_max).ok()?
         });
         outcome.shrunk = (shrunk.options != first.options).then_some(shrunk);
     }

@@ -15,7 +15,7 @@ use tester::{
 };
 
 use super::{
-    JOIN,
+    JOIN, OWNER,
     model::{is_reply, subject},
     ring::{Contact, Items, RING_SIZE, RingArc, parse_items},
 };
@@ -26,6 +26,9 @@ pub(super) const REPLY_MS: u64 = 1_050;
 pub(super) const JOIN_MS: u64 = 10_000;
 /// The story tells so many requests of a node that does not manage to join.
 const TOLD_ATTEMPTS_MAX: usize = 6;
+/// So many requests for one key may come back to a node that has joined before it answers one. A node may look up a
+/// key of its own arc, but then answers when the request returns.
+const RETURNS_MAX: usize = 20;
 
 /// What happens to one request of the node.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -65,6 +68,8 @@ pub(super) struct Ring {
     /// True while the story leaves out new requests.
     pub(super) is_quiet: bool,
     open: BTreeMap<u64, Open>,
+    /// For each key: how many requests have come back to the node since it last answered one.
+    returns: BTreeMap<u64, usize>,
     request_count: u64,
     name_count: usize,
     attempt_count: usize,
@@ -190,14 +195,32 @@ impl Ring {
     }
 
     /// Takes a message of the node, which the model has accepted.
-    pub(super) fn hear(&mut self, stage: &mut Stage<'_>, message: &Message) {
+    pub(super) fn hear(&mut self, stage: &mut Stage<'_>, message: &Message) -> Result<(), Stop> {
         if is_reply(message) {
             self.hear_reply(stage, message);
         } else if let Some(key) =
             subject(&message.body).filter(|_| stage.names().contains(&message.dest))
         {
             self.hear_request(stage, message, key);
+            self.check_circle(stage, message, key)?;
         }
+        Ok(())
+    }
+
+    /// The model cannot tell a forwarded `find` from one of the node's own, so only the ring sees one that circles.
+    fn check_circle(&self, stage: &mut Stage<'_>, request: &Message, key: u64) -> Result<(), Stop> {
+        if self.returns.get(&key).is_none_or(|count| *count <= RETURNS_MAX) {
+            return Ok(());
+        }
+        let (text, keys) = (format_body(&request.body), self.arc().describe(stage.language()));
+        Err(fail!(
+            stage,
+            OWNER,
+            "You kept sending {text} to other nodes. You owned {keys}, so they forwarded it back to you. This \
+             happened {RETURNS_MAX} times, and you never answered as the owner.",
+            "Vous ne cessiez d'envoyer {text} à d'autres nœuds. Vous possédiez {keys} : ils vous le \
+             retransmettaient donc. C'est arrivé {RETURNS_MAX} fois, sans que vous répondiez en tant que propriétaire."
+        ))
     }
 
     fn hear_reply(&mut self, stage: &mut Stage<'_>, reply: &Message) {
@@ -213,6 +236,9 @@ impl Ring {
         }
         self.has_joined |= reply.kind() == "join_ok";
         if let Some(origin) = origin {
+            if let Some(key) = subject(&request.body).filter(|_| reply.kind() != "error") {
+                self.returns.remove(&key);
+            }
             deliver(stage, origin.reply(reply.body.clone()), is_told);
         } else if let Some(position) =
             subject(&request.body).filter(|_| reply.kind() == "handover_ok")
@@ -261,6 +287,7 @@ impl Ring {
             None => request.error(code::TEMPORARILY_UNAVAILABLE, "this node has not joined yet"),
             Some(owner) if request.kind() == "handover" => self.hand_over(request, &owner),
             Some(owner) if owner.position == self.position => {
+                *self.returns.entry(key).or_default() += usize::from(self.has_joined);
                 return self.route_back(stage, request, is_told);
             }
             Some(owner) => self.serve(request, key, &owner),

@@ -178,8 +178,7 @@ impl Peers for RandomRing {
     }
 
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {
-        self.ring.hear(play.stage, message);
-        Ok(())
+        self.ring.hear(play.stage, message)
     }
 
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {

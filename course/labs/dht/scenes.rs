@@ -55,7 +55,7 @@ impl<'s, 'n> Cluster<'s, 'n> {
         while !holds(&self.ring)
             && let Some(message) = self.stage.receive(deadline_ns)?
         {
-            self.ring.hear(self.stage, &message);
+            self.ring.hear(self.stage, &message)?;
         }
         Ok(())
     }

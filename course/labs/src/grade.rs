@@ -17,7 +17,7 @@ use tester::{
     language::Language,
     options::Options,
     report::Report,
-    scenes::{Outcome, Scene, Search, Stop},
+    scenes::{Outcome, Scene, Search, Stop, WORK_AFTER_FAILURE_MAX},
     shrink::Part,
     translate,
     turn::Nodes,
@@ -190,6 +190,8 @@ pub struct Grade {
     search: Option<Search>,
     /// The first scene if it is a generated one, until it has been played. It counts only if it fails again.
     repeated: Option<&'static Scene>,
+    /// The work of the written scenes since one has failed.
+    work_after_failure: usize,
 }
 
 impl Grade {
@@ -214,6 +216,7 @@ impl Grade {
             advice: BTreeSet::new(),
             cost: Cost::default(),
             search,
+            work_after_failure: 0,
         }
     }
 
@@ -225,7 +228,8 @@ impl Grade {
         }
         if let Some(scene) = self.plan.scenes.get(self.scenes.len()) {
             let stop = self.scenes.last().and_then(|(_, outcome)| outcome.stop.as_ref());
-            let has_ended = stop.is_some_and(|stop| self.plan.ends_at(stop));
+            let has_ended = stop.is_some_and(|stop| self.plan.ends_at(stop))
+                || self.work_after_failure > WORK_AFTER_FAILURE_MAX;
             return match self.search() {
                 Some(_) if self.verdict() != Verdict::Passed => None,
                 Some(search) => search.next_scene().map(Step::Scene),
@@ -294,8 +298,30 @@ impl Grade {
         })
     }
 
+    /// The [`Outcome::work`] beyond which the next scene is not counted, and can be given up. Once a scene has failed,
+    /// the learner is waiting for its story.
+    #[must_use]
+    pub fn scene_work_max(&self) -> usize {
+        if self.search().is_some_and(Search::has_failed) || self.limits_written_scenes() {
+            WORK_AFTER_FAILURE_MAX.saturating_sub(self.work_after_failure)
+        } else {
+            usize::MAX
+        }
+    }
+
+    fn limits_written_scenes(&self) -> bool {
+        // In real time, the work is that of polling the program every millisecond.
+        self.verdict() == Verdict::Failed && !self.plan.plays_every_scene && !self.plan.is_real_time
+    }
+
     /// Takes the result of [`Step::Scene`].
     pub fn record_scene(&mut self, scene: &'static Scene, outcome: Outcome) {
+        if self.limits_written_scenes() {
+            self.work_after_failure += outcome.work;
+            if self.work_after_failure > WORK_AFTER_FAILURE_MAX {
+                return;
+            }
+        }
         if self.repeated.take().is_some() {
             if outcome.stop.is_none() {
                 return;
@@ -316,7 +342,9 @@ impl Grade {
 
     /// Plays the scene of [`Step::Scene`] with node 0 of `nodes`, and records it.
     pub fn play(&mut self, scene: &'static Scene, nodes: &mut dyn Nodes) {
-        self.record_scene(scene, scene.play(nodes, SCENE_SEED, self.plan.language));
+        let (language, work_max) = (self.plan.language, self.scene_work_max());
+        let outcome = scene.play_while(nodes, SCENE_SEED, language, &|work| work <= work_max);
+        self.record_scene(scene, outcome);
     }
 
     /// Takes the result of the first `count` seeds of [`Step::Runs`]. All have passed, except perhaps that of `report`.
@@ -438,27 +466,32 @@ mod tests {
         scenes::{Outcome, Stop},
     };
 
-    use super::{Grade, Lab, Plan, Step, Verdict};
+    use super::{Grade, Lab, Plan, Step, Verdict, WORK_AFTER_FAILURE_MAX};
 
-    /// Runs the loop with results that are made up, one seed at a time. Returns the seeds in their order.
-    fn grade(plan: Plan, failing_scenes: &str, undecided_seed: u64) -> (Grade, Vec<u64>) {
-        let (mut grade, mut seeds) = (Grade::new(plan), Vec::new());
-        let outcome = |stop| Outcome {
+    const BROKEN: Stop = Stop::Broken(Rule { name: "rule", text: [""; 2] });
+
+    fn outcome(stop: Option<Stop>) -> Outcome {
+        Outcome {
             stop,
             story: Vec::new(),
             clues: Vec::new(),
             advice: Vec::new(),
             transcript: Vec::new(),
             steps: Vec::new(),
-        };
+            work: 0,
+        }
+    }
+
+    /// Runs the loop with results that are made up, one seed at a time. Returns the seeds in their order.
+    fn grade(plan: Plan, failing_scenes: &str, undecided_seed: u64) -> (Grade, Vec<u64>) {
+        let (mut grade, mut seeds) = (Grade::new(plan), Vec::new());
         while let Some(step) = grade.next_step() {
             match step {
                 Step::Scene(scene) => {
-                    let stop = Stop::Broken(Rule { name: "rule", text: [""; 2] });
                     grade.record_scene(
                         scene,
                         outcome(
-                            failing_scenes.split(' ').any(|it| it == scene.name).then_some(stop),
+                            failing_scenes.split(' ').any(|it| it == scene.name).then_some(BROKEN),
                         ),
                     );
                 }
@@ -500,6 +533,26 @@ mod tests {
             assert_eq!(grade(plan(), "random-2", 0).0.verdict(), Verdict::Failed);
             assert!(grade(plan(), "", 0).0.is_solved());
         }
+    }
+
+    #[test]
+    fn after_a_failure_the_written_scenes_get_a_limited_amount_of_work() {
+        let played = |plan, failing: usize| {
+            let mut grade = Grade::new(plan);
+            while let Some(Step::Scene(scene)) =
+                grade.next_step().filter(|_| grade.search().is_none())
+            {
+                let stop = (grade.scenes.len() == failing).then_some(BROKEN);
+                let work = WORK_AFTER_FAILURE_MAX / 2;
+                grade.record_scene(scene, Outcome { work, ..outcome(stop) });
+            }
+            grade.scenes.len()
+        };
+        let count = plan().scenes.len() - 1;
+        assert!(count > 3);
+        assert_eq!(played(plan(), 0), 3);
+        assert_eq!(played(plan(), count), count);
+        assert_eq!(played(Plan { plays_every_scene: true, ..plan() }, 0), count);
     }
 
     #[test]

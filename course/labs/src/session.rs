@@ -16,7 +16,7 @@ use tester::{
     playback::LabSession,
     report::{Failure, Report},
     run::Run,
-    shrink::shrink,
+    shrink::{attempt_work_max, shrink},
 };
 
 use crate::{
@@ -171,8 +171,6 @@ impl CheckSession {
         let mut alone = PageNodes::new(self.call, programs, code_language, language);
         let mut cluster = alone.clone();
         cluster.supplied = lab.supplied.iter().map(|(node, _)| *node).zip(1..).collect();
-        let mut run =
-            move |options: &Options, seed| Ok(Run::new(options, seed)?.finish_with(&mut cluster));
 
         let mut grade = Grade::new(Plan::whole(lab, language));
         while let Some(step) = grade.next_step() {
@@ -180,13 +178,19 @@ impl CheckSession {
                 Step::Scene(scene) => grade.play(scene, &mut alone),
                 Step::Runs(seeds) => {
                     let Seeds { options, first, .. } = *seeds;
-                    let report: Result<Report, String> = run(&options, first);
-                    grade.record_runs(1, shrink(report?, |smaller| run(smaller, first).ok()));
+                    let report = Run::new(&options, first)?.finish_with(&mut cluster);
+                    let work_max = attempt_work_max(&report);
+                    let attempt = |smaller: &Options| {
+                        let run = Run::new(smaller, first).ok()?;
+                        run.finish_while(&mut cluster, |run| run.work() <= work_max)
+                    };
+                    grade.record_runs(1, shrink(report, attempt));
                 }
             }
             (self.call)(&format!("progress {}", grade.progress()));
         }
-        self.player = grade.player(run);
+        self.player = grade
+            .player(move |options, seed| Ok(Run::new(options, seed)?.finish_with(&mut cluster)));
         Ok(grade.result())
     }
 }

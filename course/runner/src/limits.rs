@@ -11,6 +11,9 @@ pub struct Limits {
     /// How long it may compute or be blocked without progress; twice as long while it starts. The time in which it
     /// waits for a processor does not count, so a busy machine does not cause a false alarm.
     pub stall: Duration,
+    /// In virtual time: how long it may compute for each turn, apart from a reserve as long as `stall`. Without this
+    /// limit, a node whose turns become ever longer can keep a test busy for hours.
+    pub turn_average: Option<Duration>,
     /// The memory of all its processes.
     pub memory_bytes: u64,
     /// The number of its processes. Wrappers such as `go run` need a few.
@@ -23,6 +26,7 @@ impl Default for Limits {
     fn default() -> Self {
         Self {
             stall: Duration::from_secs(5),
+            turn_average: None,
             memory_bytes: 1 << 30,
             processes: 16,
             burst_bytes: 32 << 20,

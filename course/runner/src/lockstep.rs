@@ -29,7 +29,7 @@ use crate::{
     os::Signal,
     program::{Program, let_take_turns},
     toolchain::Toolchain,
-    usage::{Stall, Usage},
+    usage::{Overrun, Stall, Usage},
     wasi::Spares,
 };
 
@@ -63,6 +63,7 @@ struct Node {
     unchecked: Duration,
     /// True if it was far below its limit of memory then.
     is_small: bool,
+    overrun: Overrun,
     now_ns: u64,
     /// The beginning of a line that an earlier turn has written, and when its end is due.
     unfinished: Option<(Vec<u8>, u64)>,
@@ -118,6 +119,7 @@ impl Nodes for Lockstep {
             held: String::new(),
             unchecked: Duration::ZERO,
             is_small: false,
+            overrun: Overrun::default(),
             now_ns: clock.monotonic_ns,
             unfinished: None,
         });
@@ -301,8 +303,28 @@ impl Node {
         let limit = self.connection.limits.stall * if self.turn_count == 1 { 2 } else { 1 };
         match stall.beyond(limit) {
             Some(what) if !has_turn_ended => Err(self.blame_hang(&what, stall.is_blocked(limit))),
+            _ if has_turn_ended => self.check_overrun(&usage),
             _ => Ok(()),
         }
+    }
+
+    /// The first turn includes the start of the interpreter, so measuring begins at its end or later.
+    fn check_overrun(&mut self, usage: &Usage) -> Result<(), Misbehaviour> {
+        let limits = self.connection.limits;
+        let Some(average) = limits.turn_average else { return Ok(()) };
+        self.overrun.extend(usage.cpu, self.turn_count, average);
+        if self.overrun.time < limits.stall {
+            return Ok(());
+        }
+        let (ms, seconds) = (average.as_millis(), limits.stall.as_secs());
+        let text = translate!(
+            self.connection.language,
+            "is too slow: it has computed for {seconds} s more than the {ms} ms that each turn allows. Do its timers \
+             multiply, or does a list grow forever?",
+            "est trop lent : il a calculé {seconds} s de plus que les {ms} ms accordées à chaque tour. Ses minuteurs \
+             se multiplient-ils, ou une liste grandit-elle sans fin ?"
+        );
+        Err(self.connection.blame("hang", &text))
     }
 
     fn blame_hang(&mut self, what: &str, is_blocked: bool) -> Misbehaviour {

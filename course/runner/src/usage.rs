@@ -87,9 +87,29 @@ impl Stall {
     }
 }
 
+/// The processor time that a node has used beyond what its turns allow. Quick turns reduce it, but not below zero.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Overrun {
+    /// Its processor time and its number of turns when it was last measured.
+    measured: Option<(Duration, u64)>,
+    pub(crate) time: Duration,
+}
+
+impl Overrun {
+    /// Adds the interval since the last check.
+    pub(crate) fn extend(&mut self, cpu: Duration, turn_count: u64, turn_average: Duration) {
+        let Some((cpu_before, turns_before)) = self.measured.replace((cpu, turn_count)) else {
+            return;
+        };
+        let turns = u32::try_from(turn_count - turns_before).unwrap_or(u32::MAX);
+        self.time = (self.time + cpu.saturating_sub(cpu_before))
+            .saturating_sub(turn_average.saturating_mul(turns));
+    }
+}
+
 #[cfg(test)]
 mod tests {
-    use super::{CHECK_INTERVAL, Duration, Stall, Usage};
+    use super::{CHECK_INTERVAL, Duration, Overrun, Stall, Usage};
 
     const LIMIT: Duration = Duration::from_secs(1);
 
@@ -105,6 +125,17 @@ mod tests {
             Some((stall.beyond(LIMIT)?, stall.is_blocked(LIMIT)))
         });
         checks.find_map(|blame| blame).unwrap()
+    }
+
+    #[test]
+    fn quick_turns_make_up_for_earlier_slow_ones_but_not_for_later_ones() {
+        let (mut overrun, ms) = (Overrun::default(), Duration::from_millis);
+        let times =
+            [(9000, 1), (9500, 2), (9600, 22), (9700, 1000), (10_000, 1001)].map(|(cpu, turns)| {
+                overrun.extend(ms(cpu), turns, ms(10));
+                overrun.time
+            });
+        assert_eq!(times, [0, 490, 390, 0, 290].map(ms));
     }
 
     #[test]

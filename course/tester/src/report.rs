@@ -41,6 +41,8 @@ pub struct Report {
     pub began_ns: u64,
     /// When it ended.
     pub duration_ns: u64,
+    /// The number of its turns, or that of its messages if it has more.
+    pub work: u64,
 }
 
 /// Where an operation comes from.

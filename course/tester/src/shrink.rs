@@ -19,6 +19,8 @@ pub const ATTEMPTS: usize = 24;
 const STEPS_PER_ATTEMPT: usize = 1_500;
 /// Starting a program takes about as long as so many steps.
 const STEPS_PER_START: usize = 200;
+/// What an attempt may need beyond twice the work of the failed run, which may have ended early.
+const WORK_MARGIN: u64 = 20_000;
 /// How many others a cited race is tried with, if it does not fail alone.
 const COMPANIONS_MAX: usize = 6;
 
@@ -73,6 +75,13 @@ impl FromStr for Part {
         };
         parse().ok_or_else(|| "copy it from a failed check; it looks like 2/3,7-9/0".to_owned())
     }
+}
+
+/// The [`Run::work`](crate::run::Run::work) at which an attempt to shrink this run is given up. With fewer requests or
+/// faults, a program may flood.
+#[must_use]
+pub const fn attempt_work_max(failed: &Report) -> u64 {
+    2 * failed.work + WORK_MARGIN
 }
 
 /// No attempts are left, or the caller has given up.
@@ -218,7 +227,8 @@ impl<F: FnMut(&Options) -> Option<Report>> Shrinker<F> {
         let report = (self.run)(options).ok_or(Exhausted)?;
         let steps = &report.trace.steps;
         let starts = steps.iter().filter(|step| matches!(step.event, Event::Start(_))).count();
-        let cost = STEPS_PER_ATTEMPT.max(steps.len() + starts * STEPS_PER_START);
+        let cost =
+            STEPS_PER_ATTEMPT.max(steps.len().max(report.work as usize) + starts * STEPS_PER_START);
         self.steps_left = self.steps_left.saturating_sub(cost);
         let rule = |report: &Report| report.failure.as_ref().map(Failure::rule);
         // One attempt with a program that hangs takes as long as all others together.

@@ -6,6 +6,7 @@ use tester::{
     explain::format_body,
     message::{Message, abbreviate},
     rulebook::{Moment, Rule, RuleViolation},
+    scenes::ENDLESS,
     translate, violation,
     workloads::replies::integer,
 };
@@ -14,6 +15,10 @@ use tester::{
 pub(crate) const PROMPT_NS: u64 = 10 * MILLISECOND_NS;
 /// What a node may add to a period that a page states, because it polls its timers or waits for a flush.
 pub(crate) const SLACK_NS: u64 = 250 * MILLISECOND_NS;
+/// So many recent requests of other nodes may be open. Models search them at each message, so there must be a limit.
+const BACKLOG_MAX: usize = 1_000;
+/// Older requests do not count, because a long run with faults may leave any number of them.
+const BACKLOG_NS: u64 = 10 * SECOND_NS;
 
 /// A value as JSON, in which `5.0` is `5`.
 pub(crate) fn text(value: &Value) -> String {
@@ -41,8 +46,11 @@ pub(crate) fn error_code(body: &Value) -> Option<i64> {
 
 /// True if `reply` answers the request that `src` has sent with this body.
 pub(crate) fn answers(reply: &Message, src: &str, body: &Value) -> bool {
-    let is_reply = reply.body.get("in_reply_to").is_some() || reply.kind().ends_with("_ok");
-    is_reply && reply.dest == src && reply.body["in_reply_to"] == body["msg_id"]
+    reply.dest == src && is_reply(reply) && reply.body["in_reply_to"] == body["msg_id"]
+}
+
+fn is_reply(message: &Message) -> bool {
+    message.body.get("in_reply_to").is_some() || message.kind().ends_with("_ok")
 }
 
 /// A request that the node has received.
@@ -150,6 +158,9 @@ impl Requests {
 
     /// Removes the request that this message answers, if there is one.
     pub(crate) fn close(&mut self, reply: &Message) -> Option<Request> {
+        if !is_reply(reply) {
+            return None;
+        }
         let index = self.open.iter().position(|it| answers(reply, &it.src, &it.body))?;
         Some(self.open.remove(index))
     }
@@ -158,13 +169,35 @@ impl Requests {
         self.open.iter().filter(move |request| request.kind() == kind)
     }
 
-    /// In a scene, demands that no request for which `is_due` holds has waited for more than a second.
+    fn check_backlog(&self, at: &Moment) -> Result<(), RuleViolation> {
+        let recent = self.open.partition_point(|it| it.arrived_ns + BACKLOG_NS < at.now_ns);
+        let recent = &self.open[recent..];
+        let is_of_peer = |it: &&Request| !it.src.starts_with('c') && it.body["msg_id"].is_number();
+        if recent.len() <= BACKLOG_MAX {
+            return Ok(());
+        }
+        let Some(last) = recent.iter().filter(is_of_peer).nth(BACKLOG_MAX) else { return Ok(()) };
+        let (src, request) = (&last.src, format_body(&last.body));
+        Err(violation!(
+            at,
+            ENDLESS,
+            "More than {BACKLOG_MAX} requests of nodes were waiting for your reply. One of them was {request}, from \
+             {src}. Do the nodes pass requests on in a circle?",
+            "Plus de {BACKLOG_MAX} requêtes de nœuds attendaient votre réponse. L'une était {request}, de \
+             {src}. Les nœuds se transmettent-ils des requêtes en rond ?"
+        )
+        .citing([last.id]))
+    }
+
+    /// Demands that open requests do not pile up, and in a scene, that none for which `is_due` holds has waited for
+    /// more than a second.
     pub(crate) fn check_delays(
         &self,
         at: &Moment,
         rule: Rule,
         is_due: impl Fn(&Request) -> bool,
     ) -> Result<(), RuleViolation> {
+        self.check_backlog(at)?;
         let is_old =
             |request: &&Request| at.is_scene() && at.now_ns > request.arrived_ns + SECOND_NS;
         let Some(late) = self.open.iter().take_while(is_old).find(|it| is_due(it)) else {

@@ -12,6 +12,7 @@ mod cost;
 mod each_lab;
 mod folders;
 mod judge;
+mod limits;
 mod manifests;
 mod models;
 mod mutants;

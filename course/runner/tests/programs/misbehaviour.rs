@@ -13,6 +13,7 @@ use crate::samples::{nodes, sample};
 /// Low limits keep the samples small. Only the tests of hangs lower the limit on time.
 const LIMITS: Limits = Limits {
     stall: Duration::from_secs(3600),
+    turn_average: None,
     memory_bytes: 100 << 20,
     processes: 4,
     burst_bytes: 1 << 20,
@@ -88,6 +89,15 @@ fn an_endless_loop_is_a_hang_and_python_shows_where() {
     let frames = in_virtual_time.traceback.unwrap().frames;
     assert!(["for _ in range(10**10):", "pass"].contains(&&*frames[0].source), "{frames:?}");
     assert_eq!((&*frames[1].file, &*frames[1].source), ("misbehaving.py", "misbehave(reply)"));
+}
+
+#[test]
+fn turns_that_end_but_always_compute_for_long_are_a_hang() {
+    let mut program = sample("python3", "misbehaving.py", &["slow"]);
+    let turn_average = Some(Duration::from_millis(1));
+    program.limits = Limits { stall: Duration::from_secs(1), turn_average, ..LIMITS };
+    let found = misbehaviour_of(program, false, 60);
+    assert!(found.kind == "hang" && found.sentence.starts_with("n0 is too slow"), "{found:?}");
 }
 
 #[test]

@@ -23,6 +23,9 @@ const IN_FLIGHT_BYTES_MAX: usize = 64 << 20;
 const SAMPLE: usize = 10_000;
 /// How often nodes may answer a message with the same one, or with the one that it answers, in virtual time.
 const REPETITIONS_MAX: u32 = 1_000;
+/// After a node has broken a rule, a run may have so many more turns and messages, and some for each request.
+const WORK_AFTER_VIOLATION: u64 = 10_000;
+const WORK_AFTER_VIOLATION_PER_REQUEST: u64 = 30;
 
 const FLOOD_ADVICE: [&str; 2] = [
     "Does a node answer replies, or pass on what it has seen before? If that is on purpose, use --real-time.",
@@ -83,6 +86,10 @@ pub(super) struct Usage {
     /// The most turns, and the most messages. It leaves room for nodes that poll every millisecond, and for a hundred
     /// messages for each node and request.
     budget: u64,
+    /// The [`Run::work`] when the referee found a violation.
+    work_at_violation: Option<u64>,
+    /// True if the run has ended early, because the nodes did too much after that.
+    pub(super) is_cut_short: bool,
     in_flight: usize,
     in_flight_bytes: usize,
     /// By the number of a message between nodes: a hash of its content, and the length of the chain of repetitions
@@ -97,6 +104,8 @@ impl Usage {
         Self {
             turns: 0,
             budget: 200_000 + options.node_count as u64 * for_each_node,
+            work_at_violation: None,
+            is_cut_short: false,
             in_flight: 0,
             in_flight_bytes: 0,
             repetitions: Vec::new(),
@@ -119,8 +128,28 @@ impl Usage {
 }
 
 impl Run {
+    /// The number of its turns so far, or that of its messages if it has more.
+    #[must_use]
+    pub fn work(&self) -> u64 {
+        self.usage.turns.max(self.trace.messages.len() as u64)
+    }
+
+    /// A run goes on after a violation, for its history and its figures. But a flood must not delay the verdict.
+    fn limit_work_after_violation(&mut self) {
+        if self.referee.found().is_none() {
+            return;
+        }
+        let work = self.work();
+        let allowed = WORK_AFTER_VIOLATION
+            + WORK_AFTER_VIOLATION_PER_REQUEST * requests(&self.options) as u64;
+        if work > *self.usage.work_at_violation.get_or_insert(work) + allowed {
+            (self.phase, self.usage.is_cut_short) = (Phase::Ended, true);
+        }
+    }
+
     pub(super) fn count_turn(&mut self, node: usize) {
         self.usage.turns += 1;
+        self.limit_work_after_violation();
         let is_by_timers = self.usage.turns / 2 > self.trace.messages.len() as u64;
         if self.usage.turns > self.usage.budget && is_by_timers {
             let turns = self.usage.budget;

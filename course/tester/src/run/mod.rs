@@ -237,10 +237,26 @@ impl Run {
         self.into_report()
     }
 
+    /// Like [`Self::finish_with`], but the run is given up as soon as `goes_on` returns false for it.
+    pub fn finish_while(
+        mut self,
+        nodes: &mut (impl Nodes + ?Sized),
+        mut goes_on: impl FnMut(&Self) -> bool,
+    ) -> Option<Report> {
+        while self.step_with(nodes) {
+            if !goes_on(&self) {
+                (0..self.nodes.len()).for_each(|node| nodes.kill(node));
+                return None;
+            }
+        }
+        Some(self.finish_with(nodes))
+    }
+
     /// Judges a run that has ended.
     #[must_use]
     pub fn into_report(self) -> Report {
         let (failure, Verdict { undecided, figures, notes, .. }) = self.judge();
+        let work = self.work();
         let timed_faults = self.faults.iter().map(|planned| planned.number);
         Report {
             seed: self.seed,
@@ -250,6 +266,7 @@ impl Run {
             notes,
             hash: self.trace.hash,
             duration_ns: self.now_ns,
+            work,
             began_ns: self.clients.began_ns,
             fault_numbers: self.scheduler.begun.into_iter().chain(timed_faults).collect(),
             history: self.clients.history,
@@ -262,6 +279,9 @@ impl Run {
     fn judge(&self) -> (Option<Failure>, Verdict) {
         if let Some(misbehaviour) = &self.misbehaviour {
             return (Some(Failure::Misbehaviour(misbehaviour.clone())), Verdict::default());
+        }
+        if self.usage.is_cut_short {
+            return (self.broken_rule().map(Failure::Violation), Verdict::default());
         }
         let mut verdict = self.workload.check(&self.clients.history, self.server_messages);
         // A message that breaks a rule is the cause of whatever the clients have seen.

@@ -48,6 +48,11 @@ use crate::{
     turn::{Misbehaviour, Nodes},
 };
 
+/// The rule that a node breaks if its messages or its timers multiply.
+pub const ENDLESS: Rule = stage::ENDLESS;
+/// The [`Outcome::work`] after which a check that has found a failure stops, and tells it.
+pub const WORK_AFTER_FAILURE_MAX: usize = 20_000;
+
 /// One scripted test.
 #[derive(Clone, Copy, Debug)]
 pub struct Scene {
@@ -66,7 +71,19 @@ pub struct Scene {
 impl Scene {
     /// Plays the scene with node 0 of `nodes`, and ends that node afterwards.
     pub fn play(&self, nodes: &mut dyn Nodes, seed: u64, language: Language) -> Outcome {
-        let mut stage = Stage::new(nodes, self, seed, language);
+        self.play_while(nodes, seed, language, &|_| true)
+    }
+
+    /// The same, but the scene is given up as soon as `goes_on` returns false for its [`Outcome::work`] so far. Its
+    /// outcome then says nothing about the program.
+    pub fn play_while(
+        &self,
+        nodes: &mut dyn Nodes,
+        seed: u64,
+        language: Language,
+        goes_on: &dyn Fn(usize) -> bool,
+    ) -> Outcome {
+        let mut stage = Stage::new(nodes, self, seed, language, goes_on);
         let stop = stage.start().and_then(|()| (self.script)(&mut stage)).err();
         stage.finish(stop)
     }
@@ -94,7 +111,7 @@ impl Stop {
     /// True if the program does not start or does not keep to the protocol. Further scenes would say the same, slowly.
     #[must_use]
     pub fn affects_all_scenes(&self) -> bool {
-        matches!(self, Self::Misbehaviour(_) | Self::Broken(stage::INIT | stage::ENDLESS))
+        matches!(self, Self::Misbehaviour(_) | Self::Broken(stage::INIT | ENDLESS))
     }
 }
 
@@ -119,6 +136,8 @@ pub struct Outcome {
     pub transcript: Vec<(u64, Event)>,
     /// In a generated scene: the numbers of the steps that were taken.
     pub steps: Vec<u64>,
+    /// The number of its turns, or that of its events if it has more. Unlike time, it is the same on every machine.
+    pub work: usize,
 }
 
 impl Outcome {

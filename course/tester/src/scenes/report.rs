@@ -50,6 +50,7 @@ impl Outcome {
             hash: recorder.trace.hash,
             began_ns: 0,
             duration_ns: recorder.last_ns() + LATENCY_NS,
+            work: self.work as u64,
             trace: recorder.trace,
         }
     }

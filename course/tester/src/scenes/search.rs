@@ -5,13 +5,13 @@
 
 use std::ops::Range;
 
-use super::{Event, Outcome, Scene, Stop, generated::Selection};
+use super::{Event, Outcome, Scene, Stop, WORK_AFTER_FAILURE_MAX, generated::Selection};
 use crate::rulebook::Rulebook;
 
 /// Shrinking ends when it has started the program so often.
 const STARTS_MAX: usize = 80;
-/// So many events of a scene take about as long as a start, and count as one.
-const EVENTS_PER_START: usize = 2000;
+/// So much [`Outcome::work`] takes about as long as a start, and counts as one.
+const WORK_PER_START: usize = 2000;
 const UPCOMING_MAX: usize = 64;
 
 /// The search for a generated scene that a program fails.
@@ -98,7 +98,7 @@ impl Search {
     }
 
     fn explore(&mut self, outcome: Outcome) -> Option<Selection> {
-        let Some(stop) = &outcome.stop else {
+        if outcome.stop.is_none() {
             if self.shown.is_none() {
                 let all = Scene { name: self.name, ..*self.next? };
                 self.shown = Some((Box::leak(Box::new(all)), outcome));
@@ -108,18 +108,20 @@ impl Search {
                 .numbers
                 .contains(&self.number)
                 .then_some(Selection { number: self.number, steps: None });
-        };
-        // Each attempt with a program that hangs or floods would take seconds.
-        let is_quick = !stop.affects_all_scenes() || stop.name() == "exit";
+        }
+        let is_quick = !has_hit_limit(&outcome);
         self.length = outcome.steps.len().div_ceil(2);
         self.shown = Some((self.next?, outcome));
         self.next_attempt().filter(|_| self.shrinks && is_quick)
     }
 
     fn shrink(&mut self, outcome: Outcome) -> Option<Selection> {
+        if has_hit_limit(&outcome) || outcome.work > WORK_AFTER_FAILURE_MAX {
+            return None;
+        }
         let is_start = |(_, event): &&(u64, Event)| matches!(event, Event::Started(_));
         self.starts += outcome.transcript.iter().filter(is_start).count().max(1);
-        self.starts += outcome.transcript.len() / EVENTS_PER_START;
+        self.starts += outcome.work / WORK_PER_START;
         let rule = |outcome: &Outcome| outcome.stop.as_ref().map(Stop::name);
         if rule(&outcome) == rule(&self.shown.as_ref()?.1) {
             let steps = Some(outcome.steps.clone());
@@ -145,4 +147,9 @@ impl Search {
         let kept = [&steps[..self.position], &steps[end..]].concat();
         Some(Selection { number: self.number, steps: Some(kept) })
     }
+}
+
+/// True if the program hangs or floods. Each further attempt with it would take seconds.
+fn has_hit_limit(outcome: &Outcome) -> bool {
+    outcome.stop.as_ref().is_some_and(|stop| stop.affects_all_scenes() && stop.name() != "exit")
 }

@@ -35,6 +35,8 @@ const TURNS_MAX: usize = 40_000;
 const WRITTEN_BYTES_MAX: usize = 16 << 20;
 /// The messages that may be on their way to the node. The script answers each of its messages at most once.
 const IN_FLIGHT_MAX: usize = 1_000;
+/// The messages of one turn. A model may compare each with all the earlier ones.
+const TURN_MESSAGES_MAX: usize = 5_000;
 
 rules! {
     INIT = "init": "A node answers `init` with `init_ok`.", "Un nœud répond à `init` par `init_ok`.";
@@ -72,6 +74,7 @@ struct Write {
 /// The clock, network and disk of the node under test, and the record of what has happened.
 pub struct Stage<'a> {
     nodes: &'a mut dyn Nodes,
+    goes_on: &'a dyn Fn(usize) -> bool,
     rng: Rng,
     language: Language,
     names: Vec<String>,
@@ -116,6 +119,7 @@ impl<'a> Stage<'a> {
         scene: &Scene,
         seed: u64,
         language: Language,
+        goes_on: &'a dyn Fn(usize) -> bool,
     ) -> Self {
         let ((node_count, position), selection) = match scene.generator() {
             Some((generator, selection)) => (generator.cluster(selection.number), Some(selection)),
@@ -125,6 +129,7 @@ impl<'a> Stage<'a> {
         Self {
             referee: new_referee(scene.rulebook, &names, nodes, language),
             nodes,
+            goes_on,
             rng: Rng::new(seed ^ selection.as_ref().map_or(0, |selection| selection.number << 16)),
             language,
             names,
@@ -455,8 +460,23 @@ impl<'a> Stage<'a> {
             language: self.language,
         };
         let story = if self.selection.is_some() { story.shortened() } else { story.whole() };
-        let advice = self.referee.advice();
-        Outcome { stop, story, clues, advice, transcript: self.transcript, steps: self.steps }
+        let (advice, work) = (self.referee.advice(), self.work());
+        Outcome { stop, story, clues, advice, transcript: self.transcript, steps: self.steps, work }
+    }
+
+    fn work(&self) -> usize {
+        self.turn_count.max(self.transcript.len())
+    }
+
+    fn blame_endless(&mut self) -> Stop {
+        let (ms, turns, kb) =
+            (self.now_ns / MILLISECOND_NS, self.turn_count, self.written_bytes / 1000);
+        fail!(
+            self,
+            ENDLESS,
+            "In {ms} ms you ran {turns} times and wrote {kb} kB, and there was no end in sight.",
+            "En {ms} ms, vous avez tourné {turns} fois et écrit {kb} ko, sans que cela semble finir."
+        )
     }
 
     fn end_turn(&mut self) -> Result<(), Stop> {
@@ -485,20 +505,14 @@ impl<'a> Stage<'a> {
     }
 
     fn take_turn(&mut self, delivery: Option<Delivery>) -> Result<(), Stop> {
-        self.turn_count += 1;
-        if self.turn_count > TURNS_MAX * if self.selection.is_some() { 3 } else { 1 }
+        if self.turn_count >= TURNS_MAX * if self.selection.is_some() { 3 } else { 1 }
             || self.written_bytes > WRITTEN_BYTES_MAX
             || self.deliveries.len() > IN_FLIGHT_MAX
+            || !(self.goes_on)(self.work())
         {
-            let (ms, turns, kb) =
-                (self.now_ns / MILLISECOND_NS, self.turn_count - 1, self.written_bytes / 1000);
-            return Err(fail!(
-                self,
-                ENDLESS,
-                "In {ms} ms you ran {turns} times and wrote {kb} kB, and there was no end in sight.",
-                "En {ms} ms, vous avez tourné {turns} fois et écrit {kb} ko, sans que cela semble finir."
-            ));
+            return Err(self.blame_endless());
         }
+        self.turn_count += 1;
         let mut input = None;
         if let Some(Delivery { message, flushed, sentence }) = &delivery {
             if let Some(through) = flushed {
@@ -530,7 +544,11 @@ impl<'a> Stage<'a> {
         }
         self.has_waited = is_flush && !output.messages.iter().any(|sent| self.is_early_reply(sent));
         let first = self.disk.record_count();
-        output.messages.into_iter().try_for_each(|message| self.route(message))?;
+        let mut messages = output.messages.into_iter();
+        messages.by_ref().take(TURN_MESSAGES_MAX).try_for_each(|message| self.route(message))?;
+        if messages.next().is_some() {
+            return Err(self.blame_endless());
+        }
         self.note_write(first..self.disk.record_count(), message);
         self.end_turn()
     }

@@ -22,6 +22,9 @@ def misbehave(reply):
     elif HOW == "compute":
         for _ in range(10**10):
             pass
+    elif HOW == "slow":
+        sum(range(5_000_000))
+        print(reply, flush=True)
     elif HOW == "block":
         ends = socket.socketpair()
         ends[0].settimeout(300)

@@ -1,0 +1,57 @@
+//! A check ends after a limited amount of work, whatever the program does.
+
+use archipel_labs::{CodeLanguage, Lab, Place, Plan};
+use tester::language::Language;
+
+use crate::judge;
+
+/// With this arc, a node of `dht` forwards the requests for its own keys.
+fn circling_dht() -> String {
+    let test = "return start == end or 0 < distance(key, start) <= distance(end, start)\n    if start < end:";
+    judge::edited("dht", &[("if start < end:", test)])
+}
+
+fn check(plan: Plan, program: &str) -> archipel_labs::Grade {
+    judge::grade_text(Plan { shrinks: false, ..plan }, CodeLanguage::Python, program)
+}
+
+fn only_scene(lab: &str, scene: &str) -> Plan {
+    let lab = Lab::named(lab).unwrap();
+    Plan::whole(lab, Language::English).only(Place::Scene(lab.scene_named(scene).unwrap()))
+}
+
+#[test]
+fn a_find_that_circles_ends_its_scene() {
+    let failure =
+        check(only_scene("dht", "sixteen-nodes"), &circling_dht()).first_failure().unwrap();
+    assert!(failure.rule == "owner" && failure.story.contains("back to you"), "{failure:?}");
+}
+
+#[test]
+fn a_turn_with_thousands_of_messages_ends_its_scene() {
+    let edit = ("for backup in self.backups:", "for backup in self.backups * 20_000:");
+    let program = judge::edited("primary-backup", &[edit]);
+    let grade = check(only_scene("primary-backup", "two-writes"), &program);
+    assert_eq!(grade.first_failure().unwrap().rule, "endless");
+    assert!(grade.scenes[0].1.work < 6_000);
+}
+
+#[test]
+#[ignore = "takes long: `cargo xtask ci --only real` runs it"]
+fn requests_that_pile_up_end_a_run_soon() {
+    // Each node passes a write on twice, and never answers it. The number hides the repetition.
+    let program = r#"
+from node import Node
+node = Node()
+node.on("read")(lambda message: None)
+@node.on("write")
+def write(message):
+    for peer in node.peers[:2]:
+        node.call(peer, {**message["body"], "hop": message["body"].get("hop", 0) + 1}, print)
+node.run()
+"#;
+    let grade = check(judge::only_runs("quorums"), program);
+    let failure = grade.first_failure().unwrap();
+    assert!(failure.rule == "endless" && failure.story.contains("in a circle"), "{failure:?}");
+    assert!(grade.report.unwrap().work < 50_000);
+}
