@@ -1,7 +1,8 @@
 //! The rules of the lab `primary-backup`.
 //!
 //! A primary may take an acknowledgement to cover all earlier copies, and may work on one write at a time. So it owes
-//! each backup only the copy after the highest one that this backup has acknowledged.
+//! each backup only the copy after the highest one that this backup has acknowledged. It may also ignore an
+//! acknowledgement for which it has stopped waiting, and may hold a copy back while it waits for another backup.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,8 +54,26 @@ struct Backup {
     waits_since_ns: Option<u64>,
     /// The last event in which each copy was sent to it.
     sent: BTreeMap<u64, usize>,
-    /// In a scene: the numbers that were sent to it a moment ago and await their acknowledgements, with the times.
-    in_flight: Vec<(u64, u64)>,
+    /// In a scene: the numbers that were sent to it a moment ago and await their acknowledgements, with the times and
+    /// the `msg_id`s.
+    in_flight: Vec<(u64, u64, Option<u64>)>,
+    /// The copies that it has acknowledged so promptly that the primary has no reason to send them again.
+    settled: BTreeSet<u64>,
+}
+
+impl Backup {
+    fn receive_acknowledgement(&mut self, at: &Moment, number: u64, reply: &Message) {
+        let is_covered =
+            |(sent, ns, _): &mut (u64, u64, _)| *sent <= number && at.now_ns <= *ns + PROMPT_NS;
+        let covered = self.in_flight.extract_if(.., is_covered);
+        let answered =
+            covered.filter(|(sent, _, id)| (*sent, *id) == (number, reply.in_reply_to()));
+        self.settled.extend(answered.map(|(sent, ..)| sent));
+        if number > self.acknowledged {
+            (self.acknowledged, self.acknowledgement) = (number, Some(at.event));
+            self.waits_since_ns = None;
+        }
+    }
 }
 
 #[derive(Default)]
@@ -115,12 +134,7 @@ impl Replica {
         }
         let violation = match self.copies.get(&number) {
             Some(copy) if *copy == write => {
-                let Some(backup) = self.backups.get_mut(dest) else { return Ok(()) };
-                backup.sent.insert(number, at.event);
-                backup.in_flight.extend(at.is_scene().then_some((number, at.now_ns)));
-                if number == backup.acknowledged + 1 {
-                    backup.waits_since_ns = Some(at.now_ns);
-                }
+                self.note_copy(at, number, message);
                 return Ok(());
             }
             _ if ["number", "key", "value"].iter().any(|field| body.get(field).is_none()) => {
@@ -148,6 +162,24 @@ impl Replica {
         };
         let unnumbered = self.unnumbered.iter().map(|(_, event)| *event);
         Err(violation.citing(unnumbered).citing(self.arrivals_of(number)))
+    }
+
+    /// A copy that is not settled shows that the primary is still waiting. That excuses it from sending a later copy
+    /// to the same backup, and from sending this or a later one to any backup for the first time.
+    fn note_copy(&mut self, at: &Moment, number: u64, copy: &Message) {
+        let Some(receiver) = self.backups.get_mut(&copy.dest) else { return };
+        receiver.sent.insert(number, at.event);
+        let msg_id = copy.body["msg_id"].as_u64();
+        receiver.in_flight.extend(at.is_scene().then_some((number, at.now_ns, msg_id)));
+        if receiver.settled.contains(&number) {
+            return;
+        }
+        for (name, backup) in &mut self.backups {
+            let next = backup.acknowledged + 1;
+            if number <= next && (*name == copy.dest || !backup.sent.contains_key(&next)) {
+                backup.waits_since_ns = Some(at.now_ns);
+            }
+        }
     }
 
     fn arrivals_of(&self, number: u64) -> impl Iterator<Item = usize> + use<> {
@@ -299,12 +331,24 @@ impl Replica {
             if waited_ns > SECOND_NS + SLACK_NS {
                 let (number, ms) = (backup.acknowledged + 1, waited_ns / MILLISECOND_NS);
                 let sent = backup.sent.get(&number).copied();
-                let violation = violation!(
-                    at,
-                    if sent.is_some() { RESEND } else { COPY },
-                    "For {ms} ms you did not send copy {number} to {name}, which had not acknowledged it.",
-                    "Pendant {ms} ms, vous n'avez pas envoyé la copie {number} à {name}, qui ne l'avait pas acquittée."
-                );
+                let violation = if is_next_due {
+                    violation!(
+                        at,
+                        COPY,
+                        "For {ms} ms you sent no copy of a write that you had received, although no earlier copy \
+                         was waiting for an acknowledgement.",
+                        "Pendant {ms} ms, vous n'avez envoyé aucune copie d'une écriture reçue, alors qu'aucune copie \
+                         antérieure n'attendait d'acquittement."
+                    )
+                } else {
+                    violation!(
+                        at,
+                        if sent.is_some() { RESEND } else { COPY },
+                        "For {ms} ms you did not send copy {number} to {name}, which had not acknowledged it.",
+                        "Pendant {ms} ms, vous n'avez pas envoyé la copie {number} à {name}, qui ne l'avait pas \
+                         acquittée."
+                    )
+                };
                 // Later writes matter too, because they may have displaced it.
                 let writes = self.requests.of_kind("write").map(|request| request.id);
                 return Err(violation.citing(sent).citing(backup.acknowledgement).citing(writes));
@@ -316,8 +360,8 @@ impl Replica {
     /// A late acknowledgement obliges the primary to nothing, because it may have stopped waiting for that one.
     fn check_confirmation(&mut self, at: &Moment) -> Result<(), RuleViolation> {
         for backup in self.backups.values_mut() {
-            let lost = backup.in_flight.extract_if(.., |(_, ns)| at.now_ns > *ns + PROMPT_NS);
-            self.delayed_ns = self.delayed_ns.max(lost.map(|(_, ns)| ns).max());
+            let lost = backup.in_flight.extract_if(.., |(_, ns, _)| at.now_ns > *ns + PROMPT_NS);
+            self.delayed_ns = self.delayed_ns.max(lost.map(|(_, ns, _)| ns).max());
         }
         let is_delayed = self.delayed_ns.is_some_and(|ns| at.now_ns <= ns + CATCH_UP_NS);
         let is_due = |request: &&Request| {
@@ -370,11 +414,7 @@ impl Model for Replica {
             }
             ("copy_ok", Role::Primary) => {
                 let Some(backup) = self.backups.get_mut(&message.src) else { return };
-                backup.in_flight.retain(|(sent, ns)| *sent > number || at.now_ns > ns + PROMPT_NS);
-                if number > backup.acknowledged {
-                    (backup.acknowledged, backup.acknowledgement) = (number, Some(at.event));
-                    backup.waits_since_ns = None;
-                }
+                backup.receive_acknowledgement(at, number, message);
             }
             _ => {}
         }
