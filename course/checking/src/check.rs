@@ -78,12 +78,13 @@ impl Check {
     /// # Errors
     /// If a program or its interpreter is missing.
     pub fn of_folder(
-        plan: Plan,
+        mut plan: Plan,
         folder: &LearnerFolder,
         nodes: &[(usize, LearnerFolder)],
         wish: TimeWish,
     ) -> CourseResult<Self> {
         let own = folder.load(plan.language)?;
+        plan.is_short |= folder.starter(plan.lab) == Version::ShortStarter;
         let code_language = folder.code_language().unwrap_or(CodeLanguage::ALL[0]);
         let mut others = supplied(&plan, code_language)?;
         for (node, folder) in nodes {

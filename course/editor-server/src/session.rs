@@ -57,7 +57,8 @@ fn check(
 ) -> Result<Value, String> {
     let PageLab { lab, code_language, language } = PageLab::of(request)?;
     let file = Path::new(request["file"].as_str().unwrap_or_default());
-    let plan = Plan { first_scene: progress.failed_scene(lab, file), ..Plan::whole(lab, language) };
+    let (first_scene, is_short) = (progress.failed_scene(lab, file), request["short"] == true);
+    let plan = Plan { first_scene, is_short, ..Plan::whole(lab, language) };
     let check = match Check::of_folder(plan, &LearnerFolder::at(file), &[], TimeWish::Automatic) {
         Ok(check) => check,
         Err(error) => {

@@ -126,6 +126,13 @@ fn long_log(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         "Vous avez acquitté {MISSED_WRITES} entrées, et votre disque est resté petit."
     );
     cluster.offer("n1", &leader.heartbeat())?;
+    // An index that is wrong in memory must show before the power cut, or it would look like a loss.
+    cluster.await_campaign()?;
+    tell!(
+        cluster,
+        "n1 fell silent, and you campaigned.",
+        "n1 s'est tu, et vous vous êtes présenté."
+    );
     cluster.stage.cut_power()?;
     elect_and_read(cluster, &leader, &["n2"])
 }

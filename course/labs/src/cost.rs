@@ -1,12 +1,13 @@
 //! [`CostTable`]: what a program that has solved a lab costs, beside our solution. It changes no verdict and no score.
 //!
 //! Both are measured in the first run of each kind. Our figures come from the lab's `cost.toml`, which a test keeps up
-//! to date, so that a check does not have to run our solution.
+//! to date, so that a check does not have to run our solution. A short starter has the code of later labs too, so it is
+//! compared with its own solution.
 
 use serde_json::{Value, json};
 use tester::{MILLISECOND_NS, SECOND_NS, cost::Cost, language::Language, translate};
 
-use crate::{FolderError, Grade, LabFolder};
+use crate::{FolderError, Grade, LabFolder, document::Table};
 
 /// A figure gets a remark if it is so many times ours. Other timers and random numbers explain a smaller difference.
 const REMARK_FACTOR: f64 = 3.0;
@@ -94,23 +95,53 @@ impl CostFigures {
         Self(figures.map(|figure| (figure * 1000.0).round() / 1000.0))
     }
 
-    pub(crate) fn read(folder: &LabFolder) -> Result<Option<Self>, FolderError> {
-        let Some(document) = folder.document(Self::FILE)? else { return Ok(None) };
-        document.read(|whole| {
-            let keys = MEASURES.map(|measure| measure.key);
-            let (table, mut figures) = (whole.table(&keys)?, [0.0; MEASURES.len()]);
-            for (key, figure) in keys.into_iter().zip(&mut figures) {
-                let field = table.require(key)?;
-                let number = field.argument()?.parse();
-                *figure = number.map_err(|_| field.error(format!("`{key}` must be a number.")))?;
-            }
-            Ok(Some(Self(figures)))
-        })
+    fn read(table: &Table<'_>) -> Result<Self, FolderError> {
+        let mut figures = [0.0; MEASURES.len()];
+        for (Measure { key, .. }, figure) in MEASURES.iter().zip(&mut figures) {
+            let field = table.require(key)?;
+            let number = field.argument()?.parse();
+            *figure = number.map_err(|_| field.error(format!("`{key}` must be a number.")))?;
+        }
+        Ok(Self(figures))
     }
 
     /// Each figure with its key in JSON and in [`Self::FILE`].
     pub fn entries(self) -> impl Iterator<Item = (&'static str, f64)> {
         MEASURES.iter().map(|measure| measure.key).zip(self.0)
+    }
+}
+
+/// What a lab's solutions cost in its runs, as far as that was measured.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct SolutionCosts {
+    /// That of its solution.
+    pub long: Option<CostFigures>,
+    /// That of the solution of its short starter.
+    pub short: Option<CostFigures>,
+}
+
+impl SolutionCosts {
+    /// The table in [`CostFigures::FILE`] that has the figures of the short solution.
+    pub const SHORT_KEY: &str = "short";
+
+    pub(crate) fn read(folder: &LabFolder) -> Result<Self, FolderError> {
+        let Some(document) = folder.document(CostFigures::FILE)? else {
+            return Ok(Self::default());
+        };
+        document.read(|whole| {
+            let keys = MEASURES.map(|measure| measure.key);
+            let table = whole.table(&[&keys[..], &[Self::SHORT_KEY]].concat())?;
+            Ok(Self {
+                long: Some(CostFigures::read(&table)?),
+                short: table.read(Self::SHORT_KEY, |it| CostFigures::read(&it.table(&keys)?))?,
+            })
+        })
+    }
+
+    /// The figures with which the program of a short or of another starter is compared.
+    #[must_use]
+    pub const fn get(self, is_short: bool) -> Option<CostFigures> {
+        if is_short { self.short } else { self.long }
     }
 }
 
@@ -132,7 +163,7 @@ impl Grade {
         let has_our_runs = !plan.is_real_time && *plan.seeds.as_ref()?.start() == 1;
         (self.is_solved() && self.seeds_passed > 0).then(|| CostTable {
             yours: CostFigures::of(&self.cost),
-            ours: plan.lab.cost.filter(|_| has_our_runs),
+            ours: plan.lab.cost.get(plan.is_short).filter(|_| has_our_runs),
             has_requests: self.cost.requests > 0,
             language: plan.language,
         })

@@ -51,6 +51,8 @@ pub struct Plan {
     pub shrinks: bool,
     /// True if the program runs by the wall clock. Then no model judges it, and it gets no generated scenes.
     pub is_real_time: bool,
+    /// True if the program has begun as a short starter.
+    pub is_short: bool,
 }
 
 impl Plan {
@@ -69,6 +71,7 @@ impl Plan {
             plays_every_scene: false,
             shrinks: true,
             is_real_time: false,
+            is_short: false,
         }
     }
 

@@ -44,7 +44,7 @@ mod witness;
 pub use carry_over::{Addition, CarriedOver};
 pub use catalog::{fill_numbers, labs};
 pub use comments::Comments;
-pub use cost::{CostFigures, CostTable};
+pub use cost::{CostFigures, CostTable, SolutionCosts};
 pub use document::{FolderError, LabFolder};
 pub use grade::{Failure, Grade, Place, Plan, SCENE_SEED, Seeds, Step, Verdict};
 pub use lab::{Lab, Listing, Page, StarterFailure};

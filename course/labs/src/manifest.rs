@@ -6,7 +6,7 @@ use tester::{
 };
 
 use crate::{
-    Comments, CostFigures, FolderError, Lab, LabFolder, Listing, Page, StarterFailure, catalog,
+    Comments, FolderError, Lab, LabFolder, Listing, Page, SolutionCosts, StarterFailure, catalog,
     document::{Document, Field, Table},
     hints::{self, RuleHint},
     models, registry,
@@ -155,13 +155,14 @@ impl Manifest<'_> {
     }
 
     /// A teacher may have copied our folder and changed its runs, so only the course's own file counts.
-    fn read_cost(&self, has_own_source: bool) -> Result<Option<CostFigures>, FolderError> {
+    fn read_cost(&self, has_own_source: bool) -> Result<SolutionCosts, FolderError> {
         if self.is_of_course {
-            return CostFigures::read(self.folder);
+            return SolutionCosts::read(self.folder);
         }
         let has_own_runs =
             ["runs", "all-runs", "supplied"].iter().any(|key| self.keys.get(key).is_some());
-        Ok(self.original.filter(|_| !has_own_source && !has_own_runs).and_then(|lab| lab.cost))
+        let original = self.original.filter(|_| !has_own_source && !has_own_runs);
+        Ok(original.map(|lab| lab.cost).unwrap_or_default())
     }
 
     fn read_short_hints(&self, hints: &[Translated]) -> Result<Vec<Translated>, FolderError> {

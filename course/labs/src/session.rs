@@ -3,7 +3,7 @@
 //!
 //! | request | response |
 //! |---|---|
-//! | `check {lab, language, lang, program}` | [`Grade::progress`] after each step, and then [`Grade::result`] |
+//! | `check {lab, language, short, lang, program}` | [`Grade::progress`] after each step, and then [`Grade::result`] |
 //! | `carry-over {lab, language, short, lang, earlier, program}` | the `text` with which the learner begins |
 //! | all others, after a check | those of the player, for the run that the result names |
 
@@ -172,7 +172,8 @@ impl CheckSession {
         let mut cluster = alone.clone();
         cluster.supplied = lab.supplied.iter().map(|(node, _)| *node).zip(1..).collect();
 
-        let mut grade = Grade::new(Plan::whole(lab, language));
+        let is_short = request["short"] == true;
+        let mut grade = Grade::new(Plan { is_short, ..Plan::whole(lab, language) });
         while let Some(step) = grade.next_step() {
             match step {
                 Step::Scene(scene) => grade.play(scene, &mut alone),

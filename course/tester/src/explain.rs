@@ -276,11 +276,7 @@ impl Report {
         let faults = steps.iter().zip(0..).filter_map(|(step, rank)| {
             let text = match step.event {
                 // The end of an action's fault has no event of its own.
-                Event::TimeLimit if has_action => translate!(
-                    language,
-                    "All faults are over, and every node runs.",
-                    "Toutes les pannes sont terminées, et tous les nœuds tournent."
-                ),
+                Event::TimeLimit if has_action => self.describe_time_limit(rank),
                 _ => step.event.describe_fault(language)?,
             };
             let is_power = matches!(
@@ -291,7 +287,8 @@ impl Report {
             );
             let is_between_facts = violation.facts.first().is_some_and(|it| it.step < rank);
             let line = (step.at_ns, step.sent.start, rank, text);
-            concerns_facts(&line.3, violation).then_some((is_power && is_between_facts, line))
+            let is_told = step.event == Event::TimeLimit || concerns_facts(&line.3, violation);
+            is_told.then_some((is_power && is_between_facts, line))
         });
         // A few facts must not get lost among the faults, but a power cut between them may explain them.
         let (power_cuts, others): (Vec<_>, Vec<_>) = faults.partition(|(is_cut, _)| *is_cut);
@@ -312,6 +309,27 @@ impl Report {
         }
         lines.sort_by_key(|(ns, number, rank, _)| (*ns, *number, *rank));
         lines.into_iter().map(|(ns, _, _, text)| (ns, text)).collect()
+    }
+
+    /// The end of all faults, with the nodes that are down until then.
+    fn describe_time_limit(&self, step: usize) -> String {
+        let mut down = BTreeSet::new();
+        for earlier in &self.trace.steps[..step] {
+            match earlier.event {
+                Event::Crash(node, _) => _ = down.insert(node),
+                Event::Start(node) => _ = down.remove(&node),
+                _ => {}
+            }
+        }
+        let language = self.options.language;
+        let end = translate!(language, "All faults end.", "Toutes les pannes cessent.");
+        down.into_iter().fold(end, |text, node| {
+            translate!(
+                language,
+                "{text} n{node}, which was down, starts again.",
+                "{text} n{node}, qui était arrêté, redémarre."
+            )
+        })
     }
 
     /// A sentence for the message that a step handles, and for the first ones that it sends.

@@ -2,7 +2,9 @@
 
 use std::fs;
 
-use archipel_labs::{CodeLanguage, CostFigures, Grade, Lab, LabFolder, Plan};
+use archipel_labs::{
+    CodeLanguage, CostFigures, Grade, Lab, LabFolder, Plan, SolutionCosts, Version,
+};
 use serde_json::json;
 use tester::language::Language;
 
@@ -11,29 +13,52 @@ use crate::judge;
 /// Another version of Python may iterate over a set in another order, which changes a run a little.
 const TOLERANCE: f64 = 0.05;
 
-/// Measures the Python solution, and writes the lab's `cost.toml`.
-pub(crate) fn record(lab: &'static Lab, solution: &str) {
+/// The figures of a version in Python, in the first run of each kind.
+fn measure(lab: &'static Lab, version: Version) -> CostFigures {
     let kinds = lab.runs().len() as u64;
     let plan = Plan { scenes: Vec::new(), ..Plan::whole(lab, Language::English).with_seeds(kinds) };
-    let grade = judge::grade_text(plan, CodeLanguage::Python, solution);
+    let program = lab.program(CodeLanguage::Python, version, Language::English).unwrap();
+    let grade = judge::grade_text(plan, CodeLanguage::Python, &program);
     assert_eq!(grade.story(), None);
+    CostFigures::of(&grade.cost)
+}
+
+/// The figures of the short solution, if the lab has one. `long` are those of its solution.
+fn measure_short(lab: &'static Lab, long: CostFigures) -> Option<CostFigures> {
+    lab.has_short_starter().then(|| {
+        match judge::has_other_short_solution(lab, CodeLanguage::Python) {
+            true => measure(lab, Version::ShortSolution),
+            false => long,
+        }
+    })
+}
+
+/// Measures the Python solutions, and writes the lab's `cost.toml`.
+pub(crate) fn record(lab: &'static Lab) {
+    let add = |head: String, figures: CostFigures| {
+        figures.entries().fold(head, |text, (key, figure)| format!("{text}{key} = {figure}\n"))
+    };
     let head =
         "# Generated: the cost of the Python solution. course/labs/README.md has the command.\n";
-    let entries = CostFigures::of(&grade.cost).entries();
-    let text =
-        entries.fold(head.to_owned(), |text, (key, figure)| format!("{text}{key} = {figure}\n"));
+    let long = measure(lab, Version::Solution);
+    let mut text = add(head.to_owned(), long);
+    if let Some(short) = measure_short(lab, long) {
+        text = add(format!("{text}\n[{}]\n", SolutionCosts::SHORT_KEY), short);
+    }
     fs::write(judge::root().join(&lab.name).join(CostFigures::FILE), text).unwrap();
 }
 
 pub(crate) fn assert_is_recorded(grade: &Grade) {
-    let (lab, measured) = (grade.plan.lab, CostFigures::of(&grade.cost));
+    let (lab, long) = (grade.plan.lab, CostFigures::of(&grade.cost));
     let is_near = |(old, new): (f64, f64)| (old - new).abs() <= TOLERANCE * new;
-    assert!(
-        lab.cost.is_some_and(|recorded| recorded.0.into_iter().zip(measured.0).all(is_near)),
-        "{}/cost.toml has {:?}, not {measured:?}: run this test with UPDATE_GOLDENFILES=1",
-        lab.name,
-        lab.cost
-    );
+    for (is_short, measured) in [(false, Some(long)), (true, measure_short(lab, long))] {
+        let (Some(measured), recorded) = (measured, lab.cost.get(is_short)) else { continue };
+        assert!(
+            recorded.is_some_and(|recorded| recorded.0.into_iter().zip(measured.0).all(is_near)),
+            "{}/cost.toml has {recorded:?}, not {measured:?}: run this test with UPDATE_GOLDENFILES=1",
+            lab.name
+        );
+    }
 }
 
 /// A variant without scenes, whose manifest ends with these lines.
@@ -94,4 +119,15 @@ fn a_raft_that_sends_its_whole_log_passes_with_a_remark() {
         grade.plan = other;
         assert!(grade.cost_table().unwrap().to_json()["ours"].is_null());
     }
+}
+
+#[test]
+#[ignore = "takes long: `cargo xtask ci --only real` runs it"]
+fn the_solution_of_a_short_starter_is_compared_with_itself() {
+    let lab = variant("raft-log", "seeds = 2");
+    let program = lab.program(CodeLanguage::Python, Version::ShortSolution, Language::English);
+    let plan = Plan { is_short: true, ..Plan::whole(lab, Language::English) };
+    let grade = judge::grade_text(plan, CodeLanguage::Python, &program.unwrap());
+    let cost = grade.cost_table().unwrap().to_json();
+    assert!(cost["ours"]["flushes"].as_f64() > Some(0.0) && cost["remarks"] == json!([]), "{cost}");
 }

@@ -60,7 +60,7 @@ fn assert_only_the_solution_passes(name: &str, code_language: CodeLanguage) {
     if code_language != CodeLanguage::Python {
         assert_passes_a_sample(lab, code_language, &solution, "the solution");
     } else if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
-        return crate::cost::record(lab, &solution);
+        return crate::cost::record(lab);
     } else {
         crate::cost::assert_is_recorded(&judge::assert_python_solution_passes(lab));
     }

@@ -323,6 +323,13 @@ fn a_failure_in_a_race_shrinks_to_that_race() {
 }
 
 #[test]
+fn a_story_says_that_a_killed_node_starts_again_when_the_faults_end() {
+    let actions = vec!["100:kill:n0".parse().unwrap()];
+    let story = run(Style::NoRetries, &Options { actions, ..options(&[]) }, 1).explain();
+    assert!(story.contains("All faults end. n0, which was down, starts again."), "{story}");
+}
+
+#[test]
 fn a_service_that_is_not_offered_ends_the_run() {
     let offered = run(Style::AsksService, &options(&[]), 1);
     assert_ne!(rule(&offered), Some("no-such-service"));

@@ -28,27 +28,42 @@ impl Promise {
     }
 }
 
-/// The power cuts of one node.
-#[derive(Default)]
-pub(super) struct PowerCuts {
-    /// For each: the last event before it, and the number of records that it has left.
-    cuts: Vec<(usize, usize)>,
-    /// True if the node had deleted records before the last one.
+/// What a power cut has done to the disk.
+struct PowerCut {
+    /// The last event before it.
+    event: usize,
+    /// The number of records that it has left, with the deleted ones.
+    records: usize,
+    has_erased: bool,
+    /// True if the node had deleted records before it.
     has_deleted: bool,
 }
 
+/// The power cuts of one node.
+#[derive(Default)]
+pub(super) struct PowerCuts(Vec<PowerCut>);
+
 impl PowerCuts {
     pub(super) fn add(&mut self, at: &Moment) {
-        self.cuts.push((at.event, at.appended));
-        self.has_deleted = at.deleted > 0;
+        self.0.push(PowerCut {
+            event: at.event,
+            records: at.appended,
+            has_erased: at.power_cuts.last().is_some_and(|cut| cut.erased_since_ns.is_some()),
+            has_deleted: at.deleted > 0,
+        });
     }
 
-    /// The records that the first power cut after this promise has left, if there was one.
-    pub(super) fn records_after(&self, promise: Promise) -> Option<usize> {
-        self.cuts.iter().find(|(event, _)| *event >= promise.event).map(|(_, records)| *records)
+    fn since(&self, event: usize) -> impl Iterator<Item = &PowerCut> {
+        self.0.iter().filter(move |cut| cut.event >= event)
     }
 
-    /// Cites the promise that a violation breaks. If the power has failed since, the broken rule is `durable`.
+    /// True if the power has failed since this event.
+    pub(super) fn has_any_since(&self, event: usize) -> bool {
+        self.since(event).next().is_some()
+    }
+
+    /// Cites the promise that a violation breaks. If the power has failed since, the broken rule is `durable`, and the
+    /// sentence says what the disk has lost. It asks about a flush only if a record was erased.
     pub(super) fn explain(
         &self,
         (promise, durable): (Promise, Rule),
@@ -56,17 +71,20 @@ impl PowerCuts {
         language: Language,
     ) -> RuleViolation {
         let violation = violation.citing([promise.event]);
-        let Some(records) = self.records_after(promise) else { return violation };
+        let cuts = || self.since(promise.event);
+        let Some(&PowerCut { records, .. }) = cuts().next() else { return violation };
         let kind = promise.kind;
-        let cause = if self.has_deleted {
+        let cause = if records >= promise.records
+            && cuts().any(|it| it.has_deleted && it.has_erased)
+        {
             translate!(
                 language,
-                "Your `{kind}` promised that before a power cut, and you had deleted old records. Do the remaining \
-                 ones hold all that was promised? Were they flushed before you answered, and before you deleted the \
-                 others? Do you load them all?",
-                "Votre `{kind}` l'avait promis avant une coupure, et vous aviez supprimé d'anciens enregistrements. \
-                 Ceux qui restent contiennent-ils tout ce qui était promis ? Étaient-ils durables avant votre réponse, \
-                 et avant la suppression des autres ? Les rechargez-vous tous ?"
+                "Your `{kind}` promised that before a power cut. You had deleted old records, and the cut \
+                 erased new ones that were not flushed. Do the records that were left hold all that was promised, and \
+                 do you load them all?",
+                "Votre `{kind}` l'avait promis avant une coupure. Vous aviez supprimé d'anciens enregistrements, et la \
+                 coupure en a effacé de nouveaux, qui attendaient un `flush`. Ceux qui restent contiennent-ils tout ce \
+                 qui était promis, et les rechargez-vous tous ?"
             )
         } else if records < promise.records && kind == "append" && durable == DURABLE_VOTE {
             translate!(
@@ -95,6 +113,16 @@ impl PowerCuts {
                 "Quand votre `{kind}` l'a promis, certains de vos enregistrements attendaient un `flush`, et une \
                  coupure les a effacés. Trois causes sont possibles : le message n'a pas attendu le `flush` de son \
                  enregistrement, celui-ci ne contient pas tout ce qui était promis, ou vous le rechargez mal."
+            )
+        } else if cuts().any(|it| it.has_deleted) {
+            translate!(
+                language,
+                "Your `{kind}` promised that before a power cut, which erased no record from that time, though you \
+                 had deleted old records yourself. If you have forgotten it, it was not in the others, or you loaded \
+                 it wrongly.",
+                "Votre `{kind}` l'avait promis avant une coupure, qui n'a effacé aucun enregistrement de ce moment-là, \
+                 mais vous en aviez vous-même supprimé d'anciens. Si vous l'avez oublié, cela ne figurait pas dans \
+                 les autres, ou vous l'avez mal rechargé."
             )
         } else {
             translate!(

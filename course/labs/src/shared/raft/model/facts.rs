@@ -72,6 +72,8 @@ pub(super) struct Facts {
     pub term_promise: Option<(u64, Promise)>,
     /// The latest term in which it has vouched for its log, with the highest index.
     pub log_promise: Option<((u64, usize), Promise)>,
+    /// Its last `request_vote`, which had the right end of its log.
+    pub campaign_event: Option<usize>,
     pub power_cuts: PowerCuts,
 }
 
@@ -146,7 +148,7 @@ impl Facts {
 
     /// True if the power has failed since this promise.
     pub(super) fn precedes_restart(&self, promise: Promise) -> bool {
-        self.power_cuts.records_after(promise).is_some()
+        self.power_cuts.has_any_since(promise.event)
     }
 }
 
@@ -164,6 +166,10 @@ impl Facts {
     pub(super) fn with_entry(&self, entry: LogEnd, violation: RuleViolation) -> RuleViolation {
         let violation = violation.citing(self.ledger.event_of(entry));
         let Some((_, promise)) = self.log_promise else { return violation };
+        // A node that has shown its log since the last power cut has not lost it in that cut.
+        if self.campaign_event.is_some_and(|event| !self.power_cuts.has_any_since(event)) {
+            return violation.citing([promise.event]);
+        }
         self.power_cuts.explain((promise, rules::DURABLE_LOG), violation, self.language)
     }
 

@@ -402,6 +402,7 @@ impl Raft {
         match sent {
             Sent::RequestVote { term, end } => {
                 self.require(|state, facts| state.send_request_vote((to, term, end), facts))?;
+                self.facts.campaign_event = Some(at.event);
             }
             Sent::Vote { term, is_granted: true } => {
                 self.require(|state, facts| state.send_grant(to, term, facts))?;
