@@ -3,6 +3,7 @@
 use std::{
     env, fs,
     os::unix::fs::{PermissionsExt, symlink},
+    process::Command,
 };
 
 use harness::{foreign, run, run_within};
@@ -73,12 +74,14 @@ fn a_compiler_error_and_a_panic_show_the_learners_line() {
         write(&learner, "my lab/main.go", &saved);
         expect(&learner, "my lab", "lab check --scene lost-reply", code, texts)
     };
-    check(
+    let told = check(
         "-= body.Amount",
         "-= amount",
         1,
         &["does not compile", "undefined: amount", "In main.go, line 16:"],
     );
+    assert!(!told.contains("scene") && !told.contains("--play"), "{told}");
+    expect(&learner, "my lab", "lab hint", 0, &["`compile`"]);
     expect(&learner, "my lab", "lab debug", 2, &["--verbose"]);
     let told = check("int{}", "int(nil)", 1, &["nil map", "In main.go, line 17:", "] = balance"]);
     assert!(!told.contains("node.go") && !told.contains("lab debug"), "{told}");
@@ -90,7 +93,7 @@ fn a_compiler_error_and_a_panic_show_the_learners_line() {
 fn goroutines_that_sleep_repeat_with_their_seed() {
     let learner = Learner::new();
     write(&learner, "mine.go", CONCURRENT);
-    expect(&learner, ".", "lab check --lab pay-once mine.go", 0, &["You have solved"]);
+    expect(&learner, ".", "lab check --lab pay-once mine.go", 0, &["You have solved", "`wg.Add`"]);
     // A failed run is repeated and shrunk in the same process, and then compared with a new process.
     write(&learner, "mine.go", &CONCURRENT.replace("!isKnown", "!isKnown || rand.Intn(4) == 0"));
     let told = expect(
@@ -106,6 +109,84 @@ fn goroutines_that_sleep_repeat_with_their_seed() {
 
 #[test]
 #[ignore = "needs Go and Node: `cargo xtask ci --only course` runs it"]
+fn a_silent_node_shows_where_its_goroutines_are_blocked() {
+    let learner = Learner::new();
+    let check = |edits: &[(&str, &str)], part, texts: &[&str]| {
+        let edit = |text: String, (old, new): &(&str, &str)| text.replace(old, new);
+        write(&learner, "mine.go", &edits.iter().fold(CONCURRENT.to_owned(), edit));
+        expect(&learner, ".", &format!("lab check --lab pay-once mine.go {part}"), 1, texts)
+    };
+    let never_unlocks = [("defer mutex.Unlock()", "")];
+    for part in ["--seeds 1", "--seed 1"] {
+        check(&never_unlocks, part, &["was blocked", "in main.go, line 12 (sync.Mutex.Lock)"]);
+    }
+    // With all goroutines blocked, Go ends the program itself, and begins its report with the one in `main`.
+    let never_replies = [("node.Reply(message,", "<-make(chan int); node.Reply(message,")];
+    let in_handler = [never_replies[0], ("go func() {", "func() {")];
+    check(&never_replies, "--scene lost-reply", &["in main.go, line 23 (chan receive)"]);
+    check(&in_handler, "--scene lost-reply", &["asleep", "in main.go, line 23 (sync.Mutex.Lock)"]);
+    // An idle goroutine does not explain a wrong reply.
+    let idle = [
+        ("node.Run()", "go func() { <-make(chan int) }(); node.Run()"),
+        ("!isKnown", "!isKnown || true"),
+    ];
+    assert!(!check(&idle, "--scene lost-reply", &[]).contains("blocked"));
+}
+
+#[test]
+#[ignore = "needs Go: `cargo xtask ci --only course` runs it"]
+fn a_data_race_fails_the_check_and_shows_both_lines() {
+    let learner = Learner::new();
+    let racing = "go func() { opening++ }()\n\tgo func() { node.Log(opening) }()\n\tnode.Run()";
+    let program = CONCURRENT.replace("node.Run()", racing) + "var opening int\n";
+    write(&learner, "main.go", &program);
+    write(&learner, "node.go", CodeLanguage::Go.companions()[0].1);
+    let mut build = Command::new(foreign("go/bin/go"));
+    build
+        .args(["build", "-race", "-o", "racing", "main.go", "node.go"])
+        .current_dir(learner.0.path());
+    build.env("GOCACHE", foreign("go").join("cache")).envs([("CGO_ENABLED", "1"), ("CC", "cc")]);
+    run_within(CHECK_TIMEOUT, &mut build).success();
+    let lines = ["data race", "A write in", "main.go, line 26:", "A read in", "main.go, line 27:"];
+    expect(&learner, ".", "lab check --lab pay-once ./racing", 1, &lines);
+}
+
+#[test]
+fn hints_have_the_names_of_go() {
+    let library = CodeLanguage::Go.companions()[0].1;
+    for lab in labs::labs() {
+        let rules = [
+            "exit",
+            "init",
+            "address",
+            "stranger",
+            "one-vote",
+            "commit-majority",
+            "durable-decision",
+        ];
+        let of_rules = rules.into_iter().flat_map(|rule| lab.hints_about(rule));
+        for hint in lab.hints.iter().chain(of_rules) {
+            for text in Language::ALL.map(|it| CodeLanguage::Go.rename(hint.get(it))) {
+                let spans = text.split('`').skip(1).step_by(2);
+                let mut members = spans
+                    .filter_map(|it| it.strip_prefix("node.").or_else(|| it.strip_prefix("disk.")));
+                let is_of_go = |member: &str| {
+                    let name = member.split('(').next().unwrap();
+                    name.starts_with(char::is_uppercase) && library.contains(name)
+                };
+                let is_for_others = text.contains("TypeScript") || text.contains("lab debug");
+                assert!(members.all(is_of_go) && !is_for_others, "{}: {text}", lab.name);
+            }
+        }
+    }
+    let learner = Learner::new();
+    run_without_tools(&learner, ".", "lab new dht --go").success();
+    let hint = run_without_tools(&learner, "dht", "lab hint --rule stranger");
+    assert!(hint.stdout.contains("`node.IDs`"), "{hint:?}");
+}
+
+#[test]
+#[ignore = "needs Go and Node: `cargo xtask ci --only course` runs it"]
 fn each_starter_compiles_and_fails_where_its_comment_says() {
     let learner = Learner::new();
     for (lab, expected) in labs::labs().filter_map(|it| Some((it, it.starter_failure.as_ref()?))) {
@@ -115,7 +196,12 @@ fn each_starter_compiles_and_fails_where_its_comment_says() {
         let rule = &result["failure"]["rule"];
         match lab.outlined_from(CodeLanguage::Go) {
             Some(_) => {
-                assert!(rule != "exit" && !result.to_string().contains("no handler"), "{result}");
+                assert!(
+                    rule != "exit"
+                        && rule != "compile"
+                        && !result.to_string().contains("no handler"),
+                    "{result}"
+                );
             }
             None => assert!(
                 rule == &expected.rule && result["failure"]["scene"] == expected.scene,

@@ -103,7 +103,13 @@ impl Check {
     }
 
     /// It runs in virtual time if all programs can, and `wish` allows it.
-    fn new(plan: Plan, mut own: Program, others: Vec<(usize, Program)>, wish: TimeWish) -> Self {
+    fn new(
+        mut plan: Plan,
+        mut own: Program,
+        others: Vec<(usize, Program)>,
+        wish: TimeWish,
+    ) -> Self {
+        plan.code_language = own.toolchain().map_or(plan.code_language, |it| it.language);
         own.limits.turn_average = Some(TURN_AVERAGE);
         let programs: Vec<Program> =
             others.iter().map(|(_, program)| program).chain([&own]).cloned().collect();

@@ -4,7 +4,7 @@
 use std::num::NonZero;
 
 use folder::{LearnerFolder, definition::progress_key};
-use labs::Lab;
+use labs::{CodeLanguage, Lab};
 use projects::Project;
 use tester::{
     language::{Language, Translated},
@@ -21,6 +21,7 @@ pub struct Hints {
     /// What names the lab in a command, after a space; nothing in its folder.
     argument: String,
     language: Language,
+    code_language: CodeLanguage,
     progress: ProgressFile,
 }
 
@@ -34,7 +35,9 @@ impl Hints {
         language: Language,
         progress: ProgressFile,
     ) -> Self {
-        Self { lab, of_task: lab.hints_for(&folder.text()), argument, language, progress }
+        let code_language = folder.code_language().unwrap_or(CodeLanguage::ALL[0]);
+        let of_task = lab.hints_for(&folder.text());
+        Self { lab, of_task, argument, language, code_language, progress }
     }
 
     /// The hints for the task follow those for the broken rule, unless that is the subject of an earlier lab.
@@ -82,7 +85,7 @@ impl Hints {
                 "Ce TP a {count} indices pour la règle `{rule}`."
             )
         })?;
-        let hint = hints[number - 1].get(*language);
+        let hint = self.code_language.rename(hints[number - 1].get(*language));
         let text = translate!(
             language,
             "Hint {number} of {count} for the rule `{rule}`: {hint}",
@@ -116,7 +119,7 @@ impl Hints {
         let number = self.choose(None, number, count).ok_or_else(|| {
             translate!(language, "This lab has {count} hints.", "Ce TP a {count} indices.")
         })?;
-        let hint = self.of_task[number - 1].get(*language);
+        let hint = self.code_language.rename(self.of_task[number - 1].get(*language));
         let text = translate!(
             language,
             "Hint {number} of {count}: {hint}",

@@ -134,7 +134,10 @@ fn environment_error(program: &Program, grade: &Grade) -> Option<String> {
         let mut signs = toolchain.environment_errors.iter().chain(&FILE_TOO_LARGE);
         (!has_started || signs.any(|sign| error.contains(sign))).then_some(error)
     };
-    let error = of_scenes.chain(of_run).filter(|it| it.kind == "exit").find_map(error_of)?;
+    let error = of_scenes
+        .chain(of_run)
+        .filter(|it| ["exit", Misbehaviour::COMPILE].contains(&it.kind))
+        .find_map(error_of)?;
     let (name, error) = (toolchain.interpreter_name, error.trim().trim_end_matches('.'));
     Some(translate!(
         grade.plan.language,

@@ -12,10 +12,7 @@ macro_rules! programs {
 
 /// The toolchain of the clients of a queue. One in Go gets those in Python.
 const fn of_clients(queue: &Toolchain) -> &Toolchain {
-    match queue.language {
-        CodeLanguage::Go => Toolchain::of(CodeLanguage::Python),
-        _ => queue,
-    }
+    Toolchain::of(queue.language.in_book())
 }
 
 /// The programs and their Dockerfile, with comments in both languages.
@@ -24,10 +21,8 @@ pub(crate) fn files(queue: &Toolchain, image: Option<&str>) -> Vec<(&'static str
     let base_image =
         image.filter(|_| toolchain.language == queue.language).unwrap_or(toolchain.image);
     let programs = match toolchain.language {
-        CodeLanguage::Python | CodeLanguage::Go => {
-            programs!("client.py", "producer.py", "worker.py")
-        }
         CodeLanguage::TypeScript => programs!("client.ts", "producer.ts", "worker.ts"),
+        _ => programs!("client.py", "producer.py", "worker.py"),
     };
     let dockerfile = format!(
         "#en: The image of the producer and the workers.

@@ -38,8 +38,8 @@ pub(crate) fn text(lab: &Lab, code_language: CodeLanguage, language: Language) -
          | `archipel lab check --play` | montre l'échec dans le navigateur |\n\
          | `archipel lab hint` | donne l'indice suivant |\n"
     );
-    if code_language == CodeLanguage::Go {
-        return text + &about_go(lab, language);
+    if !code_language.is_in_book() {
+        return text + &about_go(lab, code_language, language);
     }
     text + language.choose([
         "| `archipel lab debug` | replays the failure in a debugger |\n",
@@ -48,15 +48,15 @@ pub(crate) fn text(lab: &Lab, code_language: CodeLanguage, language: Language) -
 }
 
 /// A page may assume code that an outline lacks, so the README has the starter that it describes.
-fn about_go(lab: &Lab, language: Language) -> String {
+fn about_go(lab: &Lab, code_language: CodeLanguage, language: Language) -> String {
     let text = translate!(
         language,
-        "\n## In Go\n\nThe task and the hints use the names of Python. `archipel learn queue-labs/go` introduces Go, \
+        "\n## In Go\n\nThe task uses the names of Python. `archipel learn queue-labs/go` introduces Go, \
          and `archipel learn queue-labs/go-library` describes `node.go`.\n",
-        "\n## En Go\n\nL'énoncé et les indices emploient les noms de Python. `archipel learn queue-labs/go` présente \
+        "\n## En Go\n\nL'énoncé emploie les noms de Python. `archipel learn queue-labs/go` présente \
          Go, et `archipel learn queue-labs/go-library` décrit `node.go`.\n"
     );
-    let Some(other) = lab.outlined_from(CodeLanguage::Go) else { return text };
+    let Some(other) = lab.outlined_from(code_language) else { return text };
     let (tag, starter) =
         (other.tag(), lab.code(other, Version::Starter, language).unwrap_or_default());
     translate!(
@@ -82,7 +82,8 @@ pub(crate) fn of_project(
         "\n\nLes exemples de cette page sont en Python. En Go, `go run .` lance votre serveur : voyez \
          `archipel learn queue-labs/go`.\n\n",
     ]);
-    let page = page.replacen("\n\n", note, usize::from(code_language == Some(CodeLanguage::Go)));
+    let page =
+        page.replacen("\n\n", note, usize::from(code_language.is_some_and(|it| !it.is_in_book())));
     with_commands_for_links(&page, book::project_page(project).location())
 }
 

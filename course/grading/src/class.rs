@@ -202,7 +202,9 @@ impl Class {
                 .is_ok_and(|it| go::is_program(&decode(&it)))
         };
         (sources.clone().count() > 1 || entries.contains_key(go::MODULE_FILES[0]))
-            && sources.clone().all(|(name, _)| extension(name) == CodeLanguage::Go.extension())
+            && sources
+                .clone()
+                .all(|(name, _)| extension(name) == go::TOOLCHAIN.language.extension())
             && sources.filter(has_main).count() == 1
     }
 

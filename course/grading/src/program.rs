@@ -88,7 +88,7 @@ impl<'a> Source<'a> {
     }
 
     fn is_go(&self) -> bool {
-        self.ending == CodeLanguage::Go.extension()
+        self.ending == go::TOOLCHAIN.language.extension()
     }
 
     fn is_library(&self) -> bool {

@@ -13,9 +13,9 @@ pub const END: &str = "{{end}}";
 /// The mark after which the text is only for this language.
 #[must_use]
 pub const fn mark(code_language: CodeLanguage) -> &'static str {
-    match code_language {
-        CodeLanguage::Python | CodeLanguage::Go => "{{python}}",
+    match code_language.in_book() {
         CodeLanguage::TypeScript => "{{typescript}}",
+        _ => "{{python}}",
     }
 }
 
@@ -50,8 +50,6 @@ pub fn choose(markdown: &str, code_language: CodeLanguage) -> String {
 fn short_form(text: &str, code_language: CodeLanguage) -> Option<(&str, &str)> {
     let (inside, after) = text.strip_prefix("{{")?.split_once("}}")?;
     let (python, typescript) = inside.split_once('|').filter(|_| !inside.contains('\n'))?;
-    match code_language {
-        CodeLanguage::Python | CodeLanguage::Go => Some((python, after)),
-        CodeLanguage::TypeScript => Some((typescript, after)),
-    }
+    let is_python = code_language.in_book() == CodeLanguage::Python;
+    Some((if is_python { python } else { typescript }, after))
 }

@@ -23,7 +23,7 @@ use tester::{
     turn::Nodes,
 };
 
-use crate::Lab;
+use crate::{CodeLanguage, Lab};
 
 /// The seed of a program's random numbers in scenes.
 pub const SCENE_SEED: u64 = 1;
@@ -53,6 +53,8 @@ pub struct Plan {
     pub is_real_time: bool,
     /// True if the program has begun as a short starter.
     pub is_short: bool,
+    /// The language whose names hints and stories use.
+    pub code_language: CodeLanguage,
 }
 
 impl Plan {
@@ -72,6 +74,7 @@ impl Plan {
             shrinks: true,
             is_real_time: false,
             is_short: false,
+            code_language: CodeLanguage::Python,
         }
     }
 

@@ -20,8 +20,7 @@ impl Lab {
     /// If its starter in this language is only an outline: the language of the starter from which that is derived.
     #[must_use]
     pub fn outlined_from(&self, code_language: CodeLanguage) -> Option<CodeLanguage> {
-        let is_outline =
-            code_language == CodeLanguage::Go && self.source_in(code_language).is_none();
+        let is_outline = !code_language.is_in_book() && self.source_in(code_language).is_none();
         is_outline.then(|| self.code_languages().next())?
     }
 

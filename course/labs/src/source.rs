@@ -99,7 +99,7 @@ impl Lab {
             !text.contains(&mark) && self.source.0.iter().any(|(_, other)| other.contains(&mark))
         };
         let mut labs = self.continues.iter().chain(&self.variant_of).chain([&self.name]);
-        (code_language != CodeLanguage::Go || !labs.any(lacks)).then_some(text)
+        (code_language.is_in_book() || !labs.any(lacks)).then_some(text)
     }
 
     /// True if it has a [`Version::ShortStarter`].

@@ -1,6 +1,6 @@
 //! The result of a check in words, for the terminal and the book's page. The caller escapes the text.
 
-use tester::translate;
+use tester::{translate, turn::Misbehaviour};
 
 use crate::{Failure, Grade, Place};
 
@@ -10,6 +10,10 @@ impl Grade {
     pub fn story(&self) -> Option<String> {
         let (Failure { place, rule, story }, language) =
             (self.first_failure()?, self.plan.language);
+        if !self.compiles() {
+            return Some(story);
+        }
+        let story = self.plan.code_language.rename(&story);
         let told = match place {
             Place::Scene(scene) => {
                 let name = scene.name;
@@ -35,6 +39,15 @@ impl Grade {
         ))
     }
 
+    /// False if the compiler has rejected the program, so that no scene and no run has tested it.
+    #[must_use]
+    pub fn compiles(&self) -> bool {
+        let of_scene =
+            self.failed_scenes().find_map(|(_, outcome)| Some(outcome.stop.as_ref()?.name()));
+        let of_run = || Some(self.report.as_ref()?.failure.as_ref()?.rule());
+        of_scene.or_else(of_run) != Some(Misbehaviour::COMPILE)
+    }
+
     /// The advice for a program that has broken no rule, with a line for each piece.
     #[must_use]
     pub fn advice_text(&self) -> Option<String> {
@@ -47,7 +60,7 @@ impl Grade {
     #[must_use]
     pub fn hint(&self) -> Option<String> {
         let hints = self.plan.lab.hints_about(self.first_failure()?.rule);
-        Some(hints.first()?.get(self.plan.language).to_owned())
+        Some(self.plan.code_language.rename(hints.first()?.get(self.plan.language)))
     }
 
     /// "3 of 5 scenes and 0 of 20 random runs passed."

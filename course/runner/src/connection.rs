@@ -21,7 +21,6 @@ use tester::{
 };
 
 use crate::{
-    go,
     limits::{Allowance, CHECK_INTERVAL, Limits},
     machine,
     os::{
@@ -288,10 +287,22 @@ impl Connection {
     /// Reads what standard error holds now.
     pub(crate) fn read_log(&mut self) -> Result<(), Misbehaviour> {
         let bytes = self.collect_log();
+        self.check_race()?;
         match self.stderr.charge(bytes, &self.limits, self.language) {
             Some(excess) => Err(self.blame("flood", &excess)),
             None => Ok(()),
         }
+    }
+
+    /// Go's race detector only logs what it finds, and lets the program go on.
+    fn check_race(&mut self) -> Result<(), Misbehaviour> {
+        let traceback @ Some(_) = self.log.race(&self.program) else { return Ok(()) };
+        let text = self.language.choose([
+            "has a data race: two goroutines use the same memory, and no lock or channel orders them.",
+            "a un accès concurrent (data race) : deux goroutines utilisent la même mémoire, sans verrou ni canal \
+             pour les ordonner.",
+        ]);
+        Err(Misbehaviour { traceback, ..self.blame("race", text) })
     }
 
     /// Returns the cost of what was read.
@@ -371,6 +382,9 @@ impl Connection {
     fn blame_exit(&mut self, status: ExitStatus) -> Misbehaviour {
         let language = self.language;
         while self.collect_log() > 0 && self.output.log.len() < EXIT_LINES_MAX {}
+        if let Err(race) = self.check_race() {
+            return race;
+        }
         if let Some(signal) = machine::outside_signal(status) {
             let text = translate!(
                 language,
@@ -390,10 +404,9 @@ impl Connection {
         if misbehaviour.traceback.is_some() {
             misbehaviour.sentence = format!("n{} {}", self.node, blame::crashed(language));
         } else if status.success() && !self.has_sent_message {
-            let is_go =
-                self.program.toolchain().is_some_and(|it| it.language == go::TOOLCHAIN.language);
-            let advice = if is_go { go::RUN_IS_MISSING } else { advice::RUN_IS_MISSING };
-            misbehaviour.sentence += &format!(" {}", language.choose(advice));
+            let advice = language.choose(advice::RUN_IS_MISSING);
+            let renamed = self.program.toolchain().map(|it| it.language.rename(advice));
+            misbehaviour.sentence += &format!(" {}", renamed.as_deref().unwrap_or(advice));
         }
         misbehaviour
     }

@@ -17,7 +17,7 @@ use serde_json::Value;
 use tester::{
     MILLISECOND_NS,
     message::Message,
-    traceback::Activity,
+    traceback::{Activity, Blocked},
     translate,
     turn::{Clock, Misbehaviour, Nodes, Output},
 };
@@ -29,6 +29,7 @@ use crate::{
     os::Signal,
     program::{Program, let_take_turns},
     toolchain::Toolchain,
+    traceback,
     usage::{Overrun, Stall, Usage},
     wasi::Spares,
 };
@@ -148,6 +149,19 @@ impl Nodes for Lockstep {
         running.held.push(SHIM_MARK.into());
         running.message_count += 1;
         true
+    }
+
+    fn find_blocked(&mut self, node: usize) -> Option<Vec<Blocked>> {
+        // Only the shim for WebAssembly understands the request.
+        self.programs[node].spares()?;
+        let running = self.nodes[node].as_mut().filter(|it| it.is_idle && it.shim.is_some())?;
+        running.connection.send("?", None);
+        let output = running.finish_turn();
+        running.is_idle = output.is_ok();
+        let log = output.ok()?.log;
+        let lines: Vec<&str> = log.iter().map(String::as_str).collect();
+        let is_go = lines.iter().any(|line| line.starts_with("goroutine "));
+        is_go.then(|| traceback::blocked(&self.programs[node], &lines))
     }
 
     fn kill(&mut self, node: usize) {

@@ -136,13 +136,13 @@ impl Program {
         traceback::of_compiler(self, self.build.as_ref()?.errors.as_ref()?)
     }
 
-    /// Fails like a node with a syntax error, if the compiler has rejected the program.
+    /// Fails if the compiler has rejected the program.
     pub(crate) fn require_compiled(&self, node: usize) -> Result<(), Misbehaviour> {
         let traceback @ Some(_) = self.compiler_errors() else { return Ok(()) };
         let sentence = self.explains_in.choose(go::DOES_NOT_COMPILE).to_owned();
         Err(Misbehaviour {
             node,
-            kind: "exit",
+            kind: Misbehaviour::COMPILE,
             sentence,
             last_input: None,
             log_end: Vec::new(),

@@ -17,7 +17,7 @@ use std::{
 
 use serde_json::{Value, json};
 use tester::{
-    language::{CodeLanguage, Language},
+    language::Language,
     message::Message,
     recording::{Recording, Turn},
     translate,
@@ -57,8 +57,8 @@ impl Replay {
     /// A sentence that says why the program cannot be replayed.
     pub fn new(program: &Program) -> Result<Self, String> {
         let language = program.explains_in;
-        if let Some(go) = program.toolchain().filter(|it| it.language == CodeLanguage::Go) {
-            return Err(language.choose(go.debugger_advice).to_owned());
+        if let Some(toolchain) = program.toolchain().filter(|it| it.is_compiled) {
+            return Err(language.choose(toolchain.debugger_advice).to_owned());
         }
         let script = program.script().filter(|_| program.can_be_replayed());
         let Some((script, toolchain)) = script.zip(program.toolchain()) else {

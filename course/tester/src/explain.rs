@@ -219,6 +219,7 @@ impl Report {
                 let parts = [
                     format!("{}\n{}", violation.guarantee, violation.summary),
                     story,
+                    self.blocked.clone().unwrap_or_default(),
                     self.log_of_silent_node(violation).unwrap_or_default(),
                     advice::explain_warnings(log, self.options.language).join("\n\n"),
                     stricter,

@@ -90,6 +90,40 @@ pub enum CodeLanguage {
     Go,
 }
 
+/// What hints and stories say about the library and the starters in Python, and the same for Go.
+const GO_NAMES: &[(&str, &str)] = &[
+    ("RING_SIZE) % RING_SIZE`", "ringSize) % ringSize`"),
+    ("`TIMEOUT`", "`Timeout`"),
+    ("`cancel()`", "`Cancel()`"),
+    ("`disk.append`", "`disk.Append`"),
+    ("`disk.load`", "`disk.Load`"),
+    ("`node.after(seconds, action)`", "`node.After(delay, action)`"),
+    ("`node.after`", "`node.After`"),
+    ("`node.call`", "`node.Call`"),
+    ("`node.every`", "`node.Every`"),
+    ("`node.ids`", "`node.IDs`"),
+    ("`node.on`", "`node.On`"),
+    ("`node.peers`", "`node.Peers`"),
+    ("`node.run()`", "`node.Run()`"),
+    ("`node.send(peer, body)`", "`node.Send(peer, body)`"),
+    ("`after_flush` (`afterFlush` in TypeScript)", "`AfterFlush`"),
+    ("`after_flush` (`afterFlush` en TypeScript)", "`AfterFlush`"),
+    ("`match_index` (`matchIndex` in TypeScript)", "`matchIndex`"),
+    ("`match_index` (`matchIndex` en TypeScript)", "`matchIndex`"),
+    ("`next_index` (`nextIndex` in TypeScript)", "`nextIndex`"),
+    ("`next_index` (`nextIndex` en TypeScript)", "`nextIndex`"),
+    ("`start_round` (`startRound` in TypeScript)", "`startRound`"),
+    ("`start_round` (`startRound` en TypeScript)", "`startRound`"),
+    ("`voted_for` (`votedFor` in TypeScript)", "`votedFor`"),
+    ("`voted_for` (`votedFor` en TypeScript)", "`votedFor`"),
+    (" `archipel lab debug` stops just before that line.", ""),
+    (" `archipel lab debug` s'arrête juste avant.", ""),
+    ("the last line of your program", "the last line of `main`"),
+    ("la dernière ligne du programme", "la dernière ligne de `main`"),
+    (", with its parentheses, and outside any function", ""),
+    (", avec ses parenthèses, et hors de toute fonction", ""),
+];
+
 impl CodeLanguage {
     /// All of them.
     pub const ALL: [Self; 3] = [Self::Python, Self::TypeScript, Self::Go];
@@ -139,6 +173,28 @@ impl CodeLanguage {
                 ("go.mod", "module lab\n\ngo 1.22\n"),
             ],
         }
+    }
+
+    /// The language in which its learners read the book.
+    #[must_use]
+    pub const fn in_book(self) -> Self {
+        match self {
+            Self::Python | Self::Go => Self::Python,
+            Self::TypeScript => Self::TypeScript,
+        }
+    }
+
+    /// True if the book has this language. A lab may lack a solution in another one, and then has only an outline.
+    #[must_use]
+    pub fn is_in_book(self) -> bool {
+        self.in_book() == self
+    }
+
+    /// A hint or a story with the names that this language has, in place of those of Python.
+    #[must_use]
+    pub fn rename(self, text: &str) -> String {
+        let names: &[_] = if self == Self::Go { GO_NAMES } else { &[] };
+        names.iter().fold(text.to_owned(), |text, (python, own)| text.replace(python, own))
     }
 
     /// What begins a comment.

@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 
 use crate::{
-    history::Operation,
+    history::{Operation, Outcome},
     language::Language,
+    message::node_name,
     options::Options,
     trace::{Event, SentMessage, Trace},
+    traceback::Blocked,
     translate,
-    turn::Misbehaviour,
+    turn::{Misbehaviour, Nodes},
     verdict::{Fact, Figure, Violation},
 };
 
@@ -43,6 +45,8 @@ pub struct Report {
     pub duration_ns: u64,
     /// The number of its turns, or that of its messages if it has more.
     pub work: u64,
+    /// After a violation: a paragraph that says where the goroutines of a silent node are blocked.
+    pub blocked: Option<String>,
 }
 
 /// Where an operation comes from.
@@ -75,6 +79,20 @@ impl Failure {
 }
 
 impl Report {
+    /// Adds to a violation where a node is blocked whose last request got no reply.
+    pub(crate) fn find_blocked(&mut self, nodes: &mut (impl Nodes + ?Sized)) {
+        if !matches!(self.failure, Some(Failure::Violation(_))) {
+            return;
+        }
+        let is_silent = |node: &usize| {
+            let last = self.history.iter().rfind(|operation| operation.node == *node);
+            last.is_some_and(|operation| operation.outcome == Outcome::Timeout)
+        };
+        self.blocked = (0..self.options.node_count).filter(is_silent).find_map(|node| {
+            Blocked::explain(&nodes.find_blocked(node)?, &node_name(node), self.options.language)
+        });
+    }
+
     /// The guarantee that it has broken.
     pub(crate) const fn violation(&self) -> Option<&Violation> {
         match &self.failure {

@@ -25,8 +25,8 @@ const WORK_MARGIN: u64 = 20_000;
 const COMPANIONS_MAX: usize = 6;
 
 /// Failures that a smaller run would not explain better, or that fewer requests would cause by themselves.
-const UNSHRINKABLE: [&str; 7] =
-    ["availability", "never-succeeded", "hang", "flood", "memory", "fork", "no-init"];
+const UNSHRINKABLE: [&str; 8] =
+    ["compile", "availability", "never-succeeded", "hang", "flood", "memory", "fork", "no-init"];
 
 /// What shrinking has left of a run. Its text has the time limit in seconds, the requests and the faults: `2/3,7-9/0`.
 #[derive(Clone, Debug, PartialEq, Eq)]

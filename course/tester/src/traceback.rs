@@ -33,6 +33,59 @@ pub struct Frame {
     pub function: Vec<(usize, String)>,
 }
 
+/// Goroutines that are blocked in the same way at one line of their program.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Blocked {
+    /// What they wait for, in the words of Go: `sync.Mutex.Lock`, `chan receive`.
+    pub state: String,
+    /// The innermost line that the program's author wrote.
+    pub frame: Frame,
+    /// Their number.
+    pub count: usize,
+}
+
+impl Blocked {
+    /// The most places in a story.
+    const TOLD_MAX: usize = 6;
+
+    /// True if a goroutine that has nothing to do also waits in this way.
+    #[must_use]
+    pub fn may_be_idle(&self) -> bool {
+        ["chan receive", "select", "sleep", "sync.Cond.Wait"].contains(&self.state.as_str())
+    }
+
+    /// Two lines for each place. Those that are no idle wait come first.
+    #[must_use]
+    pub fn list(all: &[Self], language: Language) -> Vec<String> {
+        let mut told: Vec<&Self> = all.iter().collect();
+        told.sort_by_key(|it| it.may_be_idle());
+        let describe = |Self { state, frame: Frame { file, line, source, .. }, count }: &Self| {
+            let noun = if *count == 1 { "goroutine" } else { "goroutines" };
+            let place = translate!(
+                language,
+                "{count} {noun} in {file}, line {line} ({state}):",
+                "{count} {noun} dans {file}, ligne {line} ({state}) :"
+            );
+            [place, format!("  {source}")]
+        };
+        told.into_iter().take(Self::TOLD_MAX).flat_map(describe).collect()
+    }
+
+    /// A paragraph about the goroutines of a node; `None` if none is blocked.
+    pub(crate) fn explain(all: &[Self], node: &str, language: Language) -> Option<String> {
+        let lines: Vec<String> =
+            Self::list(all, language).iter().map(|it| quote_line(it)).collect();
+        let lines = Some(lines.join("\n")).filter(|lines| !lines.is_empty())?;
+        Some(translate!(
+            language,
+            "At the end, {node} was blocked at these lines. If nothing can wake one of them, that is a deadlock.\n\
+             {lines}",
+            "À la fin, {node} était bloqué à ces lignes. Si rien ne peut réveiller l'une d'elles, c'est un \
+             interblocage.\n{lines}"
+        ))
+    }
+}
+
 /// What a program was doing when it failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Activity {

@@ -9,7 +9,10 @@
 
 use serde_json::Value;
 
-use crate::{message::Message, traceback::Traceback};
+use crate::{
+    message::Message,
+    traceback::{Blocked, Traceback},
+};
 
 /// The wall clock at the start of a run, in nanoseconds since 1970: the first second of 2025.
 pub const EPOCH_NS: u64 = 1_735_689_600 * crate::SECOND_NS;
@@ -49,7 +52,8 @@ pub struct Output {
 pub struct Misbehaviour {
     /// The index of its node.
     pub node: usize,
-    /// A short name for programs: `bad-line`, `no-flush`, `exit`, `hang`, `flood`, `memory`, `fork`.
+    /// A short name for programs: `bad-line`, `no-flush`, `exit`, `hang`, `flood`, `memory`, `fork`, `compile`,
+    /// `race`.
     pub kind: &'static str,
     /// One sentence that names the node and what it did, and perhaps another with advice. It is not escaped.
     pub sentence: String,
@@ -64,6 +68,8 @@ pub struct Misbehaviour {
 impl Misbehaviour {
     /// The `kind` if the machine or the tester has failed. That ends a run too, but is no verdict on the program.
     pub const MACHINE: &str = "machine";
+    /// The `kind` if the compiler has rejected the program, so that no node has run.
+    pub const COMPILE: &str = "compile";
 }
 
 /// Nodes that take turns in virtual time.
@@ -96,6 +102,12 @@ pub trait Nodes {
     /// False if the node takes only one message at a time.
     fn hold(&mut self, _node: usize, _message: &Message) -> bool {
         false
+    }
+
+    /// Where the goroutines of a node are blocked; `None` unless it runs a program in Go. Afterwards the node can only
+    /// be killed.
+    fn find_blocked(&mut self, _node: usize) -> Option<Vec<Blocked>> {
+        None
     }
 
     /// Ends a node at once, as a power cut does.

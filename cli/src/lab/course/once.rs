@@ -82,7 +82,9 @@ impl CheckOnce {
         }
         let mut told = 0;
         let tell = |grade: &Grade| {
-            for (scene, outcome) in grade.scenes[told..].iter().filter(|_| !self.json) {
+            for (scene, outcome) in
+                grade.scenes[told..].iter().filter(|_| !self.json && grade.compiles())
+            {
                 println!("{}", text::scene_line(scene, outcome, language));
             }
             told = grade.scenes.len();

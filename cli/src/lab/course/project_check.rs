@@ -10,7 +10,6 @@ use command::{
     table::{escape_line, print_json},
 };
 use folder::LearnerFolder;
-use labs::CodeLanguage;
 use projects::Project;
 use serde_json::json;
 use tester::{language::Language, translate};
@@ -108,7 +107,8 @@ fn conclusion(
     let Some((index, stop)) = &outcome.stop else {
         // The book has no Dockerfile for Go.
         let readme = folder.file("README.md");
-        let is_in_readme = folder.code_language() == Some(CodeLanguage::Go) && readme.is_file();
+        let is_in_readme =
+            folder.code_language().is_some_and(|it| !it.is_in_book()) && readme.is_file();
         let page = if is_in_readme { readme.display().to_string() } else { page };
         return match check.only {
             Some(_) => translate!(

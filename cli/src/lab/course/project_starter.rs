@@ -110,8 +110,10 @@ fn say_what_to_install(project: &Project, code_language: CodeLanguage, language:
         say(&format!("\n{}", checking::package_advice(package, code_language, language)));
     }
     // Unlike a lab, a project in Go needs no Node.js.
-    let has_go = code_language == CodeLanguage::Go && runner::go::compiler().is_some();
-    if !has_go && let Err(problem) = Sources::new(code_language, String::new()).load(language) {
+    let has_compiler =
+        runner::Toolchain::of(code_language).is_compiled && runner::go::compiler().is_some();
+    if !has_compiler && let Err(problem) = Sources::new(code_language, String::new()).load(language)
+    {
         eprintln!();
         warn(&problem.message);
     }

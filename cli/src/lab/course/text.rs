@@ -6,6 +6,7 @@ use book::Session;
 use command::shell::quote;
 use folder::LearnerFolder;
 use labs::{CodeLanguage, Grade, Lab, Page, Version};
+use runner::Toolchain;
 use tester::{
     language::Language,
     scenes::{Outcome, Scene},
@@ -37,6 +38,9 @@ pub(super) fn conclusion(grade: &Grade, command: &str, has_debugger: bool) -> St
         let notes = notes.cloned().chain(grade.advice_text());
         return notes.fold(counts, |text, note| format!("{text}\n{note}"));
     };
+    if !grade.compiles() {
+        return failure.story;
+    }
     let option = place_options(grade, failure.place).join(" ");
     let (story, name) = (grade.story().unwrap_or_default(), quote(&lab.argument));
     let page = lab.page_about(failure.rule, language).how_to_read();
@@ -77,7 +81,10 @@ pub(super) fn next_steps(grade: &Grade, folder: &LearnerFolder) -> String {
         "In real time, the check has no generated scenes, so it finds fewer mistakes.\n",
         "En temps réel, la vérification n'a pas de scènes générées : elle trouve moins d'erreurs.\n",
     ];
-    let notice = if grade.plan.is_real_time { language.choose(notice) } else { "" };
+    let notice = match grade.plan.is_real_time {
+        true => language.choose(notice).to_owned(),
+        false => concurrency_notice(folder, language).unwrap_or_default(),
+    };
     let page = match lab.page(language) {
         page @ Page::Book(_) if CodeLanguage::IN_BOOK.contains(&ours) => page.how_to_read(),
         _ => format!("archipel lab solution {} --{}", quote(&lab.argument), ours.tag()),
@@ -108,6 +115,13 @@ pub(super) fn next_steps(grade: &Grade, folder: &LearnerFolder) -> String {
         ),
         None => solved,
     }
+}
+
+/// A paragraph about what a check in virtual time cannot see, if the program starts concurrent tasks.
+fn concurrency_notice(folder: &LearnerFolder, language: Language) -> Option<String> {
+    let (sign, notice) = Toolchain::of(folder.code_language()?).concurrency_notice?;
+    let is_concurrent = folder.text().lines().any(|line| line.trim_start().starts_with(sign));
+    is_concurrent.then(|| format!("{}\n\n", language.choose(notice)))
 }
 
 /// The lines that lead back to the session which has this starter, if there is one, and on to the next.

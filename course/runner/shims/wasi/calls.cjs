@@ -213,6 +213,8 @@ function timeCalls(memory, world, isGo) {
         skippedSleeps = 0;
         flushLog();
         world.wait(firstNs === Infinity ? undefined : firstNs);
+        // Go's runtime takes this error for fatal, and logs the stacks of all goroutines before it exits.
+        if (isGo && world.isInspected()) return INVALID;
       }
       const ready = subscriptions.filter(isReady);
       for (const [index, { tag, kind }] of ready.entries()) {
@@ -249,7 +251,14 @@ function createCalls(world, command, environment, wholeMemory, isGo) {
       world.fillRandomly(memory(address, length));
       return SUCCESS;
     },
-    proc_exit: (code) => exit(code),
+    proc_exit(code) {
+      // The process stays for the next node, whose start ends this wait with an exception.
+      while (world.isInspected()) {
+        flushLog();
+        world.wait(undefined);
+      }
+      return exit(code);
+    },
   };
 }
 

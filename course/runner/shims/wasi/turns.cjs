@@ -1,6 +1,7 @@
-// The exchange with the lab, as in `../node/channel.cjs`, with one more line from the lab:
+// The exchange with the lab, as in `../node/channel.cjs`, with two more lines from the lab:
 //
 //   !SEED MONOTONIC_NS WALL_NS\n     the node is dead, and this process runs a new one
+//   ?\n                              a last turn, in which a program in Go logs the stacks of its goroutines
 //
 // A check starts hundreds of nodes. A new instance of a module has nothing of the old one, but keeps its compiled code.
 
@@ -8,7 +9,7 @@ const { Buffer, builtin, process } = require("../node/runtime.cjs");
 const { writeAll } = require("../node/channel.cjs");
 
 const { readSync } = builtin("fs");
-const [LINE_BREAK, SEPARATOR, SPACE, RESTART] = [10, 0x1e, 32, 33];
+const [LINE_BREAK, SEPARATOR, SPACE, RESTART, INSPECT] = [10, 0x1e, 32, 33, 63];
 
 /** It is thrown through the stack of a module, which is never used again. */
 class Restart {
@@ -60,10 +61,14 @@ function endTurn(wakeNs) {
   flushOutput();
 }
 
-/** @returns {{ nowNs: number, wallNs: bigint, messages: Uint8Array | undefined }} */
+/**
+ * Returns nothing if the lab asks for the stacks.
+ * @returns {{ nowNs: number, wallNs: bigint, messages: Uint8Array | undefined } | undefined}
+ */
 function awaitTurn() {
   const line = readLine();
   if (line[0] === RESTART) throw new Restart(line.toString("latin1", 1, line.length - 1));
+  if (line[0] === INSPECT) return undefined;
   const first = line.indexOf(SPACE);
   const second = line.indexOf(SPACE, first + 1);
   for (let end = line.indexOf(SEPARATOR); end >= 0; end = line.indexOf(SEPARATOR, end)) line[end] = LINE_BREAK;

@@ -14,6 +14,7 @@ const { awaitTurn, endTurn, writeOutput } = require("./turns.cjs");
  * @property {(untilNs: number | undefined) => void} wait Returns at this time, when input arrives, or earlier.
  * @property {() => void} look Counts a call that a busy loop may repeat.
  * @property {(bytes: Uint8Array) => void} fillRandomly
+ * @property {() => boolean} isInspected True once the lab has asked for the stacks. Then no time passes any more.
  */
 
 const MILLISECOND_NS = 1e6;
@@ -32,15 +33,16 @@ function virtualWorld(start) {
   let clock = { nowNs: Number(monotonicNs), wallNs: BigInt(wallNs) };
   /** @type {Uint8Array[]} */
   const input = [];
-  let hasHadTurn = false;
+  let [hasHadTurn, isInspected] = [false, false];
   /** @param {number | undefined} wakeNs */
   const exchange = (wakeNs) => {
     // What the program does while it starts belongs to its first turn.
     if (hasHadTurn) endTurn(wakeNs);
     hasHadTurn = true;
     const turn = awaitTurn();
-    clock = turn;
-    if (turn.messages) input.push(turn.messages);
+    isInspected = turn === undefined;
+    clock = turn ?? clock;
+    if (turn?.messages) input.push(turn.messages);
   };
   seedRandomness(BigInt(seed));
   let [looks, looksMax, lastReadingNs] = [0, LOOKS_MAX, -1000];
@@ -64,6 +66,7 @@ function virtualWorld(start) {
       while (clock.nowNs < endNs) exchange(endNs);
     },
     fillRandomly: randomFillSync,
+    isInspected: () => isInspected,
   };
 }
 
@@ -107,6 +110,7 @@ function realWorld() {
     },
     look,
     fillRandomly: builtin("crypto").randomFillSync,
+    isInspected: () => false,
   };
 }
 

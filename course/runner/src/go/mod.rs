@@ -8,8 +8,6 @@ use std::{
     process::{Command, Stdio},
 };
 
-use tester::language::CodeLanguage;
-
 pub use self::package::{MODULE_FILES, build_arguments, is_program, is_source, package_files};
 use crate::{
     ScratchFolder, Toolchain, find_on_path,
@@ -17,13 +15,10 @@ use crate::{
     machine,
 };
 
-pub(crate) const TOOLCHAIN: &Toolchain = Toolchain::of(CodeLanguage::Go);
+/// The toolchain of Go.
+pub static TOOLCHAIN: &Toolchain = &crate::toolchain::go::TOOLCHAIN;
 pub(crate) const DOES_NOT_COMPILE: [&str; 2] =
     ["The program does not compile.", "Le programme ne compile pas."];
-pub(crate) const RUN_IS_MISSING: [&str; 2] = [
-    "If you use the library, the function `main` must end with `node.Run()`.",
-    "Si vous utilisez la bibliothèque, la fonction `main` doit se terminer par `node.Run()`.",
-];
 
 /// A build that fails with one of these texts says nothing about the program.
 const INSTALLATION_ERRORS: [&str; 11] = [

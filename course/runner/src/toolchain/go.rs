@@ -4,7 +4,7 @@ use tester::language::CodeLanguage;
 
 use super::{Installation, Toolchain, node::Node};
 
-pub(super) static TOOLCHAIN: Toolchain = Toolchain {
+pub(crate) static TOOLCHAIN: Toolchain = Toolchain {
     language: CodeLanguage::Go,
     extensions: &["go"],
     main_extensions: &["go"],
@@ -27,6 +27,18 @@ pub(super) static TOOLCHAIN: Toolchain = Toolchain {
          lancez `archipel lab check --verbose`, qui reproduit le même échec et montre vos lignes entre les messages.",
     ],
     attach_advice: None,
+    is_compiled: true,
+    concurrency_notice: Some((
+        "go ",
+        [
+            "The check runs goroutines in the order in which they become ready, and never interrupts one. So it misses \
+             data races, and mistakes that need another order, such as `wg.Add` inside the goroutine. Run `go vet`, \
+             and check the executable that `go build -race` makes.",
+            "La vérification exécute les goroutines dans l'ordre où elles sont prêtes, sans jamais en interrompre. \
+             Elle ne voit donc ni les accès concurrents, ni les erreurs qui exigent un autre ordre, comme `wg.Add` \
+             dans la goroutine. Lancez `go vet`, et vérifiez l'exécutable que produit `go build -race`.",
+        ],
+    )),
     installation: Installation {
         site: "https://go.dev/dl",
         windows_command: "go",

@@ -3,7 +3,7 @@
 //! Each language has a file here. To add one, give it a [`CodeLanguage`] and such a file; the compiler then names
 //! [`Toolchain::of`]. Go also has a build step and packages, which are in [`crate::go`].
 
-mod go;
+pub(crate) mod go;
 mod node;
 mod python;
 
@@ -51,6 +51,10 @@ pub struct Toolchain {
     pub debugger_advice: [&'static str; 2],
     /// The same for a replay that waits for a debugger to attach, if it can.
     pub attach_advice: Option<[&'static str; 2]>,
+    /// True if its programs are compiled. No debugger replays those, and as servers they need no interpreter.
+    pub is_compiled: bool,
+    /// How a line that starts a concurrent task begins, and a sentence about what a check cannot see in such tasks.
+    pub concurrency_notice: Option<(&'static str, [&'static str; 2])>,
     /// The oldest major and minor version of the interpreter that runs the labs.
     pub(crate) version_min: (u32, u32),
     pub(crate) installation: Installation,

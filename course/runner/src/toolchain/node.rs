@@ -50,6 +50,8 @@ pub(super) static TOOLCHAIN: Toolchain = Toolchain {
         "Open chrome://inspect in Chrome, or attach another debugger. Ctrl-C quits.",
         "Ouvrez chrome://inspect dans Chrome, ou attachez un autre débogueur. Ctrl-C quitte.",
     ]),
+    is_compiled: false,
+    concurrency_notice: None,
     installation: Installation {
         site: "https://nodejs.org",
         windows_command: "node",

@@ -58,6 +58,8 @@ pub(super) static TOOLCHAIN: Toolchain = Toolchain {
         "Dans pdb : `n` exécute une ligne, `s` entre dans un appel, `p NOM` affiche, `c` continue, `q` quitte.",
     ],
     attach_advice: None,
+    is_compiled: false,
+    concurrency_notice: None,
     installation: Installation {
         site: "https://www.python.org",
         windows_command: "python",

@@ -1,4 +1,4 @@
-//! Go's panics, and the errors of its compiler.
+//! Go's panics, blocked goroutines and data races, and the errors of its compiler.
 //!
 //! ```text
 //!   panic: assignment to entry in nil map         # lab
@@ -8,9 +8,53 @@
 //!           /a/main.go:14 +0x12
 //! ```
 
-use std::path::{Path, PathBuf};
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
 
 use super::Parsed;
+
+/// The first and the last line of the race detector's report.
+pub(super) const RACE_LINES: [&str; 2] = ["WARNING: DATA RACE", "=================="];
+/// The error with which the runtime ends a program whose goroutines are all blocked.
+pub(super) const DEADLOCK: &str = "fatal error: all goroutines are asleep";
+
+/// Files and lines, the innermost first.
+type Places = Vec<(PathBuf, usize)>;
+
+/// The stacks of the goroutines that wait for each other or for time, by their state, and how many have each stack.
+pub(super) fn parse_blocked(lines: &[&str]) -> Vec<(String, Places, usize)> {
+    let mut counts = BTreeMap::<_, usize>::new();
+    for stack in lines.split(|line| line.is_empty()) {
+        let Some((head, calls)) = stack.split_first() else { continue };
+        let state = head.strip_prefix("goroutine ").and_then(|it| it.split(['[', ',', ']']).nth(1));
+        let is_blocked = |state: &&str| {
+            ["chan ", "select", "sem", "sleep", "sync."].iter().any(|it| state.starts_with(it))
+        };
+        if let Some(state) = state.filter(is_blocked) {
+            let calls = calls.iter().take_while(|line| !line.starts_with("created by "));
+            let places: Places = calls.filter_map(|line| place(line.strip_prefix('\t')?)).collect();
+            *counts.entry((state, places)).or_default() += 1;
+        }
+    }
+    let keep_own = |((state, mut places), count): ((&str, Places), usize)| {
+        places.retain(|(file, _)| !is_of_go(file));
+        (state.to_owned(), places, count)
+    };
+    counts.into_iter().map(keep_own).collect()
+}
+
+/// The two accesses in the report of a data race: whether each is a write, and its stack.
+pub(super) fn parse_race(report: &[&str]) -> Vec<(bool, Places)> {
+    let access = |stack: &[&str]| {
+        let (head, calls) = stack.split_first()?;
+        let places = calls.iter().filter_map(|line| place(line.trim_start()));
+        let is_write = head.to_lowercase().contains("write at ");
+        Some((is_write, places.filter(|(file, _)| !is_of_go(file)).collect()))
+    };
+    report.split(|line| line.is_empty()).take(2).filter_map(access).collect()
+}
 
 pub(super) fn parse_panic(lines: &[&str]) -> Option<Parsed> {
     let is_first = |line: &&str| line.starts_with("panic: ") || line.starts_with("fatal error: ");

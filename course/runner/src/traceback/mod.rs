@@ -14,7 +14,8 @@ use std::{
 
 use tester::{
     advice,
-    traceback::{Activity, Frame, Traceback},
+    traceback::{Activity, Blocked, Frame, Traceback},
+    translate,
 };
 
 use crate::{program::Program, toolchain::Toolchain};
@@ -52,11 +53,21 @@ pub struct RecentLog {
     lines: VecDeque<String>,
     /// How many lines the current turn has written.
     turn_line_count: usize,
+    /// The lines of the first report of Go's race detector, and whether it is complete.
+    race: Option<(Vec<String>, bool)>,
 }
 
 impl RecentLog {
     /// Adds a line, and forgets the oldest one if there are too many.
     pub fn push(&mut self, line: String) {
+        match &mut self.race {
+            None if line == go::RACE_LINES[0] => self.race = Some((Vec::new(), false)),
+            Some((report, is_complete @ false)) => {
+                *is_complete = line == go::RACE_LINES[1] || report.len() == KEPT_LINES;
+                report.push(line.clone());
+            }
+            _ => {}
+        }
         if self.lines.len() == KEPT_LINES {
             self.lines.pop_front();
         }
@@ -80,8 +91,74 @@ impl RecentLog {
         let earlier = self.lines.len().saturating_sub(self.turn_line_count);
         let lines: Vec<&str> = self.lines.iter().skip(earlier).map(String::as_str).collect();
         let of_interpreter = || Toolchain::all().find_map(|it| it.runtime.parse_traceback(&lines));
-        go::parse_panic(&lines).or_else(of_interpreter)?.resolve(program, &lines, activity)
+        let parsed = go::parse_panic(&lines).or_else(of_interpreter)?;
+        let mut traceback = parsed.resolve(program, &lines, activity)?;
+        // No goroutine has failed, so the first is no more to blame than the others.
+        if traceback.error.first().is_some_and(|error| error.starts_with(go::DEADLOCK)) {
+            traceback.error.extend(Blocked::list(&blocked(program, &lines), program.explains_in));
+            traceback.frames.clear();
+        }
+        Some(traceback)
     }
+
+    /// The two accesses of a data race, once Go's race detector has reported one.
+    pub(crate) fn race(&self, program: &Program) -> Option<Box<Traceback>> {
+        let (report, _) = self.race.as_ref().filter(|(_, is_complete)| *is_complete)?;
+        let report: Vec<&str> = report.iter().map(String::as_str).collect();
+        let language = program.explains_in;
+        let describe = |(is_write, places): (bool, Vec<_>)| {
+            let access = language.choose(match is_write {
+                true => ["A write", "Une écriture"],
+                false => ["A read", "Une lecture"],
+            });
+            let Some(Frame { file, line, source, .. }) = innermost_frame(program, &places) else {
+                return vec![translate!(
+                    language,
+                    "{access} in a library.",
+                    "{access} dans une bibliothèque."
+                )];
+            };
+            let place = translate!(
+                language,
+                "{access} in {file}, line {line}:",
+                "{access} dans {file}, ligne {line} :"
+            );
+            vec![place, format!("  {source}")]
+        };
+        let error = go::parse_race(&report).into_iter().flat_map(describe).collect();
+        let (frames, log) = (Vec::new(), Vec::new());
+        Some(Box::new(Traceback { error, frames, activity: Activity::Unknown, log }))
+    }
+}
+
+/// Where goroutines are blocked in the author's own code, by the stacks that Go has logged.
+pub(crate) fn blocked(program: &Program, lines: &[&str]) -> Vec<Blocked> {
+    let mut all: Vec<Blocked> = Vec::new();
+    for (state, places, count) in go::parse_blocked(lines) {
+        let Some(frame) = innermost_frame(program, &places) else { continue };
+        match all.iter_mut().find(|known| (&known.state, &known.frame) == (&state, &frame)) {
+            Some(known) => known.count += count,
+            None => all.push(Blocked { state, frame, count }),
+        }
+    }
+    all
+}
+
+fn innermost_frame(program: &Program, places: &[(PathBuf, usize)]) -> Option<Frame> {
+    let script = script_of(program);
+    places
+        .iter()
+        .find_map(|(file, line)| own_frame(file, *line, &script, &[]))
+        .filter(|it| !is_run(it))
+}
+
+fn script_of(program: &Program) -> PathBuf {
+    program.script().and_then(|script| dunce::canonicalize(script).ok()).unwrap_or_default()
+}
+
+/// Every handler is called from `node.run()`, so that line says nothing.
+fn is_run(frame: &Frame) -> bool {
+    frame.source.eq_ignore_ascii_case("node.run()")
 }
 
 /// The errors that the compiler has written about a program, with the line of the first one.
@@ -98,18 +175,12 @@ impl Parsed {
         activity: Activity,
     ) -> Option<Box<Traceback>> {
         let Self { start, error, places } = self;
-        let script = program
-            .script()
-            .and_then(|script| dunce::canonicalize(script).ok())
-            .unwrap_or_default();
+        let script = script_of(program);
         let mut frames: Vec<Frame> = Vec::new();
         for frame in places.iter().filter_map(|(file, line)| own_frame(file, *line, &script, lines))
         {
-            // Every handler is called from `node.run()`, and a recursion repeats its frames.
-            if frames.len() < FRAMES_MAX
-                && !frame.source.eq_ignore_ascii_case("node.run()")
-                && !frames.contains(&frame)
-            {
+            // A recursion repeats its frames.
+            if frames.len() < FRAMES_MAX && !is_run(&frame) && !frames.contains(&frame) {
                 frames.push(frame);
             }
         }

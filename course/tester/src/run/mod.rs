@@ -233,8 +233,10 @@ impl Run {
     /// Runs to the end in virtual time, and ends the nodes.
     pub fn finish_with(mut self, nodes: &mut (impl Nodes + ?Sized)) -> Report {
         while self.step_with(nodes) {}
-        (0..self.nodes.len()).for_each(|node| nodes.kill(node));
-        self.into_report()
+        let mut report = self.into_report();
+        report.find_blocked(nodes);
+        (0..report.options.node_count).for_each(|node| nodes.kill(node));
+        report
     }
 
     /// Like [`Self::finish_with`], but the run is given up as soon as `goes_on` returns false for it.
@@ -267,6 +269,7 @@ impl Run {
             hash: self.trace.hash,
             duration_ns: self.now_ns,
             work,
+            blocked: None,
             began_ns: self.clients.began_ns,
             fault_numbers: self.scheduler.begun.into_iter().chain(timed_faults).collect(),
             history: self.clients.history,

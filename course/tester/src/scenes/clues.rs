@@ -1,4 +1,5 @@
-//! Clues to a failure that no model sees: warnings, a stray or misspelt message, a distant timer, and the log.
+//! Clues to a failure that no model sees: warnings, a stray or misspelt message, a distant timer, blocked
+//! goroutines, and the log.
 
 use std::collections::BTreeSet;
 
@@ -10,6 +11,7 @@ use crate::{
     message::{Message, abbreviate},
     rulebook::{FIRST_CLIENT, ONE_REPLY, Rule},
     run::LOG_END_LINES,
+    traceback::Blocked,
     translate,
     workloads::shared_rules::REPLY,
 };
@@ -22,6 +24,10 @@ pub(super) struct Ending<'a> {
     pub(super) transcript: &'a [(u64, Event)],
     /// The names of the nodes.
     pub(super) names: &'a [String],
+    /// The name of the node under test.
+    pub(super) name: &'a str,
+    /// Its goroutines that may explain the failure; `None` unless its program is in Go.
+    pub(super) blocked: Option<Vec<Blocked>>,
     /// True if the script's last wait for a message was in vain.
     pub(super) has_timed_out: bool,
     /// The delay with which the node has set its next timer.
@@ -39,8 +45,9 @@ impl Ending<'_> {
         if self.has_timed_out && clues.is_empty() {
             clues.extend(self.other_message().into_iter().chain(self.distant_timer()));
         }
-        clues.extend(self.log_end());
-        clues
+        let blocked =
+            self.blocked.as_ref().and_then(|all| Blocked::explain(all, self.name, self.language));
+        blocked.into_iter().chain(clues).chain(self.log_end()).collect()
     }
 
     /// The node's own message to which a peer has just replied. A peer repeats its mistakes, which may crash the node.
@@ -183,6 +190,10 @@ impl Ending<'_> {
     }
 
     fn distant_timer(&self) -> Option<String> {
+        // In Go, a delay has a unit.
+        if self.blocked.is_some() {
+            return None;
+        }
         let seconds = (self.timer_delay_ns.filter(|delay_ns| *delay_ns >= DISTANT_NS)?
             + SECOND_NS / 2)
             / SECOND_NS;

@@ -51,6 +51,7 @@ impl Outcome {
             began_ns: 0,
             duration_ns: recorder.last_ns() + LATENCY_NS,
             work: self.work as u64,
+            blocked: None,
             trace: recorder.trace,
         }
     }

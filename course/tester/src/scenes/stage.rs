@@ -86,6 +86,8 @@ pub struct Stage<'a> {
     wake_set_ns: u64,
     /// True if the script's last wait for a message was in vain.
     has_timed_out: bool,
+    /// True if a model has found that something is overdue.
+    is_overdue: bool,
     disk: Disk,
     /// By the time of arrival, then in the order of sending.
     deliveries: BTreeMap<(u64, u64), Delivery>,
@@ -138,6 +140,7 @@ impl<'a> Stage<'a> {
             wake_ns: None,
             wake_set_ns: 0,
             has_timed_out: false,
+            is_overdue: false,
             disk: Disk::default(),
             deliveries: BTreeMap::new(),
             delivery_count: 0,
@@ -431,6 +434,10 @@ impl<'a> Stage<'a> {
     }
 
     pub(super) fn finish(self, mut stop: Option<Stop>) -> Outcome {
+        let is_broken = matches!(stop, Some(Stop::Broken(rule)) if rule != ENDLESS);
+        let mut blocked = is_broken.then(|| self.nodes.find_blocked(0)).flatten();
+        let is_silent = self.has_timed_out || self.is_overdue;
+        blocked.iter_mut().for_each(|all| all.retain(|it| is_silent || !it.may_be_idle()));
         self.nodes.kill(0);
         // The only process has the index 0, whichever node it plays.
         if let Some(Stop::Misbehaviour(found)) = &mut stop
@@ -441,6 +448,8 @@ impl<'a> Stage<'a> {
         let ending = Ending {
             transcript: &self.transcript,
             names: &self.names,
+            name: self.name(),
+            blocked,
             has_timed_out: self.has_timed_out,
             timer_delay_ns: self.wake_ns.map(|wake_ns| wake_ns.saturating_sub(self.wake_set_ns)),
             language: self.language,
@@ -483,7 +492,8 @@ impl<'a> Stage<'a> {
         let wake_ns = self.wake_ns;
         let result = self.consult(|referee, turn| referee.end_turn(turn, wake_ns));
         // Something is overdue. The clues about that would be guesses among the random steps of a generated scene.
-        self.has_timed_out |= result.is_err() && self.selection.is_none();
+        self.is_overdue = result.is_err();
+        self.has_timed_out |= self.is_overdue && self.selection.is_none();
         result
     }
 

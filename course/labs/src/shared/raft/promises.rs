@@ -62,8 +62,7 @@ impl PowerCuts {
         self.since(event).next().is_some()
     }
 
-    /// Cites the promise that a violation breaks. If the power has failed since, the broken rule is `durable`, and the
-    /// sentence says what the disk has lost. It asks about a flush only if a record was erased.
+    /// Cites the promise that a violation breaks. If the power has failed since, the broken rule is `durable`.
     pub(super) fn explain(
         &self,
         (promise, durable): (Promise, Rule),
@@ -71,12 +70,19 @@ impl PowerCuts {
         language: Language,
     ) -> RuleViolation {
         let violation = violation.citing([promise.event]);
+        let Some(loss) = self.describe_loss(promise, durable, language) else { return violation };
+        let sentence = format!("{} {loss}", violation.sentence);
+        RuleViolation { rule: durable, sentence, ..violation }
+    }
+
+    /// What the disk has lost since a promise, if the power has failed. It asks about a flush only if a record was
+    /// erased.
+    fn describe_loss(&self, promise: Promise, durable: Rule, language: Language) -> Option<String> {
         let cuts = || self.since(promise.event);
-        let Some(&PowerCut { records, .. }) = cuts().next() else { return violation };
+        let records = cuts().next()?.records;
+        let has_lost_replacement = cuts().any(|it| it.has_deleted && it.has_erased);
         let kind = promise.kind;
-        let cause = if records >= promise.records
-            && cuts().any(|it| it.has_deleted && it.has_erased)
-        {
+        let loss = if records >= promise.records && has_lost_replacement {
             translate!(
                 language,
                 "Your `{kind}` promised that before a power cut. You had deleted old records, and the cut \
@@ -133,7 +139,6 @@ impl PowerCuts {
                  jusque-là. Si vous l'avez oublié, cela n'en faisait pas partie, ou vous l'avez mal rechargé."
             )
         };
-        let sentence = format!("{} {cause}", violation.sentence);
-        RuleViolation { rule: durable, sentence, ..violation }
+        Some(loss)
     }
 }
