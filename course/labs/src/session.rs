@@ -3,7 +3,7 @@
 //!
 //! | request | response |
 //! |---|---|
-//! | `check {lab, language, lang, program}` | [`Grade::progress`] after each step, and then [`Grade::result`] |
+//! | `check {lab, language, short, lang, program}` | [`Grade::progress`] after each step, and then [`Grade::result`] |
 //! | `carry-over {lab, language, short, lang, earlier, program}` | the `text` with which the learner begins |
 //! | all others, after a check | those of the player, for the run that the result names |
 
@@ -16,7 +16,7 @@ use tester::{
     playback::LabSession,
     report::{Failure, Report},
     run::Run,
-    shrink::shrink,
+    shrink::{attempt_work_max, shrink},
 };
 
 use crate::{
@@ -171,22 +171,27 @@ impl CheckSession {
         let mut alone = PageNodes::new(self.call, programs, code_language, language);
         let mut cluster = alone.clone();
         cluster.supplied = lab.supplied.iter().map(|(node, _)| *node).zip(1..).collect();
-        let mut run =
-            move |options: &Options, seed| Ok(Run::new(options, seed)?.finish_with(&mut cluster));
 
-        let mut grade = Grade::new(Plan::whole(lab, language));
+        let is_short = request["short"] == true;
+        let mut grade = Grade::new(Plan { is_short, ..Plan::whole(lab, language) });
         while let Some(step) = grade.next_step() {
             match step {
                 Step::Scene(scene) => grade.play(scene, &mut alone),
                 Step::Runs(seeds) => {
                     let Seeds { options, first, .. } = *seeds;
-                    let report: Result<Report, String> = run(&options, first);
-                    grade.record_runs(1, shrink(report?, |smaller| run(smaller, first).ok()));
+                    let report = Run::new(&options, first)?.finish_with(&mut cluster);
+                    let work_max = attempt_work_max(&report);
+                    let attempt = |smaller: &Options| {
+                        let run = Run::new(smaller, first).ok()?;
+                        run.finish_while(&mut cluster, |run| run.work() <= work_max)
+                    };
+                    grade.record_runs(1, shrink(report, attempt));
                 }
             }
             (self.call)(&format!("progress {}", grade.progress()));
         }
-        self.player = grade.player(run);
+        self.player = grade
+            .player(move |options, seed| Ok(Run::new(options, seed)?.finish_with(&mut cluster)));
         Ok(grade.result())
     }
 }

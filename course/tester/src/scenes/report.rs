@@ -50,6 +50,8 @@ impl Outcome {
             hash: recorder.trace.hash,
             began_ns: 0,
             duration_ns: recorder.last_ns() + LATENCY_NS,
+            work: self.work as u64,
+            blocked: None,
             trace: recorder.trace,
         }
     }

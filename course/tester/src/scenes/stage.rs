@@ -35,6 +35,8 @@ const TURNS_MAX: usize = 40_000;
 const WRITTEN_BYTES_MAX: usize = 16 << 20;
 /// The messages that may be on their way to the node. The script answers each of its messages at most once.
 const IN_FLIGHT_MAX: usize = 1_000;
+/// The messages of one turn. A model may compare each with all the earlier ones.
+const TURN_MESSAGES_MAX: usize = 5_000;
 
 rules! {
     INIT = "init": "A node answers `init` with `init_ok`.", "Un nœud répond à `init` par `init_ok`.";
@@ -72,6 +74,7 @@ struct Write {
 /// The clock, network and disk of the node under test, and the record of what has happened.
 pub struct Stage<'a> {
     nodes: &'a mut dyn Nodes,
+    goes_on: &'a dyn Fn(usize) -> bool,
     rng: Rng,
     language: Language,
     names: Vec<String>,
@@ -83,6 +86,8 @@ pub struct Stage<'a> {
     wake_set_ns: u64,
     /// True if the script's last wait for a message was in vain.
     has_timed_out: bool,
+    /// True if a model has found that something is overdue.
+    is_overdue: bool,
     disk: Disk,
     /// By the time of arrival, then in the order of sending.
     deliveries: BTreeMap<(u64, u64), Delivery>,
@@ -116,6 +121,7 @@ impl<'a> Stage<'a> {
         scene: &Scene,
         seed: u64,
         language: Language,
+        goes_on: &'a dyn Fn(usize) -> bool,
     ) -> Self {
         let ((node_count, position), selection) = match scene.generator() {
             Some((generator, selection)) => (generator.cluster(selection.number), Some(selection)),
@@ -125,6 +131,7 @@ impl<'a> Stage<'a> {
         Self {
             referee: new_referee(scene.rulebook, &names, nodes, language),
             nodes,
+            goes_on,
             rng: Rng::new(seed ^ selection.as_ref().map_or(0, |selection| selection.number << 16)),
             language,
             names,
@@ -133,6 +140,7 @@ impl<'a> Stage<'a> {
             wake_ns: None,
             wake_set_ns: 0,
             has_timed_out: false,
+            is_overdue: false,
             disk: Disk::default(),
             deliveries: BTreeMap::new(),
             delivery_count: 0,
@@ -426,6 +434,10 @@ impl<'a> Stage<'a> {
     }
 
     pub(super) fn finish(self, mut stop: Option<Stop>) -> Outcome {
+        let is_broken = matches!(stop, Some(Stop::Broken(rule)) if rule != ENDLESS);
+        let mut blocked = is_broken.then(|| self.nodes.find_blocked(0)).flatten();
+        let is_silent = self.has_timed_out || self.is_overdue;
+        blocked.iter_mut().for_each(|all| all.retain(|it| is_silent || !it.may_be_idle()));
         self.nodes.kill(0);
         // The only process has the index 0, whichever node it plays.
         if let Some(Stop::Misbehaviour(found)) = &mut stop
@@ -436,6 +448,8 @@ impl<'a> Stage<'a> {
         let ending = Ending {
             transcript: &self.transcript,
             names: &self.names,
+            name: self.name(),
+            blocked,
             has_timed_out: self.has_timed_out,
             timer_delay_ns: self.wake_ns.map(|wake_ns| wake_ns.saturating_sub(self.wake_set_ns)),
             language: self.language,
@@ -455,15 +469,31 @@ impl<'a> Stage<'a> {
             language: self.language,
         };
         let story = if self.selection.is_some() { story.shortened() } else { story.whole() };
-        let advice = self.referee.advice();
-        Outcome { stop, story, clues, advice, transcript: self.transcript, steps: self.steps }
+        let (advice, work) = (self.referee.advice(), self.work());
+        Outcome { stop, story, clues, advice, transcript: self.transcript, steps: self.steps, work }
+    }
+
+    fn work(&self) -> usize {
+        self.turn_count.max(self.transcript.len())
+    }
+
+    fn blame_endless(&mut self) -> Stop {
+        let (ms, turns, kb) =
+            (self.now_ns / MILLISECOND_NS, self.turn_count, self.written_bytes / 1000);
+        fail!(
+            self,
+            ENDLESS,
+            "In {ms} ms you ran {turns} times and wrote {kb} kB, and there was no end in sight.",
+            "En {ms} ms, vous avez tourné {turns} fois et écrit {kb} ko, sans que cela semble finir."
+        )
     }
 
     fn end_turn(&mut self) -> Result<(), Stop> {
         let wake_ns = self.wake_ns;
         let result = self.consult(|referee, turn| referee.end_turn(turn, wake_ns));
         // Something is overdue. The clues about that would be guesses among the random steps of a generated scene.
-        self.has_timed_out |= result.is_err() && self.selection.is_none();
+        self.is_overdue = result.is_err();
+        self.has_timed_out |= self.is_overdue && self.selection.is_none();
         result
     }
 
@@ -485,20 +515,14 @@ impl<'a> Stage<'a> {
     }
 
     fn take_turn(&mut self, delivery: Option<Delivery>) -> Result<(), Stop> {
-        self.turn_count += 1;
-        if self.turn_count > TURNS_MAX * if self.selection.is_some() { 3 } else { 1 }
+        if self.turn_count >= TURNS_MAX * if self.selection.is_some() { 3 } else { 1 }
             || self.written_bytes > WRITTEN_BYTES_MAX
             || self.deliveries.len() > IN_FLIGHT_MAX
+            || !(self.goes_on)(self.work())
         {
-            let (ms, turns, kb) =
-                (self.now_ns / MILLISECOND_NS, self.turn_count - 1, self.written_bytes / 1000);
-            return Err(fail!(
-                self,
-                ENDLESS,
-                "In {ms} ms you ran {turns} times and wrote {kb} kB, and there was no end in sight.",
-                "En {ms} ms, vous avez tourné {turns} fois et écrit {kb} ko, sans que cela semble finir."
-            ));
+            return Err(self.blame_endless());
         }
+        self.turn_count += 1;
         let mut input = None;
         if let Some(Delivery { message, flushed, sentence }) = &delivery {
             if let Some(through) = flushed {
@@ -530,7 +554,11 @@ impl<'a> Stage<'a> {
         }
         self.has_waited = is_flush && !output.messages.iter().any(|sent| self.is_early_reply(sent));
         let first = self.disk.record_count();
-        output.messages.into_iter().try_for_each(|message| self.route(message))?;
+        let mut messages = output.messages.into_iter();
+        messages.by_ref().take(TURN_MESSAGES_MAX).try_for_each(|message| self.route(message))?;
+        if messages.next().is_some() {
+            return Err(self.blame_endless());
+        }
         self.note_write(first..self.disk.record_count(), message);
         self.end_turn()
     }

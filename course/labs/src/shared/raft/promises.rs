@@ -28,24 +28,38 @@ impl Promise {
     }
 }
 
-/// The power cuts of one node.
-#[derive(Default)]
-pub(super) struct PowerCuts {
-    /// For each: the last event before it, and the number of records that it has left.
-    cuts: Vec<(usize, usize)>,
-    /// True if the node had deleted records before the last one.
+/// What a power cut has done to the disk.
+struct PowerCut {
+    /// The last event before it.
+    event: usize,
+    /// The number of records that it has left, with the deleted ones.
+    records: usize,
+    has_erased: bool,
+    /// True if the node had deleted records before it.
     has_deleted: bool,
 }
 
+/// The power cuts of one node.
+#[derive(Default)]
+pub(super) struct PowerCuts(Vec<PowerCut>);
+
 impl PowerCuts {
     pub(super) fn add(&mut self, at: &Moment) {
-        self.cuts.push((at.event, at.appended));
-        self.has_deleted = at.deleted > 0;
+        self.0.push(PowerCut {
+            event: at.event,
+            records: at.appended,
+            has_erased: at.power_cuts.last().is_some_and(|cut| cut.erased_since_ns.is_some()),
+            has_deleted: at.deleted > 0,
+        });
     }
 
-    /// The records that the first power cut after this promise has left, if there was one.
-    pub(super) fn records_after(&self, promise: Promise) -> Option<usize> {
-        self.cuts.iter().find(|(event, _)| *event >= promise.event).map(|(_, records)| *records)
+    fn since(&self, event: usize) -> impl Iterator<Item = &PowerCut> {
+        self.0.iter().filter(move |cut| cut.event >= event)
+    }
+
+    /// True if the power has failed since this event.
+    pub(super) fn has_any_since(&self, event: usize) -> bool {
+        self.since(event).next().is_some()
     }
 
     /// Cites the promise that a violation breaks. If the power has failed since, the broken rule is `durable`.
@@ -56,17 +70,27 @@ impl PowerCuts {
         language: Language,
     ) -> RuleViolation {
         let violation = violation.citing([promise.event]);
-        let Some(records) = self.records_after(promise) else { return violation };
+        let Some(loss) = self.describe_loss(promise, durable, language) else { return violation };
+        let sentence = format!("{} {loss}", violation.sentence);
+        RuleViolation { rule: durable, sentence, ..violation }
+    }
+
+    /// What the disk has lost since a promise, if the power has failed. It asks about a flush only if a record was
+    /// erased.
+    fn describe_loss(&self, promise: Promise, durable: Rule, language: Language) -> Option<String> {
+        let cuts = || self.since(promise.event);
+        let records = cuts().next()?.records;
+        let has_lost_replacement = cuts().any(|it| it.has_deleted && it.has_erased);
         let kind = promise.kind;
-        let cause = if self.has_deleted {
+        let loss = if records >= promise.records && has_lost_replacement {
             translate!(
                 language,
-                "Your `{kind}` promised that before a power cut, and you had deleted old records. Do the remaining \
-                 ones hold all that was promised? Were they flushed before you answered, and before you deleted the \
-                 others? Do you load them all?",
-                "Votre `{kind}` l'avait promis avant une coupure, et vous aviez supprimé d'anciens enregistrements. \
-                 Ceux qui restent contiennent-ils tout ce qui était promis ? Étaient-ils durables avant votre réponse, \
-                 et avant la suppression des autres ? Les rechargez-vous tous ?"
+                "Your `{kind}` promised that before a power cut. You had deleted old records, and the cut \
+                 erased new ones that were not flushed. Do the records that were left hold all that was promised, and \
+                 do you load them all?",
+                "Votre `{kind}` l'avait promis avant une coupure. Vous aviez supprimé d'anciens enregistrements, et la \
+                 coupure en a effacé de nouveaux, qui attendaient un `flush`. Ceux qui restent contiennent-ils tout ce \
+                 qui était promis, et les rechargez-vous tous ?"
             )
         } else if records < promise.records && kind == "append" && durable == DURABLE_VOTE {
             translate!(
@@ -96,6 +120,16 @@ impl PowerCuts {
                  coupure les a effacés. Trois causes sont possibles : le message n'a pas attendu le `flush` de son \
                  enregistrement, celui-ci ne contient pas tout ce qui était promis, ou vous le rechargez mal."
             )
+        } else if cuts().any(|it| it.has_deleted) {
+            translate!(
+                language,
+                "Your `{kind}` promised that before a power cut, which erased no record from that time, though you \
+                 had deleted old records yourself. If you have forgotten it, it was not in the others, or you loaded \
+                 it wrongly.",
+                "Votre `{kind}` l'avait promis avant une coupure, qui n'a effacé aucun enregistrement de ce moment-là, \
+                 mais vous en aviez vous-même supprimé d'anciens. Si vous l'avez oublié, cela ne figurait pas dans \
+                 les autres, ou vous l'avez mal rechargé."
+            )
         } else {
             translate!(
                 language,
@@ -105,7 +139,6 @@ impl PowerCuts {
                  jusque-là. Si vous l'avez oublié, cela n'en faisait pas partie, ou vous l'avez mal rechargé."
             )
         };
-        let sentence = format!("{} {cause}", violation.sentence);
-        RuleViolation { rule: durable, sentence, ..violation }
+        Some(loss)
     }
 }
