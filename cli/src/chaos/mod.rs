@@ -44,7 +44,7 @@ Exit codes:
   0  no violation
   1  a violation, or a node has crashed
   2  the file is wrong, or a node does not start
-  4  undecided: a fault has missed, or the cluster has not served requests in time")]
+  4  undecided: a fault has missed, or the cluster has not served in time")]
 pub(crate) struct ChaosOptions {
     /// The file that describes the server.
     #[arg(value_name = "FILE", default_value = "cluster.toml")]
