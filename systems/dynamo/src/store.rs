@@ -334,3 +334,29 @@ fn check_tombstones(view: &impl ReadTables, keys: &[(Key, u128)]) -> Result<(), 
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use alloc::{collections::BTreeMap, string::ToString};
+
+    use kernel::tables::pair_bytes;
+    use standalone::SingleReplica;
+
+    use super::{HASHES, Key, Object, Row, replace};
+    use crate::{state_machine::DynamoMachine, value::Kind};
+
+    #[test]
+    fn with_a_key_in_every_leaf_the_hashes_stay_small_and_go_with_the_keys() {
+        let keys =
+            (0..1_500_000).map(|it: u32| Key { kind: Kind::Register, name: it.to_string().into() });
+        let keys: BTreeMap<_, Key> = keys.map(|key| (key.place(), key)).collect();
+        let tables = &mut SingleReplica::<DynamoMachine>::default().tables;
+        let row = Row { actor: None, object: Object::new(Kind::Register) };
+        keys.values().for_each(|key| replace(tables, key, None, Some(&row)).unwrap());
+        let hashes = tables.scan(HASHES, &[], None, usize::MAX).unwrap();
+        assert_eq!(hashes.len(), 256 + 256 * 256);
+        assert!(hashes.iter().map(|(key, hash)| 1 + pair_bytes(key, hash)).sum::<u64>() < 2 << 20);
+        keys.values().for_each(|key| replace(tables, key, Some(&row), None).unwrap());
+        assert_eq!(tables.scan(HASHES, &[], None, 1).unwrap(), []);
+    }
+}
