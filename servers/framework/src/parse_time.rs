@@ -91,7 +91,8 @@ fn parse_rfc3339(text: &str) -> Result<u64, String> {
     let Some((time, zone)) = zone.map(|position| time.split_at(position)) else {
         return Err(format!("{text:?} has no time zone: add Z, or an offset such as +01:00"));
     };
-    let whole = time.split('.').next().unwrap_or_default().trim_end();
+    let (whole, fraction) = time.split_once('.').unwrap_or((time, ""));
+    let whole = whole.trim_end();
     let [hour, minute, second] = split_numbers::<3>(whole, ':')
         .or_else(|| split_numbers::<2>(whole, ':').map(|[hour, minute]| [hour, minute, 0]))
         .ok_or_else(error)?;
@@ -115,7 +116,14 @@ fn parse_rfc3339(text: &str) -> Result<u64, String> {
         }
         _ => return Err(error()),
     };
-    u64::try_from((local - offset) * 1000).map_err(|_| error())
+    u64::try_from((local - offset) * 1000 + fraction_ms(fraction)).map_err(|_| error())
+}
+
+/// The digits after a second's decimal point, as milliseconds. They are rounded up, so that nothing happens early.
+fn fraction_ms(text: &str) -> i64 {
+    let mut digits = text.chars().map_while(|it| it.to_digit(10)).fuse();
+    let ms = (0..3).fold(0, |ms, _| ms * 10 + digits.next().unwrap_or(0));
+    i64::from(ms) + i64::from(digits.any(|digit| digit > 0))
 }
 
 fn split_numbers<const COUNT: usize>(text: &str, separator: char) -> Option<[i64; COUNT]> {
@@ -170,6 +178,16 @@ mod tests {
             assert_eq!(parse_time(text, NOW), Ok(NOW + 86_400_000), "{text}");
         }
         assert_eq!(parse_time("2028-02-29T00:00:00Z", NOW), Ok(1_835_395_200_000));
+    }
+
+    #[test]
+    fn the_fraction_of_a_second_counts() {
+        for (fraction, ms) in
+            [("990", 990), ("5", 500), ("007000 ", 7), ("0001", 1), ("999999999", 1000), ("", 0)]
+        {
+            let text = format!("2026-12-20T12:00:00.{fraction}Z");
+            assert_eq!(parse_time(&text, NOW), Ok(NOW + ms), "{text}");
+        }
     }
 
     #[test]
