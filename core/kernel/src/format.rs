@@ -62,7 +62,8 @@ impl FormatVersion {
     ///     it. Deletions, known clients and the keys that nodes make may exceed the limit of sessions. The limit of
     ///     the store's chunks has its own error. A node can read the clock of a stalled leader. Nodes exchange hellos.
     ///     A script that is stopped invalidates no caches and aborts no `WATCH`.
-    pub const LATEST: Self = Self(17);
+    /// 18. The chat deletes the read positions of deleted rooms.
+    pub const LATEST: Self = Self(18);
 
     /// The format that the group writes, according to its tables.
     ///

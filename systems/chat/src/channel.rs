@@ -19,7 +19,7 @@ use crate::{
     store::{
         bans, messages,
         modes::{self, RoomMask},
-        nick_owners, nodes, presence,
+        nick_owners, nodes, positions, presence,
         profiles::{self, FormerUser, Profile},
         rooms,
     },
@@ -105,7 +105,7 @@ pub fn read_position(
     details: &RoomDetails,
     user: &[u8],
 ) -> Result<Option<u64>, FatalError> {
-    rooms::read_position(view, &details.room, details.epoch, &casefold(user))
+    positions::read_position(view, &details.room, details.epoch, &casefold(user))
 }
 
 /// How a user can enter a room whose `details` they may read.

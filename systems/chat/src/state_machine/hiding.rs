@@ -23,7 +23,7 @@ use crate::{
     room::Role,
     store::{
         audiences::{self, EVERYBODY, Visit},
-        messages, modes, nick_owners,
+        messages, modes, nick_owners, positions,
         rooms::{self, Room},
     },
 };
@@ -65,7 +65,8 @@ pub(super) fn hide(
     let public_last = state.public_last.max(modes.inherited_last);
     let (mut positions, mut steps) = (BTreeMap::new(), 0);
     if !state.has_all_visits {
-        (positions, steps) = rooms::read_positions(tables, room, stored_room.epoch, POSITIONS_MAX)?;
+        (positions, steps) =
+            positions::read_positions(tables, room, stored_room.epoch, POSITIONS_MAX)?;
         positions.retain(|_, position| *position > public_last);
         names.extend(positions.keys().take(NAMES_MAX).cloned());
     }

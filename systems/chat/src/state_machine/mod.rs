@@ -225,7 +225,7 @@ pub(crate) fn require_access(
         keep_lines: settings.keep_lines,
         keep_ms: settings.keep_ms,
         role,
-        last_read: store::rooms::last_read(view, room, stored_room.epoch, &casefold(user))?,
+        last_read: store::positions::last_read(view, room, stored_room.epoch, &casefold(user))?,
     };
     Ok((stored_room, details))
 }

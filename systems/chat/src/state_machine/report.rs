@@ -18,6 +18,7 @@ use crate::{
         counters::{self, TERM_START},
         modes, nick_owners,
         nodes::{self, NodeState},
+        positions,
         presence::{self, NodePresence},
         profiles, rooms,
         timers::{self, TimerEvent},
@@ -174,9 +175,9 @@ fn save_first_position(
     let Some(stored_room) = rooms::find(tables, room)?.filter(|_| has_password) else {
         return Ok(());
     };
-    if rooms::read_position(tables, room, stored_room.epoch, name)?.is_none() {
+    if positions::read_position(tables, room, stored_room.epoch, name)?.is_none() {
         let number = number.min(stored_room.last);
-        rooms::set_last_read(tables, name, room, (stored_room.epoch, number))?;
+        positions::set_last_read(tables, name, room, (stored_room.epoch, number))?;
     }
     Ok(())
 }
@@ -193,8 +194,8 @@ fn save_last_read(
         return Ok(());
     };
     let number = number.min(stored_room.last);
-    if number > rooms::last_read(tables, room, stored_room.epoch, name)? {
-        rooms::set_last_read(tables, name, room, (stored_room.epoch, number))?;
+    if number > positions::last_read(tables, room, stored_room.epoch, name)? {
+        positions::set_last_read(tables, name, room, (stored_room.epoch, number))?;
     }
     Ok(())
 }

@@ -25,6 +25,7 @@
 //! table 85 grants         room, name, number      a range of messages that the user may read
 //! table 86 grants by end  room, number, name      nothing: an index of the grants by their last message
 //! table 87 visits         room, name              an account has used the closed room
+//! table 88 sweep                                  the next read position to check           positions.rs
 //! ```
 //! A name in a key is preceded by its length in one byte, so that the rows of a room are not mixed with those of
 //! another. All names are in lower case, by IRC's casemapping `ascii`.
@@ -36,6 +37,7 @@ pub(crate) mod messages;
 pub(crate) mod modes;
 pub(crate) mod nick_owners;
 pub(crate) mod nodes;
+pub(crate) mod positions;
 pub(crate) mod presence;
 pub(crate) mod profiles;
 pub(crate) mod rooms;

@@ -6,12 +6,11 @@
 //!                    keep ms u64 | next review u64
 //! roles      room, name ─▶ role u8
 //! partners   name, name ─▶ nothing
-//! last read  name, room ─▶ epoch u64 | number u64
 //! ```
 //! The first two tables are separate because the numbers change with each message and the settings do not. Messages
 //! before `first` have expired. Those from `first stored` on are still in the tables, and will be deleted.
 
-use alloc::{collections::BTreeMap, string::ToString, vec::Vec};
+use alloc::{string::ToString, vec::Vec};
 
 use bytes::Bytes;
 use kernel::{
@@ -36,7 +35,6 @@ pub(crate) const ROOMS: TableId = TableId(66);
 const SETTINGS: TableId = TableId(67);
 const ROLES: TableId = TableId(69);
 const PARTNERS: TableId = TableId(75);
-const LAST_READ: TableId = TableId(77);
 
 const LAYOUT: u8 = 1;
 
@@ -302,64 +300,6 @@ pub(crate) fn clear_roles(
     let rows = tables.scan(ROLES, &prefix, prefix_end(&prefix).as_deref(), limit)?;
     rows.iter().try_for_each(|(key, _)| tables.delete(ROLES, key).map(drop))?;
     Ok(rows.len())
-}
-
-/// Reads the last message that a user has read in this epoch of a room; 0 if it is not stored.
-pub(crate) fn last_read(
-    view: &impl ReadTables,
-    room: &[u8],
-    epoch: u64,
-    name: &[u8],
-) -> Result<u64, FatalError> {
-    Ok(read_position(view, room, epoch, name)?.unwrap_or(0))
-}
-
-/// Reads after which message a user continues in this epoch of a room, if that is stored. It can be 0, if the user came
-/// before the first message.
-pub(crate) fn read_position(
-    view: &impl ReadTables,
-    room: &[u8],
-    epoch: u64,
-    name: &[u8],
-) -> Result<Option<u64>, FatalError> {
-    let Some(row) = view.get(LAST_READ, &[name_key(name), room.to_vec()].concat())? else {
-        return Ok(None);
-    };
-    let mut reader = Reader::new(row);
-    let mut decode_row = || Ok((reader.take_u64()?, reader.take_u64()?));
-    let (read_epoch, number) = decode_row().map_err(corrupt)?;
-    Ok((read_epoch == epoch).then_some(number))
-}
-
-/// Searches the first `limit` read positions of all rooms for those in this epoch of a room. Returns them by user, and
-/// how many were searched.
-pub(crate) fn read_positions(
-    view: &impl ReadTables,
-    room: &[u8],
-    epoch: u64,
-    limit: usize,
-) -> Result<(BTreeMap<Bytes, u64>, usize), FatalError> {
-    let (rows, mut positions) = (view.scan(LAST_READ, &[], None, limit)?, BTreeMap::new());
-    for (key, _) in &rows {
-        if let Some([length, name @ ..]) = key.strip_suffix(room)
-            && name.len() == usize::from(*length)
-            && let Some(position) = read_position(view, room, epoch, name)?
-        {
-            positions.insert(key.slice_ref(name), position);
-        }
-    }
-    Ok((positions, rows.len()))
-}
-
-/// Stores the last message that a user has read.
-pub(crate) fn set_last_read(
-    tables: &mut Tables,
-    name: &[u8],
-    room: &[u8],
-    (epoch, number): (u64, u64),
-) -> Result<(), FatalError> {
-    let row = [epoch.to_le_bytes(), number.to_le_bytes()].concat();
-    tables.put(LAST_READ, &[name_key(name), room.to_vec()].concat(), &row)
 }
 
 /// Lists the rooms after `after` that a user may see: private rooms are only visible to their members.

@@ -92,6 +92,46 @@ fn a_steady_stream_of_visitors_stops_growing() {
     assert!(later_bytes <= full_bytes, "{later_bytes:?} after {full_bytes:?}");
 }
 
+/// An account reads 20 rooms that stay, and then 500 that are deleted soon after. Returns the rooms of its positions.
+fn positions_after_passing_rooms(format: FormatVersion) -> Vec<Bytes> {
+    const LAST_READ: TableId = TableId(77);
+    let chat = &mut Chat::of_format(format);
+    claim(chat, ANNA).unwrap();
+    let registration = Command::Register {
+        name: ANNA,
+        client: ClientId(1),
+        old_password_hash: Bytes::new(),
+        password_hash: "hash".into(),
+        secret: vec![7; 32].into(),
+    };
+    apply(chat, &registration).unwrap();
+    for number in 0..520 {
+        let stays = number < 20;
+        let room = Bytes::from(format!("{}{number:03}", if stays { "kept" } else { "ticket" }));
+        apply(chat, &Command::OpenRoom { room: room.clone(), user: "guest".into() }).unwrap();
+        if stays {
+            post(chat, room.clone()).unwrap();
+        }
+        let changes = vec![(room, ANNA, PresenceChange::ReadsFrom(0))];
+        let report = PresenceReport { node: NodeId(1), incarnation: Incarnation(1), changes };
+        apply(chat, &Command::ReportPresence(report)).unwrap();
+        wait(chat, HOUR_MS / 6);
+    }
+    let rows = chat.read_view().scan(LAST_READ, &[], None, usize::MAX).unwrap();
+    rows.into_iter().map(|(key, _)| key.slice(1 + ANNA.len()..)).collect()
+}
+
+#[test]
+fn only_the_read_positions_of_deleted_rooms_are_deleted_and_only_since_format_18() {
+    assert_eq!(positions_after_passing_rooms(FormatVersion(17)).len(), 520);
+    let rooms = positions_after_passing_rooms(FormatVersion::LATEST);
+    assert_eq!(rooms.iter().filter(|room| room.starts_with(b"kept")).count(), 20);
+    assert!(
+        rooms.len() < 40 && rooms.ends_with(&["ticket518".into(), "ticket519".into()]),
+        "{rooms:?}"
+    );
+}
+
 #[test]
 fn at_the_limit_of_nicknames_owners_return_and_others_wait_for_a_reservation_to_end() {
     const COUNTERS: TableId = TableId(64);
