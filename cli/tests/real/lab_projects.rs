@@ -165,7 +165,7 @@ fn a_class_gets_points_for_stages_from_a_folder_and_from_an_archive() {
     assert!(read(&learner, "a.csv").contains("stages passed,stages,"));
     assert!(
         read(&learner, "a.xml")
-            .contains(r#"name="di" tests="6" failures="1" errors="0" skipped="4""#)
+            .contains(r#"name="di" tests="6" failures="5" errors="0" skipped="0""#)
     );
     expect(&learner, ".", "lab list --projects", 0, &["queue-server   0 of 6"]);
 }

@@ -158,15 +158,22 @@ pub fn stage_hint(
         ));
     };
     let (stage, place) = (&project.stages[index], index + 1);
-    let count = stage.hints.len();
-    let number = progress.choose_hint(name, Some(&stage.name), number, count).ok_or_else(|| {
+    let step = progress.load().current_step(project).filter(|_| named.is_none());
+    let step = step.filter(|_| stage.hints.iter().any(|hint| hint.step == step));
+    let hints =
+        stage.hints.iter().filter(|it| step.is_none() || it.step.is_none() || it.step == step);
+    let hints: Vec<_> = hints.map(|hint| hint.text.get(language)).collect();
+    let suffix = step.map(|step| format!(".{step}")).unwrap_or_default();
+    let (count, key, place) =
+        (hints.len(), format!("{}{suffix}", stage.name), format!("{place}{suffix}"));
+    let number = progress.choose_hint(name, Some(&key), number, count).ok_or_else(|| {
         translate!(
             language,
             "Stage {place} has {count} hints.",
             "L'étape {place} a {count} indices."
         )
     })?;
-    let hint = stage.hints[number - 1].get(language);
+    let hint = hints[number - 1];
     let text = translate!(
         language,
         "Hint {number} of {count} for stage {place}: {hint}",

@@ -23,7 +23,9 @@ pub use check::{Check, choose_part};
 pub use hints::{Hints, stage_hint};
 pub use machine_failure::check_scene;
 pub use progress::{CourseProgress, ProgressFile};
-pub use project_check::{ProjectCheck, ProjectOutcome, find_stage, package_advice};
+pub use project_check::{
+    ProjectCheck, ProjectOutcome, Regression, StageOrder, find_stage, package_advice,
+};
 pub use result::{CheckResult, FirstFailure, RunCounts, SceneCounts};
 pub use search::{Outcome, Repetition, Runner, Search, Setup};
 pub use verification::{Finding, ProjectVerification, Verification};

@@ -12,13 +12,14 @@ use std::{
 
 use folder::definition::progress_key;
 use labs::{Grade, Lab};
-use projects::Project;
+use projects::{Project, Stage};
 use serde_json::{Map, Value, json};
 use tester::scenes::Scene;
 
 /// For the name of each lab and exercise: `solved`, the broken `rule`, and the number of `hints` and `hints:RULE`.
 /// A lab also has the scene that has `failed`, with the program.
-/// A project has its current stage as `rule`, the most `stages` that have passed, and what a folder has `reached`.
+/// A project has its current stage as `rule` and its `step`, the most `stages` that have passed, and what a folder has
+/// `reached`.
 #[derive(Debug, Default)]
 pub struct CourseProgress(Map<String, Value>);
 
@@ -129,7 +130,10 @@ impl CourseProgress {
     #[must_use]
     pub fn stages_passed(&self, project: &Project) -> usize {
         let count = self.0.get(&project.name).and_then(|entry| entry["stages"].as_u64());
-        count.and_then(|count| usize::try_from(count).ok()).unwrap_or(0).min(project.stages.len())
+        count
+            .and_then(|count| usize::try_from(count).ok())
+            .unwrap_or(0)
+            .min(project.required_stages().len())
     }
 
     /// The index of the stage that the learner works on; `None` after the last one.
@@ -138,7 +142,7 @@ impl CourseProgress {
         let failed = self.broken_rule(&project.name);
         let failed = project.stages.iter().position(|stage| Some(stage.name.as_str()) == failed);
         failed.or_else(|| {
-            Some(self.stages_passed(project)).filter(|next| *next < project.stages.len())
+            Some(self.stages_passed(project)).filter(|next| *next < project.required_stages().len())
         })
     }
 
@@ -147,6 +151,8 @@ impl CourseProgress {
     pub fn project_ticks(&self) -> Vec<String> {
         let of_project = |project: &'static Project| {
             let stages = project.stages[..self.stages_passed(project)].iter();
+            let is_ticked = |it: &&Stage| self.is_solved(&book::stage_tick(project, it));
+            let stages = stages.chain(project.stages.iter().filter(is_ticked));
             let solved = self.is_solved(&project.name).then(|| project.name.clone());
             stages.map(move |stage| book::stage_tick(project, stage)).chain(solved)
         };
@@ -164,7 +170,7 @@ impl CourseProgress {
     ) -> bool {
         let name = &project.name;
         self.set(name, "stages", passed.max(self.stages_passed(project)).into());
-        if passed == project.stages.len() {
+        if passed == project.required_stages().len() {
             self.set_solved(name);
         }
         let now = json!({ "folder": folder, "stages": passed, "version": version });
@@ -175,12 +181,31 @@ impl CourseProgress {
         self.0[name]["reached"] == now
     }
 
-    /// Notes the stage that the next hint is for.
-    pub(crate) fn set_current_stage(&mut self, project: &Project, index: usize) {
+    /// The most stages that this folder has passed, and the version of its files with which it first did.
+    pub(crate) fn reached(&self, project: &Project, folder: &str) -> Option<(usize, u64)> {
+        let reached =
+            Some(&self.0.get(&project.name)?["reached"]).filter(|it| it["folder"] == folder)?;
+        let count = usize::try_from(reached["stages"].as_u64()?).ok()?;
+        Some((count.min(project.required_stages().len()), reached["version"].as_u64()?))
+    }
+
+    /// The number of the step at which the current stage has failed.
+    pub(crate) fn current_step(&self, project: &Project) -> Option<usize> {
+        self.0.get(&project.name)?["step"].as_u64()?.try_into().ok()
+    }
+
+    /// Notes the stage and the step that the next hint is for.
+    pub(crate) fn set_current_stage(
+        &mut self,
+        project: &Project,
+        index: Option<usize>,
+        step: Option<usize>,
+    ) {
+        self.set(&project.name, "step", step.into());
         self.set(
             &project.name,
             "rule",
-            project.stages.get(index).map(|it| it.name.as_str()).into(),
+            index.map(|index| project.stages[index].name.as_str()).into(),
         );
     }
 

@@ -1,11 +1,16 @@
 //! [`ProjectCheck`]: runs the stages of a project on a learner's server, and stores how far it has got.
 
-use std::hash::{DefaultHasher, Hash, Hasher};
+use std::{
+    collections::BTreeMap,
+    fs,
+    hash::{DefaultHasher, Hash, Hasher},
+    path::PathBuf,
+};
 
 use folder::{CourseResult, LearnerFolder};
 use labs::CodeLanguage;
-use projects::{Progress, Project, Server, StageResult, Verdict};
-use runner::{FILE_TOO_LARGE, Toolchain};
+use projects::{Project, Server, StageResult, Verdict};
+use runner::{FILE_TOO_LARGE, OWN_FOLDER, Toolchain};
 use tester::{language::Language, translate};
 
 use crate::{CheckResult, FirstFailure, OnStatus, ProgressFile, SceneCounts, Status};
@@ -15,8 +20,12 @@ use crate::{CheckResult, FirstFailure, OnStatus, ProgressFile, SceneCounts, Stat
 pub struct ProjectCheck {
     /// The project.
     pub project: &'static Project,
-    /// The index of the only stage to run. Without it, all run in order until one does not pass.
+    /// The index of the only stage to run.
     pub only: Option<usize>,
+    /// Which stages run otherwise.
+    pub order: StageOrder,
+    /// True if the logs of each stage are written into the learner's folder.
+    pub keeps_logs: bool,
     /// The language of the stories.
     pub language: Language,
     /// The file or the command of the server.
@@ -26,13 +35,35 @@ pub struct ProjectCheck {
     partner: Option<Server>,
 }
 
+/// Which of the required stages a check runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StageOrder {
+    /// From the first one, until one does not pass.
+    FromFirst,
+    /// The one that the learner works on. If that passes, the others follow.
+    CurrentFirst,
+    /// All, whether or not they pass.
+    Every,
+}
+
+/// A stage fails that this folder has passed before.
+#[derive(Debug)]
+pub struct Regression {
+    /// True if the files are the same as then.
+    pub is_unchanged: bool,
+    /// The stage that the learner is writing, with its index, if that fails too.
+    pub current: Option<(usize, StageResult)>,
+}
+
 /// How the check of a project has ended.
 #[derive(Debug)]
 pub struct ProjectOutcome {
     /// What a grader reads.
     pub result: CheckResult,
-    /// The stage that has not passed, with its index.
+    /// The first stage that has not passed, with its index.
     pub stop: Option<(usize, StageResult)>,
+    /// Is set if that stage used to pass.
+    pub regression: Option<Regression>,
     /// True if that stage has failed because the learner has not begun it: the program is the starter, or has not
     /// changed since it first passed the stage before.
     pub is_next: bool,
@@ -103,76 +134,137 @@ impl ProjectCheck {
         let (server, program) = folder.load_server(language)?;
         let partner =
             partner.map(|it| it.load_server(language)).transpose()?.map(|(server, _)| server);
-        Ok(Self { project, only, language, program, folder, server, partner })
+        Ok(Self {
+            project,
+            only,
+            order: StageOrder::FromFirst,
+            keeps_logs: false,
+            language,
+            program,
+            folder,
+            server,
+            partner,
+        })
     }
 
-    /// Runs the stages, and passes the index of each one that passes to `on_passed`.
+    /// Runs the stages. `on_passed` gets the index of each one that passes before any has failed.
     pub fn run(
         &self,
         progress: &ProgressFile,
         on_status: OnStatus<'_>,
         mut on_passed: impl FnMut(usize),
     ) -> ProjectOutcome {
-        let Self { project, only, language, .. } = *self;
+        let (Self { project, only, .. }, before) = (self, progress.load());
+        let (count, only) = (project.required_stages().len(), *only);
         // The learner may save again while the stages run.
+        let (version, is_starter) = (self.version(), self.folder.has_unchanged_starter(project));
+        let folder = self.folder.path().canonicalize().unwrap_or_default().display().to_string();
+        let (reached, old_version) =
+            before.reached(project, &folder).filter(|_| !is_starter).unwrap_or_default();
+        let first = before.current_stage(project).map(|current| current.min(reached));
+        let first = only
+            .or_else(|| first.filter(|it| self.order == StageOrder::CurrentFirst && *it < count));
+        let rest = (0..count).filter(|index| only.is_none() && Some(*index) != first);
+        let (mut results, mut stop) = (BTreeMap::new(), None);
+        for index in first.into_iter().chain(rest) {
+            let result = results.entry(index).or_insert_with(|| self.play(index, on_status));
+            if stop.is_none() && result.verdict == Verdict::Passed {
+                on_passed(index);
+                continue;
+            }
+            stop.get_or_insert_with(|| (index, result.clone()));
+            if self.order != StageOrder::Every {
+                break;
+            }
+        }
+        let result = self.result(results.values().cloned().collect());
+        let index = stop.as_ref().map_or_else(|| only.map_or(count, |only| only + 1), |it| it.0);
+        let is_plain_failure = stop.as_ref().is_some_and(|it| it.1.verdict == Verdict::Failed)
+            && result.environment_error.is_none()
+            && self.partner.is_none();
+        let regression = (is_plain_failure && index < reached).then(|| {
+            let is_unchanged = version == old_version;
+            let play = || results.remove(&reached).unwrap_or_else(|| self.play(reached, on_status));
+            let current = (only.is_none() && reached < count && !is_unchanged).then(play);
+            let current =
+                current.filter(|it| it.verdict == Verdict::Failed).map(|it| (reached, it));
+            Regression { is_unchanged, current }
+        });
+        let mut is_new = false;
+        progress.update(|progress| {
+            is_new = only.is_none() && progress.reach(project, index, &folder, version);
+            if let Some(optional) = only.filter(|only| *only >= count && stop.is_none()) {
+                progress.set_solved(&book::stage_tick(project, &project.stages[optional]));
+            }
+            match regression.as_ref().and_then(|it| it.current.as_ref()).or(stop.as_ref()) {
+                // A closer look at an earlier stage does not change which one the learner is writing.
+                Some(_) if only.is_some() && regression.is_some() && reached < count => {}
+                Some((index, result)) => {
+                    progress.set_current_stage(project, Some(*index), result.step)
+                }
+                None if only.is_none() || progress.current_stage(project) == only => {
+                    progress.set_current_stage(project, Some(index).filter(|it| *it < count), None);
+                }
+                None => {}
+            }
+        });
+        // Whoever has passed a step of a stage, or a later stage, has begun it.
+        let is_begun =
+            stop.as_ref().is_some_and(|it| it.1.step > Some(1)) || result.counts().passed > index;
+        let is_next = is_plain_failure
+            && only.is_none()
+            && (is_starter || (is_new && index > 0 && !is_begun));
+        ProjectOutcome { result, stop, regression, is_next }
+    }
+
+    /// A number that changes when a file of the program is saved.
+    fn version(&self) -> u64 {
         let mut version = DefaultHasher::new();
         self.folder.stamps().iter().for_each(|(_, state)| state.hash(&mut version));
-        let is_starter = self.folder.has_unchanged_starter(project);
+        version.finish()
+    }
+
+    fn play(&self, index: usize, on_status: OnStatus<'_>) -> StageResult {
+        let Self { project, language, .. } = *self;
+        let (number, count) = (index + 1, project.required_stages().len().max(index + 1));
+        on_status(Status::Text(&translate!(
+            language,
+            "  Checking stage {number} of {count}…",
+            "  Vérification de l'étape {number} sur {count}…"
+        )));
+        let logs = self.keeps_logs.then(|| self.create_log_folder()).flatten();
         let check = projects::Check {
             server: &self.server,
             partner: self.partner.as_ref(),
             language,
-            only,
-            logs: None,
+            logs: logs.as_deref(),
         };
-        let mut results = project.check(&check, &mut |event| match event {
-            Progress::Began(index, _) => {
-                let (number, count) = (index + 1, project.stages.len());
-                on_status(Status::Text(&translate!(
-                    language,
-                    "  Checking stage {number} of {count}…",
-                    "  Vérification de l'étape {number} sur {count}…"
-                )));
-            }
-            Progress::Ended(index, result) => {
-                on_status(Status::Idle);
-                if result.verdict == Verdict::Passed {
-                    on_passed(index);
-                }
-            }
-        });
-        let stop = results.pop_if(|last| last.verdict != Verdict::Passed);
-        let index = only.unwrap_or(0) + results.len();
-        let result = self.result(results.len(), stop.as_ref());
-        let mut is_new = false;
-        progress.update(|progress| {
-            if only.is_none() {
-                let folder = self.folder.path().canonicalize().unwrap_or_default();
-                is_new =
-                    progress.reach(project, index, &folder.to_string_lossy(), version.finish());
-            }
-            if only.is_none() || stop.is_some() || progress.current_stage(project) == only {
-                progress.set_current_stage(project, index);
-            }
-        });
-        let is_plain_failure = result.failure.is_some() && result.environment_error.is_none();
-        let is_plain_check = only.is_none() && self.partner.is_none();
-        let is_next = is_plain_failure && is_plain_check && (is_starter || (is_new && index > 0));
-        ProjectOutcome { result, stop: stop.map(|stop| (index, stop)), is_next }
+        let result = project.check(index, &check);
+        on_status(Status::Idle);
+        result
     }
 
-    fn result(&self, passed: usize, stop: Option<&StageResult>) -> CheckResult {
-        let (name, failed) = (&self.project.name, stop.filter(|it| it.verdict == Verdict::Failed));
-        let total = if self.only.is_some() { 1 } else { self.project.stages.len() };
+    /// A check also works in a folder that cannot be written.
+    fn create_log_folder(&self) -> Option<PathBuf> {
+        let logs = self.folder.file(OWN_FOLDER).join("logs");
+        fs::create_dir_all(&logs).and_then(|()| fs::write(logs.join(".gitignore"), "*\n")).ok()?;
+        Some(logs)
+    }
+
+    fn result(&self, results: Vec<StageResult>) -> CheckResult {
+        let with = |verdict| results.iter().filter(move |it| it.verdict == verdict);
+        let (name, failed) = (&self.project.name, with(Verdict::Failed).next());
+        let total = if self.only.is_some() { 1 } else { self.project.required_stages().len() };
+        let passed = with(Verdict::Passed).count();
         CheckResult {
             lab: name.clone(),
-            passed: stop.is_none(),
+            passed: passed == total,
             stages: Some(SceneCounts {
                 passed,
                 total,
-                failed: failed.iter().map(|it| it.stage.clone()).collect(),
+                failed: with(Verdict::Failed).map(|it| it.stage.clone()).collect(),
             }),
-            undecided: stop.filter(|_| failed.is_none()).map(|it| it.summary.clone()),
+            undecided: with(Verdict::Undecided).next().map(|it| it.summary.clone()),
             failure: failed.map(|failed| FirstFailure {
                 rule: failed.stage.clone(),
                 command: format!("archipel lab check --lab {name} --stage {}", failed.stage),
@@ -181,6 +273,7 @@ impl ProjectCheck {
                 ..FirstFailure::default()
             }),
             environment_error: failed.and_then(|it| self.environment_error(it.crash.as_deref()?)),
+            stage_results: results,
             ..CheckResult::default()
         }
     }

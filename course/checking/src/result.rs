@@ -26,6 +26,9 @@ pub struct CheckResult {
     /// The stages of a project, which has neither scenes nor runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stages: Option<SceneCounts>,
+    /// The result of each stage that was played.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stage_results: Vec<projects::StageResult>,
     /// Why the checker could not decide.
     pub undecided: Option<String>,
     /// What the program could do better, although no rule requires it.
@@ -94,6 +97,7 @@ impl CheckResult {
             scenes: SceneCounts { passed: grade.scenes_passed(), total: plan.scenes.len(), failed },
             runs: RunCounts { passed: grade.seeds_passed, total: plan.seed_count() },
             stages: None,
+            stage_results: Vec::new(),
             undecided: grade.undecided().map(str::to_owned),
             advice: grade.advice.iter().map(|it| (*it).to_owned()).collect(),
             cost: grade.cost_table().map(|table| table.to_json()),

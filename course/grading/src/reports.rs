@@ -1,9 +1,7 @@
 //! Writes the results of checks as a gradebook (`--csv`) and as a JUnit report (`--junit`).
 
-use std::iter;
-
 use checking::CheckResult;
-use projects::Project;
+use projects::{Project, Verdict};
 
 use crate::{Row, Rubric, TextRules, csv, row::Outcome};
 
@@ -111,7 +109,7 @@ fn test_cases<'a>(
         row.failure().map(|it| ("failure", &*it.rule, format!("{}\n\n{}", it.story, it.command)));
     let plan = match rubric {
         Rubric::Lab(plan) => plan,
-        Rubric::Project(project, _) => return stage_cases(project, result, first),
+        Rubric::Project(project, _) => return stage_cases(project, result, rules),
     };
     let skipped = Some(("skipped", "an earlier scene has failed", String::new()));
     let (mut passed, failed) = (result.scenes.passed, &result.scenes.failed);
@@ -144,13 +142,24 @@ fn test_cases<'a>(
 fn stage_cases<'a>(
     project: &'static Project,
     result: &'a CheckResult,
-    failure: Ending<'a>,
+    rules: TextRules,
 ) -> Vec<(&'static str, Ending<'a>)> {
-    let stop = failure.or_else(|| Some(("error", result.undecided.as_deref()?, String::new())));
-    let skipped = Some(("skipped", "an earlier stage has not passed", String::new()));
-    let endings =
-        iter::repeat_n(None, result.counts().passed).chain([stop]).chain(iter::repeat(skipped));
-    project.stages.iter().map(|stage| stage.name.as_str()).zip(endings).collect()
+    let ending = |name: &'static str| {
+        let Some(played) = result.stage_results.iter().find(|it| it.stage == name) else {
+            return Some(("skipped", "it was not checked", String::new()));
+        };
+        let first = result.failure.as_ref().filter(|first| first.rule == name);
+        let command = first.map_or_else(
+            || (rules.adapt)(&format!("archipel lab check --lab {} --stage {name}", project.name)),
+            |first| first.command.clone(),
+        );
+        match played.verdict {
+            Verdict::Passed => None,
+            Verdict::Failed => Some(("failure", name, format!("{}\n\n{command}", played.story))),
+            Verdict::Undecided => Some(("error", played.summary.as_str(), String::new())),
+        }
+    };
+    project.required_stages().iter().map(|it| (it.name.as_str(), ending(&it.name))).collect()
 }
 
 /// The rows as a JUnit report, with a suite for each.

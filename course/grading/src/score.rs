@@ -84,7 +84,7 @@ impl Scorer {
         Ok(match &self.rubric {
             Rubric::Lab(plan) => points(result, plan, &self.passed_by_starter(plan, origin)?),
             Rubric::Project(project, _) => {
-                Some(100 * result.counts().passed / project.stages.len())
+                Some(100 * result.counts().passed / project.required_stages().len())
             }
         })
     }

@@ -6,6 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use runner::Toolchain;
 use serde::Deserialize;
 use tester::language::{CodeLanguage, Language};
 
@@ -34,6 +35,8 @@ pub enum Expectation {
     Fails {
         /// Its index.
         stage: usize,
+        /// The number of the step that fails, if that matters.
+        step: Option<usize>,
         /// A part of its English story.
         told: String,
     },
@@ -45,6 +48,7 @@ pub enum Expectation {
 struct Patch {
     name: String,
     stage: Option<String>,
+    step: Option<usize>,
     #[serde(default)]
     told: String,
     edits: Vec<Edit>,
@@ -77,7 +81,7 @@ impl Project {
                     self.solution_files(code, language),
                 );
             }
-            let fails = Expectation::Fails { stage: 0, told: String::new() };
+            let fails = Expectation::Fails { stage: 0, step: None, told: String::new() };
             add(format!("starter.{ending}"), code, fails, self.starter_files(code, language));
         }
         let mistakes = self.read_patches("mistakes")?;
@@ -85,7 +89,8 @@ impl Project {
             let name = format!("mistake: {}", patch.name);
             let stage = self.stages.iter().position(|it| Some(&it.name) == patch.stage.as_ref());
             let stage = stage.ok_or_else(|| format!("{name}: `stage` must name a stage."))?;
-            let fails = Expectation::Fails { stage, told: join_lines(&patch.told) };
+            let fails =
+                Expectation::Fails { stage, step: patch.step, told: join_lines(&patch.told) };
             add(name, CodeLanguage::Python, fails, self.apply(patch)?);
         }
         for patch in &self.read_patches("alternatives")? {
@@ -106,9 +111,8 @@ impl Project {
     /// # Errors
     /// If one is not installed, or cannot be copied.
     pub fn provide_packages(&self, code: CodeLanguage, folder: &Path) -> Result<(), String> {
-        let is_missing = |name: &&String| {
-            code == CodeLanguage::TypeScript && !folder.join("node_modules").join(name).exists()
-        };
+        let Some(packages) = Toolchain::of(code).packages_folder else { return Ok(()) };
+        let is_missing = |name: &&String| !folder.join(packages).join(name).exists();
         self.packages(code)
             .iter()
             .filter(is_missing)
@@ -129,20 +133,22 @@ impl Project {
         self.provide_packages(case.code, &server.folder)?;
         let mut results = Vec::new();
         for index in only.map_or(0..self.stages.len(), |only| only..only + 1) {
-            let check =
-                Check { server: &server, partner: None, language, only: Some(index), logs: None };
-            let result = self.check(&check, &mut |_| {}).pop().ok_or("There is no such stage.")?;
+            let check = Check { server: &server, partner: None, language, logs: None };
+            let result = self.check(index, &check);
             let (name, StageResult { stage, verdict, story, .. }) = (&case.name, &result);
-            let (expected, told) = match &case.expectation {
-                Expectation::Fails { stage, told } if *stage == index => {
-                    (Verdict::Failed, told.as_str())
+            let (expected, step, told) = match &case.expectation {
+                Expectation::Fails { stage, step, told } if *stage == index => {
+                    (Verdict::Failed, *step, told.as_str())
                 }
-                _ => (Verdict::Passed, ""),
+                _ => (Verdict::Passed, None, ""),
             };
             if *verdict != expected {
                 return Err(format!(
                     "{name}: the verdict of {stage} is {verdict:?}, not {expected:?}.\n{story}"
                 ));
+            }
+            if let Some(step) = step.filter(|_| step != result.step) {
+                return Err(format!("{name}: {stage} does not fail at step {step}.\n{story}"));
             }
             if language == Language::English && !join_lines(story).contains(told) {
                 return Err(format!("{name}: the story of {stage} lacks {told:?}.\n{story}"));
@@ -196,7 +202,7 @@ fn copy_package(name: &str, folder: &Path) -> Result<(), String> {
         .map_err(|error| format!("{} cannot be copied: {error}.", found.display()))
 }
 
-fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
+pub(crate) fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
     fs::create_dir_all(to)?;
     for entry in folder_listing::read_dir(from)? {
         let entry = entry?;

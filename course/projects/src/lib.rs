@@ -3,7 +3,7 @@
 //!
 //! ```text
 //!   NAME/manifest.toml ─▶ manifest ─▶ Project            catalog has those of the course
-//!   Project, Server ─▶ check ─▶ StageResult              the loop over the stages
+//!   Project, Server ─▶ check ─▶ StageResult              one stage with one program
 //!   NAME/stages.rs ─▶ stage::Run ─▶ chaos                what a stage can do, and the story of its failure
 //!   NAME/solution.*, mistakes.toml ─▶ Case ─▶ verify     tests a project itself
 //! ```
@@ -26,6 +26,6 @@ pub mod stage;
 
 pub use cases::{Case, Expectation};
 pub use catalog::projects;
-pub use check::{Check, Progress, StageResult, Verdict};
-pub use project::{Project, Stage};
+pub use check::{Check, StageResult, Verdict};
+pub use project::{Hint, Project, Stage};
 pub use server::Server;

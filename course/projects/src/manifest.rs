@@ -4,15 +4,12 @@ use std::collections::BTreeMap;
 
 use labs::{Comments, Lab, LabFolder};
 use serde::Deserialize;
-use tester::language::Translated;
+use tester::language::{CodeLanguage, Translated};
 
-use crate::{Project, Stage, project::Needs, stage::StageFn};
-
-const PROGRAMS: [&str; 5] =
-    ["starter.py", "starter.ts", "starter.go", "solution.py", "solution.ts"];
+use crate::{Hint, Project, Stage, project::Needs, stage::StageFn};
 
 #[derive(Deserialize)]
-#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[serde(rename_all = "kebab-case")]
 struct Manifest {
     title: Text,
     number: usize,
@@ -22,17 +19,10 @@ struct Manifest {
     partner: bool,
     #[serde(default)]
     files: Vec<String>,
-    #[serde(default)]
-    python_files: Vec<String>,
-    #[serde(default)]
-    typescript_files: Vec<String>,
-    #[serde(default)]
-    go_files: Vec<String>,
-    #[serde(default)]
-    python_packages: Vec<String>,
-    #[serde(default)]
-    typescript_packages: Vec<String>,
     stages: Vec<StageEntry>,
+    /// `LANGUAGE-files` and `LANGUAGE-packages`.
+    #[serde(flatten)]
+    lists: BTreeMap<String, Vec<String>>,
 }
 
 #[derive(Deserialize)]
@@ -40,6 +30,10 @@ struct Manifest {
 struct StageEntry {
     name: String,
     title: Text,
+    #[serde(default)]
+    optional: bool,
+    #[serde(default)]
+    steps: Vec<Text>,
     hints: Vec<Text>,
 }
 
@@ -48,6 +42,8 @@ struct StageEntry {
 struct Text {
     en: String,
     fr: String,
+    /// Only for a hint.
+    step: Option<usize>,
 }
 
 impl Text {
@@ -89,18 +85,31 @@ pub(crate) fn read(
         *listed = file.to_owned();
         files.insert(listed.clone(), text);
     }
-    let needs = |own, packages| Needs { files: [manifest.files.clone(), own].concat(), packages };
-    let go = needs(manifest.go_files, Vec::new());
-    let python = needs(manifest.python_files, manifest.python_packages);
-    let typescript = needs(manifest.typescript_files, manifest.typescript_packages);
-    let listed = python.files.iter().chain(&typescript.files).chain(&go.files).map(String::as_str);
-    if let Some(file) = listed.chain(PROGRAMS).find(|file| !files.contains_key(*file)) {
-        return Err(format!("{name}/{file} is missing."));
+    let mut needs = BTreeMap::new();
+    for code in CodeLanguage::ALL {
+        let (tag, ending) = (code.tag(), code.extension());
+        let mut take = |key| manifest.lists.remove(&format!("{tag}-{key}")).unwrap_or_default();
+        let own = Needs {
+            files: [manifest.files.clone(), take("files")].concat(),
+            packages: take("packages"),
+        };
+        let solution = code.is_in_book().then(|| format!("solution.{ending}"));
+        let mut listed =
+            own.files.iter().cloned().chain([format!("starter.{ending}")]).chain(solution);
+        if let Some(file) = listed.find(|file| !files.contains_key(file)) {
+            return Err(format!("{name}/{file} is missing."));
+        }
+        needs.insert(tag, own);
+    }
+    if let Some(key) = manifest.lists.keys().next() {
+        return Err(format!("{path}: the key `{key}` is unknown."));
     }
     let stages = manifest.stages.into_iter().zip(functions).map(|(entry, (_, play))| Stage {
         name: entry.name,
         title: entry.title.translated(),
-        hints: entry.hints.iter().map(Text::translated).collect(),
+        hints: entry.hints.iter().map(|it| Hint { text: it.translated(), step: it.step }).collect(),
+        steps: entry.steps.iter().map(Text::translated).collect(),
+        is_optional: entry.optional,
         play: *play,
     });
     Ok(Project {
@@ -112,9 +121,7 @@ pub(crate) fn read(
         has_partner: manifest.partner,
         stages: stages.collect(),
         comments: read_comments(name, &files)?,
-        python,
-        typescript,
-        go,
+        needs,
         files,
     })
 }

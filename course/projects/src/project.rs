@@ -26,13 +26,12 @@ pub struct Project {
     pub stages: Vec<Stage>,
     /// The French text of the comments in its files.
     pub comments: Comments,
-    pub(crate) python: Needs,
-    pub(crate) typescript: Needs,
-    pub(crate) go: Needs,
+    /// By the tag of each language.
+    pub(crate) needs: BTreeMap<String, Needs>,
     pub(crate) files: BTreeMap<String, String>,
 }
 
-/// One step of a project, with a check of its own.
+/// One part of a project, with a check of its own.
 #[derive(Debug)]
 pub struct Stage {
     /// Its name in commands and files.
@@ -40,8 +39,21 @@ pub struct Stage {
     /// Its title.
     pub title: Translated,
     /// Its hints, the smallest first.
-    pub hints: Vec<Translated>,
+    pub hints: Vec<Hint>,
+    /// The titles of its steps, if it is divided.
+    pub steps: Vec<Translated>,
+    /// True if it is only checked on request, and gives no points. Such stages come last.
+    pub is_optional: bool,
     pub(crate) play: StageFn,
+}
+
+/// A hint for a stage.
+#[derive(Debug)]
+pub struct Hint {
+    /// What it says.
+    pub text: Translated,
+    /// The number of the only step that it is for.
+    pub step: Option<usize>,
 }
 
 /// What a program in one language needs beside it.
@@ -52,6 +64,12 @@ pub(crate) struct Needs {
 }
 
 impl Project {
+    /// The stages that a program must pass.
+    #[must_use]
+    pub fn required_stages(&self) -> &[Stage] {
+        &self.stages[..self.stages.iter().take_while(|stage| !stage.is_optional).count()]
+    }
+
     /// The text of a file in its folder.
     #[must_use]
     pub fn file(&self, name: &str) -> Option<&str> {
@@ -97,12 +115,8 @@ impl Project {
         files
     }
 
-    const fn needs(&self, code: CodeLanguage) -> &Needs {
-        match code {
-            CodeLanguage::Python => &self.python,
-            CodeLanguage::TypeScript => &self.typescript,
-            CodeLanguage::Go => &self.go,
-        }
+    fn needs(&self, code: CodeLanguage) -> &Needs {
+        &self.needs[&code.tag()]
     }
 
     fn translated_file(&self, name: &str, language: Language) -> Option<String> {

@@ -4,7 +4,7 @@ use std::{
     io::{self, ErrorKind, Read, Write},
     net::{Ipv4Addr, Shutdown, TcpStream},
     sync::{
-        Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak,
+        Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError, Weak,
         atomic::{AtomicBool, AtomicU64, Ordering},
         mpsc,
     },
@@ -13,6 +13,8 @@ use std::{
 };
 
 use rustix::net::sockopt::set_socket_linger;
+
+use crate::{Fate, Inspector, Tap};
 
 /// How much is forwarded at once.
 const BUFFER_BYTES: usize = 64 << 10;
@@ -29,11 +31,14 @@ struct Connection {
 }
 
 /// One way of a connection.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy)]
 struct Way<'a> {
     is_response: bool,
     /// True if the last piece of the connection went to the receiver.
     is_asked: &'a AtomicBool,
+    /// True after [`Fate::Silence`].
+    is_silent: &'a AtomicBool,
+    inspector: Option<&'a dyn Inspector>,
 }
 
 /// Why nothing more is copied one way.
@@ -61,6 +66,7 @@ pub struct Direction {
     connections: Mutex<Vec<Weak<Connection>>>,
     /// Signals that the direction was restored.
     restored: Condvar,
+    pub(crate) tap: OnceLock<Box<dyn Tap>>,
 }
 
 impl Direction {
@@ -130,26 +136,32 @@ impl Direction {
             return Ok(());
         };
         thread::sleep(self.delay());
-        let mut receiver = TcpStream::connect((Ipv4Addr::LOCALHOST, port))?;
+        let receiver = TcpStream::connect((Ipv4Addr::LOCALHOST, port))?;
         sender.set_nodelay(true)?;
         receiver.set_nodelay(true)?;
-        receiver.write_all(&early)?;
-        self.carry(Connection { sender, receiver });
+        self.carry(Connection { sender, receiver }, &early);
         Ok(())
     }
 
-    fn carry(&self, connection: Connection) {
+    /// `early` has been read from the sender already.
+    fn carry(&self, connection: Connection, early: &[u8]) {
         let connection = Arc::new(connection);
         let mut connections = self.connections();
         connections.retain(|it| it.strong_count() > 0);
         connections.push(Arc::downgrade(&connection));
         drop(connections);
         let Connection { sender, receiver } = &*connection;
-        let is_asked = AtomicBool::new(false);
-        let carry_one_way = |from, to: &TcpStream, is_response| {
-            let end = self
-                .copy(from, to, Way { is_response, is_asked: &is_asked })
-                .unwrap_or(End::Broken);
+        let (is_asked, is_silent) = (&AtomicBool::new(false), &AtomicBool::new(false));
+        let inspector = self.tap.get().map(|tap| tap.open());
+        let carry_one_way = |from, to: &TcpStream, is_response: bool| {
+            let way = Way { is_response, is_asked, is_silent, inspector: inspector.as_deref() };
+            let end =
+                if is_response || early.is_empty() { None } else { self.pass(early, to, way) };
+            let end = end.unwrap_or_else(|| self.copy(from, to, way).unwrap_or(End::Broken));
+            // The sender must not even notice that the receiver gives up on the idle connection.
+            if is_response && is_silent.load(Ordering::Relaxed) {
+                return;
+            }
             if end == End::Broken
                 || self.silence_max.is_some()
                 || to.shutdown(Shutdown::Write).is_err()
@@ -212,6 +224,17 @@ impl Direction {
         }
         if piece.is_empty() {
             return Some(End::Finished);
+        }
+        if way.is_silent.load(Ordering::Relaxed) {
+            return None;
+        }
+        match way.inspector.map_or(Fate::Pass, |it| it.inspect(piece, way.is_response)) {
+            Fate::Pass => {}
+            Fate::Break => return Some(End::Broken),
+            Fate::Silence => {
+                way.is_silent.store(true, Ordering::Relaxed);
+                return None;
+            }
         }
         let interval = self.loss_interval.load(Ordering::Relaxed);
         // Only the beginning of a response is lost. A part of one could pass for all of it.
@@ -295,7 +318,7 @@ mod tests {
         let direction = Arc::new(Direction::default());
         let ((mut node1, sender), (receiver, mut node2)) = (pair(), pair());
         let forwarding = Arc::clone(&direction);
-        thread::spawn(move || forwarding.carry(Connection { sender, receiver }));
+        thread::spawn(move || forwarding.carry(Connection { sender, receiver }, &[]));
         let mut buffer = [0; 3];
         node1.write_all(b"one").unwrap();
         node2.read_exact(&mut buffer).unwrap();

@@ -5,6 +5,7 @@
 
 mod direction;
 mod network;
+mod tap;
 
 use std::{
     io,
@@ -15,6 +16,7 @@ use std::{
 
 pub use direction::Direction;
 pub use network::Network;
+pub use tap::{Fate, Inspector, Tap};
 
 /// A [`Direction`] with a port of its own. Its connections end with this value.
 #[derive(Debug)]

@@ -2,7 +2,7 @@
 
 use std::{fmt, io, net::TcpStream, sync::Arc, time::Duration};
 
-use crate::{Direction, Link};
+use crate::{Direction, Link, Tap};
 
 /// Names the node that has opened a connection.
 type FindSender = Arc<dyn Fn(&TcpStream) -> Option<usize> + Send + Sync>;
@@ -131,6 +131,15 @@ impl Network {
     /// Lets all links [lose responses](Direction::lose_responses).
     pub fn lose_responses(&self, interval: u64) {
         self.between(|_, _| true).for_each(|direction| direction.lose_responses(interval));
+    }
+
+    /// Gives each link the tap that `create` returns for its sender and receiver. A link keeps its first tap.
+    pub fn tap(&self, create: impl Fn(usize, usize) -> Box<dyn Tap>) {
+        for (from, row) in self.directions.iter().enumerate() {
+            for (to, direction) in row.iter().enumerate() {
+                direction.tap.get_or_init(|| create(from, to));
+            }
+        }
     }
 
     /// How much a node has sent and received so far.

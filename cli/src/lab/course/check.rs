@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use checking::StageOrder;
 use clap::Args;
 use command::{
     exit::{CommandResult, Exit},
@@ -147,7 +148,8 @@ fn check_project(options: &CheckOptions, project: &'static Project) -> CommandRe
         return grading
             .grade_class(&Class::read(&once.path, None, language).map_err(command_error)?, None);
     }
-    let result = project_check::run(once, project)?;
+    let order = if class.has_reports() { StageOrder::Every } else { StageOrder::FromFirst };
+    let result = project_check::run(once, project, order)?;
     let exit = match result.failure {
         _ if result.passed => Exit::Success,
         Some(_) => Exit::CHECK_FAILED,

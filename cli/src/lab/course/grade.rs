@@ -180,9 +180,15 @@ impl<'a> Grading<'a> {
             Assignment::Lab(_) => part.every_scene = true,
             Assignment::Project(_) => part.refuse_for_project(language).map_err(command_error)?,
         }
+        let stages = matches!(assignment, Assignment::Project(_)).then_some("--every-stage");
         let checker = Checker {
             program: env::current_exe().unwrap_or_else(|_| "archipel".into()),
-            arguments: start.map(str::to_owned).into_iter().chain(part.arguments()).collect(),
+            arguments: start
+                .into_iter()
+                .chain(stages)
+                .map(str::to_owned)
+                .chain(part.arguments())
+                .collect(),
             timeout: (options.timeout, duration::format(options.timeout)),
         };
         let grader = Grader::new(rubric, checker, TEXT_RULES);

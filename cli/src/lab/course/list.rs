@@ -93,7 +93,7 @@ fn print_projects(progress: &CourseProgress, wants_json: bool, language: Languag
     if wants_json {
         let to_json = |project: &Project| {
             let stages: Vec<&str> =
-                project.stages.iter().map(|stage| stage.name.as_str()).collect();
+                project.required_stages().iter().map(|stage| stage.name.as_str()).collect();
             json!({
                 "name": project.name, "title": project.title.get(language), "solved": progress.is_solved(&project.name),
                 "stages": stages, "stagesPassed": progress.stages_passed(project),
@@ -105,7 +105,7 @@ fn print_projects(progress: &CourseProgress, wants_json: bool, language: Languag
     let head = [["project", "projet"], ["stages passed", "étapes réussies"], ["title", "titre"]];
     let mut table = Table::new(&head.map(|name| language.choose(name)));
     for project in projects() {
-        let (passed, count) = (progress.stages_passed(project), project.stages.len());
+        let (passed, count) = (progress.stages_passed(project), project.required_stages().len());
         let state = translate!(language, "{passed} of {count}", "{passed} sur {count}");
         table.add_row(vec![project.name.clone(), state, project.title.get(language).to_owned()]);
     }

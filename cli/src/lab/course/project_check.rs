@@ -1,8 +1,8 @@
 //! One check of a project: its options, a line for each stage, and what to do next.
 
-use std::path::PathBuf;
+use std::{cmp::Ordering, path::PathBuf};
 
-use checking::{CheckResult, ProjectCheck, ProjectOutcome};
+use checking::{CheckResult, ProjectCheck, ProjectOutcome, Regression, StageOrder};
 use clap::Args;
 use command::{
     exit::CommandResult,
@@ -10,7 +10,7 @@ use command::{
     table::{escape_line, print_json},
 };
 use folder::LearnerFolder;
-use projects::Project;
+use projects::{Project, StageResult, Verdict};
 use serde_json::json;
 use tester::{language::Language, translate};
 
@@ -24,6 +24,9 @@ pub(super) struct StageOptions {
     /// Check only the stage with this number or name.
     #[arg(long, value_name = "STAGE", conflicts_with_all = ["csv", "junit"], help_heading = HEADING)]
     stage: Option<String>,
+    /// Go on after a stage that does not pass, as grading does.
+    #[arg(long, conflicts_with = "stage", help_heading = HEADING)]
+    every_stage: bool,
     /// A classmate's folder of pet-shop, whose program takes part in the last stage. It runs with your rights.
     #[arg(long, value_name = "FOLDER", conflicts_with_all = ["csv", "junit"], help_heading = HEADING)]
     partner: Option<PathBuf>,
@@ -32,13 +35,15 @@ pub(super) struct StageOptions {
 impl StageOptions {
     /// Fails if one of them is given for anything but a learner's folder of a project.
     pub(super) fn refuse(&self, language: Language) -> CommandResult<()> {
-        if self.stage.is_none() && self.partner.is_none() {
+        if self.stage.is_none() && self.partner.is_none() && !self.every_stage {
             return Ok(());
         }
         Err(command_error(translate!(
             language,
-            "--stage and --partner are for your folder of a project. A lab has --scene and --node instead.",
-            "--stage et --partner s'emploient dans votre dossier d'un projet. Pour un TP, utilisez --scene et --node."
+            "--stage, --every-stage and --partner are for your folder of a project. A lab has --scene, --every-scene \
+             and --node instead.",
+            "--stage, --every-stage et --partner s'emploient dans votre dossier d'un projet. Pour un TP, utilisez \
+             --scene, --every-scene et --node."
         )))
     }
 }
@@ -50,12 +55,20 @@ pub(super) fn heading(project: &Project, language: Language) -> String {
 }
 
 /// Checks the server once, and prints the result.
-pub(super) fn run(once: &CheckOnce, project: &'static Project) -> CommandResult<CheckResult> {
-    let (StageOptions { stage, partner }, language) = (&once.stages, once.language.get());
+pub(super) fn run(
+    once: &CheckOnce,
+    project: &'static Project,
+    order: StageOrder,
+) -> CommandResult<CheckResult> {
+    let (StageOptions { stage, every_stage, partner }, language) =
+        (&once.stages, once.language.get());
     let classmate = partner.as_deref().map(LearnerFolder::at);
     let check =
         ProjectCheck::new(project, once.folder(), stage.as_deref(), classmate.as_ref(), language);
-    let check = check.map_err(command_error)?;
+    let mut check = check.map_err(command_error)?;
+    check.order = if *every_stage { StageOrder::Every } else { order };
+    // A grader must not change a submission.
+    check.keeps_logs = !once.json;
     if once.json {
         let ProjectOutcome { mut result, .. } = check.run(&progress_file(), &|_| {}, |_| {});
         result.failure.iter_mut().for_each(|failure| failure.command = adapt(&failure.command));
@@ -69,23 +82,12 @@ pub(super) fn run(once: &CheckOnce, project: &'static Project) -> CommandResult<
         "{heading}\n{}\n",
         translate!(language, "Program: {program}", "Programme : {program}")
     );
-    let print_stage = |index: usize, state: &str| {
-        println!("  {state:<8}  {}. {}", index + 1, project.stages[index].title.get(language));
-    };
+    let mut printed = Vec::new();
     let outcome = check.run(&progress_file(), &status_line(false), |index| {
-        print_stage(index, text::verdict(true, language));
+        print_stage(&check, index, text::verdict(true, language), None);
+        printed.push(index);
     });
-    if let Some((index, _)) = outcome.stop {
-        let state = match outcome.result.failure {
-            _ if outcome.is_next => language.choose(["next", "à faire"]),
-            Some(_) => text::verdict(false, language),
-            None => "?",
-        };
-        print_stage(index, state);
-        (index + 1..project.stages.len())
-            .filter(|_| check.only.is_none())
-            .for_each(|later| print_stage(later, "-"));
-    }
+    print_remaining_stages(&check, &outcome, &printed);
     let mut arguments = once.arguments();
     arguments.extend(
         partner.iter().flat_map(|path| ["--partner".to_owned(), path.display().to_string()]),
@@ -93,6 +95,96 @@ pub(super) fn run(once: &CheckOnce, project: &'static Project) -> CommandResult<
     let command = text::check_command(&arguments);
     say(&format!("\n{}", conclusion(&check, &outcome, &once.folder(), &command)));
     Ok(outcome.result)
+}
+
+/// Prints the line of a stage, and those of its steps if it has stopped at one.
+fn print_stage(check: &ProjectCheck, index: usize, state: &str, stopped_at: Option<usize>) {
+    let (stage, number, language) = (&check.project.stages[index], index + 1, check.language);
+    println!("  {state:<8}  {number}. {}", stage.title.get(language));
+    let Some(stopped_at) = stopped_at else { return };
+    for (step, title) in (1..).zip(&stage.steps) {
+        let state = match stopped_at.cmp(&step) {
+            Ordering::Greater => text::verdict(true, language),
+            Ordering::Equal => state,
+            Ordering::Less => "-",
+        };
+        println!("  {state:<8}     {number}.{step} {}", title.get(language));
+    }
+}
+
+/// Prints the stages from the first one that has not passed.
+fn print_remaining_stages(check: &ProjectCheck, outcome: &ProjectOutcome, printed: &[usize]) {
+    let (ProjectCheck { project, language, only, .. }, Some((first, _))) = (check, &outcome.stop)
+    else {
+        return;
+    };
+    let current = outcome.regression.iter().flat_map(|it| &it.current).map(|(_, result)| result);
+    let results = outcome.result.stage_results.iter().chain(current);
+    let end = only.map_or_else(|| project.required_stages().len(), |only| only + 1);
+    for index in (*first..end).filter(|index| !printed.contains(index)) {
+        let result = results.clone().find(|it| it.stage == project.stages[index].name);
+        let state = match result.map(|it| it.verdict) {
+            _ if outcome.is_next && index == *first => language.choose(["next", "à faire"]),
+            Some(Verdict::Undecided) => "?",
+            Some(verdict) => text::verdict(verdict == Verdict::Passed, *language),
+            None => "-",
+        };
+        let step = result.filter(|it| it.verdict != Verdict::Passed).and_then(|it| it.step);
+        print_stage(check, index, state, step);
+    }
+}
+
+/// The story of a stage, and where its logs are.
+fn tell(result: &StageResult, language: Language) -> String {
+    let story = result.story.trim_end();
+    let Some(logs) = &result.logs else { return story.to_owned() };
+    let logs = escape_line(&logs.to_string_lossy());
+    translate!(
+        language,
+        "{story}\n\nThe whole logs are in {logs}",
+        "{story}\n\nLes journaux complets sont dans {logs}"
+    )
+}
+
+/// Says that the stage with this number used to pass, and where to look.
+fn tell_regression(regression: &Regression, number: usize, language: Language) -> String {
+    match &regression.current {
+        Some((index, StageResult { summary, .. })) => {
+            let current = index + 1;
+            translate!(
+                language,
+                "Stage {number} used to pass, so the cause is probably in what you have written for stage {current}. \
+                 The check of that stage stops here:\n{summary}",
+                "L'étape {number} était réussie : la cause est donc sans doute dans ce que vous avez écrit pour \
+                 l'étape {current}. La vérification de celle-ci s'arrête ici :\n{summary}"
+            )
+        }
+        None if regression.is_unchanged => translate!(
+            language,
+            "Stage {number} used to pass with the same files. Either the failure depends on timing, or this version \
+             of archipel checks more.",
+            "L'étape {number} était réussie avec les mêmes fichiers. Soit l'échec ne se produit que parfois, soit \
+             cette version d'archipel vérifie davantage."
+        ),
+        None => translate!(
+            language,
+            "Stage {number} used to pass. Look at what you have changed since.",
+            "L'étape {number} était réussie. Regardez ce que vous avez modifié depuis."
+        ),
+    }
+}
+
+/// A line for each optional stage, with the command that checks it.
+fn offer_optional_stages(project: &Project, command: &str, language: Language) -> String {
+    let offer = |index: usize| {
+        let (number, title) = (index + 1, project.stages[index].title.get(language));
+        translate!(
+            language,
+            "\nStage {number} ({title}) is optional:  {command} --stage {number}",
+            "\nL'étape {number} ({title}) est facultative :  {command} --stage {number}"
+        )
+    };
+    (project.required_stages().len()..project.stages.len()).map(offer).collect()
 }
 
 /// What has happened, and the commands that help. `command` repeats the whole check.
@@ -110,6 +202,7 @@ fn conclusion(
         let is_in_readme =
             folder.code_language().is_some_and(|it| !it.is_in_book()) && readme.is_file();
         let page = if is_in_readme { readme.display().to_string() } else { page };
+        let optional = offer_optional_stages(project, command, language);
         return match check.only {
             Some(_) => translate!(
                 language,
@@ -119,16 +212,20 @@ fn conclusion(
             None => translate!(
                 language,
                 "You have passed all stages of {name}. The end of its page shows how to run your server with Docker \
-                 Compose:\n  {page}",
+                 Compose:\n  {page}{optional}",
                 "Vous avez réussi toutes les étapes de {name}. La fin de sa page montre comment lancer votre serveur \
-                 avec Docker Compose :\n  {page}"
+                 avec Docker Compose :\n  {page}{optional}"
             ),
         };
     };
-    let (number, summary, story) = (index + 1, &stop.summary, stop.story.trim_end());
+    let (mut number, summary, mut story) = (index + 1, &stop.summary, tell(stop, language));
+    if let Some(regression) = &outcome.regression {
+        story += &format!("\n\n{}", tell_regression(regression, number, language));
+        number = regression.current.as_ref().map_or(number, |(current, _)| current + 1);
+    }
     if let Some(error) = &outcome.result.environment_error {
         format!("{story}\n\n{error}")
-    } else if outcome.result.failure.is_none() {
+    } else if stop.verdict == Verdict::Undecided {
         translate!(
             language,
             "{story}\n\nThe check could not decide, so this does not count against your program.\n\

@@ -13,7 +13,7 @@ use std::{
     time::Duration,
 };
 
-use checking::{Check, Hints, stage_hint};
+use checking::{Check, Hints, StageOrder, stage_hint};
 use command::{
     exit::{CommandResult, Exit},
     shell::quote,
@@ -83,7 +83,7 @@ impl Watch {
                 self.options.plan(lab).and_then(|plan| self.options.run(plan)).map(Some)
             }
             Assignment::Project(project) => {
-                project_check::run(&self.options, project).map(|_| None)
+                project_check::run(&self.options, project, StageOrder::CurrentFirst).map(|_| None)
             }
         };
         self.checked = checked.inspect_err(|error| say(&error.message)).ok().flatten();

@@ -1,7 +1,7 @@
 //! A stage's requests over HTTP. Each has a connection of its own.
 
 use std::{
-    io::{ErrorKind, Write},
+    io::{self, ErrorKind, Write},
     time::{Duration, Instant},
 };
 
@@ -16,16 +16,38 @@ use super::{
 const CLIENT: &str = "client";
 /// The headers of a response that the transcript shows.
 const SHOWN_HEADERS: [&str; 3] = ["Location", "ETag", "Set-Cookie"];
+/// Lets the server read one piece of a request before the next one comes.
+const PAUSE: Duration = Duration::from_millis(100);
+
+/// How the body of a request is sent.
+#[derive(Clone, Copy)]
+enum Framing {
+    Whole,
+    Pieces,
+    Chunked,
+}
 
 impl Run<'_> {
     /// Sends a request, and fails if no response comes. It follows no redirect.
     pub fn http(&self, node: usize, request: &Request) -> Step<Response> {
-        self.exchange(node, request, Limit::for_response(self))
+        self.exchange(node, request, Limit::for_response(self), Framing::Whole)
+    }
+
+    /// The same with `Transfer-Encoding: chunked`, which clients use for a body whose length they do not know yet.
+    pub fn http_chunked(&self, node: usize, request: &Request) -> Step<Response> {
+        let request = request.clone().header("Transfer-Encoding", "chunked");
+        self.exchange(node, &request, Limit::for_response(self), Framing::Chunked)
+    }
+
+    /// The same with a pause before the last byte of the body.
+    pub fn http_in_pieces(&self, node: usize, request: &Request) -> Step<Response> {
+        self.exchange(node, request, Limit::for_response(self), Framing::Pieces)
     }
 
     /// Sends a request that need not get a response, and gives it up after this much real time.
     pub fn try_http(&self, node: usize, request: &Request, time: Duration) -> Option<Response> {
-        let response = self.exchange(node, request, Limit::Real(Instant::now() + time)).ok();
+        let response =
+            self.exchange(node, request, Limit::Real(Instant::now() + time), Framing::Whole).ok();
         if response.is_none() {
             let name = node_name(node);
             self.note(&text!("no response comes from {name}", "aucune réponse ne vient de {name}"));
@@ -45,7 +67,13 @@ impl Run<'_> {
         self.ensure(found == status, reason).map(|()| response)
     }
 
-    fn exchange(&self, node: usize, request: &Request, limit: Limit) -> Step<Response> {
+    fn exchange(
+        &self,
+        node: usize,
+        request: &Request,
+        limit: Limit,
+        framing: Framing,
+    ) -> Step<Response> {
         let line = format!("{} {}", request.method, request.path);
         self.record(
             CLIENT,
@@ -54,7 +82,7 @@ impl Run<'_> {
             show(&line, request.headers.iter(), &request.body).as_bytes(),
         );
         let mut stream = Stream::open(self, CLIENT, node, limit)?;
-        let sent = stream.write_all(request.encode(self.port(node)).as_bytes());
+        let sent = send(&mut stream, request, framing);
         let response = sent.and_then(|()| Response::read(&mut stream)).map_err(|error| {
             if !stream.head.is_empty() {
                 stream.record('←', &stream.head);
@@ -65,6 +93,29 @@ impl Run<'_> {
         let headers = response.headers.iter().filter(|(name, _)| is_shown(name));
         stream.record('←', show(&response.status.to_string(), headers, &response.body).as_bytes());
         Ok(response)
+    }
+}
+
+fn send(stream: &mut Stream<'_>, request: &Request, framing: Framing) -> io::Result<()> {
+    let (text, body) = (request.encode(stream.run.port(stream.node)), request.body.as_bytes());
+    match framing {
+        Framing::Whole => stream.write_all(text.as_bytes()),
+        Framing::Pieces => {
+            let (first, last) = text.as_bytes().split_at(text.len() - 1);
+            stream.write_all(first)?;
+            stream.run.sleep(PAUSE);
+            // A server that has responded too early may have closed the connection. Its response tells more.
+            stream.write_all(last).or(Ok(()))
+        }
+        Framing::Chunked => {
+            let length = format!("Content-Length: {}\r\n", body.len());
+            let mut bytes = text[..text.len() - body.len()].replace(&length, "").into_bytes();
+            for chunk in body.chunks(body.len() / 2 + 1).chain([&[][..]]) {
+                bytes
+                    .extend([format!("{:x}\r\n", chunk.len()).as_bytes(), chunk, b"\r\n"].concat());
+            }
+            stream.write_all(&bytes)
+        }
     }
 }
 

@@ -3,26 +3,35 @@
 //! ```text
 //!   nodes, faults ─▶ chaos::Cluster        starts and kills nodes, and cuts their links
 //!   tcp, http, websocket ─▶ stream         conversations, which go into the transcript
+//!   clients                                several conversations at the same time
+//!   traffic ─▶ exchange                    what the nodes send each other, and faults for single requests
 //!   waiting                                timeouts that do not blame a program for a slow machine
 //!   trial ─▶ chaos::run                    many clients, a fault and a checker
-//!   story, crash                           the failure, the end of the transcript, the logs, and advice
+//!   story, log, crash                      the failure, the end of the transcript, the logs, and advice
 //! ```
 //! Nodes are named by their indexes, from 0. The learner sees them as n1, n2 and so on.
 
+mod clients;
 mod crash;
+mod exchange;
 mod faults;
 mod http;
+mod log;
 mod nodes;
 mod story;
 mod stream;
 mod tcp;
+mod traffic;
 mod trial;
 mod waiting;
 mod websocket;
 
 use std::{
     path::PathBuf,
-    sync::{Mutex, MutexGuard, PoisonError},
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicUsize, Ordering},
+    },
     time::{Duration, Instant},
 };
 
@@ -31,9 +40,15 @@ pub use chaos::http::{Request, Response};
 use runner::ScratchFolder;
 use tester::language::Translated;
 
-use self::{crash::Crash, nodes::Member, story::Line};
-pub use self::{nodes::Node, tcp::Tcp, websocket::WebSocket};
-use crate::{Check, Project, Stage, Verdict};
+use self::{crash::Crash, nodes::Member, story::Line, traffic::Traffic};
+pub use self::{
+    exchange::Exchange,
+    nodes::Node,
+    tcp::Tcp,
+    traffic::{Fault, Trap},
+    websocket::WebSocket,
+};
+use crate::{Check, Project, Stage, StageResult, Verdict};
 
 /// The check of one stage.
 pub type StageFn = fn(&Run<'_>) -> Step;
@@ -55,6 +70,8 @@ pub struct Run<'a> {
     check: Check<'a>,
     /// The folder for the logs of this stage.
     folder: PathBuf,
+    /// The number of the current step, or 0.
+    step: AtomicUsize,
     state: Mutex<State>,
 }
 
@@ -68,6 +85,9 @@ struct State {
     /// The folder with its logs, and the time up to which the story shows them.
     logs: (PathBuf, Duration),
     transcript: Vec<Line>,
+    /// How many lines were ever added to the transcript.
+    line_count: usize,
+    traffic: Arc<Traffic>,
     /// The first node that has ended by itself.
     crash: Option<Crash>,
 }
@@ -82,6 +102,8 @@ impl State {
             began,
             logs,
             transcript: Vec::new(),
+            line_count: 0,
+            traffic: Arc::default(),
             crash: None,
         }
     }
@@ -92,26 +114,13 @@ impl State {
 }
 
 impl<'a> Run<'a> {
-    /// Returns the verdict, its story, and the log of a crash.
-    pub(crate) fn play(
-        project: &'a Project,
-        stage: &Stage,
-        check: Check<'a>,
-    ) -> (Verdict, String, Option<String>) {
-        let scratch = match ScratchFolder::new() {
-            Ok(scratch) => scratch,
-            Err(error) => {
-                return (
-                    Verdict::Undecided,
-                    broken(error).reason.get(check.language).to_owned(),
-                    None,
-                );
-            }
-        };
-        let folder = check.logs.unwrap_or_else(|| scratch.path()).join(&stage.name);
+    pub(crate) fn play(project: &'a Project, stage: &Stage, check: Check<'a>) -> StageResult {
+        let (began, scratch) = (Instant::now(), ScratchFolder::new());
+        let folder = scratch.as_ref().map(|it| it.path().join(&stage.name)).unwrap_or_default();
         let state = Mutex::new(State::new(Vec::new(), folder.clone()));
-        let run = Self { project, check, folder, state };
-        let stop = (stage.play)(&run).err();
+        let run = Self { project, check, folder, step: AtomicUsize::new(0), state };
+        let stop = scratch.as_ref().map_err(broken).and_then(|_| (stage.play)(&run)).err();
+        let ended = run.elapsed();
         if stop.is_some() {
             run.wait_for_last_words();
         }
@@ -119,14 +128,27 @@ impl<'a> Run<'a> {
         let mut state = run.state();
         // This ends the processes, after which their logs are complete.
         state.cluster = None;
-        match state.explain_crash().or(stop) {
-            None => (Verdict::Passed, String::new(), None),
-            Some(stop) => {
-                let crash = state.crash.filter(|_| stop.verdict == Verdict::Failed);
-                let log = crash.map(|crash| state.log(crash.node).join("\n"));
-                (stop.verdict, state.story(&stop.reason, check.language), log)
-            }
+        let stop = state.explain_crash().or(stop);
+        let verdict = stop.as_ref().map_or(Verdict::Passed, |stop| stop.verdict);
+        let story =
+            stop.map(|it| state.story(&it.reason, ended, check.language)).unwrap_or_default();
+        let crash = state.crash.filter(|_| verdict == Verdict::Failed);
+        let logs = check.logs.map(|folder| folder.join(&stage.name));
+        StageResult {
+            stage: stage.name.clone(),
+            verdict,
+            step: Some(run.step.load(Ordering::Relaxed)).filter(|number| *number > 0),
+            summary: story.lines().next().unwrap_or_default().to_owned(),
+            story,
+            crash: crash.map(|crash| state.log(crash.node).join("\n")),
+            logs: logs.filter(|folder| state.save_logs(folder, check.language).is_ok()),
+            time_ms: began.elapsed().as_millis() as u64,
         }
+    }
+
+    /// Begins the step with this number, from 1. The manifest has its title.
+    pub fn step(&self, number: usize) {
+        self.step.store(number, Ordering::Relaxed);
     }
 
     fn state(&self) -> MutexGuard<'_, State> {

@@ -8,6 +8,7 @@ use std::{
 };
 
 use chaos::{Cluster, ClusterConfig, FaultKind, NodeConfig, node_name, sentences};
+use runner::Toolchain;
 use tester::language::{CodeLanguage, Language, Translated};
 
 use super::{Run, State, Step, broken};
@@ -78,6 +79,7 @@ impl Run<'_> {
         let config = self.prepare(nodes)?;
         let began = self.state().began;
         let cluster = Cluster::new(config, &self.folder, began).map_err(broken)?;
+        self.state().traffic.watch(&cluster.network, began);
         self.state().cluster = Some(cluster);
         self.restart(&(0..nodes.len()).filter(|node| !nodes[*node].is_down).collect::<Vec<_>>())
     }
@@ -176,7 +178,7 @@ impl Run<'_> {
             let text = self.project.file(&name).ok_or_else(|| format!("{name} is missing."))?;
             let mut files = vec![(name, text.to_owned())];
             files.extend(self.project.solution_files(code, self.check.language));
-            let interpreter = (learner.code() == Some(code) && code != CodeLanguage::Go)
+            let interpreter = (learner.code() == Some(code) && !Toolchain::of(code).is_compiled)
                 .then(|| PathBuf::from(&learner.words()[0]));
             Server::from_files(&files, interpreter.as_deref())
         };

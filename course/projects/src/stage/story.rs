@@ -1,6 +1,11 @@
 //! The transcript of a stage, and the story of its failure.
 
-use std::{path::MAIN_SEPARATOR, time::Duration};
+use std::{
+    fs, io,
+    path::Path,
+    thread::{self, ThreadId},
+    time::Duration,
+};
 
 use chaos::{log_excerpt, node_name};
 use tester::{
@@ -9,22 +14,28 @@ use tester::{
     translate,
 };
 
-use super::{Run, State};
+use super::{
+    Run, State,
+    exchange::{self, MESSAGE_BYTES_MAX},
+    log::{GAP, Log},
+};
+use crate::cases::copy_folder;
 
 /// A story has so many of the latest messages, and as many of the other events.
 const MESSAGES_MAX: usize = 20;
 const LINE_CHARACTERS_MAX: usize = 220;
-/// How much of a log is searched for an error, how much is shown with one, and how much without.
-const LOG_LINES_MAX: usize = 300;
-const ERROR_LINES_MAX: usize = 24;
-const PLAIN_LINES_MAX: usize = 6;
+/// How much of a log is searched for an error.
+const LOG_LINES_MAX: usize = 50_000;
 
 /// An event in the transcript.
 pub(super) struct Line {
-    pub(super) time: Duration,
-    pub(super) text: String,
+    /// How many lines were added before it, including the forgotten ones.
+    number: usize,
+    thread: ThreadId,
+    time: Duration,
+    text: String,
     /// False for a fault, or for what the stage says.
-    pub(super) is_message: bool,
+    is_message: bool,
 }
 
 impl Run<'_> {
@@ -33,12 +44,17 @@ impl Run<'_> {
         self.state().add(text.get(self.check.language).to_owned(), false);
     }
 
-    /// Leaves the messages that are exchanged meanwhile out of the transcript.
+    /// Leaves the messages that this thread exchanges meanwhile out of the transcript.
     pub fn quietly<T>(&self, act: impl FnOnce() -> T) -> T {
-        let first = self.state().transcript.len();
+        let first = self.state().line_count;
         let result = act();
         self.state().forget_messages_from(first);
         result
+    }
+
+    /// True if a node has printed an error that has passed through the learner's function with this name.
+    pub fn has_logged_error_in(&self, node: usize, function: &str) -> bool {
+        self.state().read_log(node).has_error_in(function)
     }
 
     /// Records what a client does with its connection.
@@ -55,15 +71,39 @@ impl Run<'_> {
 
 impl State {
     fn add(&mut self, text: String, is_message: bool) {
-        self.transcript.push(Line { time: self.began.elapsed(), text, is_message });
+        self.add_at(self.began.elapsed(), text, is_message);
     }
 
+    pub(super) fn add_at(&mut self, time: Duration, text: String, is_message: bool) {
+        let (number, thread) = (self.line_count, thread::current().id());
+        self.transcript.push(Line { number, thread, time, text, is_message });
+        self.line_count += 1;
+    }
+
+    /// Removes the messages of this thread, from the line with this number on.
     pub(super) fn forget_messages_from(&mut self, first: usize) {
-        let later = self.transcript.split_off(first.min(self.transcript.len()));
-        self.transcript.extend(later.into_iter().filter(|line| !line.is_message));
+        let own = thread::current().id();
+        self.transcript.retain(|it| it.number < first || it.thread != own || !it.is_message);
     }
 
-    pub(super) fn story(&self, reason: &Translated, language: Language) -> String {
+    /// Replaces a folder by one with all that the nodes have printed, and all recorded messages.
+    pub(super) fn save_logs(&self, folder: &Path, language: Language) -> io::Result<()> {
+        let _ = fs::remove_dir_all(folder);
+        copy_folder(&self.logs.0, folder)?;
+        let write = |name: &str, lines: Vec<String>| {
+            fs::write(
+                folder.join(name),
+                lines.iter().map(|it| escape(it) + "\n").collect::<String>(),
+            )
+        };
+        let exchanges = self.traffic.exchanges(|_| true);
+        let traffic = exchanges.iter().flat_map(|it| it.describe(MESSAGE_BYTES_MAX, language));
+        write("traffic.log", traffic.collect())?;
+        write("clients.log", self.transcript_end(usize::MAX))
+    }
+
+    /// `ended` is the time of the failure.
+    pub(super) fn story(&self, reason: &Translated, ended: Duration, language: Language) -> String {
         let mut lines = vec![reason.get(language).to_owned()];
         let mut add_section = |title: String, body: Vec<String>| {
             if !body.is_empty() {
@@ -76,7 +116,11 @@ impl State {
             "What happened (times in seconds):",
             "Ce qui s'est passé (temps en secondes) :"
         );
-        add_section(title, self.transcript_end());
+        add_section(title, self.transcript_end(MESSAGES_MAX));
+        add_section(
+            translate!(language, "Between the servers:", "Entre les serveurs :"),
+            exchange::summarize(&self.traffic.exchanges(|it| it.time <= ended), language),
+        );
         for node in
             (0..self.members.len()).filter(|node| self.crash.is_none_or(|it| it.node == *node))
         {
@@ -89,12 +133,12 @@ impl State {
         lines.iter().map(|line| escape(line)).collect::<Vec<_>>().join("\n")
     }
 
-    fn transcript_end(&self) -> Vec<String> {
-        let (mut lines, mut counts, gap) = (Vec::new(), [0, 0], format!("{:>7}", "…"));
-        for Line { time, text, is_message } in self.transcript.iter().rev() {
+    fn transcript_end(&self, count_max: usize) -> Vec<String> {
+        let (mut lines, mut counts, gap) = (Vec::new(), [0, 0], GAP.to_owned());
+        for Line { time, text, is_message, .. } in self.transcript.iter().rev() {
             let count = &mut counts[usize::from(*is_message)];
             *count += 1;
-            if *count <= MESSAGES_MAX {
+            if *count <= count_max {
                 lines.push(format!("{:7.3}  {text}", time.as_secs_f64()));
             } else if lines.last() != Some(&gap) {
                 lines.push(gap.clone());
@@ -104,44 +148,16 @@ impl State {
         lines
     }
 
-    /// The end of a node's log, or its latest traceback: the error of one thread does not end a program.
-    pub(super) fn log(&self, node: usize) -> Vec<String> {
+    fn read_log(&self, node: usize) -> Log {
         let (folder, until) = &self.logs;
-        let mut lines = log_excerpt(folder, &node_name(node), *until, LOG_LINES_MAX);
-        let is_noise = |line: &str| {
-            line.contains("  [starts: ") || (line.contains("   at ") && line.contains("node:"))
-        };
-        lines.retain(|line| !is_noise(line));
-        remove_probe_errors(&mut lines);
-        let traceback = lines.iter().rposition(|line| line.contains("Traceback (most recent"));
-        let has_crashed = self.crash.is_some_and(|crash| crash.node == node);
-        if let Some(first) = traceback.filter(|_| !has_crashed) {
-            // The error follows the last frame. Other threads may print between the frames.
-            let frames = lines[first..]
-                .iter()
-                .rposition(|line| line.contains("  File \""))
-                .map_or(0, |last| last + 2);
-            lines.truncate(first + frames + PLAIN_LINES_MAX);
-        }
-        let has_error = has_crashed || traceback.is_some();
-        let first =
-            lines.len().saturating_sub(if has_error { ERROR_LINES_MAX } else { PLAIN_LINES_MAX });
-        let own = format!("{}{MAIN_SEPARATOR}", self.members[node].server.folder.display());
-        let show = |line: &String| {
-            let line = line.replace(&format!("file://{own}"), "").replace(&own, "");
-            escape(&shorten(line.replace('\t', "    ").as_bytes(), LINE_CHARACTERS_MAX))
-        };
-        lines[first..].iter().map(show).collect()
+        let lines = log_excerpt(folder, &node_name(node), *until, LOG_LINES_MAX);
+        Log::new(lines, &self.members[node].server.folder)
     }
-}
 
-/// The package `websockets` prints a long error for the connection that only tests whether the port is open.
-fn remove_probe_errors(lines: &mut Vec<String>) {
-    while let Some(last) =
-        lines.iter().position(|it| it.ends_with(": did not receive a valid HTTP request"))
-    {
-        let first = lines[..last].iter().rposition(|it| it.ends_with("opening handshake failed"));
-        lines.drain(first.unwrap_or(last)..=last);
+    /// What a story shows of a node's log.
+    pub(super) fn log(&self, node: usize) -> Vec<String> {
+        let lines = self.read_log(node).excerpt(self.crash.is_some_and(|crash| crash.node == node));
+        lines.iter().map(|line| escape(&shorten(line.as_bytes(), LINE_CHARACTERS_MAX))).collect()
     }
 }
 

@@ -8,7 +8,7 @@ use chaos::{
 };
 use tester::{blame::quote, language::Translated};
 
-use super::{Node, Run, Step, broken, crash::Crash, story::Line};
+use super::{Node, Run, Step, broken, crash::Crash};
 
 /// Every check sends the same requests, apart from the names of keys and tasks.
 const SEED: u64 = 1;
@@ -58,7 +58,7 @@ impl Run<'_> {
             }
             Verdict::Undecided(_) => {
                 let last = report.operations.iter().rev().take(LAST_REQUESTS).rev();
-                self.state().transcript.extend(last.map(|operation| self.line_of(operation)));
+                last.for_each(|operation| self.tell_operation(operation));
                 Err(self.undecided(text!(
                     "Too few requests have succeeded to tell whether your program is right. If this machine is busy, \
                      close some programs and check again. Otherwise, look at the last requests.",
@@ -70,13 +70,13 @@ impl Run<'_> {
     }
 
     fn tell_violation(&self, report: &ScenarioReport, violation: &Violation) {
-        let mut state = self.state();
         for line in report.story(violation, self.check.language) {
-            state.transcript.push(match line.operation {
-                Some(index) => self.line_of(&report.operations[index]),
-                None => Line { time: line.time, text: line.text, is_message: false },
-            });
+            match line.operation {
+                Some(index) => self.tell_operation(&report.operations[index]),
+                None => self.state().add_at(line.time, line.text, false),
+            }
         }
+        let mut state = self.state();
         if let Some((node, _)) = violation.crash {
             state.crash = Some(Crash { node, status: None });
             state.members[node].has_listened = !report.faults.is_empty();
@@ -85,7 +85,7 @@ impl Run<'_> {
         }
     }
 
-    fn line_of(&self, operation: &Operation) -> Line {
+    fn tell_operation(&self, operation: &Operation) {
         let Operation { client, node, response, outcome, began, .. } = operation;
         let what = operation.describe_in(self.check.language);
         let mut text = format!("client {client} → {}  {what}", node_name(*node));
@@ -95,7 +95,7 @@ impl Run<'_> {
         {
             text += &format!("  [{}]", quote(response.as_bytes()));
         }
-        Line { time: *began, text, is_message: true }
+        self.state().add_at(*began, text, true);
     }
 }
 

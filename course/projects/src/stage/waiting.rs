@@ -43,7 +43,7 @@ impl Run<'_> {
         mut find: impl FnMut() -> Step<Option<T>>,
     ) -> Step<T> {
         let timeout = self.timeout(seconds);
-        let first = self.state().transcript.len();
+        let first = self.state().line_count;
         loop {
             let is_last = self.has_expired(timeout)?;
             self.state().forget_messages_from(first);
@@ -71,6 +71,33 @@ impl Run<'_> {
             thread::sleep(POLL_INTERVAL);
         }
         Ok(())
+    }
+
+    /// Waits for something that need not happen, for at most this much real time. Returns whether it has.
+    pub fn wait_at_most(
+        &self,
+        time: Duration,
+        mut holds: impl FnMut() -> Step<bool>,
+    ) -> Step<bool> {
+        let end = Instant::now() + time;
+        while !self.quietly(&mut holds)? {
+            if Instant::now() >= end {
+                return Ok(false);
+            }
+            self.sleep(POLL_INTERVAL.min(time / 50));
+        }
+        Ok(true)
+    }
+
+    /// How much time the nodes have had to run. It advances in steps of up to 0.3 seconds.
+    pub fn fair_time(&self) -> Duration {
+        self.observe();
+        self.state().cluster().fair_time()
+    }
+
+    /// The real time since the start of the cluster.
+    pub fn elapsed(&self) -> Duration {
+        self.state().began.elapsed()
     }
 
     /// The machine is too slow for a verdict.

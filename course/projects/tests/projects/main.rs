@@ -11,6 +11,7 @@ use std::{
 };
 
 use archipel_projects::{Case, Expectation, Project};
+use runner::Toolchain;
 use tester::language::{CodeLanguage, Language};
 
 /// Cargo starts a test in its crate, and a person in the root of the repository.
@@ -22,12 +23,9 @@ fn read(name: &str) -> Project {
 
 fn interpreter(code: CodeLanguage) -> Option<PathBuf> {
     let named = |variable| env::var_os(variable).map(PathBuf::from);
-    match code {
-        CodeLanguage::Python => named("ARCHIPEL_PYTHON"),
-        CodeLanguage::Go => None,
-        CodeLanguage::TypeScript => {
-            named("ARCHIPEL_NODE").or_else(|| Some(harness::foreign("node/bin/node")))
-        }
+    match Toolchain::of(code).command {
+        "node" => named("ARCHIPEL_NODE").or_else(|| Some(harness::foreign("node/bin/node"))),
+        _ => named("ARCHIPEL_PYTHON"),
     }
 }
 
@@ -44,7 +42,7 @@ fn verify(name: &str, kind: &str) {
     });
     let mut cases = project.cases().unwrap_or_else(|error| panic!("{error}"));
     // `cli/tests/real/lab_go.rs` has those in Go, for which it sets the path.
-    cases.retain(|case| case.code != CodeLanguage::Go);
+    cases.retain(|case| !Toolchain::of(case.code).is_compiled);
     cases.retain(|case| case.name.contains(&env::var("ARCHIPEL_CASE").unwrap_or_default()));
     assert!(!cases.is_empty(), "ARCHIPEL_CASE is a part of no name");
     let is_at_stage = |case: &Case| match case.expectation {

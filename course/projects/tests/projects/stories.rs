@@ -24,10 +24,8 @@ fn edited(code: CodeLanguage, old: &str, new: &str) -> Server {
 }
 
 fn check(server: &Server, stage: &str, language: Language) -> StageResult {
-    let only = queue().stages.iter().position(|it| it.name == stage);
-    queue()
-        .check(&Check { server, partner: None, language, only, logs: None }, &mut |_| {})
-        .remove(0)
+    let index = queue().stages.iter().position(|it| it.name == stage).expect("it is a stage");
+    queue().check(index, &Check { server, partner: None, language, logs: None })
 }
 
 #[track_caller]
