@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use ::chaos::{Effect, LeaderFault, NodeOutcomes, Operation, Outcome, ScenarioReport, Verdict};
+use ::chaos::{
+    Effect, LeaderFault, Loss, NodeOutcomes, Operation, Outcome, ScenarioReport, Verdict,
+};
 use serde_json::{Value, json};
 
 use super::text;
@@ -49,12 +51,23 @@ fn of_leader_fault(report: &ScenarioReport, fault: &LeaderFault) -> Value {
     })
 }
 
+fn of_loss(node: &str, loss: &Loss) -> Value {
+    json!({
+        "node": node,
+        "file": loss.file.to_string_lossy(),
+        "bytes": loss.bytes,
+        "flushed": loss.flushed.map(seconds),
+        "unfinishedFlush": loss.unfinished_flush.map(seconds),
+    })
+}
+
 pub(super) fn of_scenario(report: &ScenarioReport) -> Value {
     let [done, not_done, unknown] = report.outcomes();
     let faults = report.faults.iter().map(|fault| {
         let nodes: Vec<&String> = fault.nodes.iter().map(|node| &report.nodes[*node]).collect();
         let (began, ended) = (seconds(fault.began), fault.ended.map(seconds));
-        json!({ "kind": fault.kind.name(), "nodes": nodes, "began": began, "ended": ended })
+        let losses: Value = fault.losses.iter().map(|(node, loss)| of_loss(&report.nodes[*node], loss)).collect();
+        json!({ "kind": fault.kind.name(), "nodes": nodes, "began": began, "ended": ended, "losses": losses })
     });
     let nodes = report.nodes.iter().enumerate().map(|(node, name)| {
         let NodeOutcomes { done, not_done, unknown, redirected } = report.outcomes_at(node);

@@ -38,6 +38,7 @@ Examples:
   archipel chaos --init
   archipel chaos cluster.toml
   archipel chaos cluster.toml --scenario leader-cut-off
+  archipel chaos cluster.toml --scenario power-cut
   archipel chaos cluster.toml --scenario random --time 10m --json
 
 Exit codes:
@@ -52,7 +53,8 @@ pub(crate) struct ChaosOptions {
     /// Write an example to the file, unless it exists.
     #[arg(long, conflicts_with_all = ["scenario", "time", "seed", "out"])]
     init: bool,
-    /// Run only these scenarios.
+    /// Run only these scenarios. `power-cut` finds a missing fsync on Linux; it runs only if it is named here or in the
+    /// file's `faults`.
     #[arg(
         long,
         value_name = "NAME",
@@ -172,7 +174,9 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
     #[cfg(target_os = "linux")]
     let _ = rustix::thread::disable_transparent_huge_pages(true);
     let is_chosen = |it: &Scenario| {
-        options.scenario.is_empty() || options.scenario.iter().any(|name| name == it.name())
+        let is_default = *it != Scenario::PowerCut || config.cuts_power();
+        (options.scenario.is_empty() && is_default)
+            || options.scenario.iter().any(|name| name == it.name())
     };
     let scenarios: Vec<Scenario> = Scenario::ALL.into_iter().filter(is_chosen).collect();
     let seed =

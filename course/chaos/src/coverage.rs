@@ -95,6 +95,7 @@ impl ScenarioReport {
             Scenario::NoFault => Some(self.describe_nodes()),
             _ if self.faults.is_empty() => None,
             Scenario::Random => Some(self.describe_random_faults()),
+            Scenario::PowerCut => Some(self.describe_power_cuts()),
             _ => self.describe_leader_faults().or_else(|| self.describe_restart()),
         }
     }
@@ -208,6 +209,13 @@ impl ScenarioReport {
             names(&kill.nodes),
             if kill.nodes.len() == 1 { "was" } else { "were" }
         ))
+    }
+
+    fn describe_power_cuts(&self) -> String {
+        let count = self.faults.len();
+        let bytes: u64 =
+            self.faults.iter().flat_map(|it| &it.losses).map(|(_, loss)| loss.bytes).sum();
+        format!("power cuts: {count}; unflushed bytes that were dropped: {bytes}")
     }
 
     fn describe_random_faults(&self) -> String {

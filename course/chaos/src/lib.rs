@@ -19,6 +19,7 @@ mod clients;
 mod cluster;
 mod config;
 mod coverage;
+mod disk;
 pub mod http;
 mod recorder;
 mod report;
@@ -36,6 +37,7 @@ use std::{
 pub use cluster::{Addresses, Cluster, log_excerpt};
 pub use config::{ClusterConfig, Config, ConfigError, EXAMPLE, NodeConfig, node_name};
 pub use coverage::{Effect, LeaderFault, NodeOutcomes};
+pub use disk::{Loss, power_cut_obstacle};
 pub use recorder::{Operation, Outcome};
 pub use report::{Fault, FaultKind, ScenarioReport, StoryLine, Verdict, Violation};
 pub use scenarios::Scenario;
@@ -86,6 +88,9 @@ pub fn run(
         options.is_time_limit.then(|| planned_end + config.extra_time() - trial::FINAL_RESERVE);
     let mut schedule = Schedule { planned_end, deadline, pace: Pace::default() };
     let (mut config, mut have_all_passed) = (config.clone(), true);
+    if options.scenarios.contains(&Scenario::PowerCut) && !config.cuts_power() {
+        config.faults.push(FaultKind::PowerCut);
+    }
     for &scenario in options.scenarios {
         if scenario == Scenario::Random && !have_all_passed {
             continue;

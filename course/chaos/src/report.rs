@@ -8,7 +8,7 @@ use tester::{
     translate,
 };
 
-use crate::{LeaderFault, Operation, Outcome, Scenario, sentences};
+use crate::{LeaderFault, Loss, Operation, Outcome, Scenario, sentences};
 
 /// A kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,12 +25,21 @@ pub enum FaultKind {
     Delay,
     /// Lets a request arrive, but not its response.
     LoseResponse,
+    /// Kills some nodes or all, and undoes the writes that they have not flushed.
+    PowerCut,
 }
 
 impl FaultKind {
     /// All of them.
-    pub const ALL: [Self; 6] =
-        [Self::Kill, Self::KillAll, Self::Pause, Self::Partition, Self::Delay, Self::LoseResponse];
+    pub const ALL: [Self; 7] = [
+        Self::Kill,
+        Self::KillAll,
+        Self::Pause,
+        Self::Partition,
+        Self::Delay,
+        Self::LoseResponse,
+        Self::PowerCut,
+    ];
 
     /// Its name in the configuration.
     #[must_use]
@@ -42,6 +51,7 @@ impl FaultKind {
             Self::Partition => "partition",
             Self::Delay => "delay",
             Self::LoseResponse => "lose-response",
+            Self::PowerCut => "power-cut",
         }
     }
 }
@@ -59,6 +69,8 @@ pub struct Fault {
     pub began: Duration,
     /// When it was repaired.
     pub ended: Option<Duration>,
+    /// For a power cut, the files that have lost bytes, each with the index of its node.
+    pub losses: Vec<(usize, Loss)>,
 }
 
 /// A broken guarantee.
@@ -190,6 +202,9 @@ impl ScenarioReport {
         }
         for fault in faults {
             lines.push(line(fault.began, fault.text.get(language).to_owned()));
+            lines.extend(
+                sentences::losses(fault, language).into_iter().map(|text| line(fault.began, text)),
+            );
             // One partition may take the place of another.
             let is_replaced = |end: &Duration| {
                 let mut partitions =

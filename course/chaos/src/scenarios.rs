@@ -3,7 +3,7 @@
 use kernel::Rng;
 
 use crate::{
-    FaultKind::{self, Delay, Kill, KillAll, LoseResponse, Partition, Pause},
+    FaultKind::{self, Delay, Kill, KillAll, LoseResponse, Partition, Pause, PowerCut},
     trial::{Step, Trial},
 };
 
@@ -18,6 +18,8 @@ pub enum Scenario {
     LeaderCutOff,
     /// All nodes are killed at once, and started again.
     RestartAll,
+    /// The leader loses power, and later all nodes do.
+    PowerCut,
     /// Combinations of all faults, in a random order, until the time is up.
     Random,
 }
@@ -61,13 +63,26 @@ const RANDOM: [&[Episode]; 2] = [
     ],
 ];
 
-/// So many of them are played at least, if the cluster is too slow for the usual time and the time is not limited.
+/// These join the first group if power cuts are asked for.
+const POWER_CUTS: &[Episode] = &[
+    episode(&[PowerCut], 2, cut_power_of_leader),
+    episode(&[PowerCut], 3, cut_power_of_followers_first),
+    episode(&[PowerCut], 1, cut_power_of_all),
+];
+
+/// So many episodes are played at least, if the cluster is too slow for the usual time and the time is not limited.
 pub(crate) const DISTINCT_EPISODES: usize = RANDOM[0].len();
 
 impl Scenario {
     /// All of them, in the order of a run.
-    pub const ALL: [Self; 5] =
-        [Self::NoFault, Self::Failover, Self::LeaderCutOff, Self::RestartAll, Self::Random];
+    pub const ALL: [Self; 6] = [
+        Self::NoFault,
+        Self::Failover,
+        Self::LeaderCutOff,
+        Self::RestartAll,
+        Self::PowerCut,
+        Self::Random,
+    ];
 
     /// Its name on the command line.
     #[must_use]
@@ -77,12 +92,13 @@ impl Scenario {
             Self::Failover => "failover",
             Self::LeaderCutOff => "leader-cut-off",
             Self::RestartAll => "restart-all",
+            Self::PowerCut => "power-cut",
             Self::Random => "random",
         }
     }
 
     /// Its episodes, with each group in a random order.
-    pub(crate) fn episodes(self, rng: &mut Rng) -> Vec<Episode> {
+    pub(crate) fn episodes(self, cuts_power: bool, rng: &mut Rng) -> Vec<Episode> {
         let shuffle = |group: &[Episode]| {
             let mut group = group.to_vec();
             group.sort_by_cached_key(|_| rng.next());
@@ -93,6 +109,10 @@ impl Scenario {
             Self::Failover => vec![episode(&[Kill], 1, fail_over)],
             Self::LeaderCutOff => vec![episode(&[Partition], 2, cut_off_leader)],
             Self::RestartAll => vec![episode(&[KillAll], 1, restart_all)],
+            Self::PowerCut => vec![episode(&[PowerCut], 1, cut_power_of_one_and_all)],
+            Self::Random if cuts_power => {
+                [&[RANDOM[0], POWER_CUTS].concat(), RANDOM[1]].map(shuffle).concat()
+            }
             Self::Random => RANDOM.map(shuffle).concat(),
         }
     }
@@ -130,6 +150,42 @@ fn restart_all(trial: &mut Trial<'_>) -> Step {
     trial.kill(&trial.all_but(&[]));
     trial.restart(&trial.all_but(&[]))?;
     trial.read_without_writing()
+}
+
+/// A cut may lose only a single write, which a later one hides. So all nodes get two.
+fn cut_power_of_one_and_all(trial: &mut Trial<'_>) -> Step {
+    cut_power_of_leader(trial)?;
+    for _ in 0..2 {
+        trial.recover()?;
+        cut_power_of_all(trial)?;
+    }
+    Ok(())
+}
+
+fn cut_power_of_leader(trial: &mut Trial<'_>) -> Step {
+    let leader = trial.leader()?;
+    power_cycle(trial, &[leader])
+}
+
+fn cut_power_of_all(trial: &mut Trial<'_>) -> Step {
+    power_cycle(trial, &trial.all_but(&[]))
+}
+
+fn power_cycle(trial: &mut Trial<'_>, nodes: &[usize]) -> Step {
+    trial.wait_for_write()?;
+    trial.cut_power(nodes)?;
+    trial.restart(nodes)?;
+    trial.read_without_writing()
+}
+
+/// The followers must flush too: the leader's copy does not help while it is down.
+fn cut_power_of_followers_first(trial: &mut Trial<'_>) -> Step {
+    let leader = trial.leader()?;
+    trial.cut_power(&trial.all_but(&[leader]))?;
+    trial.cut_power(&[leader])?;
+    trial.restart(&trial.all_but(&[leader]))?;
+    trial.wait_for_takeover(leader)?;
+    trial.wait(400)
 }
 
 /// The leader stays, but can commit nothing. What it has accepted meanwhile takes effect when just enough nodes return.

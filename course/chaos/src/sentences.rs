@@ -8,7 +8,10 @@ use tester::{
     translate,
 };
 
-use crate::{FaultKind, Operation, Outcome, config::node_name};
+use crate::{Fault, FaultKind, Loss, Operation, Outcome, config::node_name};
+
+/// How many files of one node a story names.
+const LOSSES_MAX: usize = 3;
 
 fn in_both(say: impl Fn(Language) -> String) -> Translated {
     Translated { english: say(Language::English), french: say(Language::French) }
@@ -36,6 +39,58 @@ fn about(nodes: &[usize], one: [&'static str; 2], several: [&'static str; 2]) ->
 #[must_use]
 pub fn killed(nodes: &[usize]) -> Translated {
     about(nodes, ["is killed", "est tué"], ["are killed", "sont tués"])
+}
+
+pub(crate) fn power_cut(nodes: &[usize]) -> Translated {
+    about(
+        nodes,
+        ["loses power", "subit une coupure de courant"],
+        ["lose power", "subissent une coupure de courant"],
+    )
+}
+
+/// A line for each of the largest losses of a power cut.
+pub(crate) fn losses(fault: &Fault, language: Language) -> Vec<String> {
+    let mut lines = Vec::new();
+    for losses in fault.losses.chunk_by(|one, other| one.0 == other.0) {
+        let (name, count) = (node_name(losses[0].0), losses.len());
+        lines.extend(
+            losses.iter().take(LOSSES_MAX).map(|(_, loss)| describe_loss(&name, loss, language)),
+        );
+        if count > LOSSES_MAX {
+            lines.push(translate!(
+                language,
+                "{name} loses bytes of {count} files in all",
+                "{name} perd des octets de {count} fichiers en tout"
+            ));
+        }
+    }
+    lines
+}
+
+fn describe_loss(name: &str, loss: &Loss, language: Language) -> String {
+    let (file, bytes, s) = (&loss.file, loss.bytes, if loss.bytes == 1 { "" } else { "s" });
+    let mut text = translate!(
+        language,
+        "{name} loses {bytes} byte{s} of {file:?}, ",
+        "{name} perd {bytes} octet{s} de {file:?}, "
+    );
+    text += &match loss.flushed.map(|time| time.as_secs_f64()) {
+        Some(time) => translate!(
+            language,
+            "last flushed at {time:.3}",
+            "dont le dernier fsync date de {time:.3}"
+        ),
+        None => translate!(language, "which was never flushed", "qui n'a jamais eu de fsync"),
+    };
+    if let Some(time) = loss.unfinished_flush.map(|time| time.as_secs_f64()) {
+        text += &translate!(
+            language,
+            "; the flush that began at {time:.3} had not returned",
+            " ; le fsync commencé à {time:.3} n'était pas terminé"
+        );
+    }
+    text
 }
 
 pub(crate) fn paused(nodes: &[usize]) -> Translated {
@@ -81,7 +136,7 @@ pub(crate) fn responses_lost() -> Translated {
 #[must_use]
 pub fn repaired(kind: FaultKind, nodes: &[usize]) -> Translated {
     match kind {
-        FaultKind::Kill | FaultKind::KillAll => about(
+        FaultKind::Kill | FaultKind::KillAll | FaultKind::PowerCut => about(
             nodes,
             ["is started again", "est relancé"],
             ["are started again", "sont relancés"],

@@ -18,7 +18,7 @@ read = 'GET /kv/{key}'
 not-done = [503]
 ";
 
-fn example(name: &str) -> String {
+pub(super) fn example(name: &str) -> String {
     fs::read_to_string(repository().join(format!("examples/chaos/{name}.toml"))).unwrap()
 }
 
@@ -37,7 +37,7 @@ fn path_with(folders: &[&str]) -> OsString {
 }
 
 /// Runs a file for Redis, MongoDB or PostgreSQL.
-fn run_with_servers(text: &str, options: &[&str]) -> CommandResult {
+pub(super) fn run_with_servers(text: &str, options: &[&str]) -> CommandResult {
     let programs = if text.contains("mongod") { "mongodb/bin" } else { "redis-8/bin" };
     let setup = Setup::new(text);
     // PostgreSQL refuses to run as root, so it gets a user namespace in which it has another id.

@@ -3,6 +3,7 @@
 
 mod effects;
 mod examples;
+mod power_cuts;
 mod toy;
 
 use std::{

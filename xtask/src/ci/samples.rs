@@ -46,6 +46,10 @@ pub(super) const FAULTS: &[&str] = &[
     "a_damaged_node_comes_back_as_a_new_member_and_nothing_is_lost",
     "a_node_that_lagged_far_behind_gets_a_snapshot_and_the_log_stays_small",
     "a_fourth_node_joins_and_the_leader_leaves_while_clients_write",
+    // The power cuts of `archipel chaos`
+    "a_power_cut_keeps_whatever_may_be_durable",
+    "a_power_cut_undoes_each_kind_of_unflushed_write",
+    "a_power_cut_changes_nothing_outside_the_folder",
     // Many clients at once, which need more open files than `cargo test` may have.
     "small_chunked_bodies_reserve_no_extra_memory",
     "a_hundred_viewers_cost_the_other_nodes_no_more_than_one",

@@ -3,6 +3,7 @@
 mod logs;
 mod placeholders;
 mod ports;
+mod power;
 mod senders;
 mod task;
 
@@ -30,7 +31,10 @@ use self::{
     ports::{FOR_CLIENTS, FOR_PEERS, Ports},
     senders::Senders,
 };
-use crate::config::{ClusterConfig, Proxy, node_name};
+use crate::{
+    config::{ClusterConfig, Proxy, node_name},
+    disk::Disk,
+};
 
 /// Windows takes two seconds to refuse a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(100);
@@ -39,6 +43,8 @@ struct Node {
     /// Its program, and then its sidecars. There are none while it is down.
     processes: Vec<Process>,
     log: Log,
+    /// Only in a cluster whose power can be cut.
+    disk: Option<Disk>,
 }
 
 /// Where clients reach the nodes.
@@ -111,7 +117,11 @@ impl Cluster {
         let mut nodes = Vec::new();
         for name in (0..count).map(node_name) {
             fs::create_dir(data.path().join(&name))?;
-            nodes.push(Node { processes: Vec::new(), log: Log::create(logs, &name, began)? });
+            nodes.push(Node {
+                processes: Vec::new(),
+                log: Log::create(logs, &name, began)?,
+                disk: None,
+            });
         }
         Ok(Self { config, nodes, network, clock: FairClock::default(), senders, ports, data })
     }
@@ -223,12 +233,15 @@ impl Cluster {
         let commands =
             commands.map(|words| self.command(node, words)).collect::<Result<Vec<_>, _>>()?;
         for (mut command, line) in commands {
-            let (Node { processes, log }, program) =
+            let (Node { processes, log, disk }, program) =
                 (&mut self.nodes[node], command.get_program().to_owned());
             log.note(&format!("starts: {line}"));
             let spawn = |output: PipeWriter| {
                 command.stdout(output.try_clone()?).stderr(output);
-                Process::start_command(command)
+                match disk {
+                    Some(disk) => disk.start(command),
+                    None => Process::start_command(command),
+                }
             };
             let process = log.open_pipe().and_then(spawn);
             let process = process

@@ -116,6 +116,12 @@ impl Config {
         self.cluster.nodes.len()
     }
 
+    /// True if `faults` lists power cuts, which it does not by default.
+    #[must_use]
+    pub fn cuts_power(&self) -> bool {
+        self.faults.contains(&FaultKind::PowerCut)
+    }
+
     /// What a run that passes has shown, as in "a work queue".
     #[must_use]
     pub fn guarantee(&self) -> String {
@@ -151,7 +157,7 @@ impl Config {
             Some(names) => {
                 names.iter().map(|it| choose(Some(it), &kinds)).collect::<Checked<_>>()?
             }
-            None => FaultKind::ALL.to_vec(),
+            None => FaultKind::ALL.into_iter().filter(|it| *it != FaultKind::PowerCut).collect(),
         };
         let client = file.client.as_ref().ok_or_else(|| {
             Mistake(0..0, "Add a table [client] that says how to send requests.".to_owned())

@@ -7,13 +7,15 @@ use tester::language::Translated;
 use super::{Step, Stop, Trial};
 use crate::{
     Fault,
-    FaultKind::{self, Delay, Kill, KillAll, LoseResponse, Partition, Pause},
+    FaultKind::{self, Delay, Kill, KillAll, LoseResponse, Partition, Pause, PowerCut},
     config::node_name,
     sentences,
 };
 
 /// Of so many responses between nodes, one is lost.
 const LOSS_INTERVAL: u64 = 5;
+/// How long the flushes stall before a power cut: time for a few writes, but too little for most election timeouts.
+const STALL_MS: u64 = 300;
 
 impl Trial<'_> {
     pub(crate) fn all_but(&self, excluded: &[usize]) -> Vec<usize> {
@@ -37,6 +39,7 @@ impl Trial<'_> {
             text,
             began: self.began.elapsed(),
             ended: None,
+            losses: Vec::new(),
         });
     }
 
@@ -59,17 +62,53 @@ impl Trial<'_> {
         self.recorder.interrupt(nodes);
     }
 
+    /// The last flushes before the cut never return. Otherwise, a node that responds just before it flushes would lose
+    /// that write only if the cut came within the same millisecond.
+    pub(crate) fn cut_power(&mut self, nodes: &[usize]) -> Step {
+        nodes.iter().for_each(|node| self.cluster.stall_flushes(*node));
+        self.wait(STALL_MS)?;
+        self.record(PowerCut, nodes, sentences::power_cut(nodes));
+        self.cluster.kill(nodes);
+        self.recorder.interrupt(nodes);
+        for &node in nodes {
+            self.require_killed(node)?;
+            let cut = self.cluster.drop_unflushed(node).map_err(|error| {
+                Stop::Undecided(format!(
+                    "The unflushed writes of {} cannot be undone: {error}.",
+                    node_name(node)
+                ))
+            })?;
+            let fault = self.faults.last_mut().expect("it is recorded");
+            fault.losses.extend(cut.losses.into_iter().map(|loss| (node, loss)));
+            self.notes.extend(cut.notes);
+        }
+        Ok(())
+    }
+
+    fn require_killed(&self, node: usize) -> Step {
+        if self.is_warm && !self.config.is_trusted && self.cluster.has_survivor(node) {
+            return Err(Stop::Undecided(format!(
+                "{} was killed, but its port still accepts connections, so the kill shows nothing. Its server must be \
+                 the process of its `command`, or a descendant of that.",
+                node_name(node)
+            )));
+        }
+        Ok(())
+    }
+
     /// Starts those of the nodes that are down.
     pub(crate) fn restart(&mut self, nodes: &[usize]) -> Step {
         let is_started = |node: &usize| nodes.contains(node);
-        let is_kill = |fault: &Fault| matches!(fault.kind, Kill | KillAll) && fault.ended.is_none();
+        let is_kill = |fault: &Fault| {
+            matches!(fault.kind, Kill | KillAll | PowerCut) && fault.ended.is_none()
+        };
         // The nodes of a kill that stay down get a record of their own.
         if let Some(at) =
             self.faults.iter().position(|it| is_kill(it) && !it.nodes.iter().all(is_started))
         {
             let (started, down): (Vec<usize>, Vec<usize>) =
                 self.faults[at].nodes.iter().partition(|it| is_started(it));
-            let fault = Fault { nodes: down, ..self.faults[at].clone() };
+            let fault = Fault { nodes: down, losses: Vec::new(), ..self.faults[at].clone() };
             self.faults[at].nodes = started;
             self.faults.insert(at + 1, fault);
         }
@@ -78,13 +117,7 @@ impl Trial<'_> {
             if self.cluster.is_up(node) {
                 continue;
             }
-            if self.is_warm && !self.config.is_trusted && self.cluster.has_survivor(node) {
-                return Err(Stop::Undecided(format!(
-                    "{} was killed, but its port still accepts connections, so the kill shows nothing. Its server must \
-                     be the process of its `command`, or a descendant of that.",
-                    node_name(node)
-                )));
-            }
+            self.require_killed(node)?;
             self.cluster.start(node).map_err(Stop::Misconfigured)?;
         }
         Ok(())

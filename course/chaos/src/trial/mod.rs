@@ -31,6 +31,7 @@ use crate::{
     Violation, clients,
     cluster::{Cluster, can_find_senders},
     config::{Proxy, node_name},
+    power_cut_obstacle,
     recorder::Recorder,
     scenarios::{DISTINCT_EPISODES, Episode},
     workloads::{self, Workload, WorkloadKind},
@@ -244,7 +245,12 @@ impl<'a> Trial<'a> {
     }
 
     fn play(&mut self) -> Step {
-        self.possible_episodes()?;
+        if self.possible_episodes()?.iter().any(|it| it.needs.contains(&FaultKind::PowerCut)) {
+            let observed = self.cluster.observe_disks(self.began);
+            observed.map_err(|error| {
+                Stop::Undecided(format!("The nodes' flushes cannot be observed: {error}."))
+            })?;
+        }
         self.warm_up()?;
         let (mut episodes, mut count) = (VecDeque::new(), 0);
         loop {
@@ -281,7 +287,7 @@ impl<'a> Trial<'a> {
         let scenario = self.scenario;
         let (mut possible, mut reason) = (Vec::new(), "it needs more nodes".to_owned());
         for episode in scenario
-            .episodes(&mut self.rng)
+            .episodes(self.config.cuts_power(), &mut self.rng)
             .into_iter()
             .filter(|it| it.nodes_min <= self.config.node_count())
         {
@@ -293,6 +299,9 @@ impl<'a> Trial<'a> {
                         "No link can be cut, because {NO_TRAFFIC}. Let them use these, or leave \"partition\" out of \
                          `faults`."
                     )));
+                }
+                Some((_, obstacle)) if scenario == Scenario::PowerCut => {
+                    reason = format!("the fault was not injected: {obstacle}");
                 }
                 Some((kind, obstacle)) => {
                     reason = format!("no {}: {obstacle}", kind.name());
@@ -320,6 +329,8 @@ impl<'a> Trial<'a> {
         };
         if !self.config.faults.contains(&kind) {
             Some("`faults` does not list it")
+        } else if kind == FaultKind::PowerCut {
+            power_cut_obstacle()
         } else if kind == FaultKind::Pause && !Process::CAN_PAUSE {
             Some("Windows cannot pause a process")
         } else if needs_proxy && !self.can_tell_senders {

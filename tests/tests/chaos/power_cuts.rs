@@ -1,0 +1,83 @@
+//! A power cut finds a missing flush, and blames no server that flushes.
+
+use super::{
+    PATIENT, Setup, assert_says,
+    examples::{example, run_with_servers},
+    findings,
+};
+
+const POWER_CUT: [&str; 2] = ["--scenario", "power-cut"];
+
+/// Files for servers that may lose an acknowledged write.
+fn careless_servers() -> Vec<String> {
+    let sqlite = example("sqlite-off");
+    vec![example("redis-everysec"), sqlite.replace("DELETE", "WAL"), sqlite]
+}
+
+fn durable_servers() -> Vec<String> {
+    let with_flushes = |text: String| text.replace("everysec", "always").replace("OFF", "FULL");
+    let postgresql = example("postgresql-replica").replace("nodes = 2", "nodes = 1");
+    let primary = postgresql.split("\n\n").filter(|table| !table.starts_with("[node.n2]"));
+    let mut servers = vec![primary.collect::<Vec<_>>().join("\n\n")];
+    servers.extend(careless_servers().into_iter().map(with_flushes));
+    servers.extend(["etcd", "archipel-kv", "archipel-queue", "archipel-chat"].map(example));
+    servers
+}
+
+fn assert_verdicts(runs: usize) {
+    for (servers, verdict) in [(careless_servers(), "lost-write"), (durable_servers(), "passed")] {
+        for text in servers.iter().cycle().take(runs * servers.len()) {
+            let result = run_with_servers(&format!("{PATIENT}{text}"), &POWER_CUT);
+            assert_eq!(findings(&result), [verdict], "{text}{result:?}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs etcd, Redis and PostgreSQL: `cargo xtask ci --only real` runs it"]
+fn only_servers_that_do_not_flush_lose_writes() {
+    assert_verdicts(1);
+}
+
+#[test]
+#[ignore = "takes 20 minutes: `cargo xtask soak` runs it"]
+fn soak_power_cuts_give_the_same_verdicts_in_ten_runs() {
+    assert_verdicts(10);
+}
+
+#[test]
+#[ignore = "needs seccomp: `cargo xtask ci --only real` runs it"]
+fn the_power_is_cut_only_on_request() {
+    let asking = format!("{PATIENT}{}", example("sqlite-off"));
+    let result = Setup::new(&asking.replace("faults =", "# faults =")).run(&["--time", "5s"]);
+    assert!(result.code == Some(0) && !result.stdout.contains("power-cut"), "{result:?}");
+    assert_says(&Setup::new(&asking).run(&[]), 1, "of \"pairs.db\", which was never flushed");
+    assert_says(&Setup::new(&asking).run(&["--scenario", "random"]), 1, "n1 loses power");
+}
+
+#[test]
+#[ignore = "needs seccomp: `cargo xtask ci --only real` runs it"]
+fn a_response_before_the_flush_is_told_with_the_write_the_file_and_its_last_flush() {
+    let setup = Setup::new(&format!(
+        "{PATIENT}command = 'python3 late_flush_server.py {{port}} {{folder}}'\nnodes = 1\nrate = 100\n\
+         [client]\nprotocol = 'lines'\nwrite = '{{key}} {{value}}'\nread = '{{key}}'\nmissing = ['none']\n\
+         fields.value = 'words.0'"
+    ));
+    let result = setup.run(&POWER_CUT);
+    for text in [": acknowledged", r#"of "log\u{1b}", last flushed at "#, "had not returned"] {
+        assert_says(&result, 1, text);
+    }
+}
+
+/// A process can have only one seccomp listener, so a run within a node of another run cannot have its own.
+#[test]
+#[ignore = "needs seccomp: `cargo xtask ci --only real` runs it"]
+fn a_power_cut_that_the_system_does_not_allow_is_reported_as_not_injected() {
+    let text = example("sqlite-off").replace(
+        "python3 sqlite_store.py {port} {folder}/pairs.db DELETE OFF",
+        "archipel chaos --scenario power-cut --out {folder}/{port}",
+    );
+    let result = Setup::new(&format!("{PATIENT}{text}")).run(&POWER_CUT);
+    assert_says(&result, 2, "skipped, the fault was not injected: it needs Linux 5.19");
+    assert_says(&result, 2, "Undecided");
+}
