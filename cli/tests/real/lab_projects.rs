@@ -75,6 +75,73 @@ fn what_does_not_apply_to_a_project_says_what_to_do_instead() {
 }
 
 #[test]
+fn the_page_is_true_for_another_language() {
+    let learner = Learner::new();
+    for name in projects::projects().iter().map(|it| &it.name) {
+        for language in ["en", "fr"] {
+            let line =
+                format!("lab new {name} --lang {language} --dir {language}/{name} --command");
+            run(learner.command(".", &line).arg("java Main.java")).success();
+            let page = read(&learner, &format!("{language}/{name}/README.md"));
+            for text in ["main.py", "node.py", "FROM python", "{{"] {
+                assert!(!page.contains(text), "{text}\n{page}");
+            }
+            assert!(
+                page.contains(r#"CMD ["java","Main.java"]"#) && page.contains("default-jdk"),
+                "{page}"
+            );
+        }
+    }
+}
+
+#[test]
+#[ignore = "runs servers in real time: `cargo xtask ci --only projects` runs it"]
+fn a_stage_that_used_to_pass_is_named_and_help_stays_with_the_current_one() {
+    let learner = with_queue();
+    let lab = |line: &str, code, texts: &[&str]| {
+        expect(&learner, "queue-server", &format!("lab {line}"), code, texts)
+    };
+    write(&learner, "queue-server/main.py", FIRST_STAGE);
+    lab("check", 1, &["next      2."]);
+    write(
+        &learner,
+        "queue-server/main.py",
+        &format!("print('begun')\n{}", FIRST_STAGE.replace("PONG", "?")),
+    );
+    lab("check", 1, &["Stage 1 used to pass", "Read stage 2", ".archipel/logs/listen"]);
+    assert!(read(&learner, "queue-server/.archipel/logs/listen/n1.log").contains("begun"));
+    lab("check --stage 1", 1, &["Stage 1 used to pass"]);
+    lab("hint", 0, &["for stage 2"]);
+    fs::remove_dir_all(learner.0.join("queue-server/.archipel")).unwrap();
+    let watch = Process::watch(&mut learner.command("queue-server", "lab check --watch"));
+    watch.wait_for_line("FAILED    2.");
+    assert!(!learner.0.join("queue-server/.archipel/logs/listen").exists());
+}
+
+#[test]
+#[ignore = "runs servers in real time: `cargo xtask ci --only projects` runs it"]
+fn grading_counts_the_stages_after_a_failure() {
+    let learner = Learner::new();
+    learner.run(".", "lab solution queue-server --python --write ada").success();
+    let program = read(&learner, "ada/main.py").replace("ERROR unknown command", "Error: unknown");
+    write(&learner, "ada/main.py", &program);
+    expect(&learner, ".", "lab grade --lab queue-server ada", 1, &[" 83", "5 of 6"]);
+}
+
+#[test]
+#[ignore = "runs servers in real time: `cargo xtask ci --only projects` runs it"]
+fn the_steps_of_a_stage_are_listed_with_what_the_servers_have_exchanged() {
+    let learner = Learner::new();
+    learner.run(".", "lab solution store-server --python --write ada").success();
+    let program = read(&learner, "ada/main.py").replace(r#""leader": "","#, r#""leader": "n1","#);
+    write(&learner, "ada/main.py", &program.replace("try_to_lead(others)", "pass"));
+    let texts =
+        ["ok           5.1", "FAILED       5.2", "-            5.3", "n1 → n2  POST /replicate"];
+    expect(&learner, "ada", "lab check --stage 5", 1, &texts);
+    expect(&learner, "ada", "lab hint", 0, &["for stage 5.2"]);
+}
+
+#[test]
 fn the_database_begins_with_the_learners_raft_once_that_is_solved_and_complete() {
     let learner = Learner::new();
     learner.run(".", "lab new raft-log --python --short").success();
@@ -111,7 +178,7 @@ fn a_stage_is_next_until_it_is_begun_and_hints_and_progress_follow() {
     assert_eq!(result["stages"], json!({ "passed": 1, "total": 6, "failed": ["lines"] }));
 
     write(&learner, "queue-server/main.py", &lab("solution", 0, &[]));
-    lab("check --stage restart", 0, &["ok        6."]);
+    lab("check --stage clients", 0, &["ok        3."]);
     lab("list", 0, &["1 of 6"]);
     lab("check", 0, &["You have passed all stages"]);
     let list: Value = serde_json::from_str(&lab("list --projects --json", 0, &[])).unwrap();

@@ -9,10 +9,11 @@ use crate::{
     code::tabs,
     file,
     markdown::{insert_of, keep_punctuation, render_inline},
+    other_languages::replace_python,
 };
 
 /// How the heading of a stage begins, in English and in French.
-const STAGE_HEADINGS: [&str; 2] = ["## Stage ", "## Étape "];
+pub(crate) const STAGE_HEADINGS: [&str; 2] = ["## Stage ", "## Étape "];
 
 /// The page that describes the stages of a project.
 #[must_use]
@@ -64,7 +65,30 @@ pub fn project_as_markdown(
     code_language: CodeLanguage,
     language: Language,
 ) -> String {
-    let page = file(&format!("{}/{}", language.tag(), path(project))).unwrap_or_default();
+    let mut page = page_source(project, language).to_owned();
+    if !code_language.is_in_book() {
+        page = replace_python(&page, code_language.name(), "go run .");
+        for stem in ["main", "node"] {
+            page = page.replace(
+                &format!("`{stem}.py`"),
+                &format!("`{stem}.{}`", code_language.extension()),
+            );
+        }
+    }
+    render_markdown(project, &page, code_language, language)
+}
+
+pub(crate) fn page_source(project: &Project, language: Language) -> &'static str {
+    file(&format!("{}/{}", language.tag(), path(project))).unwrap_or_default()
+}
+
+/// Replaces the inserts of a page by plain Markdown.
+pub(crate) fn render_markdown(
+    project: &Project,
+    page: &str,
+    code_language: CodeLanguage,
+    language: Language,
+) -> String {
     let paragraph = |text: &str| match insert_of(text.trim()) {
         None => Some(text.trim_matches('\n').to_owned()).filter(|text| !text.is_empty()),
         Some(("project", _)) => Some(choose(help(language), code_language).trim().to_owned()),

@@ -240,9 +240,15 @@ impl LearnerFolder {
             files.extend(modules);
         }
         let lab_file = lab_file::project_text(&project.name, command).into_bytes();
-        lab_file::parse_command(&lab_file, language)?;
+        let words = lab_file::parse_command(&lab_file, language)?.unwrap_or_default();
         files.push((LAB_FILE.to_owned(), lab_file));
-        let readme = ("README.md", adapt(&readme::of_project(project, code_language, language)));
+        let page = readme::of_project(
+            project,
+            code_language,
+            (command.unwrap_or_default(), &words),
+            language,
+        );
+        let readme = ("README.md", adapt(&page));
         self.write_new(Staging::default(), files, vec![readme], false, language)?;
         Ok(self.file(code_language.map_or_else(|| LAB_FILE.to_owned(), |it| project.own_file(it))))
     }

@@ -72,10 +72,13 @@ fn about_go(lab: &Lab, code_language: CodeLanguage, language: Language) -> Strin
 pub(crate) fn of_project(
     project: &Project,
     code_language: Option<CodeLanguage>,
+    (command, words): (&str, &[String]),
     language: Language,
 ) -> String {
-    let page =
-        book::project_as_markdown(project, code_language.unwrap_or(CodeLanguage::ALL[0]), language);
+    let page = match code_language {
+        Some(code_language) => book::project_as_markdown(project, code_language, language),
+        None => book::project_for_command(project, command, words, language),
+    };
     let note = language.choose([
         "\n\nThe examples on this page are in Python. In Go, `go run .` starts your server: see \
          `archipel learn queue-labs/go`.\n\n",

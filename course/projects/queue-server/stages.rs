@@ -1,5 +1,7 @@
 //! The stages of a work queue that speaks in lines over TCP.
 
+mod guarantees;
+
 use std::time::{Duration, Instant};
 
 use chaos::Scenario;
@@ -21,6 +23,11 @@ const GAP: Duration = Duration::from_millis(150);
 const LEASE: Duration = Duration::from_secs(1);
 /// How long a task may take to come back. It is less than the lease of a program that does not read `LEASE`.
 const RETURN_S: u64 = 4;
+/// More than the usual size of a pool of threads.
+const SILENT_CLIENTS: usize = 40;
+/// A file must keep these as they are, whatever separates its fields and its lines.
+const ODD_TEXTS: [&str; 4] =
+    ["DONE 1", "DONE 1", "PUT a,b;c|d:e\t\"f\"  \\n 100%s", "pizza\u{2028}🍕 façon Zoé"];
 
 const WORKLOAD: &str = r#"
 workload = "queue"
@@ -80,6 +87,7 @@ fn lines(run: &Run<'_>) -> Step {
          pas chaque morceau en texte isolément."
     );
     expect_line(run, &mut ada, "café", &letter)?;
+    unusual_lines(run, &mut ada)?;
     ada.close();
 
     let mut bo = run.tcp("Bo", 0)?;
@@ -91,6 +99,25 @@ fn lines(run: &Run<'_>) -> Step {
          est parti : cessez de lire cette connexion."
     );
     expect_line(run, &mut bo, "PONG", &next)
+}
+
+fn unusual_lines(run: &Run<'_>, ada: &mut Tcp<'_>) -> Step {
+    send_in_pieces(run, ada, &[b"ECHO a\nECHO b\nECHO c\nPI", b"NG\r", b"\n"])?;
+    let rest = text!(
+        "The answers should be `a`, `b`, `c` and `PONG`. A piece can end anywhere in a request: keep what follows its \
+         last newline, and remove the `\\r` only from a whole line.",
+        "Les réponses devraient être `a`, `b`, `c` et `PONG`. Un morceau peut s'arrêter n'importe où dans une \
+         requête : gardez ce qui suit son dernier saut de ligne, et ne retirez le `\\r` que d'une ligne entière."
+    );
+    ["a", "b", "c", "PONG"].iter().try_for_each(|it| expect_line(run, ada, it, &rest))?;
+    ada.expect_answer("ECHO Say  ECHO twice", "Say  ECHO twice")?;
+    let long = "0123456789".repeat(2000);
+    let cut = text!(
+        "This request has 20 kB, which takes several reads.",
+        "Cette requête fait 20 ko, ce qui demande plusieurs lectures."
+    );
+    expect(ada, &format!("ECHO {long}"), &long, &cut)?;
+    ["PINGS", "ECHOES x", ""].iter().try_for_each(|request| expect_error(run, ada, request))
 }
 
 fn clients(run: &Run<'_>) -> Step {
@@ -119,14 +146,33 @@ fn clients(run: &Run<'_>) -> Step {
     ada.send("da\n")?;
     expect_line(run, &mut ada, "Ada", &mixed)?;
 
+    ada.send("ECHO unfinish")?;
     ada.reset();
+    let mut cy = run.tcp("Cy", 0)?;
+    cy.expect_answer("PING", "PONG")?;
+    // The server's writes fail for this one, and its read for Ada.
+    cy.send(&"PING\n".repeat(200))?;
+    cy.reset();
     run.let_run(GAP)?;
-    bo.expect_answer("PING", "PONG")?;
-    run.tcp("Cy", 0)?.expect_answer("PING", "PONG")
+    let broken = text!(
+        "Two other clients have crashed, which must not affect Bo. If there is a lock, is it released after an error?",
+        "Deux autres clients ont planté, ce qui ne doit pas gêner Bo. S'il y a un verrou, est-il libéré après une \
+         erreur ?"
+    );
+    expect(&mut bo, "PING", "PONG", &broken)?;
+    let _mute = run.tcp("Dan", 0)?;
+    guarantees::connect(run, SILENT_CLIENTS)?;
+    bo.close_and_wait(text!(
+        "Bo has left, but the server keeps its end of the connection open. When a read returns no bytes, leave the \
+         loop and close the connection.",
+        "Bo est parti, mais le serveur garde la connexion ouverte de son côté. Quand une lecture ne renvoie aucun \
+         octet, sortez de la boucle et fermez la connexion."
+    ))?;
+    guarantees::answers_stay_apart(run)
 }
 
 fn tasks(run: &Run<'_>) -> Step {
-    run.start(&[Node::new().env("LEASE", "3600")])?;
+    run.start(&[with_lease(3600)])?;
     let (mut ada, mut bo, mut cy) = (run.tcp("Ada", 0)?, run.tcp("Bo", 0)?, run.tcp("Cy", 0)?);
     expect_empty_queue(run, &mut bo)?;
     ada.expect_answer("PUT four cheeses", "OK 1")?;
@@ -137,16 +183,34 @@ fn tasks(run: &Run<'_>) -> Step {
     ada.expect_answer("STATS", "waiting=1 taken=2 done=0")?;
     bo.expect_answer("DONE 1", "OK")?;
     bo.expect_answer("DONE 1", "OK")?;
-    expect_error(run, &mut bo, "DONE 99")?;
-    expect_error(run, &mut bo, "DONE pizza")?;
+    for request in ["DONE 99", "DONE pizza", "DONE 4", "DONE 0", "DONE -1", "DONE 2x", "DONE"] {
+        expect_error(run, &mut bo, request)?;
+    }
     bo.expect_answer("TAKE", "TASK 3 calzone")?;
     cy.expect_answer("TAKE", "EMPTY")?;
     ada.expect_answer("STATS", "waiting=0 taken=2 done=1")?;
-    ada.expect_answer("PUT marinara", "OK 4")
+    ada.expect_answer("PUT marinara", "OK 4")?;
+    ada.expect_answer("PUT Extra  PUT cheese\r", "OK 5")?;
+    let any_state = text!(
+        "`DONE` marks a task as done whatever its state, and whoever has taken it.",
+        "`DONE` marque une tâche comme finie quel que soit son état, et quel que soit le client qui l'a prise."
+    );
+    expect(&mut ada, "DONE 4", "OK", &any_state)?;
+    expect(&mut ada, "DONE 2\r", "OK", &any_state)?;
+    expect(&mut ada, "STATS", "waiting=1 taken=1 done=3", &any_state)?;
+    cy.expect_answer("TAKE", "TASK 5 Extra  PUT cheese")?;
+    cy.close();
+    run.let_run(GAP)?;
+    let left = text!(
+        "A task stays taken when its worker closes the connection.",
+        "Une tâche reste prise quand son worker ferme la connexion."
+    );
+    expect(&mut bo, "TAKE", "EMPTY", &left)?;
+    guarantees::each_task_is_delivered_once(run)
 }
 
 fn leases(run: &Run<'_>) -> Step {
-    run.start(&[with_short_lease()])?;
+    run.start(&[with_lease(LEASE.as_secs())])?;
     run.say(text!("LEASE=1, so a lease lasts one second", "LEASE=1 : un bail dure une seconde"));
     let (mut ada, mut bo, mut cy) = (run.tcp("Ada", 0)?, run.tcp("Bo", 0)?, run.tcp("Cy", 0)?);
     expect_empty_queue(run, &mut bo)?;
@@ -180,22 +244,19 @@ fn leases(run: &Run<'_>) -> Step {
         "The answer should be `EMPTY`. A task that is done never comes back, even when its lease is over.",
         "La réponse devrait être `EMPTY`. Une tâche finie ne revient jamais, même quand son bail expire."
     );
-    expect_line(run, &mut cy, "EMPTY", &finished)
+    expect_line(run, &mut cy, "EMPTY", &finished)?;
+    cy.expect_answer("STATS", "waiting=0 taken=0 done=1")?;
+    guarantees::each_task_has_its_own_lease(run)
 }
 
 fn restart(run: &Run<'_>) -> Step {
-    let reconnect = || {
-        run.kill(&[0]);
-        run.restart(&[0])?;
-        run.tcp("Ada", 0)
-    };
-    run.start(&[with_short_lease()])?;
+    run.start(&[with_lease(LEASE.as_secs())])?;
     let mut ada = run.tcp("Ada", 0)?;
     expect_empty_queue(run, &mut ada)?;
     ada.expect_answer("PUT four cheeses", "OK 1")?;
     ada.expect_answer("PUT crème brûlée", "OK 2")?;
 
-    ada = reconnect()?;
+    ada = reconnect(run)?;
     ada.send("TAKE\n")?;
     let lost = text!(
         "The server has confirmed two tasks, so after its restart the answer should be `TASK 1 four cheeses`. Write \
@@ -208,7 +269,7 @@ fn restart(run: &Run<'_>) -> Step {
     ada.expect_answer("DONE 1", "OK")?;
     ada.expect_answer("TAKE", "TASK 2 crème brûlée")?;
 
-    ada = reconnect()?;
+    ada = reconnect(run)?;
     let unfinished = text!(
         "Before the second restart, task 1 was done and task 2 was only taken. So `TAKE` should now deliver \
          `TASK 2 crème brûlée`. Does the file still have every `PUT` and every `DONE`?",
@@ -219,11 +280,63 @@ fn restart(run: &Run<'_>) -> Step {
     ada.expect_answer("DONE 2", "OK")?;
     ada.expect_answer("STATS", "waiting=0 taken=0 done=2")?;
     ada.expect_answer("PUT marinara", "OK 3")?;
-    run.trial(&[with_short_lease()], Scenario::RestartAll, WORKLOAD)
+    run.expect_files(0)?;
+    unusual_log(run)?;
+    guarantees::confirmed_tasks_survive(run)?;
+    run.trial(&[with_lease(LEASE.as_secs())], Scenario::RestartAll, WORKLOAD)
 }
 
-fn with_short_lease() -> Node {
-    Node::new().env("LEASE", LEASE.as_secs().to_string())
+/// The log gets requests that fail or repeat, odd texts, and half a line.
+fn unusual_log(run: &Run<'_>) -> Step {
+    run.start(&[with_lease(3600)])?;
+    let mut ada = run.tcp("Ada", 0)?;
+    ada.expect_answer("PUT calzone", "OK 1")?;
+    let files = run.text_files(0);
+    for request in ["DONE 2", "DONE pizza", "DONE 1", "DONE 1"] {
+        ada.ask(request)?;
+    }
+    let replay = text!(
+        "A restart keeps exactly the changes that got `OK`, each text as it came, and the ids go on where they stopped.",
+        "Un redémarrage conserve exactement les changements qui ont reçu `OK`, chaque texte tel quel, et les \
+         identifiants reprennent là où ils en étaient."
+    );
+    ada = reconnect(run)?;
+    for (id, task) in (2..).zip(ODD_TEXTS) {
+        expect(&mut ada, &format!("PUT {task}"), &format!("OK {id}"), &replay)?;
+    }
+    ada = reconnect(run)?;
+    expect(&mut ada, "STATS", "waiting=4 taken=0 done=1", &replay)?;
+    run.kill(&[0]);
+    let torn = text!(
+        "No client got `OK` for the half line at the end of the file. Cut it off at the start, or the next line is \
+         joined to it.",
+        "Aucun client n'a reçu `OK` pour la demi-ligne à la fin du fichier. Coupez-la au démarrage, sinon la ligne \
+         suivante s'y colle."
+    );
+    let cause = if run.tear_logs(0, &files)? { &torn } else { &replay };
+    run.restart(&[0])?;
+    expect(&mut run.tcp("Ada", 0)?, "PUT marinara", "OK 6", cause)?;
+    ada = reconnect(run)?;
+    for (id, task) in (2..).zip(ODD_TEXTS) {
+        expect(&mut ada, "TAKE", &format!("TASK {id} {task}"), &replay)?;
+    }
+    expect(&mut ada, "TAKE", "TASK 6 marinara", cause)
+}
+
+/// Kills the server, starts it again, and connects Ada.
+fn reconnect<'a>(run: &'a Run<'a>) -> Step<Tcp<'a>> {
+    run.kill(&[0]);
+    run.restart(&[0])?;
+    run.tcp("Ada", 0)
+}
+
+fn with_lease(seconds: u64) -> Node {
+    Node::new().env("LEASE", seconds.to_string())
+}
+
+/// Sends a request, and adds the advice to a failure.
+fn expect(client: &mut Tcp<'_>, request: &str, answer: &str, advice: &Translated) -> Step {
+    client.expect_answer(request, answer).map_err(|stop| stop.advise(advice))
 }
 
 fn send_in_pieces(run: &Run<'_>, client: &mut Tcp<'_>, pieces: &[&[u8]]) -> Step {

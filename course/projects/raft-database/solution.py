@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import hashlib
 import json
 import os
 import queue
 import threading
 import uuid
 from collections.abc import Callable
+from email.message import Message as Headers
 from http.client import HTTPConnection, HTTPException
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -65,6 +67,10 @@ def post(address: str, message: str) -> None:
         connection.close()
 
 
+def etag(value: str) -> str:
+    return f'"{hashlib.sha256(value.encode()).hexdigest()}"'
+
+
 class Node:
     def __init__(self) -> None:
         self.id, self.peers, self.ids = NAME, list(PEERS), sorted([NAME, *PEERS])
@@ -115,10 +121,25 @@ class Node:
         finally:
             del self.waiting[client]
         if reply["type"] == "error":
-            return {KEY_DOES_NOT_EXIST: 404, TEMPORARILY_UNAVAILABLE: 503}.get(reply["code"], 504), reply["text"]
+            codes = {KEY_DOES_NOT_EXIST: 404, PRECONDITION_FAILED: 412, TEMPORARILY_UNAVAILABLE: 503}
+            return codes.get(reply["code"], 504), reply["text"]
         return 200, reply.get("value", "ok")
 
-    def route(self, method: str, path: str, body: str) -> tuple[int, str]:
+    def write(self, key: str, value: str, headers: Headers) -> tuple[int, str]:
+        """Writes a value if the condition in the headers holds, or if there is none."""
+        if "If-Match" in headers:
+            code, old = self.submit({"type": "read", "key": key})
+            if code in (503, 504):
+                return code, old
+            if code == 404 or etag(old) != headers["If-Match"]:
+                return 412, "the key has another value"
+            # Another client may write after this read, so Raft compares again.
+            return self.submit({"type": "cas", "key": key, "from": old, "to": value})
+        if headers.get("If-None-Match") == "*":
+            return self.submit({"type": "cas", "key": key, "from": None, "to": value})
+        return self.submit({"type": "write", "key": key, "value": value})
+
+    def route(self, method: str, path: str, body: str, headers: Headers) -> tuple[int, str]:
         """Returns the status code and the body of the response."""
         key = path.removeprefix("/kv/")
         if method == "GET" and path == "/status":
@@ -129,7 +150,7 @@ class Node:
         if method == "GET" and path.startswith("/kv/"):
             return self.submit({"type": "read", "key": key})
         if method == "PUT" and path.startswith("/kv/"):
-            return self.submit({"type": "write", "key": key, "value": body})
+            return self.write(key, body, headers)
         if method == "GET" and path == "/":
             return 200, Path("page.html").read_text(encoding="utf-8")
         return 404, "not found"
@@ -144,13 +165,28 @@ class Node:
 
 def serve(node: Node) -> None:
     class Handler(BaseHTTPRequestHandler):
+        def read_body(self) -> bytes:
+            if "Transfer-Encoding" in self.headers:
+                body = b""
+                while size := int(self.rfile.readline().split(b";")[0], 16):
+                    body += self.rfile.read(size + 2)[:size]
+                self.rfile.readline()
+                return body
+            size = int(self.headers.get("Content-Length", 0))
+            body = self.rfile.read(size)
+            if len(body) < size:
+                raise ConnectionAbortedError
+            return body
+
         def respond(self) -> None:
-            body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode(errors="replace")
-            code, text = node.route(self.command, self.path, body)
+            body = self.read_body().decode(errors="replace")
+            code, text = node.route(self.command, self.path, body, self.headers)
             content = text.encode()
             self.send_response_only(code)
             self.send_header("Content-Type", "text/html" if self.path == "/" else "text/plain; charset=utf-8")
             self.send_header("Content-Length", str(len(content)))
+            if self.command == "GET" and code == 200:
+                self.send_header("ETag", etag(text))
             self.end_headers()
             self.wfile.write(content)
 

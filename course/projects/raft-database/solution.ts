@@ -1,7 +1,8 @@
 // What the Raft of main.ts needs to run as a database: HTTP, timers and a file.
 
+import { createHash } from "node:crypto";
 import { appendFileSync, fsyncSync, mkdirSync, openSync, readFileSync, truncateSync } from "node:fs";
-import { createServer } from "node:http";
+import { createServer, type IncomingHttpHeaders } from "node:http";
 import { text } from "node:stream/consumers";
 
 const HOST = process.env.HOST ?? "127.0.0.1";
@@ -33,6 +34,10 @@ async function post(address: string, message: string): Promise<void> {
   } catch {
     // Raft copes with lost messages.
   }
+}
+
+function etag(value: string): string {
+  return `"${createHash("sha256").update(value).digest("hex")}"`;
 }
 
 export class Node {
@@ -88,15 +93,29 @@ export class Node {
       this.deliver({ src: client, dest: NAME, body: { ...request, msg_id: 1 } });
     });
     this.waiting.delete(client);
-    if (reply.type === "write_ok") return [200, "ok"];
+    if (reply.type === "write_ok" || reply.type === "cas_ok") return [200, "ok"];
     if (reply.type === "read_ok") return [200, String(reply.value)];
     if (reply.code === KEY_DOES_NOT_EXIST) return [404, String(reply.text)];
+    if (reply.code === PRECONDITION_FAILED) return [412, String(reply.text)];
     if (reply.code === TEMPORARILY_UNAVAILABLE) return [503, String(reply.text)];
     return [504, "outcome unknown"];
   }
 
+  /** Writes a value if the condition in the headers holds, or if there is none. */
+  async write(key: string, value: string, headers: IncomingHttpHeaders): Promise<[number, string]> {
+    if (headers["if-match"] !== undefined) {
+      const [code, old] = await this.submit({ type: "read", key });
+      if (code === 503 || code === 504) return [code, old];
+      if (code === 404 || etag(old) !== headers["if-match"]) return [412, "the key has another value"];
+      // Another client may write after this read, so Raft compares again.
+      return this.submit({ type: "cas", key, from: old, to: value });
+    }
+    if (headers["if-none-match"] === "*") return this.submit({ type: "cas", key, from: null, to: value });
+    return this.submit({ type: "write", key, value });
+  }
+
   /** Returns the status code and the body of the response. */
-  async route(method: string, path: string, body: string): Promise<[number, string]> {
+  async route(method: string, path: string, body: string, headers: IncomingHttpHeaders): Promise<[number, string]> {
     const key = path.slice("/kv/".length);
     if (method === "GET" && path === "/status") return [200, JSON.stringify({ name: NAME, ...this.state })];
     if (method === "POST" && path === "/raft") {
@@ -104,7 +123,7 @@ export class Node {
       return [200, ""];
     }
     if (method === "GET" && path.startsWith("/kv/")) return this.submit({ type: "read", key });
-    if (method === "PUT" && path.startsWith("/kv/")) return this.submit({ type: "write", key, value: body });
+    if (method === "PUT" && path.startsWith("/kv/")) return this.write(key, body, headers);
     if (method === "GET" && path === "/") return [200, readFileSync("page.html", "utf8")];
     return [404, "not found"];
   }
@@ -119,7 +138,9 @@ export class Node {
 function serve(node: Node): void {
   createServer(async (request, response) => {
     try {
-      const [code, content] = await node.route(request.method ?? "", request.url ?? "", await text(request));
+      const body = await text(request);
+      const [code, content] = await node.route(request.method ?? "", request.url ?? "", body, request.headers);
+      if (request.method === "GET" && code === 200) response.setHeader("ETag", etag(content));
       response.writeHead(code, { "Content-Type": request.url === "/" ? "text/html" : "text/plain; charset=utf-8" });
       response.end(content);
     } catch (error) {

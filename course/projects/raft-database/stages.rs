@@ -1,16 +1,19 @@
 //! The stages of the Raft database. Short scripts show the usual mistakes in a few requests, and trials of `chaos`
 //! check that the histories of concurrent clients are linearizable.
 
-use std::{thread, time::Duration};
+mod conditions;
+mod events;
+
+use std::time::{Duration, Instant};
 
 use chaos::{Scenario, node_name};
-use serde_json::Value;
+use tester::{blame::quote, language::Translated};
 
 use crate::{
     key_value::{
-        ALL, TIMEOUT_S, get, others, put, read_status, status, three_nodes, wait_for_leader,
+        ALL, TIMEOUT_S, get, odd_entries, others, put, read_status, status, three_nodes, wait_for_leader,
     },
-    stage::{Node, Request, Response, Run, StageFn, Step},
+    stage::{Fault, Node, Request, Response, Run, StageFn, Step},
 };
 
 pub(crate) const STAGES: &[(&str, StageFn)] = &[
@@ -21,6 +24,7 @@ pub(crate) const STAGES: &[(&str, StageFn)] = &[
     ("failover", failover),
     ("partition", partition),
     ("restart", restart),
+("conditions", conditions::conditions),
 ];
 
 /// The rate is low, because each request becomes five more between the nodes.
@@ -29,6 +33,10 @@ rate = 3
 timeout = "3s"
 recovery = "20s"
 failover = "20s"
+
+[leader]
+request = "GET /status"
+match = ['"role": "leader"', '"role":"leader"']
 
 [client]
 write = "PUT /kv/{key} {value}"
@@ -39,6 +47,10 @@ not-done = [503]
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Longer than the page's longest election timeout.
 const STABLE_TIME: Duration = Duration::from_millis(1500);
+/// The longest election timeout of the labs, before it is multiplied.
+const LAB_TIMEOUT: Duration = Duration::from_millis(300);
+/// A leader that steps down without a majority may give up on its clients before the page's two seconds.
+const CLIENT_TIMEOUT_MIN: Duration = Duration::from_millis(500);
 
 fn timers(run: &Run<'_>) -> Step {
     run.start(&[Node::new(), Node::new().down(), Node::new().down()])?;
@@ -48,10 +60,34 @@ fn timers(run: &Run<'_>) -> Step {
         "n1 tourne sans ses deux pairs : il doit donc se porter candidat encore et encore. Après {TIMEOUT_S} \
          secondes, /status ne montre toujours pas un candidat dont le mandat (term) vaut au moins 2."
     );
+    let (began, first) = (Instant::now(), term(run, 0)?);
     run.wait_until(TIMEOUT_S, failure, || {
         let status = read_status(run, 0)?;
         Ok(status["role"] == "candidate" && status["term"].as_u64() >= Some(2))
-    })
+    })?;
+    // A slow machine can only make the campaigns rarer.
+    let mut campaigns = 0;
+    while campaigns < 12 && began.elapsed() < LAB_TIMEOUT * (campaigns + 3) {
+        run.sleep(LAB_TIMEOUT);
+        campaigns = u32::try_from(term(run, 0)?.saturating_sub(first)).unwrap_or(u32::MAX);
+        let seconds = began.elapsed().as_secs_f64();
+        let failure = text!(
+            "n1 has campaigned {campaigns} times in {seconds:.1} seconds. `after` gets seconds, and multiplies them \
+             by 4, so a campaign lasts about a second.",
+            "n1 s'est porté candidat {campaigns} fois en {seconds:.1} secondes. `after` reçoit des secondes, et les \
+             multiplie par 4 : une candidature dure donc environ une seconde."
+        );
+        run.ensure(campaigns < 12 || began.elapsed() > LAB_TIMEOUT * campaigns, failure)?;
+    }
+    Ok(())
+}
+
+fn term(run: &Run<'_>, node: usize) -> Step<u64> {
+    Ok(read_status(run, node)?["term"].as_u64().unwrap_or(0))
+}
+
+fn terms(run: &Run<'_>) -> Step<Vec<u64>> {
+    ALL.iter().map(|&node| term(run, node)).collect()
 }
 
 fn election(run: &Run<'_>) -> Step {
@@ -63,9 +99,20 @@ fn election(run: &Run<'_>) -> Step {
         "Un leader a été élu, mais les trois nœuds ne restent pas dans un même mandat. Les battements de cœur \
          arrivent-ils aux deux suiveurs, et un minuteur annulé s'arrête-t-il vraiment ?"
     );
-    let terms = || -> Step<Vec<Value>> {
-        ALL.iter().map(|&node| Ok(read_status(run, node)?["term"].clone())).collect()
-    };
+    wait_for_stable_term(run, &ALL, failure)?;
+    let silent = others(wait_for_leader(run, &ALL)?.0)[0];
+    run.cut_off(&[silent]);
+    let failure = text!(
+        "While one node is silent, the other two do not keep a leader. `send` must return at once, and a message for \
+         one peer must not wait for those to another.",
+        "Pendant qu'un nœud se tait, les deux autres ne gardent pas de leader. `send` doit rendre la main aussitôt, et \
+         un message pour un pair ne doit pas attendre ceux destinés à un autre."
+    );
+    wait_for_stable_term(run, &others(silent), failure)
+}
+
+fn wait_for_stable_term(run: &Run<'_>, nodes: &[usize], failure: Translated) -> Step {
+    let terms = || nodes.iter().map(|&node| term(run, node)).collect::<Step<Vec<_>>>();
     run.wait_until(TIMEOUT_S, failure, || {
         let before = terms()?;
         run.sleep(STABLE_TIME);
@@ -74,31 +121,83 @@ fn election(run: &Run<'_>) -> Step {
 }
 
 fn operations(run: &Run<'_>) -> Step {
-    run.start(&three_nodes())?;
+    run.start(&[Node::new(), Node::new().down(), Node::new().down()])?;
+    let alone = text!(
+        "n1 runs alone and has no leader, so Raft replies at once with the error 11, which becomes 503. Is the \
+         client in `waiting` before its request is delivered?",
+        "n1 tourne seul et n'a pas de leader : Raft répond donc aussitôt par l'erreur 11, qui devient 503. Le client \
+         est-il dans `waiting` avant la remise de sa requête ?"
+    );
+    for request in [put("table9", "Eve"), get("table9")] {
+        run.expect_http(0, &request, 503).map_err(|stop| stop.advise(&alone))?;
+    }
+    run.restart(&ALL)?;
     for (node, key, value) in [(0, "table1", "Ada"), (1, "table2", "Zoé"), (2, "table3", "Ben")] {
         write(run, node, key, value)?;
         expect_value(run, others(node)[0], key, value)?;
     }
     let status = retry(run, 0, &get("table9"))?.status;
     let failure = text!(
-        "Nobody has written table9, so the status must be 404, but it was {status}.",
-        "Personne n'a écrit table9 : le statut doit donc être 404, mais il était {status}."
+        "No write of table9 was accepted, so the status must be 404, but it was {status}.",
+        "Aucune écriture de table9 n'a été acceptée : le statut doit donc être 404, mais il était {status}."
     );
     run.ensure(status == 404, failure)?;
+    overwrite(run, "table9")?;
+    write_odd_entries(run)?;
+    expect_odd_entries(run, 1)?;
     let follower = others(wait_for_leader(run, &ALL)?.0)[0];
     // The delay makes the two requests overlap.
     run.slow_down(follower, Duration::from_millis(30));
     run.say(text!("two clients read at the same time", "deux clients lisent en même temps"));
-    at_once(
+    run.at_once(
         || expect_value(run, follower, "table1", "Ada"),
         || expect_value(run, follower, "table3", "Ben"),
-    )
+    )?;
+    run.heal();
+    events::load_causes_no_election(run)?;
+    events::events_do_not_overlap(run)
+}
+
+/// The same requests come again, and are no duplicates. Each node reads what another has replaced.
+fn overwrite(run: &Run<'_>, key: &str) -> Step {
+    for (node, value) in [(0, "Ada"), (1, "Ben"), (0, "Ada")] {
+        if !retry_with_certainty(run, node, &put(key, value))?.1 {
+            break;
+        }
+        ALL.iter().try_for_each(|&reader| expect_value(run, reader, key, value))?;
+    }
+    Ok(())
+}
+
+fn write_odd_entries(run: &Run<'_>) -> Step {
+    odd_entries().iter().try_for_each(|(key, value)| write(run, 0, key, value))
+}
+
+fn expect_odd_entries(run: &Run<'_>, node: usize) -> Step {
+    odd_entries().iter().try_for_each(|(key, value)| expect_value(run, node, key, value))
 }
 
 /// The trial of a failover is in the last stage, because it restarts a node, which is not safe without the file.
 fn failover(run: &Run<'_>) -> Step {
     let first = start_cluster(run)?;
     run.kill(&[first]);
+    run.say(text!(
+        "A request that is forwarded to the dead leader gets no reply, but the node must still respond to its client.",
+        "Une requête transmise au leader en panne reste sans réponse, mais le nœud doit quand même répondre à son \
+         client."
+    ));
+    let forwarded = others(first)[0];
+    let (read, written) =
+        run.at_once(|| run.http(forwarded, &get("table1")), || run.http(forwarded, &put("table4", "Dan")))?;
+    let failure = text!(
+        "When no reply comes from Raft, the status is 504.",
+        "Quand Raft ne répond pas, le statut est 504."
+    );
+    let is_open = |it: &Response| matches!(it.status, 503 | 504);
+    run.ensure((is_open(&read) || read.body == "Ada") && (is_open(&written) || written.status == 200), failure)?;
+    if written.status == 200 {
+        expect_value(run, forwarded, "table4", "Dan")?;
+    }
     let (second, _) = wait_for_leader(run, &others(first))?;
     expect_value(run, second, "table1", "Ada")?;
     write(run, second, "table2", "Ben")?;
@@ -107,57 +206,153 @@ fn failover(run: &Run<'_>) -> Step {
         "The last node cannot commit anything, but it must still respond to its client.",
         "Le dernier nœud ne peut plus rien valider, mais il doit quand même répondre à son client."
     ));
-    expect_no_result(run, second, &put("table3", "Cleo")).map(drop)
+    let several = text!(
+        "Several clients are waiting, and each gets its 504 after two seconds.",
+        "Plusieurs clients attendent, et chacun reçoit son 504 après deux secondes."
+    );
+    let wait = |client| {
+        let began = Instant::now();
+        let status = expect_no_result(run, second, &put(&format!("seat{client}"), "Cleo"))?;
+        let early = text!("The 504 has come too early.", "Le 504 est arrivé trop tôt.");
+        run.ensure(status == 503 || began.elapsed() >= CLIENT_TIMEOUT_MIN, early)
+    };
+    run.in_parallel(4, wait).map(drop).map_err(|stop| stop.advise(&several))
 }
 
 fn partition(run: &Run<'_>) -> Step {
+    isolate_follower(run)?;
     // With one follower dead, the leader has the longest log, and so commits its entries after the partition.
-    let dead = others(start_cluster(run)?)[0];
+    let dead = others(wait_for_leader(run, &ALL)?.0)[0];
     run.kill(&[dead]);
     for key in ["table2", "table3", "table4"] {
         let (leader, _) = wait_for_leader(run, &others(dead))?;
         expect_value(run, leader, "table1", "Ada")?;
         run.cut_off(&[leader]);
-        let status = at_once(
+        let (status, ()) = run.at_once(
             || expect_no_result(run, leader, &put(key, "Ben")),
             || expect_no_result(run, leader, &get("table1")).map(drop),
         )?;
         run.heal();
         let is_written = retry(run, leader, &get(key))?.status == 200;
+        require_no_error_in_reply(run, leader)?;
         if status == 504 {
             break;
         }
         // A 503 is true if the node has lost its lead just before the cut. Then the next key is tried.
-        let failure = text!(
-            "The write of {key} got 503, which promises that it has no effect, and yet it has taken effect. After a \
-             timeout the outcome is unknown: respond with 504.",
-            "L'écriture de {key} a reçu 503, ce qui promet qu'elle est sans effet, et pourtant elle a eu lieu. Quand \
-             le délai expire, le résultat est inconnu : répondez 504."
-        );
-        run.ensure(!is_written, failure)?;
+        run.ensure(!is_written, refused_in_vain(key))?;
     }
     run.trial(&three_nodes(), Scenario::LeaderCutOff, CLIENTS)
 }
 
-fn restart(run: &Run<'_>) -> Step {
-    start_cluster(run)?;
-    // The second restart shows a file that is read, and then overwritten.
-    for _ in 0..2 {
-        run.kill(&ALL);
-        run.restart(&ALL)?;
-        expect_value(run, 0, "table1", "Ada")?;
-    }
-    run.trial(&three_nodes(), Scenario::Failover, CLIENTS)?;
-    run.trial(&three_nodes(), Scenario::RestartAll, CLIENTS)
+fn refused_in_vain(key: &str) -> Translated {
+    text!(
+        "The write of {key} got 503, which promises that it has no effect, and yet it has taken effect. After a \
+         timeout the outcome is unknown: respond with 504, and do not deliver the request again.",
+        "L'écriture de {key} a reçu 503, ce qui promet qu'elle est sans effet, et pourtant elle a eu lieu. Quand \
+         le délai expire, le résultat est inconnu : répondez 504, et ne remettez pas la requête une seconde fois."
+    )
 }
 
-/// Takes two steps concurrently, and returns the result of the first.
-fn at_once<T>(first: impl FnOnce() -> Step<T>, second: impl FnOnce() -> Step + Send) -> Step<T> {
-    thread::scope(|scope| {
-        let second = scope.spawn(second);
-        let result = first();
-        second.join().expect("a step does not panic").and(result)
+fn require_no_error_in_reply(run: &Run<'_>, node: usize) -> Step {
+    let failure = text!(
+        "`reply` has raised an error. Raft also calls it for clients that have left, and it must then do nothing.",
+        "`reply` a levé une erreur. Raft l'appelle aussi pour des clients déjà partis, et elle ne doit alors rien faire."
+    );
+    run.ensure(!run.has_logged_error_in(node, "reply"), failure)
+}
+
+/// A follower forwards a write, and is cut off before it hears of the commit. The others go on without it.
+fn isolate_follower(run: &Run<'_>) -> Step {
+    let leader = start_cluster(run)?;
+    let follower = others(leader)[0];
+    expect_value(run, follower, "table1", "Ada")?;
+    let trap = run.trap(&[leader], follower, Fault::RejectRequest, "");
+    let name = node_name(follower);
+    run.say(text!("the leader's messages to {name} are lost", "les messages du leader à {name} se perdent"));
+    let (response, is_written) = run.at_once(
+        || run.http(follower, &put("table5", "Dan")),
+        || {
+            let is_written = run.wait_at_most(LAB_TIMEOUT, || Ok(retry(run, leader, &get("table5"))?.status == 200))?;
+            run.cut_off(&[follower]);
+            trap.release();
+            run.at_once(|| expect_no_result(run, follower, &get("table1")), || serve_without_peer(run, leader))?;
+            Ok(is_written)
+        },
+    )?;
+    run.ensure(!is_written || response.status != 503, refused_in_vain("table5"))?;
+    run.heal();
+    expect_value(run, follower, "table1", "Ada")?;
+    require_no_error_in_reply(run, follower)
+}
+
+/// A node with a silent peer is as quick as before: it needs several quick writes in a row.
+fn serve_without_peer(run: &Run<'_>, node: usize) -> Step {
+    let failure = text!(
+        "While one node is silent, the other two are slow to confirm writes. `send` must return at once, and a \
+         message for one peer must not wait for those to another.",
+        "Pendant qu'un nœud se tait, les deux autres tardent à confirmer les écritures. `send` doit rendre la main \
+         aussitôt, et un message pour un pair ne doit pas attendre ceux destinés à un autre."
+    );
+    run.wait_until(TIMEOUT_S, failure, || {
+        let began = run.fair_time();
+        for _ in 0..5 {
+            if run.try_http(node, &put("table6", "Eve"), RESPONSE_TIMEOUT).is_none_or(|it| it.status != 200) {
+                return Ok(false);
+            }
+        }
+        Ok(run.fair_time() < began + RESPONSE_TIMEOUT)
     })
+}
+
+fn restart(run: &Run<'_>) -> Step {
+    let leader = start_cluster(run)?;
+    let files = ALL.map(|node| run.text_files(node));
+    write_odd_entries(run)?;
+    write(run, leader, "table2", "Ben")?;
+    run.kill(&ALL);
+    let stored = text!(
+        "Every record must be in the file before `after_flush` calls its action, and `load` must return them all, in \
+         order. A new client must not have the name of one from before the restart.",
+        "Chaque enregistrement doit être dans le fichier avant que `after_flush` appelle son action, et `load` doit \
+         tous les rendre, dans l'ordre. Un nouveau client ne doit pas porter le nom d'un client d'avant le redémarrage."
+    );
+    // The followers alone must have every confirmed write.
+    run.restart(&others(leader))?;
+    expect_value(run, others(leader)[0], "table2", "Ben").map_err(|stop| stop.advise(&stored))?;
+    run.expect_files(leader)?;
+    run.restart(&ALL)?;
+    overwrite(run, "table3").map_err(|stop| stop.advise(&stored))?;
+
+    // The second restart also shows a file that is read, and then overwritten.
+    run.kill(&ALL);
+    ALL.iter().try_for_each(|&node| run.tear_logs(node, &files[node]).map(drop))?;
+    run.restart(&ALL)?;
+    expect_value(run, 0, "table1", "Ada").map_err(|stop| stop.advise(&stored))?;
+    write(run, 0, "table4", "Dan")?;
+    let (leader, _) = wait_for_leader(run, &ALL)?;
+    let status = read_status(run, leader)?;
+    // Only a leader is sure to have flushed its term.
+    let before = status["term"].as_u64().filter(|_| status["role"] == "leader").unwrap_or(0);
+    run.kill(&ALL);
+    run.restart(&[leader])?;
+    let forgotten = text!(
+        "The leader of term {before} has restarted with an earlier term, so it could vote twice. Keep the records of \
+         terms and votes too, and cut off half a line before you append to the file.",
+        "Le leader du mandat {before} a redémarré avec un mandat antérieur : il pourrait donc voter deux fois. Gardez \
+         aussi les enregistrements des mandats et des voix, et coupez une demi-ligne avant d'ajouter au fichier."
+    );
+    // The term may be 0 while the file is loading.
+    let after = run.wait_for(TIMEOUT_S, forgotten.clone(), || Ok(Some(term(run, leader)?).filter(|it| *it > 0)))?;
+    run.ensure(after >= before, forgotten)?;
+    run.restart(&ALL)?;
+    let torn = text!(
+        "Cut off half a line at the start, or the next record is joined to it.",
+        "Coupez une éventuelle demi-ligne au démarrage, sinon l'enregistrement suivant s'y colle."
+    );
+    expect_value(run, 1, "table4", "Dan").map_err(|stop| stop.advise(&torn))?;
+    expect_odd_entries(run, 2)?;
+    run.trial(&three_nodes(), Scenario::Failover, CLIENTS)?;
+    run.trial(&three_nodes(), Scenario::RestartAll, CLIENTS)
 }
 
 /// Starts three nodes, writes Ada to table1, and returns the leader.
@@ -169,6 +364,12 @@ fn start_cluster(run: &Run<'_>) -> Step<usize> {
 
 /// Sends a request until it has a result. An earlier copy may take effect later, so a script gives a key one value.
 fn retry(run: &Run<'_>, node: usize, request: &Request) -> Step<Response> {
+    Ok(retry_with_certainty(run, node, request)?.0)
+}
+
+/// The same, with true if all earlier copies were refused.
+fn retry_with_certainty(run: &Run<'_>, node: usize, request: &Request) -> Step<(Response, bool)> {
+    let mut is_certain = true;
     let (name, seconds) = (node_name(node), 2 * TIMEOUT_S);
     let failure = text!(
         "{name} can reach a majority, but for {seconds} seconds it has responded with 503, with 504 or not at all.",
@@ -176,7 +377,8 @@ fn retry(run: &Run<'_>, node: usize, request: &Request) -> Step<Response> {
     );
     run.wait_for(seconds, failure, || {
         let response = run.try_http(node, request, RESPONSE_TIMEOUT);
-        Ok(response.filter(|response| !matches!(response.status, 503 | 504)))
+        is_certain &= response.as_ref().is_some_and(|it| it.status != 504);
+        Ok(response.filter(|it| !matches!(it.status, 503 | 504)).map(|it| (it, is_certain)))
     })
 }
 
@@ -190,10 +392,10 @@ fn write(run: &Run<'_>, node: usize, key: &str, value: &str) -> Step {
 }
 
 fn expect_value(run: &Run<'_>, node: usize, key: &str, value: &str) -> Step {
-    let response = retry(run, node, &get(key))?;
+    let (response, shown) = (retry(run, node, &get(key))?, quote(value.as_bytes()));
     let failure = text!(
-        "The write of {key} was confirmed, so reading it must give the status 200 and exactly \"{value}\".",
-        "L'écriture de {key} a été confirmée : sa lecture doit donc donner le statut 200 et exactement « {value} »."
+        "The write of {key} was confirmed, so reading it must give the status 200 and exactly \"{shown}\".",
+        "L'écriture de {key} a été confirmée : sa lecture doit donc donner le statut 200 et exactement « {shown} »."
     );
     run.ensure(response.status == 200 && response.body == value, failure)
 }

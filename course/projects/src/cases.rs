@@ -54,11 +54,11 @@ struct Patch {
     edits: Vec<Edit>,
 }
 
-#[derive(Deserialize)]
+#[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Edit {
-    old: String,
-    new: String,
+pub(crate) struct Edit {
+    pub(crate) old: String,
+    pub(crate) new: String,
 }
 
 impl Project {

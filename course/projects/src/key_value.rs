@@ -20,7 +20,34 @@ pub(crate) fn status(run: &Run<'_>) -> Step {
             "La réponse doit être un objet JSON comme {{\"name\": \"n1\"}}, avec des guillemets doubles."
         ),
     )?;
-    run.expect_http(0, &Request::get("/nowhere"), 404).map(drop)
+    for path in ["/nowhere", "/statuses"] {
+        run.expect_http(0, &Request::get(path), 404)?;
+    }
+    run.start(&[Node::new().down(), Node::new()])?;
+    let failure = text!(
+        "This node is n2. Take its name from the environment variable NAME.",
+        "Ce nœud est n2. Prenez son nom dans la variable d'environnement NAME."
+    );
+    run.ensure(read_status(run, 1)?["name"] == "n2", failure)
+}
+
+/// Keys that are easily confused with each other or with a program's own names, and values that are easily changed.
+pub(crate) fn odd_entries() -> Vec<(&'static str, String)> {
+    let entries = [
+        ("note", ""),
+        ("Note", " two\r\nlines \u{2028}\t🍕\n"),
+        ("version", "{\"a\":  [1.50, \"\\n\"]}"),
+        ("status", "007"),
+        ("kv", "null"),
+        ("vk", "a=b&c+d%20"),
+        ("__proto__", "0"),
+    ];
+    let long = "Crème brûlée for two, please. ".repeat(600);
+    entries
+        .into_iter()
+        .map(|(key, value)| (key, value.to_owned()))
+        .chain([("menu", long)])
+        .collect()
 }
 
 /// The nodes that say that they lead, each with its epoch if it has one.
@@ -59,7 +86,9 @@ pub(crate) fn get(key: &str) -> Request {
 }
 
 pub(crate) fn put(key: &str, value: &str) -> Request {
-    Request::put(format!("/kv/{key}")).body(value)
+    let request = Request::put(format!("/kv/{key}")).body(value);
+    // Otherwise it would be sent as JSON or as a form, which frameworks parse.
+    if value.contains(['{', '=']) { request.header("Content-Type", "text/plain") } else { request }
 }
 
 pub(crate) fn others(node: usize) -> Vec<usize> {

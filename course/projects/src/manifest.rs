@@ -6,7 +6,7 @@ use labs::{Comments, Lab, LabFolder};
 use serde::Deserialize;
 use tester::language::{CodeLanguage, Translated};
 
-use crate::{Hint, Project, Stage, project::Needs, stage::StageFn};
+use crate::{Hint, Project, Stage, cases::Edit, project::Needs, stage::StageFn};
 
 #[derive(Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -15,6 +15,8 @@ struct Manifest {
     number: usize,
     chapter: String,
     library_of: Option<String>,
+    #[serde(default)]
+    main_edits: Vec<Edit>,
     #[serde(default)]
     partner: bool,
     #[serde(default)]
@@ -118,6 +120,7 @@ pub(crate) fn read(
         title: manifest.title.translated(),
         chapter: manifest.chapter,
         library_of: manifest.library_of,
+        main_edits: manifest.main_edits,
         has_partner: manifest.partner,
         stages: stages.collect(),
         comments: read_comments(name, &files)?,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use labs::{Comments, Lab, Version};
 use tester::language::{CodeLanguage, Language, Translated};
 
-use crate::stage::StageFn;
+use crate::{cases::Edit, stage::StageFn};
 
 /// A server that a learner builds from a nearly empty file.
 #[derive(Debug)]
@@ -26,6 +26,8 @@ pub struct Project {
     pub stages: Vec<Stage>,
     /// The French text of the comments in its files.
     pub comments: Comments,
+    /// What the solution changes in the program of its lab.
+    pub(crate) main_edits: Vec<Edit>,
     /// By the tag of each language.
     pub(crate) needs: BTreeMap<String, Needs>,
     pub(crate) files: BTreeMap<String, String>,
@@ -107,6 +109,9 @@ impl Project {
     pub fn solution_files(&self, code: CodeLanguage, language: Language) -> Vec<(String, String)> {
         let stem = if self.has_solution(code) { "solution" } else { "starter" };
         let mut files = self.files_around(stem, code, language);
+        for Edit { old, new } in &self.main_edits {
+            files[0].1 = files[0].1.replacen(old, new, 1);
+        }
         for name in ["Dockerfile", "compose.yaml"] {
             let own = self.translated_file(&format!("{}.{name}", code.tag()), language);
             let text = own.or_else(|| self.translated_file(name, language));

@@ -124,8 +124,21 @@ def route(method: str, path: str, body: str) -> tuple[int, str]:
 
 
 class Handler(BaseHTTPRequestHandler):
+    def read_body(self) -> bytes:
+        if "Transfer-Encoding" in self.headers:
+            body = b""
+            while size := int(self.rfile.readline().split(b";")[0], 16):
+                body += self.rfile.read(size + 2)[:size]
+            self.rfile.readline()
+            return body
+        size = int(self.headers.get("Content-Length", 0))
+        body = self.rfile.read(size)
+        if len(body) < size:
+            raise ConnectionAbortedError
+        return body
+
     def respond(self) -> None:
-        body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode(errors="replace")
+        body = self.read_body().decode(errors="replace")
         with lock:
             code, text = route(self.command, self.path, body)
         content = text.encode()

@@ -3,13 +3,15 @@
 //! Replication is asynchronous, and a slow machine can cause a failover at any moment. So a write must survive only
 //! once the check has read it at every node that the leader reaches.
 
-use std::time::Duration;
+mod copies;
+mod elections;
 
 use chaos::node_name;
+use tester::blame::quote;
 
 use crate::{
-    key_value::{ALL, TIMEOUT_S, get, leaders, others, put, status, three_nodes, wait_for_leader},
-    stage::{Node, Run, StageFn, Step},
+    key_value::{ALL, TIMEOUT_S, get, leaders, odd_entries, others, put, read_status, status, three_nodes, wait_for_leader},
+    stage::{Fault, Node, Request, Run, StageFn, Step},
 };
 
 pub(crate) const STAGES: &[(&str, StageFn)] = &[
@@ -17,14 +19,12 @@ pub(crate) const STAGES: &[(&str, StageFn)] = &[
     ("values", values),
     ("replicas", replicas),
     ("catch-up", catch_up),
-    ("failover", failover),
-    ("partition", partition),
+    ("failover", elections::failover),
+    ("partition", elections::partition),
 ];
 
 /// How often a step is tried, if the leader changes during it.
 const ATTEMPTS: usize = 4;
-/// Longer than a follower of the page's design waits for its leader, with its requests to two silent peers.
-const ISOLATION: Duration = Duration::from_secs(4);
 
 fn values(run: &Run<'_>) -> Step {
     run.start(&[Node::new()])?;
@@ -37,29 +37,67 @@ fn values(run: &Run<'_>) -> Step {
         ),
         || Ok(run.http(0, &put("table1", "Ada"))?.status != 503),
     )?;
-    let writes = [("table1", "Ada"), ("table1", "Ben"), ("dessert", "crème brûlée"), ("note", "")];
+    let writes = [("table1", "Ada"), ("table1", "Ben"), ("dessert", "crème brûlée")];
     for (key, value) in writes {
         run.expect_http(0, &put(key, value), 200)?;
         expect_value(run, key, value)?;
     }
     expect_value(run, "table1", "Ben")?;
-    run.expect_http(0, &get("table9"), 404).map(drop)
+    let entries = odd_entries();
+    entries.iter().try_for_each(|(key, value)| write(run, 0, key, value))?;
+    entries.iter().try_for_each(|(key, value)| expect_value(run, key, value))?;
+    run.say(text!("the next body arrives in two pieces", "le prochain corps arrive en deux morceaux"));
+    run.http_in_pieces(0, &put("drink", "café"))?;
+    expect_value(run, "drink", "café")?;
+    // Many frameworks refuse a slash in a key. A program that accepts it must keep the whole key.
+    for path in ["/kv/table1/a", "/kv/a/table1", "/xy/table1"] {
+        run.http(0, &Request::put(path).body("Eve"))?;
+    }
+    expect_value(run, "table1", "Ben")?;
+    ["table9", "table9", "constructor"].iter().try_for_each(|key| run.expect_http(0, &get(key), 404).map(drop))
 }
 
 fn replicas(run: &Run<'_>) -> Step {
     start_cluster(run)?;
     replicate(run, &ALL, "table1", "Zoé")?;
     let leader = with_leader(run, &ALL, |leader| {
-        let status = run.http(others(leader)[0], &put("table2", "Ben"))?.status;
-        let failure = text!(
-            "A follower must refuse a client's write with 503, but the status was {status}.",
-            "Un suiveur doit refuser l'écriture d'un client par 503, mais le statut était {status}."
-        );
-        run.ensure(status == 503, failure)
+        others(leader).into_iter().try_for_each(|follower| require_refusal(run, follower))?;
+        odd_entries().iter().try_for_each(|(key, value)| {
+            write(run, leader, key, value).and_then(|()| wait_for_value(run, &ALL, key, value))
+        })
     })?;
-    let follower = others(leader)[0];
-    run.kill(&[follower]);
-    replicate(run, &others(follower), "table3", "Cleo").map(drop)
+    let dead = others(leader)[0];
+    run.kill(&[dead]);
+    replicate(run, &others(dead), "table3", "Cleo")?;
+    let leader = replicate(run, &others(dead), "table3", "Dan")?;
+    let follower = others(dead).into_iter().find(|it| *it != leader).expect("two nodes are left");
+    copies::nobody_waits_for_peers(run, leader, follower)?;
+    let own = text!(
+        "Every node responds to GET from its own copy, also without a leader.",
+        "Chaque nœud répond à GET avec sa propre copie, même sans leader."
+    );
+    wait_for_value(run, &[follower], "table3", "Dan").map_err(|stop| stop.advise(&own))
+}
+
+fn require_refusal(run: &Run<'_>, follower: usize) -> Step {
+    // An earlier attempt may have met a leader.
+    let value = format!("guest{}", run.elapsed().as_millis());
+    let status = run.http(follower, &put("table2", &value))?.status;
+    let failure = text!(
+        "A follower must refuse a client's write with 503, but the status was {status}.",
+        "Un suiveur doit refuser l'écriture d'un client par 503, mais le statut était {status}."
+    );
+    run.ensure(status == 503, failure)?;
+    let failure = text!(
+        "A follower has refused a write with 503, and yet it has stored the value.",
+        "Un suiveur a refusé une écriture par 503, et pourtant il a stocké la valeur."
+    );
+    run.ensure(read(run, follower, "table2")? != Some(value), failure)?;
+    let failure = text!(
+        "A node that does not lead must show \"role\": \"follower\" in /status.",
+        "Un nœud qui n'est pas leader doit afficher \"role\": \"follower\" dans /status."
+    );
+    run.wait_until(TIMEOUT_S, failure, || Ok(read_status(run, follower)?["role"] == "follower"))
 }
 
 fn catch_up(run: &Run<'_>) -> Step {
@@ -69,69 +107,25 @@ fn catch_up(run: &Run<'_>) -> Step {
     run.restart(&[follower])?;
     wait_for_value(run, &ALL, "table1", "Ada")?;
     wait_for_value(run, &ALL, "table2", "Ben")?;
-    replicate(run, &ALL, "table3", "Cleo").map(drop)
-}
-
-fn failover(run: &Run<'_>) -> Step {
-    let first = start_cluster(run)?;
-    run.kill(&[first]);
-    let second = replicate(run, &others(first), "table2", "Ben")?;
-    wait_for_value(run, &others(first), "table1", "Ada")?;
-    run.kill(&[second]);
-    run.restart(&[first])?;
-    run.say(text!(
-        "One of the two running nodes has just restarted. The other has the data, which must survive the election.",
-        "L'un des deux nœuds en marche vient de redémarrer. L'autre a les données, qui doivent survivre à l'élection."
-    ));
-    wait_for_leader(run, &others(second))?;
-    wait_for_value(run, &others(second), "table1", "Ada")?;
-    wait_for_value(run, &others(second), "table2", "Ben")?;
-    replicate(run, &others(second), "table3", "Cleo").map(drop)
-}
-
-fn partition(run: &Run<'_>) -> Step {
-    start_cluster(run)?;
-    // Once can be chance: the follower may have reached a majority just before the cut.
-    if does_isolated_follower_lead(run)? && does_isolated_follower_lead(run)? {
-        return Err(run.fail(text!(
-            "A follower that was cut off has made itself leader. It may only do so if it reaches a majority.",
-            "Un suiveur isolé s'est proclamé leader. Il ne peut le faire que s'il joint une majorité."
-        )));
-    }
-    let (old, _) = wait_for_leader(run, &ALL)?;
-    run.cut_off(&[old]);
-    // The old leader may accept or refuse these. If it accepts them, it has more writes than its successor.
-    run.http(old, &put("table7", "Dan"))?;
-    run.http(old, &put("table8", "Dan"))?;
-    replicate(run, &others(old), "table7", "Eve")?;
-    run.heal();
-    wait_for_leader(run, &ALL)?;
-    wait_for_value(run, &ALL, "table7", "Eve")?;
-    let failure = text!(
-        "The nodes still disagree about table8, which was written at the old leader while it was cut off. That write \
-         may be lost, but then on every node.",
-        "Les nœuds restent en désaccord sur table8, écrite sur l'ancien leader pendant son isolement. Cette écriture \
-         peut être perdue, mais alors sur tous les nœuds."
-    );
-    run.wait_until(TIMEOUT_S, failure, || {
-        let [one, two, three] = ALL.map(|node| read(run, node, "table8"));
-        let one = one?;
-        Ok(one == two? && one == three?)
+    with_leader(run, &ALL, |leader| copies::survive_gaps(run, leader))?;
+    with_leader(run, &ALL, |leader| copies::ignore_late_snapshot(run, leader))?;
+    with_leader(run, &ALL, |leader| copies::count_concurrent_writes(run, leader))?;
+    let entries = odd_entries();
+    let has_entries = || entries.iter().try_for_each(|(key, value)| wait_for_value(run, &ALL, key, value));
+    let leader = with_leader(run, &ALL, |leader| {
+        entries.iter().try_for_each(|(key, value)| write(run, leader, key, value))?;
+        has_entries()
+    })?;
+    copies::agree_after(run, || {
+        run.kill(&[follower]);
+        let trap = run.trap(&[follower], leader, Fault::LoseResponse, "GET /snapshot");
+        run.restart(&[follower])?;
+        if copies::wait_for_hit(run, &trap)? {
+            run.say(text!("its first request for a snapshot fails", "sa première demande d'instantané échoue"));
+        }
+        trap.release();
+        has_entries()
     })
-}
-
-/// Cuts a follower off during a write. If it stays a follower, it must catch up afterwards.
-fn does_isolated_follower_lead(run: &Run<'_>) -> Step<bool> {
-    let follower = others(wait_for_leader(run, &ALL)?.0)[0];
-    run.cut_off(&[follower]);
-    replicate(run, &others(follower), "table2", "Ben")?;
-    run.sleep(ISOLATION);
-    let leads = !leaders(run, &[follower])?.is_empty();
-    run.heal();
-    if !leads {
-        wait_for_value(run, &ALL, "table2", "Ben")?;
-    }
-    Ok(leads)
 }
 
 /// Starts three nodes that all have Ada at table1, and returns their leader.
@@ -143,7 +137,7 @@ fn start_cluster(run: &Run<'_>) -> Step<usize> {
 /// Writes at the leader of these nodes, and returns it when they all have the value.
 fn replicate(run: &Run<'_>, nodes: &[usize], key: &str, value: &str) -> Step<usize> {
     with_leader(run, nodes, |leader| {
-        run.expect_http(leader, &put(key, value), 200)?;
+        write(run, leader, key, value)?;
         wait_for_value(run, nodes, key, value)
     })
 }
@@ -165,21 +159,26 @@ fn with_leader(run: &Run<'_>, nodes: &[usize], step: impl Fn(usize) -> Step) -> 
 
 fn wait_for_value(run: &Run<'_>, nodes: &[usize], key: &str, value: &str) -> Step {
     nodes.iter().try_for_each(|&node| {
-        let name = node_name(node);
+        let (name, shown) = (node_name(node), quote(value.as_bytes()));
         let failure = text!(
-            "After {TIMEOUT_S} seconds, {name} still does not return \"{value}\" for {key}.",
-            "Après {TIMEOUT_S} secondes, {name} ne renvoie toujours pas « {value} » pour {key}."
+            "After {TIMEOUT_S} seconds, {name} still does not return \"{shown}\" for {key}.",
+            "Après {TIMEOUT_S} secondes, {name} ne renvoie toujours pas « {shown} » pour {key}."
         );
         run.wait_until(TIMEOUT_S, failure, || Ok(read(run, node, key)?.as_deref() == Some(value)))
     })
 }
 
 fn expect_value(run: &Run<'_>, key: &str, value: &str) -> Step {
+    let shown = quote(value.as_bytes());
     let failure = text!(
-        "Reading `{key}` must give the status 200 and exactly the text that was written: \"{value}\".",
-        "La lecture de `{key}` doit donner le statut 200 et exactement le texte écrit : « {value} »."
+        "Reading `{key}` must give the status 200 and exactly the text that was written: \"{shown}\".",
+        "La lecture de `{key}` doit donner le statut 200 et exactement le texte écrit : « {shown} »."
     );
     run.ensure(read(run, 0, key)?.as_deref() == Some(value), failure)
+}
+
+fn write(run: &Run<'_>, node: usize, key: &str, value: &str) -> Step {
+    run.expect_http(node, &put(key, value), 200).map(drop)
 }
 
 fn read(run: &Run<'_>, node: usize, key: &str) -> Step<Option<String>> {

@@ -180,8 +180,8 @@ fn offer_optional_stages(project: &Project, command: &str, language: Language) -
         let (number, title) = (index + 1, project.stages[index].title.get(language));
         translate!(
             language,
-            "\nStage {number} ({title}) is optional:  {command} --stage {number}",
-            "\nL'étape {number} ({title}) est facultative :  {command} --stage {number}"
+            "\nStage {number}, {title}:  {command} --stage {number}",
+            "\nÉtape {number}, {title} :  {command} --stage {number}"
         )
     };
     (project.required_stages().len()..project.stages.len()).map(offer).collect()

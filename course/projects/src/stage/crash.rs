@@ -61,7 +61,7 @@ impl State {
     }
 }
 
-fn join(first: &Translated, second: &Translated) -> Translated {
+pub(super) fn join(first: &Translated, second: &Translated) -> Translated {
     let [english, french] = Language::ALL.map(|it| format!("{} {}", first.get(it), second.get(it)));
     Translated { english, french }
 }

@@ -3,6 +3,7 @@
 //! ```text
 //!   nodes, faults ─▶ chaos::Cluster        starts and kills nodes, and cuts their links
 //!   tcp, http, websocket ─▶ stream         conversations, which go into the transcript
+//!   files                                  what a node has stored
 //!   clients                                several conversations at the same time
 //!   traffic ─▶ exchange                    what the nodes send each other, and faults for single requests
 //!   waiting                                timeouts that do not blame a program for a slow machine
@@ -15,6 +16,7 @@ mod clients;
 mod crash;
 mod exchange;
 mod faults;
+mod files;
 mod http;
 mod log;
 mod nodes;
@@ -43,6 +45,7 @@ use tester::language::Translated;
 use self::{crash::Crash, nodes::Member, story::Line, traffic::Traffic};
 pub use self::{
     exchange::Exchange,
+    files::TextFiles,
     nodes::Node,
     tcp::Tcp,
     traffic::{Fault, Trap},
@@ -62,6 +65,16 @@ pub type Step<T = ()> = Result<T, Stop>;
 pub struct Stop {
     verdict: Verdict,
     reason: Translated,
+}
+
+impl Stop {
+    /// Adds the likely cause to a failure.
+    pub fn advise(self, advice: &Translated) -> Self {
+        match self.verdict {
+            Verdict::Failed => Self { reason: crash::join(&self.reason, advice), ..self },
+            _ => self,
+        }
+    }
 }
 
 /// One stage, played with one program. Several threads can use it at once.

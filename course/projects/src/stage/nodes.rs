@@ -2,8 +2,9 @@
 
 use std::{
     collections::BTreeMap,
+    fs,
     net::{IpAddr, Ipv4Addr, Ipv6Addr, TcpStream},
-    path::PathBuf,
+    path::{self, PathBuf},
     time::Duration,
 };
 
@@ -105,6 +106,26 @@ impl Run<'_> {
     /// True if the check has a classmate's program.
     pub const fn has_partner(&self) -> bool {
         self.check.partner.is_some()
+    }
+
+    /// Plays with a cluster whose failure or crash says nothing about the learner's program. It ends that cluster.
+    pub fn aside<T>(&self, play: impl FnOnce() -> Step<T>) -> Step<Option<T>> {
+        self.require_no_crash()?;
+        let result = play().ok();
+        let mut state = self.state();
+        (state.cluster, state.crash) = (None, None);
+        Ok(result)
+    }
+
+    /// The learner's folder, if its `main.py` imports the library `node.py` and leaves threads to that.
+    pub fn python_library(&self) -> Option<String> {
+        let server =
+            Some(self.check.server).filter(|it| it.code() == Some(CodeLanguage::Python))?;
+        let main = fs::read_to_string(server.folder.join("main.py")).ok()?;
+        let is_library = server.folder.join("node.py").is_file()
+            && main.contains("from node import")
+            && !main.contains("threading");
+        Some(path::absolute(&server.folder).ok().filter(|_| is_library)?.to_str()?.to_owned())
     }
 
     /// The port of a node at 127.0.0.1.

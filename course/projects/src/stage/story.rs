@@ -15,7 +15,7 @@ use tester::{
 };
 
 use super::{
-    Run, State,
+    Run, State, Step,
     exchange::{self, MESSAGE_BYTES_MAX},
     log::{GAP, Log},
 };
@@ -50,6 +50,12 @@ impl Run<'_> {
         let result = act();
         self.state().forget_messages_from(first);
         result
+    }
+
+    /// The same, unless the step fails.
+    pub fn briefly<T>(&self, act: impl FnOnce() -> Step<T>) -> Step<T> {
+        let first = self.state().line_count;
+        act().inspect(|_| self.state().forget_messages_from(first))
     }
 
     /// True if a node has printed an error that has passed through the learner's function with this name.

@@ -2,7 +2,7 @@
 
 use std::{
     io::{self, ErrorKind, Read, Write},
-    net::{Ipv4Addr, SocketAddr, TcpStream},
+    net::{Ipv4Addr, Shutdown, SocketAddr, TcpStream},
     thread,
     time::{Duration, Instant},
 };
@@ -117,6 +117,11 @@ impl<'a> Stream<'a> {
     pub(super) fn note_closing(&self) {
         let client = &self.client;
         self.run.note(&text!("{client} closes the connection", "{client} ferme la connexion"));
+    }
+
+    /// Lets the node read the end of the connection.
+    pub(super) fn finish_sending(&self) {
+        let _ = self.socket.shutdown(Shutdown::Write);
     }
 
     /// Lets the connection end with a reset when it is dropped, as that of a killed client can.

@@ -1,6 +1,6 @@
 //! [`Tcp`]: a client that sends bytes, and receives lines.
 
-use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
+use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
 
 use chaos::node_name;
 use tester::{blame::quote, language::Translated};
@@ -100,6 +100,18 @@ impl Tcp<'_> {
     /// Ends the connection in the normal way.
     pub fn close(self) {
         self.0.get_ref().note_closing();
+    }
+
+    /// The same, and fails for this reason unless the node closes its end too.
+    pub fn close_and_wait(mut self, reason: Translated) -> Step {
+        let stream = self.0.get_mut();
+        stream.note_closing();
+        stream.finish_sending();
+        stream.renew_limit();
+        match io::copy(stream, &mut io::sink()) {
+            Err(error) if error.kind() == ErrorKind::WouldBlock => Err(stream.fail(reason)),
+            _ => Ok(()),
+        }
     }
 
     /// Breaks the connection, so that the node's next read fails.

@@ -48,6 +48,37 @@ fn a_missing_package_is_named_and_the_log_cannot_control_the_terminal() {
     assert!(result.crash.unwrap().contains("ModuleNotFoundError"));
 }
 
+/// A server in Python prints the stack traces, so that the test needs no other runtime.
+#[test]
+fn an_early_error_is_shown_with_the_learners_line_and_without_library_frames() {
+    let java = "\tat java.base/java.lang.Thread.run(Thread.java:840)\n".repeat(30);
+    let go = "net/http.(*conn).serve()\n\t/usr/lib/go/src/net/http/server.go:1 +0xb9\n".repeat(15);
+    for (file, error, frames) in [
+        (
+            "Main.java",
+            "java.lang.NumberFormatException",
+            format!("{java}\tat Main.answer(Main.java:2)\n{java}"),
+        ),
+        (
+            "server.go",
+            "http: panic serving 127.0.0.1:5: assignment to entry in nil map",
+            format!("goroutine 6 [running]:\n{go}main.route()\n\t/app/server.go:2 +0x2c\n{go}"),
+        ),
+    ] {
+        let mut files = queue().solution_files(Python, English);
+        files[0].1 = format!("print(open('printed').read())\n{}", files[0].1.replace("PONG", "?"));
+        files.push((
+            "printed".to_owned(),
+            format!("{error}\n{frames}{}", "a request\n".repeat(500)),
+        ));
+        files.push((file.to_owned(), "right();\nwrong();\n".to_owned()));
+        let server = Server::from_files(&files, super::interpreter(Python).as_deref()).unwrap();
+        let result = check(&server, "listen", English);
+        assert_fails(&result, &[error, &format!("{file}:2"), "2 | wrong();"]);
+        assert!(!result.story.contains("java.base") && !result.story.contains("net/http"));
+    }
+}
+
 #[test]
 fn several_checks_run_at_once_in_a_folder_with_any_name() {
     let parent = Folder::new("project");

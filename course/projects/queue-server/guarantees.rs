@@ -1,0 +1,307 @@
+//! What the queue guarantees to many clients: each task has an id and a lease of its own, and survives a kill.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Mutex, PoisonError},
+    time::{Duration, Instant},
+};
+
+use tester::blame::quote;
+
+use super::{GAP, RETURN_S, expect, with_lease};
+use crate::stage::{Run, Step, Tcp};
+
+const CLIENTS: usize = 12;
+/// Each client puts so many tasks, unless the time is up before.
+const TASKS_PER_CLIENT: usize = 100;
+const PUT_TIME: Duration = Duration::from_millis(700);
+/// Requests that arrive joined keep a server's threads busy, so that they interleave.
+const BATCH: usize = 5;
+const KILLS: usize = 3;
+
+const LEASE: Duration = Duration::from_secs(2);
+/// A server may look for expired leases only once a second, and the fair clock advances in steps.
+const LATENESS_MAX: Duration = Duration::from_millis(1400);
+const EARLINESS_MAX: Duration = Duration::from_millis(300);
+
+/// The text of each task, by its id.
+type Tasks = BTreeMap<usize, String>;
+
+/// Runs the clients together, once all are connected: some servers let only a few connections wait.
+fn with_clients<T: Send>(
+    run: &Run<'_>,
+    act: impl Fn(usize, &mut Tcp<'_>) -> Step<T> + Sync,
+) -> Step<Vec<T>> {
+    let clients = Mutex::new(connect(run, CLIENTS)?);
+    run.in_parallel(CLIENTS, |index| {
+        let client = clients.lock().unwrap_or_else(PoisonError::into_inner).pop();
+        act(index, &mut client.expect("each thread has a client"))
+    })
+}
+
+/// Connects so many clients, each of which gets one answer.
+pub(super) fn connect<'a>(run: &'a Run<'a>, count: usize) -> Step<Vec<Tcp<'a>>> {
+    let connect = |others: usize| {
+        let mut client = run.tcp(&format!("client {}", others + 1), 0)?;
+        let blocked = text!(
+            "{others} more clients are connected and silent, and they must not hold up the next one. Is the number \
+             of threads or connections limited?",
+            "{others} autres clients sont connectés et se taisent : ils ne doivent pas bloquer le suivant. Le nombre \
+             de threads ou de connexions est-il limité ?"
+        );
+        expect(&mut client, "PING", "PONG", &blocked).map(|()| client)
+    };
+    run.quietly(|| (0..count).map(connect).collect())
+}
+
+/// Each client gets its own answers, in the order of its requests.
+pub(super) fn answers_stay_apart(run: &Run<'_>) -> Step {
+    let mixed = text!(
+        "{CLIENTS} clients send requests at once, and each must get its own answers, in the order of its requests. \
+         Do the connections share a variable?",
+        "{CLIENTS} clients envoient des requêtes en même temps, et chacun doit recevoir ses propres réponses, dans \
+         l'ordre de ses requêtes. Les connexions partagent-elles une variable ?"
+    );
+    with_clients(run, |index, client| {
+        let words = Vec::from_iter((0..50).map(|number| format!("{index}-{number}")));
+        client.send(&format!("ECHO {}\n", words.join("\nECHO ")))?;
+        words.iter().try_for_each(|word| super::expect_line(run, client, word, &mixed))
+    })
+    .map(drop)
+}
+
+/// Many producers, and then many workers, on a new server.
+pub(super) fn each_task_is_delivered_once(run: &Run<'_>) -> Step {
+    run.start(&[with_lease(3600)])?;
+    let (mut ada, mut tasks) = (run.tcp("Ada", 0)?, Tasks::new());
+    super::expect_empty_queue(run, &mut ada)?;
+    let confirmed = with_clients(run, |index, client| {
+        let began = Instant::now();
+        let numbers = (0..TASKS_PER_CLIENT).take_while(|it| *it < BATCH || began.elapsed() < PUT_TIME);
+        numbers.map(|number| put(run, client, format!("pizza {index}-{number}"))).collect()
+    })?;
+    add_confirmed(run, &mut tasks, confirmed)?;
+    let count = tasks.len();
+    let uncounted = text!(
+        "Several clients have just sent these requests at once. Is every use of the tasks inside one lock?",
+        "Plusieurs clients viennent d'envoyer ces requêtes en même temps. Chaque accès aux tâches se fait-il sous \
+         un même verrou ?"
+    );
+    expect(&mut ada, "STATS", &format!("waiting={count} taken=0 done=0"), &uncounted)?;
+    take_all(run, &tasks, count)?;
+    expect(&mut ada, "STATS", &format!("waiting=0 taken={count} done=0"), &uncounted)?;
+    let done = count.min(20);
+    run.say(text!(
+        "{CLIENTS} clients each send DONE for the tasks 1 to {done}",
+        "{CLIENTS} clients envoient chacun DONE pour les tâches 1 à {done}"
+    ));
+    with_clients(run, |_, it| (1..=done).try_for_each(|id| it.expect_answer(&format!("DONE {id}"), "OK")))?;
+    expect(&mut ada, "STATS", &format!("waiting=0 taken={} done={done}", count - done), &uncounted)
+}
+
+/// A new server is killed several times while producers are at work.
+pub(super) fn confirmed_tasks_survive(run: &Run<'_>) -> Step {
+    run.start(&[with_lease(3600)])?;
+    let mut tasks = Tasks::new();
+    for round in 1..=KILLS {
+        let confirmed = with_clients(run, |index, client| {
+            let numbers = 0..if index == 0 { 2 * BATCH } else { TASKS_PER_CLIENT };
+            let puts = numbers.map(|it| put(run, client, format!("pizza {round}-{index}-{it}")));
+            if index > 0 {
+                return Ok(puts.map_while(Result::ok).collect());
+            }
+            // Right after a confirmation is the worst moment for a crash.
+            let confirmed = puts.collect::<Step<_>>()?;
+            run.kill(&[0]);
+            Ok(confirmed)
+        })?;
+        add_confirmed(run, &mut tasks, confirmed)?;
+        run.restart(&[0])?;
+        let stats = run.tcp("Ada", 0)?.ask("STATS")?;
+        let waiting = stats.split([' ', '=']).nth(1).and_then(|it| it.parse().ok()).unwrap_or(0);
+        let last = tasks.keys().next_back().copied().unwrap_or(0);
+        let lost = text!(
+            "Before it was killed, the server had answered `OK {last}`, but only {waiting} tasks are left. Append \
+             each task to the file before you answer, inside the lock. A file that is rewritten is lost in a crash.",
+            "Avant d'être tué, le serveur avait répondu `OK {last}`, mais il ne reste que {waiting} tâches. Ajoutez \
+             chaque tâche au fichier avant de répondre, sous le verrou. Un fichier en cours de réécriture se perd \
+             dans une panne."
+        );
+        run.ensure(waiting >= last, lost)?;
+    }
+    take_all(run, &tasks, tasks.len() + KILLS * CLIENTS)
+}
+
+fn put(run: &Run<'_>, client: &mut Tcp<'_>, task: String) -> Step<(usize, String)> {
+    let answer = client.ask(&format!("PUT {task}"))?;
+    let id = answer.strip_prefix("OK ").and_then(|id| id.parse().ok());
+    let failure = text!(
+        "The answer to `PUT {task}` should be `OK` and an id.",
+        "La réponse à `PUT {task}` devrait être `OK` suivi d'un identifiant."
+    );
+    Ok((id.ok_or_else(|| run.fail(failure))?, task))
+}
+
+fn add_confirmed(run: &Run<'_>, tasks: &mut Tasks, confirmed: Vec<Vec<(usize, String)>>) -> Step {
+    let count: usize = confirmed.iter().map(Vec::len).sum();
+    run.say(text!(
+        "{CLIENTS} clients have put {count} tasks at the same time",
+        "{CLIENTS} clients ont déposé {count} tâches en même temps"
+    ));
+    for (id, task) in confirmed.into_iter().flatten() {
+        if let Some(other) = tasks.insert(id, task.clone()) {
+            return Err(run.fail(text!(
+                "Two tasks have the same id: both `PUT {other}` and `PUT {task}` got `OK {id}`. Handle one request \
+                 at a time, from choosing the id to making the answer: with threads, use one lock for all clients.",
+                "Deux tâches ont le même identifiant : `PUT {other}` et `PUT {task}` ont reçu `OK {id}`. Traitez \
+                 une requête à la fois, du choix de l'identifiant jusqu'à la réponse : avec des threads, utilisez \
+                 un seul verrou pour tous les clients."
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Reads the answer to a `TAKE`.
+fn receive_task(run: &Run<'_>, worker: &mut Tcp<'_>) -> Step<Option<(usize, String)>> {
+    let answer = worker.line()?;
+    let task = answer.strip_prefix("TASK ").and_then(|rest| rest.split_once(' '));
+    let task = task.and_then(|(id, text)| Some((id.parse().ok()?, quote(text.as_bytes()))));
+    let failure = text!(
+        "The answer to `TAKE` should be `EMPTY`, or `TASK` with an id and a text.",
+        "La réponse à `TAKE` devrait être `EMPTY`, ou `TASK` suivi d'un identifiant et d'un texte."
+    );
+    run.ensure(task.is_some() || answer == "EMPTY", failure).map(|()| task)
+}
+
+/// Many workers empty a queue that has these tasks, and perhaps unconfirmed ones.
+fn take_all(run: &Run<'_>, tasks: &Tasks, count_max: usize) -> Step {
+    run.say(text!(
+        "{CLIENTS} workers take tasks at the same time, until none is left",
+        "{CLIENTS} workers prennent des tâches en même temps, jusqu'à la dernière"
+    ));
+    let deliveries = with_clients(run, |_, worker| {
+        let mut answers = Vec::new();
+        while answers.last() != Some(&None) && answers.len() <= count_max {
+            worker.send(&"TAKE\n".repeat(BATCH))?;
+            for _ in 0..BATCH {
+                answers.push(receive_task(run, worker)?);
+            }
+        }
+        Ok(Vec::from_iter(answers.into_iter().flatten()))
+    })?;
+    let mut delivered = Tasks::new();
+    for (id, task) in deliveries.iter().flatten() {
+        let twice = text!(
+            "Task {id} was delivered twice. Finding a waiting task and marking it as taken must be one step: with \
+             threads, do both inside one lock that all clients share.",
+            "La tâche {id} a été distribuée deux fois. Trouver une tâche en attente et la marquer comme prise doit \
+             se faire d'un seul coup : avec des threads, sous un verrou commun à tous les clients."
+        );
+        run.ensure(delivered.insert(*id, task.clone()).is_none(), twice)?;
+    }
+    if let Some((id, task)) = tasks.iter().find(|(id, task)| delivered.get(id) != Some(task)) {
+        let found = delivered.get(id).map_or_else(|| "EMPTY".to_owned(), |it| format!("TASK {id} {it}"));
+        return Err(run.fail(text!(
+            "`PUT {task}` got `OK {id}`, but in place of that task the workers got `{found}`. Choose the id, store \
+             the task and write any file in one step, so that no other request comes in between.",
+            "`PUT {task}` a reçu `OK {id}`, mais à la place de cette tâche les workers ont reçu `{found}`. \
+             Choisissez l'identifiant, stockez la tâche et écrivez l'éventuel fichier d'un seul coup, sans qu'une \
+             autre requête s'intercale."
+        )));
+    }
+    let mut pairs = deliveries.iter().flat_map(|own| own.windows(2)).map(|it| (it[0].0, it[1].0));
+    let Some((newer, older)) = pairs.find(|(first, second)| first > second) else { return Ok(()) };
+    Err(run.fail(text!(
+        "A worker got task {newer} before task {older}. `TAKE` delivers the oldest waiting task, whose id is the \
+         smallest number.",
+        "Un worker a reçu la tâche {newer} avant la tâche {older}. `TAKE` distribue la plus ancienne tâche en \
+         attente, dont l'identifiant est le plus petit nombre."
+    )))
+}
+
+/// A delivery. Its two times are such that a slow machine makes no lease seem too short or too long.
+struct Lease {
+    asked_at: Instant,
+    /// On the fair clock.
+    answered_at: Duration,
+}
+
+/// Tasks are taken at different times, and none is finished.
+pub(super) fn each_task_has_its_own_lease(run: &Run<'_>) -> Step {
+    run.start(&[with_lease(LEASE.as_secs())])?;
+    run.say(text!(
+        "LEASE=2, and Bo takes a new task every now and then, but finishes none",
+        "LEASE=2, et Bo prend une nouvelle tâche de temps en temps, sans en finir aucune"
+    ));
+    let (mut ada, mut bo) = (run.tcp("Ada", 0)?, run.tcp("Bo", 0)?);
+    let (mut leases, mut returned) = (BTreeMap::<usize, Lease>::new(), BTreeSet::new());
+    let mut count = 0;
+    while returned.len() < 3 {
+        count += 1;
+        run.quietly(|| bo.expect_answer(&format!("PUT pizza {count}"), &format!("OK {count}")))?;
+        // A lease counts from the delivery, however long the task has waited.
+        run.sleep(3 * GAP);
+        for _ in 0..=count {
+            let (asked_at, now) = (Instant::now(), run.fair_time());
+            let Some((id, _)) = run.quietly(|| bo.send("TAKE\n").and_then(|()| receive_task(run, &mut bo)))? else {
+                require_none_overdue(run, &leases, count, now)?;
+                break;
+            };
+            run.say(text!("Bo takes task {id}", "Bo prend la tâche {id}"));
+            let Some(old) = leases.insert(id, Lease { asked_at, answered_at: run.fair_time() }) else { continue };
+            let seconds = old.asked_at.elapsed().as_secs_f64();
+            let early = text!(
+                "Task {id} was delivered again after {seconds:.1} seconds, although LEASE is 2. Each task has a \
+                 deadline of its own, which counts from the `TAKE` that has delivered it.",
+                "La tâche {id} a été redistribuée après {seconds:.1} secondes, alors que LEASE vaut 2. Chaque tâche \
+                 a sa propre échéance, comptée à partir du `TAKE` qui l'a distribuée."
+            );
+            run.ensure(old.asked_at.elapsed() + EARLINESS_MAX >= LEASE, early)?;
+            returned.insert(id);
+        }
+    }
+    expired_tasks_are_waiting(run, &mut ada, count)
+}
+
+/// `TAKE` got `EMPTY` at the fair time `now`, with so many unfinished tasks.
+fn require_none_overdue(run: &Run<'_>, leases: &BTreeMap<usize, Lease>, count: usize, now: Duration) -> Step {
+    let is_due = |id: &usize| leases.get(id).is_none_or(|it| it.answered_at + LEASE + LATENESS_MAX < now);
+    let Some(id) = (1..=count).find(is_due) else { return Ok(()) };
+    Err(run.fail(text!(
+        "`TAKE` got `EMPTY`, although nobody has taken task {id} in the last 3 seconds, and LEASE is 2. Each task \
+         has a deadline of its own, which other requests do not move.",
+        "`TAKE` a reçu `EMPTY`, alors que personne n'a pris la tâche {id} depuis 3 secondes, et que LEASE vaut 2. \
+         Chaque tâche a sa propre échéance, que les autres requêtes ne déplacent pas."
+    )))
+}
+
+/// The queue has so many tasks, which are all taken.
+fn expired_tasks_are_waiting(run: &Run<'_>, ada: &mut Tcp<'_>, count: usize) -> Step {
+    let idle = text!(
+        "Ada has been silent for a few seconds. A connection stays open until its client leaves.",
+        "Ada s'est tue pendant quelques secondes. Une connexion reste ouverte jusqu'au départ de son client."
+    );
+    expect(ada, "PING", "PONG", &idle)?;
+    ada.expect_answer("PUT marinara", &format!("OK {}", count + 1))?;
+    let stats = format!("waiting={} taken=0 done=0", count + 1);
+    let uncounted = text!(
+        "All leases are over, so `STATS` should answer `{stats}`. A task is waiting again when its lease ends, even \
+         if no `TAKE` has come since.",
+        "Tous les baux ont expiré : `STATS` devrait donc répondre `{stats}`. Une tâche est de nouveau en attente dès \
+         la fin de son bail, même si aucun `TAKE` n'est arrivé depuis."
+    );
+    run.wait_until(RETURN_S, uncounted, || Ok(ada.ask("STATS")? == stats))?;
+    let late = text!(
+        "`DONE` marks a task as done whatever its state, also after its lease.",
+        "`DONE` marque une tâche comme finie quel que soit son état, même après son bail."
+    );
+    expect(ada, "DONE 1", "OK", &late)?;
+    expect(ada, "STATS", &format!("waiting={count} taken=0 done=1"), &late)?;
+    let order = text!(
+        "Task 1 is done, and `TAKE` delivers the oldest waiting task. One whose lease is over keeps its place.",
+        "La tâche 1 est finie, et `TAKE` distribue la plus ancienne tâche en attente. Celle dont le bail a expiré \
+         garde sa place."
+    );
+    expect(ada, "TAKE", "TASK 2 pizza 2", &order)
+}

@@ -1,0 +1,97 @@
+//! Raft expects one event at a time. These checks find a library whose threads enter it together.
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use tester::blame::quote;
+
+use super::{RESPONSE_TIMEOUT, STABLE_TIME, expect_value, terms, write};
+use crate::{
+    key_value::{ALL, get, others, read_status, wait_for_leader},
+    stage::{Node, Request, Run, Step},
+};
+
+const CLIENTS: usize = 6;
+const WRITES_PER_CLIENT: usize = 4;
+const ATTEMPTS: usize = 3;
+/// Well below the page's shortest election timeout.
+const HEARTBEAT_GAP_MAX: Duration = Duration::from_millis(350);
+
+/// Concurrent clients get their own results, and the leader stays. A race often leaves a timer that nobody cancels.
+pub(super) fn load_causes_no_election(run: &Run<'_>) -> Step {
+    for attempt in 0..ATTEMPTS {
+        let (leader, _) = wait_for_leader(run, &ALL)?;
+        let (before, began) = (terms(run)?, run.elapsed());
+        run.say(text!(
+            "{CLIENTS} clients write and read at the same time",
+            "{CLIENTS} clients écrivent et lisent en même temps"
+        ));
+        run.in_parallel(CLIENTS, |client| {
+            (0..WRITES_PER_CLIENT).try_for_each(|number| {
+                let [key, value] = ["seat", "guest"].map(|it| format!("{it}{attempt}-{client}-{number}"));
+                // All begin at one node, and then spread out.
+                write(run, client * number % ALL.len(), &key, &value)?;
+                expect_value(run, number % ALL.len(), &key, &value)
+            })
+        })?;
+        run.sleep(STABLE_TIME);
+        if terms(run)? == before || !has_campaigned_despite_heartbeats(run, leader, began) {
+            return Ok(());
+        }
+    }
+    Err(run.fail(text!(
+        "Whenever several clients are at work, a follower starts an election, although the heartbeats reach it. Call \
+         Raft for one event at a time, inside one lock, and let no cancelled timer fire.",
+        "Dès que plusieurs clients travaillent, un suiveur lance une élection, alors que les battements de cœur lui \
+         parviennent. Appelez Raft pour un seul événement à la fois, sous un même verrou, et ne laissez aucun \
+         minuteur annulé se déclencher."
+    )))
+}
+
+/// An election on a slow machine follows a pause in the leader's messages, or in the responses to them.
+fn has_campaigned_despite_heartbeats(run: &Run<'_>, leader: usize, since: Duration) -> bool {
+    let sent = others(leader).into_iter().flat_map(|follower| run.exchanges(follower, leader));
+    let campaigns = sent.filter(|it| it.time > since && it.body.contains("request_vote"));
+    campaigns.min_by_key(|it| it.time).is_some_and(|campaign| {
+        let period = campaign.time.saturating_sub(STABLE_TIME)..campaign.time;
+        let heard = run.exchanges(leader, campaign.from).into_iter().filter_map(|it| it.answered_at);
+        let mut times = Vec::from_iter(heard.filter(|it| period.contains(it)).chain([period.start, period.end]));
+        times.sort();
+        times.windows(2).all(|pair| pair[1] < pair[0] + HEARTBEAT_GAP_MAX)
+    })
+}
+
+/// Threads in Python rarely interleave by themselves, so `probe.py` runs the library with slow handlers. A library
+/// that cannot run it is not to blame: the page only asks it to run Raft.
+pub(super) fn events_do_not_overlap(run: &Run<'_>) -> Step {
+    let Some(folder) = run.python_library() else { return Ok(()) };
+    let probe = Node::supplied("probe").env("LIBRARY", folder);
+    let status = run.aside(|| {
+        run.start(&[probe, Node::new().down(), Node::new().down()])?;
+        run.say(text!(
+            "n1 runs your node.py with slow handlers in place of Raft",
+            "n1 exécute votre node.py avec des gestionnaires lents à la place de Raft"
+        ));
+        let vote = json!({"src": "n2", "dest": "n1", "body": {"type": "vote", "term": 0, "granted": false}});
+        let requests = [Request::post("/raft").json(&vote), get("table1")];
+        run.in_parallel(4, |client| Ok([(); 3].map(|()| run.try_http(0, &requests[client % 2], RESPONSE_TIMEOUT))))?;
+        run.let_run(Duration::from_millis(100))?;
+        read_status(run, 0)
+    })?;
+    let status: Value = status.unwrap_or_default();
+    if let Some(events) = status["overlap"].as_str().map(|it| quote(it.as_bytes())) {
+        return Err(run.fail(text!(
+            "Your library has called Raft for several events at once: {events}. Call every handler and every timer's \
+             action inside `with lock:`, with one lock for the whole program.",
+            "Votre bibliothèque a appelé Raft pour plusieurs événements à la fois : {events}. Appelez chaque \
+             gestionnaire et chaque action de minuteur sous `with lock:`, avec un seul verrou pour tout le programme."
+        )));
+    }
+    let failure = text!(
+        "A timer has fired although Raft cancelled it during the event that was running. `cancel` sets a flag, and \
+         the timer tests that flag only after it has taken the lock.",
+        "Un minuteur s'est déclenché alors que Raft l'a annulé pendant l'événement en cours. `cancel` lève un \
+         drapeau, que le minuteur ne teste qu'après avoir pris le verrou."
+    );
+    run.ensure(status["fired_after_cancel"] != true, failure)
+}

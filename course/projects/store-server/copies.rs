@@ -1,0 +1,228 @@
+//! Copies that are lost, late or concurrent. Whatever happens to them, the nodes agree once the writes have stopped.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use chaos::node_name;
+use tester::{blame::quote, language::Translated};
+
+use super::{read, wait_for_value, write};
+use crate::{
+    key_value::{ALL, TIMEOUT_S, get, others, put, read_status},
+    stage::{Fault, Run, Step, Trap},
+};
+
+/// Servers of Python's library let only five connections wait by default.
+const CLIENTS: usize = 4;
+const BURST: usize = 12;
+/// The pause of a client during a fault, and the number of its keys.
+const PACE: Duration = Duration::from_millis(150);
+const KEYS_PER_CLIENT: usize = 6;
+/// A design with other messages than the page's may never hit a trap.
+const HIT_TIME: Duration = Duration::from_millis(400);
+/// A response that takes so long has waited for the timeout of a request to a peer.
+const SLOW: Duration = Duration::from_millis(450);
+
+/// What a client has sent, and the status that it got.
+struct Write {
+    key: String,
+    value: String,
+    status: Option<u16>,
+}
+
+pub(super) fn wait_for_hit(run: &Run<'_>, trap: &Trap) -> Step<bool> {
+    run.wait_at_most(HIT_TIME, || Ok(trap.hit_count() > 0))
+}
+
+pub(super) fn version(run: &Run<'_>, node: usize) -> Step<u64> {
+    let failure = text!(
+        "/status must show the node's \"version\", as a whole number.",
+        "/status doit afficher la \"version\" du nœud, sous forme de nombre entier."
+    );
+    read_status(run, node)?["version"].as_u64().ok_or_else(|| run.fail(failure))
+}
+
+/// Waits until all nodes give the same response for a key, and returns its value.
+pub(super) fn wait_for_agreement(run: &Run<'_>, key: &str, advice: &Translated) -> Step<Option<String>> {
+    let failure = text!(
+        "The writes have stopped, but after {TIMEOUT_S} seconds the nodes still disagree about {key}.",
+        "Les écritures ont cessé, mais après {TIMEOUT_S} secondes les nœuds restent en désaccord sur {key}."
+    );
+    let find = || {
+        let [one, two, three] = ALL.map(|node| read(run, node, key));
+        let one = one?;
+        Ok((one == two? && one == three?).then_some(one))
+    };
+    run.briefly(|| run.wait_for(TIMEOUT_S, failure, find)).map_err(|stop| stop.advise(advice))
+}
+
+/// A node whose peers are silent must still respond at once. One slow response can be the machine's fault.
+pub(super) fn nobody_waits_for_peers(run: &Run<'_>, leader: usize, follower: usize) -> Step {
+    run.cut_off(&[leader]);
+    for (node, request) in [(leader, put("table4", "Dan")), (follower, get("table1"))] {
+        let (name, mut slow, mut quick) = (node_name(node), 0, 0);
+        while quick < 5 + 3 * slow {
+            let began = run.fair_time();
+            run.http(node, &request)?;
+            *(if run.fair_time() >= began + SLOW { &mut slow } else { &mut quick }) += 1;
+            let failure = text!(
+                "{name} makes its clients wait while a peer is silent. The leader confirms a write without waiting \
+                 for the copies, and no node holds its lock during a request to a peer.",
+                "{name} fait attendre ses clients quand un pair se tait. Le leader confirme une écriture sans \
+                 attendre les copies, et aucun nœud ne garde son verrou pendant une requête à un pair."
+            );
+            run.ensure(slow < 3, failure)?;
+            run.sleep(PACE);
+        }
+    }
+    Ok(())
+}
+
+/// Each fault comes several times, since a snapshot may happen to repair it before the next copy.
+pub(super) fn survive_gaps(run: &Run<'_>, leader: usize) -> Step {
+    let gap = text!(
+        "A copy was lost or overtaken. Apply a copy only if its version is exactly one more than your own. Otherwise \
+         keep your version, so that a snapshot brings what is missing.",
+        "Une copie a été perdue ou doublée. N'appliquez une copie que si sa version dépasse la vôtre d'exactement un. \
+         Sinon, gardez votre version, pour qu'un instantané apporte ce qui manque."
+    );
+    for (round, follower) in others(leader).repeat(2).into_iter().enumerate() {
+        let (name, key) = (node_name(follower), format!("seat{round}"));
+        let trap = run.trap(&[leader], follower, Fault::HoldRequest, "");
+        run.say(text!("the next copy for {name} is held back", "la prochaine copie pour {name} est retenue"));
+        write(run, leader, &key, "Ada")?;
+        wait_for_hit(run, &trap)?;
+        trap.disarm();
+        write(run, leader, "last", &key)?;
+        // A leader that sends its copies over one connection has to wait for the first.
+        if !run.wait_at_most(3 * HIT_TIME, || Ok(read(run, follower, "last")?.as_ref() == Some(&key)))? {
+            trap.release();
+        }
+        wait_for_value(run, &[follower], &key, "Ada").map_err(|stop| stop.advise(&gap))?;
+        write(run, leader, &key, "Ben")?;
+        wait_for_value(run, &[follower], &key, "Ben")?;
+        run.say(text!("the old copy reaches {name}", "l'ancienne copie arrive à {name}"));
+        trap.release();
+        require_value_to_stay(run, follower, &key, "Ben").map_err(|stop| stop.advise(&gap))?;
+    }
+    // No later copy reveals this gap.
+    let trap = run.trap(&[leader], others(leader)[0], Fault::RejectRequest, "");
+    run.say(text!("a copy of the next write is lost", "une copie de la prochaine écriture se perd"));
+    write(run, leader, "last", "Cleo")?;
+    wait_for_hit(run, &trap)?;
+    trap.release();
+    wait_for_value(run, &ALL, "last", "Cleo").map_err(|stop| stop.advise(&gap))
+}
+
+/// With the page's messages, two copies overtake a snapshot.
+pub(super) fn ignore_late_snapshot(run: &Run<'_>, leader: usize) -> Step {
+    let follower = others(leader)[0];
+    let copy = run.trap(&[leader], follower, Fault::HoldRequest, "POST /replicate");
+    let snapshot = run.trap(&[follower], leader, Fault::HoldResponse, "GET /snapshot");
+    let has = |value| run.wait_at_most(HIT_TIME, || Ok(read(run, follower, "late")?.as_deref() == Some(value)));
+    write(run, leader, "late", "Ada")?;
+    if !wait_for_hit(run, &snapshot)? {
+        return Ok(());
+    }
+    copy.release();
+    has("Ada")?;
+    write(run, leader, "late", "Ben")?;
+    if !has("Ben")? {
+        return Ok(());
+    }
+    run.say(text!(
+        "a snapshot from before this write arrives late",
+        "un instantané antérieur à cette écriture arrive en retard"
+    ));
+    snapshot.release();
+    let advice = text!(
+        "Install a snapshot only if it is still ahead when it arrives.",
+        "N'installez un instantané que s'il est encore en avance à son arrivée."
+    );
+    require_value_to_stay(run, follower, "late", "Ben").map_err(|stop| stop.advise(&advice))
+}
+
+fn require_value_to_stay(run: &Run<'_>, node: usize, key: &str, value: &str) -> Step {
+    let name = node_name(node);
+    let failure = text!(
+        "{name} had the latest value of {key}, \"{value}\", and has gone back to an older one.",
+        "{name} avait la dernière valeur de {key}, « {value} », et il est revenu à une plus ancienne."
+    );
+    for _ in 0..3 {
+        run.sleep(PACE / 4);
+        run.ensure(read(run, node, key)?.as_deref() == Some(value), failure.clone())?;
+    }
+    Ok(())
+}
+
+/// Clients write as fast as they can, to keys of their own and to shared ones. Every write has its version.
+pub(super) fn count_concurrent_writes(run: &Run<'_>, leader: usize) -> Step {
+    let (before, count) = (version(run, leader)?, 2 * CLIENTS * BURST);
+    run.say(text!(
+        "{CLIENTS} clients send {count} writes at the same time; some repeat a value",
+        "{CLIENTS} clients envoient {count} écritures en même temps ; certaines répètent une valeur"
+    ));
+    let writes = run.in_parallel(CLIENTS, |client| {
+        let keys = (0..BURST).flat_map(|it| [format!("own{client}-{it}"), format!("shared{}", it / 2)]);
+        let send = |key: String| {
+            let value = format!("{key}-by-{client}");
+            write(run, leader, &key, &value).map(|()| Write { key, value, status: Some(200) })
+        };
+        keys.map(send).collect::<Step<Vec<_>>>()
+    })?;
+    let after = version(run, leader)?;
+    let failure = text!(
+        "The leader has confirmed {count} writes, and its version has gone from {before} to {after}. It adds 1 for \
+         each write, and with threads it does so inside the lock.",
+        "Le leader a confirmé {count} écritures, et sa version est passée de {before} à {after}. Il ajoute 1 à \
+         chaque écriture et, avec des threads, le fait sous le verrou."
+    );
+    run.ensure(after.checked_sub(before) == Some(count as u64), failure)?;
+    review(run, &Vec::from_iter(writes.into_iter().flatten()), false)?;
+    let failure = text!(
+        "The nodes have the same values, but not the same version. A follower takes the version of each copy and \
+         snapshot that it applies.",
+        "Les nœuds ont les mêmes valeurs, mais pas la même version. Un suiveur prend la version de chaque copie et de \
+         chaque instantané qu'il applique."
+    );
+    ALL.iter().try_for_each(|&it| run.wait_until(TIMEOUT_S, failure.clone(), || Ok(version(run, it)? == after)))
+}
+
+/// Plays faults while a client writes at each node. The script leaves all nodes running and connected.
+pub(super) fn agree_after(run: &Run<'_>, script: impl FnOnce() -> Step) -> Step {
+    run.say(text!(
+        "from now on, more clients write at all nodes; their requests are not shown",
+        "désormais, d'autres clients écrivent sur tous les nœuds ; leurs requêtes ne sont pas affichées"
+    ));
+    let send = |node, round: usize| {
+        // The nodes share some of their keys.
+        let key = format!("room{}", 4 * node + round % KEYS_PER_CLIENT);
+        let value = format!("guest-{node}-{round}");
+        let status = run.try_http(node, &put(&key, &value), Duration::from_secs(2)).map(|it| it.status);
+        run.sleep(PACE);
+        Ok(Write { key, value, status })
+    };
+    review(run, &run.under_load(ALL.len(), send, script)?, true)
+}
+
+/// At rest, all nodes have the same value for each key, and it comes from a write that was not refused.
+fn review(run: &Run<'_>, writes: &[Write], may_lose: bool) -> Step {
+    let advice = text!(
+        "Nodes with the same version must have the same data. Read and change the data and the version in one step, \
+         also for a copy or a snapshot, which replaces all keys.",
+        "Des nœuds de même version doivent avoir les mêmes données. Lisez et modifiez les données et la version d'un \
+         seul coup, y compris pour une copie ou un instantané, lequel remplace toutes les clés."
+    );
+    for key in BTreeSet::from_iter(writes.iter().map(|it| &it.key)) {
+        let found = wait_for_agreement(run, key, &advice)?;
+        let mut accepted = writes.iter().filter(|it| it.key == *key && it.status != Some(503));
+        let shown = quote(found.as_deref().unwrap_or("404").as_bytes());
+        let failure = text!(
+            "Reading {key} gives `{shown}`, which is none of the values that were accepted for this key. Do \
+             concurrent requests share a variable, or change the data outside the lock?",
+            "La lecture de {key} donne `{shown}`, qui n'est aucune des valeurs acceptées pour cette clé. Des \
+             requêtes simultanées partagent-elles une variable, ou modifient-elles les données hors du verrou ?"
+        );
+        run.ensure(found.map_or(may_lose, |found| accepted.any(|it| it.value == found)), failure)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,276 @@
+//! The two stages in which the leader changes.
+
+use std::time::{Duration, Instant};
+
+use chaos::node_name;
+
+use super::{
+    ATTEMPTS,
+    copies::{agree_after, version, wait_for_agreement, wait_for_hit},
+    read, replicate, start_cluster, wait_for_value, write,
+};
+use crate::{
+    key_value::{ALL, TIMEOUT_S, leaders, others, put, read_status, wait_for_leader},
+    stage::{Fault, Node, Run, Step},
+};
+
+/// Longer than a follower of the page's design waits for its leader, with its requests to two silent peers.
+const ISOLATION: Duration = Duration::from_secs(4);
+/// Longer than it waits if no peer is silent.
+const ELECTION: Duration = Duration::from_millis(2200);
+/// Far shorter than that.
+const GLITCH: Duration = Duration::from_millis(400);
+
+pub(super) fn failover(run: &Run<'_>) -> Step {
+    run.step(1);
+    start_cluster(run)?;
+    settle(run, &ALL)?;
+
+    run.step(2);
+    require_stable_leader(run)?;
+    let (first, epoch) = settle(run, &ALL)?;
+    run.kill(&[first]);
+    let (_, next) = settle(run, &others(first))?;
+    let failure = text!(
+        "The old leader had the epoch {epoch}, and its successor has {next}. A node adds 1 when it takes over.",
+        "L'ancien leader avait l'époque {epoch}, et son successeur a {next}. Un nœud ajoute 1 en prenant le relais."
+    );
+    run.ensure(next > epoch, failure)?;
+    let second = replicate(run, &others(first), "table2", "Ben")?;
+    wait_for_value(run, &others(first), "table1", "Ada")?;
+
+    run.step(3);
+    let empty = text!(
+        "A node that has just restarted is empty. It starts as a follower, and the greatest position wins the election.",
+        "Un nœud qui vient de redémarrer est vide. Il démarre comme suiveur, et la plus grande position gagne \
+         l'élection."
+    );
+    let has_data = |nodes: &[usize], key, value| {
+        wait_for_leader(run, nodes)?;
+        wait_for_value(run, nodes, key, value).map_err(|stop| stop.advise(&empty))
+    };
+    run.kill(&[second]);
+    run.restart(&[first])?;
+    has_data(&others(second), "table1", "Ada")?;
+    has_data(&others(second), "table2", "Ben")?;
+    run.restart(&[second])?;
+    replicate(run, &ALL, "table3", "Cleo")?;
+    // The first leader of a cluster returns before anybody has missed it.
+    let leader = start_cluster(run)?;
+    agree_after(run, || {
+        run.kill(&[leader]);
+        run.restart(&[leader])?;
+        has_data(&ALL, "table1", "Ada")
+    })
+}
+
+pub(super) fn partition(run: &Run<'_>) -> Step {
+    start_cluster(run)?;
+    // Once can be chance: the follower may have reached a majority just before the cut.
+    if does_isolated_follower_lead(run)? && does_isolated_follower_lead(run)? {
+        return Err(run.fail(text!(
+            "A follower that was cut off has made itself leader. It may only do so if it reaches a majority.",
+            "Un suiveur isolé s'est proclamé leader. Il ne peut le faire que s'il joint une majorité."
+        )));
+    }
+    write_on_both_sides(run)?;
+    elect_most_recent(run)?;
+    agree_after(run, || outlive_successor(run))?;
+    elect_two_in_one_epoch(run)?;
+    half_is_no_majority(run)
+}
+
+/// Waits until one of these nodes leads, and all have its name and its epoch. Returns both.
+fn settle(run: &Run<'_>, nodes: &[usize]) -> Step<(usize, u64)> {
+    wait_for_leader(run, nodes)?;
+    let failure = text!(
+        "In /status, every node must show the same number as \"epoch\", and the leader's name as \"leader\". A \
+         follower takes both from the snapshot of a leader with a greater position.",
+        "Dans /status, tous les nœuds doivent afficher le même nombre pour \"epoch\", et le nom du leader pour \
+         \"leader\". Un suiveur prend les deux dans l'instantané d'un leader de position supérieure."
+    );
+    let find = || {
+        let statuses = nodes.iter().map(|it| read_status(run, *it)).collect::<Step<Vec<_>>>()?;
+        let leader = statuses.iter().position(|it| it["role"] == "leader").map(|at| nodes[at]);
+        Ok(leader.zip(statuses[0]["epoch"].as_u64()).filter(|(leader, epoch)| {
+            statuses.iter().all(|it| it["epoch"] == *epoch && it["leader"] == node_name(*leader))
+        }))
+    };
+    run.briefly(|| run.wait_for(TIMEOUT_S, failure, find))
+}
+
+/// A leader stays while all is well, and through a short interruption. A slow machine may cause a single change.
+fn require_stable_leader(run: &Run<'_>) -> Step {
+    let mut was_slow = false;
+    for _ in 0..ATTEMPTS {
+        let (leader, epoch) = settle(run, &ALL)?;
+        let (name, stays) = (node_name(leader), || Ok(leaders(run, &ALL)? == [(leader, epoch.into())]));
+        let began = Instant::now();
+        run.sleep(ELECTION);
+        if stays()? {
+            run.say(text!(
+                "for 0.4 seconds, the requests of the followers to {name} fail",
+                "pendant 0,4 seconde, les requêtes des suiveurs à {name} échouent"
+            ));
+            let trap = run.trap(&others(leader), leader, Fault::RejectRequest, "");
+            run.sleep(GLITCH);
+            trap.release();
+            if stays()? {
+                return Ok(());
+            }
+        }
+        was_slow |= began.elapsed() > ELECTION + 3 * GLITCH;
+    }
+    if was_slow {
+        return Err(run.too_slow());
+    }
+    Err(run.fail(text!(
+        "The leader or its epoch keeps changing, although no node has failed. Take over only after 1.5 seconds \
+         without a leader: check the unit, and note the time whenever you lead or a leader responds.",
+        "Le leader ou son époque change sans cesse, alors qu'aucun nœud n'est en panne. Ne prenez le relais qu'après \
+         1,5 seconde sans leader : vérifiez l'unité, et notez l'heure chaque fois que vous êtes leader ou qu'un \
+         leader répond."
+    )))
+}
+
+fn leads_within(run: &Run<'_>, nodes: &[usize], time: Duration) -> Step<bool> {
+    run.wait_at_most(time, || Ok(!leaders(run, nodes)?.is_empty()))
+}
+
+/// Cuts a follower off during a write. If it stays a follower, it must catch up afterwards.
+fn does_isolated_follower_lead(run: &Run<'_>) -> Step<bool> {
+    // This one would win against old statuses of its peers.
+    let follower = others(settle(run, &ALL)?.0)[1];
+    run.cut_off(&[follower]);
+    replicate(run, &others(follower), "table2", "Ben")?;
+    let leads = leads_within(run, &[follower], ISOLATION)?;
+    run.heal();
+    if !leads {
+        wait_for_value(run, &ALL, "table2", "Ben")?;
+    }
+    Ok(leads)
+}
+
+/// The old leader has more writes than its successor, and their copies arrive in the next epoch.
+fn write_on_both_sides(run: &Run<'_>) -> Step {
+    let (old, _) = settle(run, &ALL)?;
+    let polls = run.trap(&others(old), old, Fault::RejectRequest, "");
+    let copies = Vec::from_iter(others(old).into_iter().map(|to| run.trap(&[old], to, Fault::HoldRequest, "")));
+    run.say(text!("the leader's next copies are held back", "les prochaines copies du leader sont retenues"));
+    // The old leader may accept or refuse these.
+    run.http(old, &put("table7", "Dan"))?;
+    run.http(old, &put("table8", "Dan"))?;
+    copies.iter().try_for_each(|trap| wait_for_hit(run, trap).map(drop))?;
+    run.sleep(GLITCH / 2);
+    run.cut_off(&[old]);
+    polls.release();
+    run.http(old, &put("table9", "Dan"))?;
+    replicate(run, &others(old), "table7", "Eve")?;
+    let late = text!(
+        "A node of the new epoch has applied a late copy of the old leader. Apply a copy only if it has your epoch \
+         and your leader.",
+        "Un nœud de la nouvelle époque a appliqué une copie tardive de l'ancien leader. N'appliquez une copie que si \
+         elle porte votre époque et votre leader."
+    );
+    let table8 = || others(old).into_iter().map(|it| read(run, it, "table8")).collect::<Step<Vec<_>>>();
+    let before = table8()?;
+    run.say(text!("the old leader's copies arrive", "les copies de l'ancien leader arrivent"));
+    drop(copies);
+    run.sleep(GLITCH / 2);
+    run.ensure(table8()? == before, late)?;
+    run.heal();
+    let advice = text!(
+        "The later epoch wins, whatever the versions. The old leader replaces its whole state by the snapshot of \
+         the new one, and keeps none of its own keys.",
+        "L'époque la plus récente l'emporte, quelles que soient les versions. L'ancien leader remplace tout son état \
+         par l'instantané du nouveau, sans garder aucune de ses propres clés."
+    );
+    let rejoined = wait_for_leader(run, &ALL).and_then(|_| wait_for_value(run, &ALL, "table7", "Eve"));
+    rejoined.map_err(|stop| stop.advise(&advice))?;
+    ["table8", "table9"].iter().try_for_each(|key| wait_for_agreement(run, key, &advice).map(drop))
+}
+
+/// The leader dies while the follower with the greater name is behind.
+fn elect_most_recent(run: &Run<'_>) -> Step {
+    let (leader, epoch) = settle(run, &ALL)?;
+    let (ahead, behind) = (others(leader)[0], others(leader)[1]);
+    let traps = [(leader, behind), (behind, leader)].map(|(from, to)| run.trap(&[from], to, Fault::RejectRequest, ""));
+    let name = node_name(behind);
+    run.say(text!("{name} misses the next writes", "{name} manque les prochaines écritures"));
+    // As texts, 10 would come before 9.
+    for _ in version(run, leader)?..10 {
+        run.quietly(|| run.http(leader, &put("table4", "Fay")))?;
+    }
+    let written = write(run, leader, "table5", "Gus").and_then(|()| wait_for_value(run, &[ahead], "table5", "Gus"));
+    // On a slow machine, the follower may have taken over before the first write.
+    if run.quietly(|| leaders(run, &ALL))? != [(leader, epoch.into())] {
+        return Ok(());
+    }
+    written?;
+    run.kill(&[leader]);
+    drop(traps);
+    let advice = text!(
+        "The follower with the greatest position must win. Compare the versions too, as numbers, and the nodes' \
+         names only among equals.",
+        "Le suiveur de plus grande position doit gagner. Comparez aussi les versions, comme des nombres, et les noms \
+         des nœuds seulement à égalité."
+    );
+    let kept = settle(run, &others(leader)).and_then(|_| wait_for_value(run, &others(leader), "table5", "Gus"));
+    kept.map_err(|stop| stop.advise(&advice))?;
+    run.restart(&[leader])
+}
+
+/// A leader returns from a partition after its successor has died. The third node has the latest data.
+fn outlive_successor(run: &Run<'_>) -> Step {
+    let (old, _) = settle(run, &ALL)?;
+    run.cut_off(&[old]);
+    let new = replicate(run, &others(old), "table6", "Hal")?;
+    run.kill(&[new]);
+    run.heal();
+    let advice = text!(
+        "A leader of an earlier epoch does not count: do not copy its data, and take over although it responds. An \
+         election compares the epochs before the versions.",
+        "Un leader d'une époque antérieure ne compte pas : ne copiez pas ses données, et prenez le relais même s'il \
+         répond. Une élection compare les époques avant les versions."
+    );
+    wait_for_value(run, &others(new), "table6", "Hal").map_err(|stop| stop.advise(&advice))?;
+    run.restart(&[new])?;
+    settle(run, &ALL).map(drop)
+}
+
+/// A node takes over unnoticed, and then another. A design with votes does not let that happen, and passes.
+fn elect_two_in_one_epoch(run: &Run<'_>) -> Step {
+    let old = replicate(run, &ALL, "table10", "Ida")?;
+    let (second, first) = (others(old)[0], others(old)[1]);
+    let trap = run.trap(&[second], first, Fault::RejectRequest, "");
+    let [from, to] = [second, first].map(node_name);
+    run.say(text!("the requests of {from} to {to} fail", "les requêtes de {from} à {to} échouent"));
+    run.kill(&[old]);
+    leads_within(run, &[first], ISOLATION)?;
+    run.cut_off(&[first]);
+    trap.release();
+    run.restart(&[old])?;
+    leads_within(run, &others(first), ISOLATION)?;
+    run.http(first, &put("table11", "Jo"))?;
+    run.http(second, &put("table11", "Kim"))?;
+    run.heal();
+    let advice = text!(
+        "Two nodes can take over with the same epoch. The leader's name in the position then decides which one stays.",
+        "Deux nœuds peuvent prendre le relais avec la même époque. Le nom du leader, dans la position, décide alors \
+         lequel reste."
+    );
+    settle(run, &ALL).map_err(|stop| stop.advise(&advice))?;
+    wait_for_agreement(run, "table11", &advice)?;
+    wait_for_value(run, &ALL, "table10", "Ida")
+}
+
+fn half_is_no_majority(run: &Run<'_>) -> Step {
+    run.start(&[Node::new().down(), Node::new().down(), Node::new(), Node::new()])?;
+    let failure = text!(
+        "Only two of four nodes are running, and one has made itself leader. A majority is more than half of all \
+         nodes: those in PEERS, and the node itself.",
+        "Seuls deux nœuds sur quatre tournent, et l'un s'est proclamé leader. Une majorité, c'est plus de la moitié \
+         des nœuds : ceux de PEERS, et le nœud lui-même."
+    );
+    run.ensure(!leads_within(run, &[2, 3], ELECTION)?, failure)
+}
