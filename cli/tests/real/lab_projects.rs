@@ -262,6 +262,37 @@ fn a_shop_pays_at_a_classmates_bank_and_is_not_blamed_for_it() {
     let last = projects::Project::named("pet-shop").unwrap().stages.len();
     let line = format!("lab check --stage {last} --partner ../ben");
     expect(&learner, "ada", &line, 0, &[]);
+    for partner in ["../bne", "localhost"] {
+        learner
+            .run("ada", &format!("lab check --partner {partner}"))
+            .expect(2, "neither a folder nor");
+    }
     write(&learner, "ben/main.ts", "throw new Error('not written yet');");
     expect(&learner, "ada", &line, 4, &["not written yet"]);
+}
+
+#[test]
+#[ignore = "runs servers in real time: `cargo xtask ci --only projects` runs it"]
+fn of_two_programs_that_only_fail_together_the_faulty_one_is_named() {
+    let learner = Learner::new();
+    for folder in ["ada", "ben"] {
+        learner.run(".", &format!("lab solution pet-shop --python --write {folder}")).success();
+    }
+    let solution = read(&learner, "ada/main.py");
+    let change = |path, old, new| {
+        assert!(solution.contains(old), "{old}");
+        write(&learner, path, &solution.replace(old, new));
+    };
+    let line = "lab check --stage other-bank --partner ../ben";
+    change("ada/main.py", "body.encode() or None", "iter([body.encode()])");
+    expect(&learner, "ada", line, 0, &[]);
+    change("ben/main.py", "\"Transfer-Encoding\" not in self.headers", "True");
+    expect(&learner, "ada", line, 4, &["in your classmate's program", "in chunks"]);
+    change("ada/main.py", "status < 300", "status < 300 and status != 203");
+    change(
+        "ben/main.py",
+        "send_response(status)",
+        "send_response(203 if status == 200 else status)",
+    );
+    expect(&learner, "ada", line, 1, &["The problem is in your shop"]);
 }

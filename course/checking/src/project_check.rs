@@ -4,12 +4,13 @@ use std::{
     collections::BTreeMap,
     fs,
     hash::{DefaultHasher, Hash, Hasher},
+    path::Path,
     path::PathBuf,
 };
 
 use folder::{CourseResult, LearnerFolder};
 use labs::CodeLanguage;
-use projects::{Project, Server, StageResult, Verdict};
+use projects::{Partner, Project, Server, StageResult, Verdict};
 use runner::{FILE_TOO_LARGE, OWN_FOLDER, Toolchain};
 use tester::{language::Language, translate};
 
@@ -32,7 +33,7 @@ pub struct ProjectCheck {
     pub program: String,
     folder: LearnerFolder,
     server: Server,
-    partner: Option<Server>,
+    partner: Option<Partner>,
 }
 
 /// Which of the required stages a check runs.
@@ -100,8 +101,33 @@ pub fn package_advice(package: &str, code_language: CodeLanguage, language: Lang
     )
 }
 
+/// `name` is that of the project.
+fn find_partner(name: &str, given: &Path, language: Language) -> CourseResult<Partner> {
+    if !given.exists() {
+        let text = given.to_string_lossy();
+        let address = Partner::address_in(&text).ok_or_else(|| {
+            translate!(
+                language,
+                "After --partner, {text:?} is neither a folder nor an address such as 192.0.2.3:4003.",
+                "Après --partner, {text:?} n'est ni un dossier, ni une adresse comme 192.0.2.3:4003."
+            )
+        })?;
+        return Ok(Partner::reach(address, language)?);
+    }
+    let folder = LearnerFolder::at(given);
+    if let Some(other) = folder.lab_name().filter(|other| other != name) {
+        return Err(translate!(
+                language,
+                "The folder after --partner is for {other}. Name your classmate's folder of {name}.",
+                "Le dossier qui suit --partner est celui de {other}. Nommez le dossier {name} de votre camarade."
+            )
+            .into());
+    }
+    Ok(Partner::Program(Box::new(folder.load_server(language)?.0)))
+}
+
 impl ProjectCheck {
-    /// Finds the server of a folder, and that of a classmate.
+    /// Finds the server of a folder, and that of a classmate, given by its folder or its address.
     ///
     /// # Errors
     /// If there is no such stage, the project has no part for a classmate, or a program cannot be started.
@@ -109,7 +135,7 @@ impl ProjectCheck {
         project: &'static Project,
         folder: LearnerFolder,
         stage: Option<&str>,
-        partner: Option<&LearnerFolder>,
+        partner: Option<&Path>,
         language: Language,
     ) -> CourseResult<Self> {
         let (name, only) =
@@ -122,18 +148,8 @@ impl ProjectCheck {
             )
             .into());
         }
-        if let Some(other) = partner.and_then(LearnerFolder::lab_name).filter(|other| other != name)
-        {
-            return Err(translate!(
-                language,
-                "The folder after --partner is for {other}. Name your classmate's folder of {name}.",
-                "Le dossier qui suit --partner est celui de {other}. Nommez le dossier {name} de votre camarade."
-            )
-            .into());
-        }
         let (server, program) = folder.load_server(language)?;
-        let partner =
-            partner.map(|it| it.load_server(language)).transpose()?.map(|(server, _)| server);
+        let partner = partner.map(|it| find_partner(name, it, language)).transpose()?;
         Ok(Self {
             project,
             only,

@@ -1,10 +1,29 @@
 //! The stages of the chat. They only use what clients see, so the protocol between the two servers is free.
+//!
+//! A stage plays a script, which gives the best advice, and then a [`Crowd`] under the stage's faults. All along,
+//! [`Chat`] judges every event by the guarantees so far.
 
+mod crowd;
+mod heartbeat;
+mod history;
+mod two_servers;
 mod user;
 
+use std::{
+    collections::BTreeSet,
+    fs,
+    path::Path,
+    time::{Duration, SystemTime},
+};
+
+use chaos::node_name;
 use serde_json::json;
 
-use self::user::{ROOM, User};
+use self::{
+    crowd::Crowd,
+    history::Chat,
+    user::{User, WINDOW},
+};
 use crate::stage::{Node, Run, StageFn, Step};
 
 pub(crate) const STAGES: &[(&str, StageFn)] = &[
@@ -13,260 +32,263 @@ pub(crate) const STAGES: &[(&str, StageFn)] = &[
     ("presence", presence),
     ("resume", resume),
     ("slow-reader", slow_reader),
-    ("second-server", second_server),
-    ("crashes", crashes),
+    ("second-server", two_servers::second_server),
+    ("crashes", two_servers::crashes),
 ];
 
-/// How many messages a client may be sent beyond the last one that it has acknowledged.
-const WINDOW: usize = 20;
+/// The room in which most scripts play.
+const ROOM: &str = "cats";
+/// Its name begins with that of the first.
+const OTHER_ROOM: &str = "cats-and-dogs";
+/// It has what a home-made file format or a hasty clean-up would damage.
+const ODD_TEXT: &str = " Café\n\"Félix\" <b>|;,:\t\\n\u{2028}🐈 ";
 
 /// A user answers pings only while it reads, so they are rare unless a stage is about them.
 fn server() -> Node {
     Node::new().env("PING_INTERVAL", "3600")
 }
 
-fn enter<'a>(run: &'a Run<'a>, name: &'static str, room: &str) -> Step<User<'a>> {
-    User::connect(run, name, 0)?.join(room, None)
-}
-
 fn websocket(run: &Run<'_>) -> Step {
-    run.start(&[server()])?;
-    let _ada = User::connect(run, "Ada", 0)?;
-    User::connect(run, "Zoé", 0).map(drop)
+    let chat = Chat::start(run, 1, &[server()])?;
+    let mut ada = chat.connect("Ada", 0)?;
+    let _zoe = chat.connect("Zoé", 0)?;
+    ada.expect_no_reply(&json!({"type": "dance"}))
 }
 
 fn rooms(run: &Run<'_>) -> Step {
-    run.start(&[server()])?;
-    let mut ada = enter(run, "Ada", ROOM)?;
-    let mut bob = enter(run, "Bob", ROOM)?;
-    let mut eve = enter(run, "Eve", "dogs")?;
+    let chat = Chat::start(run, 2, &[server()])?;
+    let mut undecided = chat.connect("Max", 0)?;
+    let mut bob = chat.enter("Bob", 0, ROOM)?;
+    let mut ada = chat.enter("Ada", 0, ROOM)?;
+    let mut eve = chat.enter("Eve", 0, OTHER_ROOM)?;
+    run.say(text!(
+        "Ada opens two more windows: one in her room, and one in Eve's.",
+        "Ada ouvre deux autres fenêtres : une dans son salon, et une dans celui d'Eve."
+    ));
+    let mut window = chat.enter("Ada", 0, ROOM)?;
+    let mut elsewhere = chat.enter("Ada", 0, OTHER_ROOM)?;
     ada.say("Miaou")?;
     bob.expect_messages(&ada.messages)?;
-    run.say(text!(
-        "Eve is in another room, so the first message that she receives must be her own.",
-        "Eve est dans un autre salon : le premier message qu'elle reçoit doit donc être le sien."
-    ));
     eve.say("Woof")?;
-    bob.say("Café \"Félix\" 🐈")?;
+    elsewhere.expect_messages(&eve.messages)?;
+    bob.expect_no_reply(&json!({"type": "dance", "text": "Tango"}))?;
+    bob.say(ODD_TEXT)?;
     ada.expect_messages(&bob.messages)?;
+    window.expect_messages(&bob.messages)?;
+    undecided.drain()?;
+    undecided.socket.close();
+    window.socket.close();
     bob.socket.reset();
     ada.say("Bob?")?;
-    ada.say("Bob?")
+    ada.say("Bob?")?;
+    Crowd::gather(&chat, 1)?.talk(3)
 }
 
 fn presence(run: &Run<'_>) -> Step {
-    run.start(&[server()])?;
-    let mut ada = enter(run, "Ada", ROOM)?;
+    let chat = Chat::start(run, 3, &[server()])?;
+    let mut undecided = chat.connect("Max", 0)?;
+    let mut ada = chat.enter("Ada", 0, ROOM)?;
     ada.expect_users(&["Ada"])?;
-    let mut eve = enter(run, "Eve", "dogs")?;
+    let mut eve = chat.enter("Eve", 0, OTHER_ROOM)?;
     eve.expect_users(&["Eve"])?;
-    let mut bob = enter(run, "Bob", ROOM)?;
+    let mut bob = chat.enter("Bob", 0, ROOM)?;
     bob.expect_users(&["Ada", "Bob"])?;
     ada.expect_users(&["Ada", "Bob"])?;
-    run.say(text!(
-        "Bob opens a second window, and then closes the first. He stays in the room, and is listed once.",
-        "Bob ouvre une seconde fenêtre, puis ferme la première. Il reste dans le salon, et y figure une seule fois."
-    ));
-    let mut window = enter(run, "Bob", ROOM)?;
-    window.expect_users(&["Ada", "Bob"])?;
-    bob.socket.close();
-    let zoe = enter(run, "Zoé", ROOM)?;
-    ada.expect_users(&["Ada", "Bob", "Zoé"])?;
-    zoe.socket.close();
-    ada.expect_users(&["Ada", "Bob"])?;
-    window.socket.reset();
-    ada.expect_users(&["Ada"])?;
-    // On a busy machine a pong may come too late for the short interval, so only the long one can fail.
-    silent_client(run, 1).or_else(|_| silent_client(run, 4))
+    let elsewhere = chat.enter("Bob", 0, OTHER_ROOM)?;
+    eve.expect_users(&["Bob", "Eve"])?;
+    switch_windows(&chat, &mut ada, bob, 0)?.socket.reset();
+    ada.expect_users_at_rest(&["Ada"])?;
+    eve.expect_users_at_rest(&["Bob", "Eve"])?;
+    elsewhere.socket.close();
+    eve.expect_users(&["Eve"])?;
+    eve.socket.close();
+    chat.enter("Bob", 0, OTHER_ROOM)?.expect_users(&["Bob"])?;
+    undecided.drain()?;
+    ada.expect_users_at_rest(&["Ada"])?;
+    let mut crowd = Crowd::gather(&chat, 1)?;
+    crowd.talk(3)?;
+    crowd.expect_agreement()?;
+    heartbeat::check(run, 1)
 }
 
-fn silent_client(run: &Run<'_>, interval_s: u64) -> Step {
-    run.start(&[Node::new().env("PING_INTERVAL", interval_s.to_string())])?;
-    run.say(text!(
-        "The server runs with PING_INTERVAL={interval_s}.",
-        "Le serveur tourne avec PING_INTERVAL={interval_s}."
+/// Ada must see Bob all the time. Returns the window that he keeps, which is on this node.
+fn switch_windows<'a>(
+    chat: &'a Chat<'a>,
+    ada: &mut User<'_>,
+    bob: User<'_>,
+    node: usize,
+) -> Step<User<'a>> {
+    chat.run.say(text!(
+        "Bob opens two more windows, and closes the first and the last. He stays in the room, and is listed once.",
+        "Bob ouvre deux autres fenêtres, puis ferme la première et la dernière. Il reste dans le salon, et y figure \
+         une seule fois."
     ));
-    let mut ada = enter(run, "Ada", ROOM)?;
-    let _bob = enter(run, "Bob", ROOM)?;
-    ada.expect_users(&["Ada", "Bob"])?;
-    run.say(text!(
-        "Bob loses his Wi-Fi: his connection stays open, but he answers no ping. Ada answers them all.",
-        "Bob perd le Wi-Fi : sa connexion reste ouverte, mais il ne répond plus aux pings. Ada répond à chacun."
-    ));
-    let failure = text!(
-        "Bob has stopped answering pings, but he is still present.",
-        "Bob ne répond plus aux pings, mais il est toujours présent."
-    );
-    run.wait_until(2 * interval_s + 4, failure, || {
-        ada.poll()?;
-        Ok(ada.users == ["Ada"] || ada.socket.is_closed())
-    })?;
-    run.ensure(
-        !ada.socket.is_closed(),
-        text!(
-            "The server has disconnected Ada, who was only quiet and answered each ping.",
-            "Le serveur a déconnecté Ada, qui n'écrivait rien mais répondait à chaque ping."
-        ),
-    )?;
-    ada.say("Bob?")
+    ada.stays = Some("Bob");
+    let mut window = chat.enter("Bob", node, ROOM)?;
+    window.expect_users(&["Ada", "Bob"])?;
+    // Once Ada sees Zoé, her server has also heard of Bob's new window.
+    let zoe = chat.enter("Zoé", node, ROOM)?;
+    ada.expect_users(&["Ada", "Bob", "Zoé"])?;
+    let last = chat.enter("Bob", node, ROOM)?;
+    bob.socket.close();
+    last.socket.close();
+    zoe.socket.close();
+    ada.expect_users_at_rest(&["Ada", "Bob"])?;
+    ada.stays = None;
+    window.expect_users_at_rest(&["Ada", "Bob"]).map(|()| window)
 }
 
 fn resume(run: &Run<'_>) -> Step {
-    run.start(&[server()])?;
-    let mut ada = User::resume(run, "Ada", 0, 0)?;
-    let mut bob = User::resume(run, "Bob", 0, 0)?;
+    let chat = Chat::start(run, 4, &[server()])?;
+    let files = file_stamps(&run.data(0));
+    let mut ada = chat.enter("Ada", 0, ROOM)?;
+    let mut bob = chat.enter("Bob", 0, ROOM)?;
     ada.say("A1")?;
     bob.expect_messages(&ada.messages)?;
     bob.socket.reset();
-    User::connect(run, "Eve", 0)?.join("dogs", Some(0))?.say("Woof")?;
+    let mut eve = chat.enter("Eve", 0, OTHER_ROOM)?;
+    eve.say("Woof")?;
+    eve.say("Woof")?;
+    eve.socket.close();
     ada.say("A2")?;
-    ada.say("Café\n🐈")?;
+    ada.say(ODD_TEXT)?;
     run.say(text!(
         "Bob, who has message 1, comes back while Ada keeps writing.",
         "Bob, qui a le message 1, revient pendant qu'Ada continue d'écrire."
     ));
-    let bob = User::connect(run, "Bob", 0)?;
+    let bob = chat.connect("Bob", 0)?;
     ada.post("A4")?;
-    let mut bob = bob.join(ROOM, Some(1))?;
+    let mut bob = bob.join(ROOM, 1)?;
     ada.post("A5")?;
-    ada.expect_count(5)?;
+    ada.wait_for_message("Ada", "A5")?;
     bob.expect_messages(&ada.messages[1..])?;
+    chat.connect("Max", 0)?.join(ROOM, 5)?.say("M6")?;
+    chat.enter("Ada", 0, ROOM)?.expect_messages(&chat.messages(ROOM))?;
+    run.say(text!(
+        "Zoé enters the room that Eve has left empty.",
+        "Zoé entre dans le salon qu'Eve a laissé vide."
+    ));
+    chat.expect_history(0, OTHER_ROOM)?;
     // A program that copies its history into the file while it reads it is only wrong at the second restart.
-    let mut history = ada.messages;
-    for text in ["Z6", "Z7"] {
+    for text in ["Z1", "Z2"] {
         run.kill(&[0]);
+        expect_saved(run, 0, &files)?;
         run.restart(&[0])?;
-        let mut zoe = User::resume(run, "Zoé", 0, 0)?;
-        zoe.expect_messages(&history)?;
-        zoe.say(text)?;
-        history = zoe.messages;
+        for room in [ROOM, OTHER_ROOM] {
+            chat.expect_history(0, room)?.say(text)?;
+        }
     }
-    Ok(())
+    let mut crowd = Crowd::gather(&chat, 1)?;
+    crowd.talk(11)?;
+    crowd.crash(0)?;
+    crowd.expect_agreement()
+}
+
+/// The size and the time of the last change of each file below a folder.
+type FileStamps = BTreeSet<(u64, Option<SystemTime>)>;
+
+fn file_stamps(path: &Path) -> FileStamps {
+    match fs::symlink_metadata(path) {
+        Ok(file) if file.is_file() => [(file.len(), file.modified().ok())].into(),
+        Ok(folder) if folder.is_dir() => {
+            let entries = folder_listing::read_dir(path).into_iter().flatten().flatten();
+            entries.flat_map(|entry| file_stamps(&entry.path())).collect()
+        }
+        _ => FileStamps::new(),
+    }
+}
+
+/// A server that has sent messages must have changed its files.
+fn expect_saved(run: &Run<'_>, node: usize, before: &FileStamps) -> Step {
+    let name = node_name(node);
+    run.ensure(
+        file_stamps(&run.data(node)) != *before,
+        text!(
+            "{name} has sent messages, but has written nothing into the folder that its variable DATA names. Save \
+             each message there before you send it.",
+            "{name} a envoyé des messages, mais n'a rien écrit dans le dossier que désigne sa variable DATA. \
+             Enregistrez-y chaque message avant de l'envoyer."
+        ),
+    )
 }
 
 fn slow_reader(run: &Run<'_>) -> Step {
-    run.start(&[server()])?;
-    let mut bob = User::resume(run, "Bob", 0, 0)?;
-    let mut ada = User::resume(run, "Ada", 0, 0)?;
+    let chat = Chat::start(run, 5, &[server()])?;
+    let (mut ada, mut bob) = fill_window(&chat, 0)?;
+    run.say(text!(
+        "Bob stops reading his socket. Ada posts 16 messages of 400 kB, which fill his connection, and 120 short ones.",
+        "Bob ne lit plus son socket. Ada publie 16 messages de 400 ko, qui saturent la connexion de Bob, puis 120 \
+         messages courts."
+    ));
+    let padding = "z".repeat(400_000);
+    run.briefly(|| (1..=16).try_for_each(|number| ada.say(&format!("L{number} {padding}"))))?;
+    let mut zoe = chat.connect("Zoé", 0)?.join(bob.room, ada.last_number)?;
+    zoe.expect_users(&["Ada", "Bob", "Zoé"])?;
+    run.briefly(|| (1..=120).try_for_each(|number| ada.say(&format!("S{number}"))))?;
+    let mut crowd = Crowd::gather(&chat, 1)?;
+    crowd.talk(3)?;
+    run.say(text!("Bob reads again.", "Bob se remet à lire."));
+    bob.expect_messages(&ada.messages)?;
+    crowd.expect_agreement()
+}
+
+/// Ada writes on n1, and Bob acknowledges late on this node. Returns both, once he has caught up.
+fn fill_window<'a>(chat: &'a Chat<'a>, node: usize) -> Step<(User<'a>, User<'a>)> {
+    let (run, room) = (chat.run, "turtles");
+    let mut bob = chat.enter("Bob", node, room)?;
+    let mut ada = chat.enter("Ada", 0, room)?;
+    ada.expect_users(&["Ada", "Bob"])?;
     bob.is_acknowledging = false;
     run.say(text!(
         "Ada posts 45 messages and acknowledges each. Bob acknowledges none.",
         "Ada publie 45 messages et accuse réception de chacun. Bob n'envoie aucun accusé de réception."
     ));
-    run.quietly(|| (1..=45).try_for_each(|number| ada.say(&format!("A{number}"))))?;
-    expect_full_window(run, &mut bob, &ada, 0)?;
-    bob.socket.send_json(&json!({"type": "ack", "number": 3}))?;
-    expect_full_window(run, &mut bob, &ada, 3)?;
+    run.briefly(|| (1..=45).try_for_each(|number| ada.say(&format!("A{number}"))))?;
+    expect_full_window(chat, &mut bob, 0)?;
+    bob.acknowledge(3)?;
+    expect_full_window(chat, &mut bob, 3)?;
+    bob.expect_no_reply(&json!({"type": "ack", "number": 3}))?;
+    run.say(text!(
+        "Bob's window is full. He can still post, and see who comes.",
+        "La fenêtre de Bob est pleine. Il peut toujours écrire, et voir qui arrive."
+    ));
+    bob.post("B46")?;
+    ada.wait_for_message("Bob", "B46")?;
+    let mut eve = chat.connect("Eve", node)?;
+    eve.is_acknowledging = false;
+    let mut eve = eve.join(room, 22)?;
+    bob.expect_users(&["Ada", "Bob", "Eve"])?;
+    expect_full_window(chat, &mut eve, 22)?;
+    eve.socket.close();
+    run.say(text!(
+        "Bob reads everything on a second connection. That does not move the window of the first.",
+        "Bob lit tout sur une seconde connexion. Cela ne déplace pas la fenêtre de la première."
+    ));
+    let mut second = chat.enter("Bob", node, room)?;
+    run.briefly(|| second.expect_messages(&ada.messages))?;
+    ada.say("A47")?;
+    expect_full_window(chat, &mut bob, 3)?;
+    second.socket.close();
+    bob.acknowledge(10)?;
+    expect_full_window(chat, &mut bob, 10)?;
     run.say(text!(
         "From now on, Bob acknowledges each message.",
         "Désormais, Bob accuse réception de chaque message."
     ));
-    bob.socket.send_json(&json!({"type": "ack", "number": 3 + WINDOW}))?;
+    bob.acknowledge(10 + WINDOW)?;
     bob.is_acknowledging = true;
-    run.quietly(|| bob.expect_messages(&ada.messages))?;
-    User::resume(run, "Eve", 0, 43)?.expect_messages(&ada.messages[43..])?;
-
-    run.say(text!(
-        "Bob stops reading his socket. Ada posts 16 messages of 400 kB, which fill his connection.",
-        "Bob ne lit plus son socket. Ada publie 16 messages de 400 ko, qui saturent la connexion de Bob."
-    ));
-    let padding = "z".repeat(400_000);
-    run.quietly(|| (46..62).try_for_each(|number| ada.say(&format!("A{number} {padding}"))))?;
-    run.say(text!("Bob reads again.", "Bob se remet à lire."));
-    run.quietly(|| bob.expect_messages(&ada.messages))
-}
-
-/// Bob must be sent as many of Ada's messages as his window holds, and no more.
-fn expect_full_window(
-    run: &Run<'_>,
-    bob: &mut User<'_>,
-    ada: &User<'_>,
-    acknowledged: usize,
-) -> Step {
-    let limit = acknowledged + WINDOW;
-    run.quietly(|| bob.expect_messages(&ada.messages[..limit]))?;
-    run.say(text!(
-        "Bob has received messages 1 to {limit}.",
-        "Bob a reçu les messages 1 à {limit}."
-    ));
-    bob.poll()?;
-    run.ensure(
-        bob.messages.len() == limit,
-        text!(
-            "Bob was sent more than his window allows: until his next `ack`, it ends at message {limit}.",
-            "Bob a reçu plus que sa fenêtre ne le permet : jusqu'à son prochain `ack`, elle s'arrête au \
-             message {limit}."
-        ),
-    )
-}
-
-/// Starts two servers, with Ada on n1 and Bob on n2. n1 listens first, so n2 need not retry yet.
-fn start_pair<'a>(run: &'a Run<'a>) -> Step<(User<'a>, User<'a>)> {
-    run.start(&[server(), server().down()])?;
-    run.restart(&[1])?;
-    let mut ada = User::resume(run, "Ada", 0, 0)?;
-    let mut bob = User::resume(run, "Bob", 1, 0)?;
-    meet(&mut ada, &mut bob)?;
+    run.briefly(|| bob.expect_messages(&ada.messages))?;
     Ok((ada, bob))
 }
 
-/// Once Ada and Bob see each other, their servers are connected.
-fn meet(ada: &mut User<'_>, bob: &mut User<'_>) -> Step {
-    ada.expect_users(&["Ada", "Bob"])?;
-    bob.expect_users(&["Ada", "Bob"])
-}
-
-fn second_server(run: &Run<'_>) -> Step {
-    let (mut ada, mut bob) = start_pair(run)?;
-    ada.say("A1")?;
-    bob.expect_messages(&ada.messages)?;
-    User::connect(run, "Eve", 1)?.join("dogs", Some(0))?.say("Woof")?;
-    bob.say("B1")?;
-    ada.expect_messages(&bob.messages)?;
+/// A user must be sent as many messages as the window holds, and no more.
+fn expect_full_window(chat: &Chat<'_>, user: &mut User<'_>, acknowledged: u64) -> Step {
+    let (run, name, limit) = (chat.run, user.name, acknowledged + WINDOW);
     run.say(text!(
-        "Ada and Bob write at the same time. Both must see the same order.",
-        "Ada et Bob écrivent en même temps. Tous deux doivent voir le même ordre."
+        "The window of {name} counts from {acknowledged}, so it ends at message {limit}.",
+        "Pour {name}, la fenêtre part de {acknowledged} : elle s'arrête donc au message {limit}."
     ));
-    for number in 2..=6 {
-        ada.post(&format!("A{number}"))?;
-        bob.post(&format!("B{number}"))?;
-    }
-    ada.expect_count(12)?;
-    bob.expect_messages(&ada.messages)?;
-    bob.socket.close();
-    ada.expect_users(&["Ada"])?;
-    ada.say("A7")?;
-    User::resume(run, "Bob", 1, 10)?.expect_messages(&ada.messages[10..])
-}
-
-fn crashes(run: &Run<'_>) -> Step {
-    let (mut ada, mut bob) = start_pair(run)?;
-    ada.say("A1")?;
-    bob.expect_messages(&ada.messages)?;
-    run.kill(&[1]);
-    ada.expect_users(&["Ada"])?;
-    ada.say("A2")?;
-    User::connect(run, "Eve", 0)?.join("dogs", Some(0))?.say("Woof")?;
-    run.restart(&[1])?;
-    let mut bob = User::resume(run, "Bob", 1, 1)?;
-    bob.expect_messages(&ada.messages[1..])?;
-    User::connect(run, "Eve", 1)?.join("dogs", Some(0))?.expect_message(0, "Eve", "Woof")?;
-    meet(&mut ada, &mut bob)?;
-
-    run.kill(&[0]);
-    bob.expect_users(&["Bob"])?;
-    run.say(text!(
-        "Without n1, n2 still has the history, but it must refuse new messages.",
-        "Sans n1, n2 a toujours l'historique, mais doit refuser les nouveaux messages."
-    ));
-    let mut zoe = User::resume(run, "Zoé", 1, 0)?;
-    zoe.expect_messages(&ada.messages)?;
-    zoe.post("Z1")?;
-    zoe.expect_reply(&json!({"type": "unavailable"}))?;
-    zoe.socket.close();
-    run.restart(&[0])?;
-    let mut ada = User::resume(run, "Ada", 0, 2)?;
-    meet(&mut ada, &mut bob)?;
-    bob.say("B1")?;
-    ada.expect_message(0, "Bob", "B1")
+    run.briefly(|| user.wait_for_message("Ada", &format!("A{limit}")))?;
+    run.let_run(Duration::from_millis(100))?;
+    user.drain()
 }

@@ -1,17 +1,19 @@
 //! The requests that the check sends to a shop and to a bank, and what it requires of each response.
 
+use chaos::node_name;
 use serde_json::{Value, json};
 
 use crate::stage::{Request, Response, Run, Step};
 
-/// The card with which the stages pay.
-pub(super) const CARD: &str = "7001";
+/// The card with which a client pays, unless it chooses another.
+const CARD: &str = "7001";
 
 /// A shop or a bank, as seen by one client.
 #[derive(Clone)]
 pub(super) struct Client<'a> {
-    run: &'a Run<'a>,
-    node: usize,
+    pub(super) run: &'a Run<'a>,
+    pub(super) node: usize,
+    pub(super) card: String,
     pub(super) token: Option<String>,
 }
 
@@ -20,17 +22,21 @@ pub(super) fn is_success(response: &Response) -> bool {
     (200..300).contains(&response.status)
 }
 
-pub(super) fn purchase_request() -> Request {
-    Request::post("/purchases").json(&json!({"card": CARD}))
+pub(super) fn animal_request(name: &str, price: u64) -> Request {
+    Request::post("/animals").json(&json!({"name": name, "species": "turtle", "price": price}))
 }
 
-pub(super) fn payment(id: &str, amount: u64) -> Value {
-    json!({"id": id, "card": CARD, "amount": amount})
+pub(super) fn choice_request(animal: &str) -> Request {
+    Request::post("/basket").json(&json!({"animal": animal}))
+}
+
+pub(super) fn payment_request(payment: &Value) -> Request {
+    Request::post("/payments").json(payment)
 }
 
 impl<'a> Client<'a> {
     pub(super) fn new(run: &'a Run<'a>, node: usize) -> Self {
-        Self { run, node, token: None }
+        Self { run, node, card: CARD.to_owned(), token: None }
     }
 
     /// The same client at another node.
@@ -38,7 +44,19 @@ impl<'a> Client<'a> {
         Self { node, ..self.clone() }
     }
 
-    fn sign(&self, request: Request) -> Request {
+    pub(super) fn with_card(&self, card: &str) -> Self {
+        Self { card: card.to_owned(), ..self.clone() }
+    }
+
+    pub(super) fn purchase_request(&self) -> Request {
+        Request::post("/purchases").json(&json!({"card": self.card}))
+    }
+
+    pub(super) fn payment(&self, id: &str, amount: u64) -> Value {
+        json!({"id": id, "card": self.card, "amount": amount})
+    }
+
+    pub(super) fn sign(&self, request: Request) -> Request {
         match &self.token {
             Some(token) => request.header("Authorization", format!("Bearer {token}")),
             None => request,
@@ -50,32 +68,50 @@ impl<'a> Client<'a> {
     }
 
     pub(super) fn expect_refusal(&self, request: Request, status: u16) -> Step {
-        self.run.expect_http(self.node, &self.sign(request), status).map(drop)
+        let sent = format!("{} {} {}", request.method, request.path, request.body);
+        let (name, sent, found) =
+            (node_name(self.node), sent.trim_end(), self.send(request)?.status);
+        self.run.ensure(
+            found == status,
+            text!(
+                "{name} should answer `{sent}` with the status {status}, but the status was {found}.",
+                "{name} devrait répondre à `{sent}` avec le statut {status}, mais le statut était {found}."
+            ),
+        )
     }
 
-    fn body(&self, response: &Response) -> Step<Value> {
-        let status = response.status;
-        let failure = text!(
-            "The last request should succeed with status 200, but its response has status {status}.",
-            "La dernière requête devrait réussir avec le statut 200, mais sa réponse a le statut {status}."
-        );
+    fn body(&self, route: &str, response: &Response) -> Step<Value> {
+        let (name, status) = (node_name(self.node), response.status);
+        let failure = match status {
+            401 if self.token.is_some() => text!(
+                "{name} has answered `{route}` with 401, although the token comes from a successful login.",
+                "{name} a répondu 401 à `{route}`, alors que le jeton provient d'une connexion réussie."
+            ),
+            _ => text!(
+                "`{route}` should succeed with status 200, but {name} has answered {status}.",
+                "`{route}` devrait réussir avec le statut 200, mais {name} a répondu {status}."
+            ),
+        };
         self.run.ensure(is_success(response), failure).map(|()| response.json())
     }
 
     fn call(&self, request: Request) -> Step<Value> {
-        self.body(&self.send(request)?)
+        self.body(&format!("{} {}", request.method, request.path), &self.send(request)?)
     }
 
-    /// A token or an id, which must fit into a header and into a path.
-    pub(super) fn identifier(&self, response: &Response, field: &str) -> Step<String> {
-        let body = self.body(response)?;
+    /// A token or an id, which must fit into a header or a path.
+    fn identifier(&self, body: &Value, field: &str) -> Step<String> {
         let word = body[field].as_str().unwrap_or_default();
-        let is_plain = word.chars().all(|it| it.is_ascii_alphanumeric() || "-_.".contains(it));
+        let is_plain = word.chars().all(|it| it.is_ascii_graphic());
         let failure = text!(
-            "The response needs the field `{field}`: a string of letters, digits and hyphens.",
-            "La réponse doit avoir le champ `{field}` : une chaîne de lettres, de chiffres et de tirets."
+            "The response needs the field `{field}`: a string without spaces or accents.",
+            "La réponse doit avoir le champ `{field}` : une chaîne sans espaces ni accents."
         );
         self.run.ensure(is_plain && !word.is_empty(), failure).map(|()| word.to_owned())
+    }
+
+    pub(super) fn purchase_id(&self, response: &Response) -> Step<String> {
+        self.identifier(&self.body("POST /purchases", response)?, "id")
     }
 
     /// The list in the response to `GET /animals` or `GET /basket`.
@@ -89,33 +125,55 @@ impl<'a> Client<'a> {
     }
 
     pub(super) fn add_animal(&self, name: &str, price: u64) -> Step {
-        let animal = json!({"name": name, "species": "cat", "price": price});
-        self.call(Request::post("/animals").json(&animal)).map(drop)
+        self.call(animal_request(name, price)).map(drop)
     }
 
-    pub(super) fn expect_for_sale(&self, name: &str, is_for_sale: bool) -> Step {
-        let is_listed = self.animals("/animals")?.iter().any(|animal| animal["name"] == name);
-        let failure = if is_for_sale {
+    /// The entries of the catalogue with this name.
+    pub(super) fn offers(&self, name: &str) -> Step<Vec<Value>> {
+        Ok(self.animals("/animals")?.into_iter().filter(|it| it["name"] == name).collect())
+    }
+
+    pub(super) fn expect_for_sale(&self, name: &str, price: u64) -> Step {
+        let (offers, shop) = (self.offers(name)?, node_name(self.node));
+        let found = json!(offers);
+        Err(self.run.fail(match &offers[..] {
+            [offer] if offer["price"] == price && offer["species"] == "turtle" => return Ok(()),
+            [] => text!(
+                "{name} is for sale, but is missing from the catalogue of {shop}.",
+                "{name} est à vendre, mais ne figure pas au catalogue de {shop}."
+            ),
+            _ => text!(
+                "The catalogue should list {name} once, as a \"turtle\" for {price} cents, but it has {found}.",
+                "{name} devrait figurer une seule fois au catalogue, comme \"turtle\" à {price} centimes, mais on y \
+                 trouve {found}."
+            ),
+        }))
+    }
+
+    pub(super) fn expect_taken(&self, name: &str) -> Step {
+        let shop = node_name(self.node);
+        self.run.ensure(
+            self.offers(name)?.is_empty(),
             text!(
-                "{name} is for sale, but is missing from the catalogue.",
-                "{name} est à vendre, mais ne figure pas au catalogue."
-            )
-        } else {
-            text!(
-                "{name} is in a paid or pending purchase, but is still in the catalogue.",
-                "{name} fait partie d'un achat payé ou en attente, mais figure encore au catalogue."
-            )
-        };
-        self.run.ensure(is_listed == is_for_sale, failure)
+                "{name} is in a paid or pending purchase, but is still in the catalogue of {shop}.",
+                "{name} fait partie d'un achat payé ou en attente, mais figure encore au catalogue de {shop}."
+            ),
+        )
     }
 
     pub(super) fn log_in(&self, name: &str) -> Step<Self> {
-        let response = self.send(Request::post("/login").json(&json!({"name": name})))?;
-        Ok(Self { token: Some(self.identifier(&response, "token")?), ..self.clone() })
+        let visitor = Self { token: None, ..self.clone() };
+        let body = visitor.call(Request::post("/login").json(&json!({"name": name})))?;
+        Ok(Self { token: Some(self.identifier(&body, "token")?), ..visitor })
     }
 
     pub(super) fn choose(&self, animal: &str) -> Step {
-        self.call(Request::post("/basket").json(&json!({"animal": animal}))).map(drop)
+        self.call(choice_request(animal)).map(drop)
+    }
+
+    /// Adds an animal to the catalogue and to the basket.
+    pub(super) fn choose_new(&self, animal: &str, price: u64) -> Step {
+        self.add_animal(animal, price).and_then(|()| self.choose(animal))
     }
 
     /// `expected` is sorted, and the basket may have any order.
@@ -132,25 +190,43 @@ impl<'a> Client<'a> {
         )
     }
 
-    /// Adds an animal to the catalogue and to the basket, and buys the basket. Returns the id of the purchase.
+    /// Buys the basket, and returns the id of the purchase.
+    pub(super) fn buy(&self) -> Step<String> {
+        self.purchase_id(&self.send(self.purchase_request())?)
+    }
+
     pub(super) fn buy_new(&self, animal: &str, price: u64) -> Step<String> {
-        self.add_animal(animal, price)?;
-        self.choose(animal)?;
-        self.identifier(&self.send(purchase_request())?, "id")
+        self.choose_new(animal, price).and_then(|()| self.buy())
     }
 
     pub(super) fn status(&self, id: &str) -> Step<Value> {
         Ok(self.call(Request::get(format!("/purchases/{id}")))?["status"].clone())
     }
 
-    pub(super) fn expect_outcome(&self, id: &str, expected: &str) -> Step {
-        let failure = text!(
-            "The purchase stays pending, although the bank can be reached.",
-            "L'achat reste en attente, alors que la banque est joignable."
+    pub(super) fn expect_pending(&self, id: &str) -> Step {
+        let status = self.status(id)?;
+        let guess = text!(
+            "The shop says {status} without a decision from the bank. It cannot know whether the card was charged, \
+             so the purchase must stay \"pending\", however long that takes.",
+            "La boutique indique {status} sans décision de la banque. Elle ne peut pas savoir si la carte a été \
+             débitée : l'achat doit rester \"pending\", aussi longtemps qu'il le faut."
         );
-        let status = self
-            .run
-            .wait_for(10, failure, || Ok(Some(self.status(id)?).filter(|it| it != "pending")))?;
+        self.run.ensure(status == "pending", guess)
+    }
+
+    /// Waits until a purchase is no longer pending.
+    pub(super) fn outcome(&self, id: &str) -> Step<Value> {
+        let failure = text!(
+            "The purchase stays pending, although the bank can be reached. Does the shop send every pending purchase \
+             to the bank, and record each decision?",
+            "L'achat reste en attente, alors que la banque est joignable. La boutique lui envoie-t-elle tous les \
+             achats en attente, et note-t-elle chaque décision ?"
+        );
+        self.run.wait_for(10, failure, || Ok(Some(self.status(id)?).filter(|it| it != "pending")))
+    }
+
+    pub(super) fn expect_outcome(&self, id: &str, expected: &str) -> Step {
+        let status = self.outcome(id)?;
         self.run.ensure(
             status == expected,
             text!(
@@ -161,17 +237,21 @@ impl<'a> Client<'a> {
     }
 
     pub(super) fn set_balance(&self, balance: u64) -> Step {
-        self.call(Request::post("/cards").json(&json!({"card": CARD, "balance": balance})))
+        self.call(Request::post("/cards").json(&json!({"card": self.card, "balance": balance})))
             .map(drop)
     }
 
+    pub(super) fn balance(&self) -> Step<Value> {
+        Ok(self.call(Request::get(format!("/cards/{}", self.card)))?["balance"].clone())
+    }
+
     pub(super) fn expect_balance(&self, expected: u64) -> Step {
-        let balance = &self.call(Request::get(format!("/cards/{CARD}")))?["balance"];
+        let (card, balance) = (&self.card, self.balance()?);
         self.run.ensure(
-            *balance == expected,
+            balance == expected,
             text!(
-                "The card should have {expected} cents left, but its balance is {balance}.",
-                "Il devrait rester {expected} centimes sur la carte, mais son solde vaut {balance}."
+                "The card {card} should have {expected} cents left, but its balance is {balance}.",
+                "Il devrait rester {expected} centimes sur la carte {card}, mais son solde vaut {balance}."
             ),
         )
     }
@@ -183,11 +263,12 @@ impl<'a> Client<'a> {
             "La banque ne donne pas sa décision sur ce paiement."
         );
         self.run.wait_for(10, failure, || {
-            let response = self.send(Request::post("/payments").json(payment))?;
+            let response = self.send(payment_request(payment))?;
             if response.status >= 500 {
                 return Ok(None);
             }
-            Ok(Some(self.body(&response)?["status"].clone()).filter(|it| it != "pending"))
+            Ok(Some(self.body("POST /payments", &response)?["status"].clone())
+                .filter(|it| it != "pending"))
         })
     }
 
@@ -196,8 +277,9 @@ impl<'a> Client<'a> {
         self.run.ensure(
             status == expected,
             text!(
-                "The `status` of the last payment should be \"{expected}\", but the bank says {status}.",
-                "Le champ `status` du dernier paiement devrait valoir \"{expected}\", mais la banque répond {status}."
+                "The `status` of the payment {payment} should be \"{expected}\", but the bank says {status}.",
+                "Le champ `status` du paiement {payment} devrait valoir \"{expected}\", \
+                 mais la banque répond {status}."
             ),
         )
     }

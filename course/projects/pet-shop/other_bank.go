@@ -1,6 +1,6 @@
 //go:build ignore
 
-// A bank that uses each freedom of the protocol. It tells its decision only at the third request.
+// A bank that uses each freedom of the protocol. A payment with an unknown card is pending until that exists.
 package main
 
 import (
@@ -22,13 +22,16 @@ var (
 	port = cmp.Or(os.Getenv("PORT"), "4003")
 )
 
+// The statuses of the responses to the first payment, to the second, and so on. The last one has the decision.
+var statuses = [][]int{{503, 500, 202, 201}, {200, 504, 202}, {599, 500, 299}, {200}}
+
 type object = map[string]any
 
 type payment struct {
 	card     string
 	amount   int
 	status   string
-	attempts int
+	statuses []int
 }
 
 var (
@@ -51,7 +54,11 @@ func pay(body map[string]json.RawMessage) (int, any) {
 		return 400, "id and card must be strings, and amount a positive whole number"
 	}
 	if payments[id] == nil {
-		payments[id] = &payment{card: card, amount: amount, status: "declined"}
+		if _, exists := cards[card]; !exists {
+			return 200, object{"status": "pending"}
+		}
+		own := statuses[len(payments)%len(statuses)]
+		payments[id] = &payment{card: card, amount: amount, status: "declined", statuses: own}
 		if cards[card] >= amount {
 			cards[card] -= amount
 			payments[id].status = "paid"
@@ -61,14 +68,18 @@ func pay(body map[string]json.RawMessage) (int, any) {
 	if known.card != card || known.amount != amount {
 		return 422, "This id belongs to another payment"
 	}
-	known.attempts++
-	switch known.attempts {
-	case 1:
-		return 503, "Please try again"
-	case 2:
-		return 202, object{"status": "pending"}
+	status, opposite := known.statuses[0], map[string]string{"paid": "declined", "declined": "paid"}[known.status]
+	if len(known.statuses) == 1 {
+		return status, object{"note": "not " + opposite, "status": known.status}
+	}
+	known.statuses = known.statuses[1:]
+	switch {
+	case status == 500 || status == 504:
+		return status, object{"status": opposite}
+	case status > 500:
+		return status, "Please try again"
 	default:
-		return 201, object{"prepaid": false, "status": known.status}
+		return status, object{"status": "pending"}
 	}
 }
 

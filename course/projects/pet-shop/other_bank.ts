@@ -1,4 +1,4 @@
-// A bank that uses each freedom of the protocol. It tells its decision only at the third request.
+// A bank that uses each freedom of the protocol. A payment with an unknown card is pending until that exists.
 
 import { createServer } from "node:http";
 import { text } from "node:stream/consumers";
@@ -6,8 +6,11 @@ import { text } from "node:stream/consumers";
 type Json = Record<string, unknown>;
 type Reply = [status: number, body: Json | string];
 
+// The statuses of the responses to the first payment, to the second, and so on. The last one has the decision.
+const STATUSES = [[503, 500, 202, 201], [200, 504, 202], [599, 500, 299], [200]];
+
 const cards = new Map([["4242", 50000]]);
-const payments = new Map<string, { card: string; amount: number; isPaid: boolean; attempts: number }>();
+const payments = new Map<string, { card: string; amount: number; isPaid: boolean; statuses: number[] }>();
 
 function pay({ id, card, amount }: Json): Reply {
   const isAmount = typeof amount === "number" && Number.isInteger(amount) && amount > 0;
@@ -16,16 +19,19 @@ function pay({ id, card, amount }: Json): Reply {
   }
   let payment = payments.get(id);
   if (!payment) {
-    const balance = cards.get(card) ?? 0;
-    payment = { card, amount, isPaid: balance >= amount, attempts: 0 };
+    const balance = cards.get(card);
+    if (balance === undefined) return [200, { status: "pending" }];
+    payment = { card, amount, isPaid: balance >= amount, statuses: [...STATUSES[payments.size % STATUSES.length]] };
     if (payment.isPaid) cards.set(card, balance - amount);
     payments.set(id, payment);
   }
   if (payment.card !== card || payment.amount !== amount) return [422, "This id belongs to another payment"];
-  payment.attempts += 1;
-  if (payment.attempts === 1) return [503, "Please try again"];
-  if (payment.attempts === 2) return [202, { status: "pending" }];
-  return [201, { prepaid: false, status: payment.isPaid ? "paid" : "declined" }];
+  const [decision, opposite] = payment.isPaid ? ["paid", "declined"] : ["declined", "paid"];
+  const [status, ...later] = payment.statuses;
+  if (later.length === 0) return [status, { note: `not ${opposite}`, status: decision }];
+  payment.statuses = later;
+  if (status === 500 || status === 504) return [status, { status: opposite }];
+  return [status, status > 500 ? "Please try again" : { status: "pending" }];
 }
 
 function handle(route: string, contentType: string, body: Json): Reply {

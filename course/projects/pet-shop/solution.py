@@ -11,12 +11,16 @@ from http.client import HTTPConnection, HTTPException
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any, TypeVar
+from urllib.parse import quote
 
 HOST = os.environ.get("HOST", "127.0.0.1")
 PORT = int(os.environ.get("PORT", "4001"))
 ROLE = os.environ.get("ROLE", "shop")
 BANK = os.environ.get("BANK", "127.0.0.1:4003")
 STORE = os.environ.get("STORE", "")
+# Groups that share a store need different keys.
+GROUP = os.environ.get("GROUP", "")
+KEY = quote(f"{GROUP}-{ROLE}" if GROUP else ROLE, safe="")
 
 Json = dict[str, Any]
 Reply = tuple[int, Json]
@@ -55,7 +59,7 @@ def update(change: Callable[[Json], Result]) -> Result:
         with lock:
             return change(memory)
     while True:
-        status, before, version = call(STORE, "GET", f"/kv/{ROLE}", "", {}, timeout=10)
+        status, before, version = call(STORE, "GET", f"/kv/{KEY}", "", {}, timeout=10)
         condition = {"If-Match": version}
         if status == 404:
             before, condition = NEW_STATE, {"If-None-Match": "*"}
@@ -65,7 +69,7 @@ def update(change: Callable[[Json], Result]) -> Result:
         result = change(state)
         if state == json.loads(before):
             return result
-        status, _, _ = call(STORE, "PUT", f"/kv/{ROLE}", json.dumps(state), condition, timeout=10)
+        status, _, _ = call(STORE, "PUT", f"/kv/{KEY}", json.dumps(state), condition, timeout=10)
         if status == 200:
             return result
         # 412 means that somebody else has written meanwhile: begin again, from their state.
@@ -204,6 +208,8 @@ def settle_purchases() -> None:
 
 
 class Handler(BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+
     def do_GET(self) -> None:
         if self.path == "/" and ROLE == "shop":
             self.reply(200, "text/html", Path("page.html").read_bytes())
@@ -218,7 +224,7 @@ class Handler(BaseHTTPRequestHandler):
 
     def route(self) -> Reply:
         try:
-            body = json.loads(self.rfile.read(int(self.headers.get("Content-Length", 0))) or "{}")
+            body = json.loads(self.read_body() or "{}")
         except ValueError:
             body = None
         if not isinstance(body, dict):
@@ -229,10 +235,22 @@ class Handler(BaseHTTPRequestHandler):
         token = self.headers.get("Authorization", "").removeprefix("Bearer ")
         return update(lambda shop: route_shop(shop, route, body, token))
 
+    def read_body(self) -> bytes:
+        """A client either announces the length of the body, or sends it in chunks."""
+        if "Transfer-Encoding" not in self.headers:
+            return self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        body = b""
+        while size := int(self.rfile.readline().split(b";")[0], 16):
+            body += self.rfile.read(size + 2)[:size]
+        while self.rfile.readline().strip():
+            pass
+        return body
+
     def reply(self, status: int, content_type: str, body: bytes) -> None:
         self.send_response(status)
         self.send_header("Content-Type", content_type)
         self.send_header("Content-Length", str(len(body)))
+        self.send_header("Connection", "close")
         self.end_headers()
         self.wfile.write(body)
 
@@ -240,4 +258,5 @@ class Handler(BaseHTTPRequestHandler):
 if ROLE == "shop":
     threading.Thread(target=settle_purchases, daemon=True).start()
 print(f"{ROLE}: http://{HOST}:{PORT}", flush=True)
+ThreadingHTTPServer.request_queue_size = 128
 ThreadingHTTPServer((HOST, PORT), Handler).serve_forever()

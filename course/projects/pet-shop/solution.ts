@@ -9,6 +9,9 @@ const PORT = Number(process.env.PORT ?? 4001);
 const ROLE = process.env.ROLE ?? "shop";
 const BANK = process.env.BANK ?? "127.0.0.1:4003";
 const STORE = process.env.STORE ?? "";
+// Groups that share a store need different keys.
+const GROUP = process.env.GROUP ?? "";
+const KEY = encodeURIComponent(GROUP ? `${GROUP}-${ROLE}` : ROLE);
 
 type Json = Record<string, unknown>;
 type Reply = [status: number, body: Json];
@@ -36,7 +39,7 @@ const memory = JSON.parse(NEW_STATE);
 /** Applies a change as one step. It may run several times, so it must touch nothing but the state. */
 async function update<State, Result>(change: (state: State) => Result): Promise<Result> {
   if (!STORE) return change(memory);
-  const url = `http://${STORE}/kv/${ROLE}`;
+  const url = `http://${STORE}/kv/${KEY}`;
   while (true) {
     const read = await fetch(url, { signal: AbortSignal.timeout(10_000) });
     if (!read.ok && read.status !== 404) throw new Error(`store: ${read.status}`);

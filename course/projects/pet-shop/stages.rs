@@ -1,21 +1,21 @@
 //! The stages of the pet shop. The learner's one program is started as a shop or as a bank.
+//!
+//! A stage plays a script, which gives the best advice. Then `crowd` sends concurrent requests under the stage's
+//! faults, and checks that the books balance.
 
 mod clients;
-mod relay;
+mod crowd;
+mod partner;
+mod protocol;
+mod races;
+mod retries;
+mod shared_store;
 
-use std::{
-    panic,
-    sync::{Arc, mpsc},
-    thread,
-    time::Duration,
-};
+use std::{env, time::Duration};
 
-use serde_json::json;
+use serde_json::{Value, json};
 
-use self::{
-    clients::{CARD, Client, is_success, payment, purchase_request},
-    relay::{Fault, Relay},
-};
+use self::clients::{Client, animal_request, choice_request, is_success};
 use crate::stage::{Node, Request, Run, StageFn, Step};
 
 pub(crate) const STAGES: &[(&str, StageFn)] = &[
@@ -23,9 +23,9 @@ pub(crate) const STAGES: &[(&str, StageFn)] = &[
     ("basket", basket),
     ("bank", bank),
     ("payment", purchase),
-    ("lost-response", lost_response),
-    ("shared-store", shared_store),
-    ("other-bank", other_bank),
+    ("lost-response", retries::lost_response),
+    ("shared-store", shared_store::shared_store),
+    ("other-bank", protocol::other_bank),
 ];
 
 const SHOP: usize = 0;
@@ -34,38 +34,33 @@ const SECOND_SHOP: usize = 2;
 const SECOND_BANK: usize = 3;
 const STORE: usize = 4;
 
-/// A held write is released after this time, since it may be the one that frees a lock in the store.
-const HOLD_TIME_MAX: Duration = Duration::from_secs(4);
+/// How the shop's request for a payment begins.
+const PAYMENT: &str = "POST /payments";
+
+/// PowerShell keeps the variables of a manual start, and a check must not write to the store that they name.
+fn without_store(node: Node) -> Node {
+    if env::var_os("STORE").is_some() { node.env("STORE", "") } else { node }
+}
 
 fn role(name: &str) -> Node {
-    Node::new().env("ROLE", name)
+    without_store(Node::new().env("ROLE", name))
 }
 
-fn open_relay(run: &Run<'_>, node: usize) -> Step<Arc<Relay>> {
-    let relay = Relay::open(run.port(node)).map(Arc::new).map_err(|error| {
-        run.undecided(text!(
-            "The check cannot open a port: {error}",
-            "La vérification ne peut pas ouvrir de port : {error}"
-        ))
-    })?;
-    run.keep(Arc::clone(&relay));
-    Ok(relay)
+fn shop() -> Node {
+    role("shop").env("BANK", "{n2}")
 }
 
-/// Starts a shop and its bank, with 1000 cents on the card. Returns Ada, a client of the bank, and the link to it.
-fn start_pair<'a>(run: &'a Run<'a>, bank: Node) -> Step<(Client<'a>, Client<'a>, Arc<Relay>)> {
-    run.start(&[role("shop").down(), bank])?;
+/// Starts a shop and its bank. Returns Ada, and a client of the bank.
+fn start_pair<'a>(run: &'a Run<'a>, bank: Node) -> Step<(Client<'a>, Client<'a>)> {
+    run.start(&[shop(), bank])?;
     run.say(text!("n1 is the shop, and n2 is the bank.", "n1 est la boutique, et n2 la banque."));
-    let relay = open_relay(run, BANK)?;
-    run.set_env(SHOP, "BANK", &relay.address.to_string());
-    run.restart(&[SHOP])?;
-    let bank = Client::new(run, BANK);
-    bank.set_balance(1000)?;
-    Ok((Client::new(run, SHOP).log_in("Ada")?, bank, relay))
+    Ok((Client::new(run, SHOP).log_in("Ada")?, Client::new(run, BANK)))
 }
 
 fn catalogue(run: &Run<'_>) -> Step {
-    run.start(&[role("shop")])?;
+    // Without `ROLE`, the program is a shop.
+    let is_inherited = ["ROLE", "STORE"].iter().any(|name| env::var_os(name).is_some());
+    run.start(&[if is_inherited { role("shop") } else { Node::new() }])?;
     let shop = Client::new(run, SHOP);
     let animals = shop.animals("/animals")?;
     let are_complete = animals
@@ -84,307 +79,186 @@ fn catalogue(run: &Run<'_>) -> Step {
 
 fn basket(run: &Run<'_>) -> Step {
     run.start(&[role("shop")])?;
-    let mut visitor = Client::new(run, SHOP);
-    for animal in ["Félix II", "Tom II"] {
-        visitor.add_animal(animal, 300)?;
-        visitor.expect_for_sale(animal, true)?;
+    let visitor = Client::new(run, SHOP);
+    let own = visitor.animals("/animals")?;
+    for (animal, price) in [("Félix II", 299), ("Tom III", 1), ("Tom II", 300)] {
+        visitor.add_animal(animal, price)?;
+        visitor.expect_for_sale(animal, price)?;
     }
     let twin = json!({"name": "Tom II", "species": "dog", "price": 100});
     visitor.expect_refusal(Request::post("/animals").json(&twin), 409)?;
+    visitor.expect_for_sale("Tom II", 300)?;
     let (ada, bob) = (visitor.log_in("Ada")?, visitor.log_in("Bob")?);
     run.say(text!(
-        "Ada chooses two animals, one of them twice. Then Bob looks into his own basket, and chooses one.",
-        "Ada choisit deux animaux, dont un deux fois. Puis Bob regarde son propre panier, et en choisit un."
+        "Ada chooses two animals, each of them twice. Then Bob looks into his own basket, and chooses one.",
+        "Ada choisit deux animaux, deux fois chacun. Puis Bob regarde son propre panier, et en choisit un."
     ));
-    ["Félix II", "Tom II", "Tom II"].into_iter().try_for_each(|animal| ada.choose(animal))?;
+    ["Félix II", "Tom II", "Tom II", "Félix II"].into_iter().try_for_each(|it| ada.choose(it))?;
     bob.expect_basket("Bob", &[])?;
+    bob.expect_for_sale("Tom II", 300)?;
     bob.choose("Tom II")?;
-    bob.expect_refusal(Request::post("/basket").json(&json!({"animal": "Nessie II"})), 404)?;
+    bob.expect_refusal(choice_request("Tom I"), 404)?;
     bob.expect_basket("Bob", &["Tom II"])?;
+    expect_token_required(&ada, &[Request::get("/basket"), choice_request("Tom III")])?;
     visitor.log_in("Ada")?.expect_basket("Ada", &["Félix II", "Tom II"])?;
-    run.say(text!(
-        "A visitor asks for a basket without a token, and then with an invented one.",
-        "Un visiteur demande un panier sans jeton, puis avec un jeton inventé."
+    if let Some(name) = own.first().and_then(|animal| animal["name"].as_str()) {
+        visitor.expect_refusal(animal_request(name, 100), 409)?;
+        bob.choose(name)?;
+    }
+    crowd::fill_baskets(run, &[SHOP])?;
+    run.start(&[role("shop")])?;
+    run.ensure(
+        visitor.log_in("Ada")?.token != ada.token,
+        text!(
+            "A new shop has given Ada the same token as the first one. A token must be random, or anybody can guess \
+             it.",
+            "Une nouvelle boutique a remis à Ada le même jeton que la première. Un jeton doit être aléatoire, sinon \
+             n'importe qui peut le deviner."
+        ),
+    )
+}
+
+fn expect_token_required(ada: &Client<'_>, requests: &[Request]) -> Step {
+    ada.run.say(text!(
+        "A visitor sends requests without a token, and then with invented ones.",
+        "Un visiteur envoie des requêtes sans jeton, puis avec des jetons inventés."
     ));
-    visitor.expect_refusal(Request::get("/basket"), 401)?;
-    visitor.token = Some("invented".to_owned());
-    visitor.expect_refusal(Request::post("/basket").json(&json!({"animal": "Tom II"})), 401)
+    let half = ada.token.as_deref().map(|token| &token[..token.len() / 2]);
+    for token in [None, Some("7d9c2f0e-51b3-4a68-9e47-c03a8b6d1f25"), Some("Ada"), half] {
+        let visitor = Client { token: token.map(str::to_owned), ..ada.clone() };
+        requests.iter().try_for_each(|request| visitor.expect_refusal(request.clone(), 401))?;
+    }
+    Ok(())
 }
 
 fn bank(run: &Run<'_>) -> Step {
     run.start(&[role("bank")])?;
     let bank = Client::new(run, 0);
+    let other = bank.with_card("07001");
     bank.set_balance(1000)?;
+    other.set_balance(5000)?;
     bank.expect_balance(1000)?;
-    for (id, amount, decision, balance) in
-        [("p1", 300, "paid", 700), ("p2", 701, "declined", 700), ("p3", 700, "paid", 0)]
-    {
-        bank.expect_decision(&payment(id, amount), decision)?;
+    for (id, amount, decision, balance) in [
+        ("p1", 300, "paid", 700),
+        ("p2", 701, "declined", 700),
+        ("p3", 700, "paid", 0),
+        ("p4", 1, "declined", 0),
+    ] {
+        bank.expect_decision(&bank.payment(id, amount), decision)?;
         bank.expect_balance(balance)?;
     }
-    bank.expect_decision(&json!({"id": "p4", "card": "7009", "amount": 1}), "declined")?;
-    bank.expect_refusal(Request::get("/cards/7009"), 404)
+    other.expect_balance(5000)?;
+    bank.expect_decision(&bank.with_card("7009").payment("p5", 1), "declined")?;
+    bank.expect_refusal(Request::get("/cards/7009"), 404)?;
+    run.say(text!(
+        "`POST /cards` replaces the balance of a card that exists.",
+        "`POST /cards` remplace le solde d'une carte qui existe déjà."
+    ));
+    for balance in [200, 900, 0] {
+        other.set_balance(balance)?;
+        other.expect_balance(balance)?;
+    }
+    crowd::share_card(run, &[0], 30)
 }
 
 fn purchase(run: &Run<'_>) -> Step {
-    let (ada, bank, _) = start_pair(run, role("bank"))?;
-    let bob = Client::new(run, SHOP).log_in("Bob")?;
-    ada.add_animal("Tom II", 100)?;
-    run.say(text!(
-        "Bob and Ada both choose Tom II. Ada adds a second animal, and buys first.",
-        "Bob et Ada choisissent tous deux Tom II. Ada ajoute un second animal, et achète la première."
-    ));
-    bob.choose("Tom II")?;
-    ada.choose("Tom II")?;
-    ada.expect_outcome(&ada.buy_new("Félix II", 200)?, "paid")?;
-    bank.expect_balance(700)?;
-    ada.expect_for_sale("Tom II", false)?;
-    ada.expect_basket("Ada", &[])?;
-    ada.expect_refusal(purchase_request(), 409)?;
-    run.say(text!(
-        "Bob tries to buy Tom II, who is sold.",
-        "Bob essaie d'acheter Tom II, qui est vendu."
-    ));
-    bob.expect_refusal(purchase_request(), 409)?;
-    bob.expect_basket("Bob", &[])?;
-    bob.expect_outcome(&bob.buy_new("Simba II", 5000)?, "declined")?;
-    bob.expect_for_sale("Simba II", true)?;
-    bank.expect_balance(700)
-}
-
-fn lost_response(run: &Run<'_>) -> Step {
-    let (ada, bank, relay) = start_pair(run, role("bank"))?;
-    run.say(text!(
-        "The bank receives one payment twice, and then another one of the same amount.",
-        "La banque reçoit deux fois le même paiement, puis un autre du même montant."
-    ));
-    for (id, balance) in [("check-1", 950), ("check-1", 950), ("check-2", 900)] {
-        bank.expect_decision(&payment(id, 50), "paid")?;
-        bank.expect_balance(balance)?;
-    }
-    run.say(text!(
-        "The bank receives the shop's requests, but each connection breaks before the response gets back.",
-        "La banque reçoit les requêtes de la boutique, mais chaque connexion se coupe avant le retour de la réponse."
-    ));
-    relay.set_fault(Fault::LoseResponses);
-    buy_during_fault(run, &ada, &relay, "Tom II", 4)?;
-    bank.expect_balance(890)?;
-    run.say(text!(
-        "The shop's next request to the bank vanishes. Its connection stays open, and no response will ever come.",
-        "La prochaine requête de la boutique à la banque se perd. Sa connexion reste ouverte, et aucune réponse \
-         n'arrivera jamais."
-    ));
-    relay.set_fault(Fault::LoseRequests);
-    buy_during_fault(run, &ada, &relay, "Félix II", 1)?;
-    bank.expect_balance(880)
-}
-
-/// Buys an animal for 10 cents. The relay's fault ends after it has hit this many attempts.
-fn buy_during_fault(
-    run: &Run<'_>,
-    ada: &Client<'_>,
-    relay: &Relay,
-    animal: &str,
-    attempts: usize,
-) -> Step {
-    let id = ada.buy_new(animal, 10)?;
-    let failure = text!(
-        "The shop has no answer from the bank, but does not keep asking.",
-        "La boutique n'a pas de réponse de la banque, mais ne continue pas à l'interroger."
-    );
-    run.wait_until(10, failure, || {
-        let status = ada.status(&id)?;
-        let guess = text!(
-            "The shop says {status} without an answer from the bank. It cannot know whether the card was charged, \
-             so the purchase must stay \"pending\".",
-            "La boutique indique {status} sans réponse de la banque. Elle ne peut pas savoir si la carte a été \
-             débitée : l'achat doit rester \"pending\"."
-        );
-        run.ensure(status == "pending", guess).map(|()| relay.hit_count() >= attempts)
-    })?;
-    ada.expect_for_sale(animal, false)?;
-    relay.set_fault(Fault::None);
-    run.say(text!(
-        "From now on, the shop's new requests are answered.",
-        "Désormais, les nouvelles requêtes de la boutique reçoivent leur réponse."
-    ));
-    ada.expect_outcome(&id, "paid")
-}
-
-fn shared_store(run: &Run<'_>) -> Step {
-    let (shop, bank) = (role("shop").down(), role("bank").down());
-    run.start(&[shop.clone(), bank.clone(), shop, bank, Node::supplied("store")])?;
-    run.say(text!(
-        "n1 and n3 are shops, n2 and n4 are banks, and n5 is the store.",
-        "n1 et n3 sont des boutiques, n2 et n4 des banques, et n5 est la base."
-    ));
-    let (to_store, to_bank) = (open_relay(run, STORE)?, open_relay(run, BANK)?);
-    let all = [SHOP, BANK, SECOND_SHOP, SECOND_BANK];
-    for node in all {
-        let port =
-            if [SHOP, BANK].contains(&node) { to_store.address.port() } else { run.port(STORE) };
-        run.set_env(node, "STORE", &format!("127.0.0.1:{port}"));
-        run.set_env(node, "BANK", &to_bank.address.to_string());
-    }
-    run.restart(&all)?;
-    let bank = Client::new(run, BANK);
+    let (ada, bank) = start_pair(run, role("bank"))?;
     bank.set_balance(1000)?;
-    bank.at(SECOND_BANK).expect_balance(1000)?;
-    spend_twice(run, &bank, &to_store)?;
-    let ada = Client::new(run, SHOP).log_in("Ada")?;
-    sell_twice(run, &ada, &to_store)?;
-    bank.expect_balance(300)?;
-
+    let (bob, eve) = (ada.log_in("Bob")?, ada.log_in("Eve")?);
     run.say(text!(
-        "The bank's response to the next payment is lost. Then all four processes crash.",
-        "La réponse de la banque au prochain paiement se perd. Puis les quatre processus tombent en panne."
+        "Ada, Bob and Eve all choose Tom II. Ada and Eve add other animals, and Ada buys first.",
+        "Ada, Bob et Eve choisissent tous Tom II. Ada et Eve ajoutent d'autres animaux, et Ada achète la première."
     ));
-    to_bank.set_fault(Fault::LoseResponses);
-    let id = ada.buy_new("Félix II", 10)?;
-    let failure = text!("The shop does not call the bank.", "La boutique n'appelle pas la banque.");
-    run.wait_until(10, failure, || Ok(to_bank.hit_count() > 0))?;
-    run.kill(&all);
-    to_bank.set_fault(Fault::None);
-    run.wipe(BANK)?;
-    run.restart(&[BANK, SECOND_SHOP])?;
-    ada.at(SECOND_SHOP).expect_outcome(&id, "paid")?;
-    bank.expect_balance(290)
-}
-
-fn spend_twice(run: &Run<'_>, bank: &Client<'_>, to_store: &Relay) -> Step {
-    run.say(text!(
-        "Each bank receives a payment of 600 cents. The write of n2 is delayed on its way to the store.",
-        "Chaque banque reçoit un paiement de 600 centimes. L'écriture de n2 met du temps à atteindre la base."
-    ));
-    let first = || bank.pay(&payment("check-1", 600));
-    let decisions =
-        race(run, to_store, first, || bank.at(SECOND_BANK).pay(&payment("check-2", 600)))?;
-    let [first, second] = &decisions;
-    run.ensure(
-        decisions.contains(&json!("paid")) && decisions.contains(&json!("declined")),
-        text!(
-            "The card covers exactly one of the two payments, but the banks have answered {first} and {second}.",
-            "La carte couvre exactement un des deux paiements, mais les banques ont répondu {first} et {second}."
-        ),
-    )?;
-    bank.expect_balance(400)
-}
-
-fn sell_twice(run: &Run<'_>, ada: &Client<'_>, to_store: &Relay) -> Step {
-    let bob = Client::new(run, SECOND_SHOP).log_in("Bob")?;
-    ada.add_animal("Tom II", 100)?;
-    bob.expect_for_sale("Tom II", true)?;
+    eve.choose_new("Bulle II", 40)?;
+    bob.choose_new("Tom II", 101)?;
+    eve.choose("Tom II")?;
+    eve.choose_new("Zaza II", 40)?;
     ada.choose("Tom II")?;
-    ada.at(SECOND_SHOP).expect_basket("Ada", &["Tom II"])?;
-    bob.choose("Tom II")?;
-    run.say(text!(
-        "Ada buys Tom II at n1, and Bob at n3. The write of n1 is delayed on its way to the store.",
-        "Ada achète Tom II sur n1, et Bob sur n3. L'écriture de n1 met du temps à atteindre la base."
-    ));
-    let [first, second] =
-        race(run, to_store, || ada.send(purchase_request()), || bob.send(purchase_request()))?;
-    let (buyer, won, lost) =
-        if is_success(&first) { (ada, first, second) } else { (&bob, second, first) };
-    let (one, other) = (won.status, lost.status);
-    run.ensure(
-        is_success(&won) && other == 409,
-        text!(
-            "Only one customer can buy Tom II, and the other must get 409. The shops have answered {one} and {other}.",
-            "Un seul client peut acheter Tom II, et l'autre doit recevoir 409. Les boutiques ont répondu {one} et \
-             {other}."
-        ),
+    let id = ada.buy_new("Félix II", 199)?;
+    expect_payment(run, &ada.payment(&id, 300))?;
+    ada.expect_outcome(&id, "paid")?;
+    bank.expect_balance(700)?;
+    ["Tom II", "Félix II"].into_iter().try_for_each(|animal| ada.expect_taken(animal))?;
+    ada.expect_basket("Ada", &[])?;
+    ada.expect_refusal(ada.purchase_request(), 409)?;
+    ada.expect_refusal(choice_request("Tom II"), 404)?;
+    for (name, late) in [("Bob", &bob), ("Eve", &eve)] {
+        run.say(text!(
+            "{name} tries to buy a basket with Tom II, who is sold.",
+            "{name} essaie d'acheter un panier qui contient Tom II, déjà vendu."
+        ));
+        late.expect_refusal(late.purchase_request(), 409)?;
+        late.expect_basket(name, &[])?;
+    }
+    ["Bulle II", "Zaza II"].into_iter().try_for_each(|animal| eve.expect_for_sale(animal, 40))?;
+    decline(&bob, &bank)?;
+    // The page leaves open whether the name of a sold animal is free again.
+    if is_success(&ada.send(animal_request("Tom II", 55))?) {
+        ada.expect_for_sale("Tom II", 55)?;
+    }
+    expect_token_required(
+        &ada,
+        &[ada.purchase_request(), Request::get(format!("/purchases/{id}"))],
     )?;
-    buyer.expect_outcome(&buyer.identifier(&won, "id")?, "paid")
+    let newcomer = ada.log_in("Max")?;
+    newcomer.expect_refusal(newcomer.purchase_request(), 409)?;
+    ada.log_in("Ada")?.expect_outcome(&id, "paid")?;
+    run.slow_down(BANK, Duration::from_millis(10));
+    crowd::go_shopping(run, &[SHOP])?.expect_balanced(&[SHOP])?;
+    bank.expect_balance(700)?;
+    run.kill(&[SHOP]);
+    run.restart(&[SHOP])?;
+    run.ensure(
+        ada.log_in("Ada")?.buy_new("Nemo II", 10)? != id,
+        text!(
+            "After a restart, the shop uses the id of an earlier purchase again. Make it random, like a token.",
+            "Après un redémarrage, la boutique réutilise l'id d'un achat précédent. Tirez-le au hasard, comme un jeton."
+        ),
+    )
 }
 
-/// Runs `second` after `first` has read the store, and before its write arrives there.
-fn race<T: Send>(
-    run: &Run<'_>,
-    to_store: &Relay,
-    first: impl FnOnce() -> Step<T> + Send,
-    second: impl FnOnce() -> Step<T>,
-) -> Step<[T; 2]> {
-    to_store.set_fault(Fault::HoldWrites);
-    thread::scope(|scope| {
-        let first = scope.spawn(first);
-        while to_store.hit_count() == 0 && !first.is_finished() {
-            run.sleep(Duration::from_millis(10));
-        }
-        let (hold, released) = mpsc::channel::<()>();
-        scope.spawn(move || {
-            let _ = released.recv_timeout(HOLD_TIME_MAX);
-            to_store.set_fault(Fault::None);
-        });
-        let second = second();
-        drop(hold);
-        Ok([first.join().unwrap_or_else(|cause| panic::resume_unwind(cause))?, second?])
+/// The shop's first payment must have these fields.
+fn expect_payment(run: &Run<'_>, expected: &Value) -> Step {
+    let failure = text!(
+        "The shop does not send `{PAYMENT}` to the address in the variable BANK.",
+        "La boutique n'envoie pas `{PAYMENT}` à l'adresse donnée par la variable BANK."
+    );
+    let find = || Ok(run.exchanges(SHOP, BANK).into_iter().find(|it| it.request == PAYMENT));
+    let body = run.wait_for(10, failure, find)?.body;
+    let sent: Value = serde_json::from_str(&body).unwrap_or_default();
+    ["id", "card", "amount"].into_iter().try_for_each(|field| {
+        let value = &expected[field];
+        run.ensure(
+            sent[field] == *value,
+            text!(
+                "The payment for this purchase needs the field `{field}` with the value {value}, but the shop has \
+                 sent `{body}` to the bank.",
+                "Le paiement de cet achat doit avoir le champ `{field}` avec la valeur {value}, mais la boutique a \
+                 envoyé `{body}` à la banque."
+            ),
+        )
     })
 }
 
-fn other_bank(run: &Run<'_>) -> Step {
-    run.start(&[role("bank")])?;
-    run.say(text!(
-        "n1 is your bank, and the check plays somebody else's shop.",
-        "n1 est votre banque, et la vérification joue la boutique de quelqu'un d'autre."
+fn decline(bob: &Client<'_>, bank: &Client<'_>) -> Step {
+    bob.run.say(text!(
+        "Bob tries to buy three animals with a card that holds too little, with an unknown one, and with a good one.",
+        "Bob essaie d'acheter trois animaux avec une carte au solde trop faible, une carte inconnue, puis une bonne."
     ));
-    keeps_protocol(run, &Client::new(run, 0))?;
-    let (ada, bank, _) = start_pair(run, Node::supplied("other_bank"))?;
-    run.say(text!(
-        "This bank is ours, and uses all the freedoms of the protocol.",
-        "Cette banque est la nôtre, et prend toutes les libertés du protocole."
-    ));
-    ada.expect_outcome(&ada.buy_new("Tom II", 300)?, "paid")?;
-    ada.expect_outcome(&ada.buy_new("Simba II", 5000)?, "declined")?;
-    bank.expect_balance(700)?;
-    if run.has_partner() { classmates_bank(run) } else { Ok(()) }
-}
-
-fn classmates_bank(run: &Run<'_>) -> Step {
-    let (ada, bank, relay) = start_pair(run, Node::partner_or("other_bank").env("ROLE", "bank"))?;
-    run.say(text!("This bank is your classmate's.", "Cette banque est celle de votre camarade."));
-    keeps_protocol(run, &bank).map_err(|_| {
-        run.undecided(text!(
-            "Your classmate's bank does not keep the protocol yet. `archipel lab check` in their folder shows why.",
-            "La banque de votre camarade ne respecte pas encore le protocole. Pour savoir pourquoi, lancez \
-             `archipel lab check` dans son dossier."
-        ))
-    })?;
-    bank.set_balance(1000)?;
-    run.say(text!(
-        "The bank's next response is lost.",
-        "La prochaine réponse de la banque se perd."
-    ));
-    relay.set_fault(Fault::LoseResponses);
-    buy_during_fault(run, &ada, &relay, "Tom II", 1)?;
-    ada.expect_outcome(&ada.buy_new("Simba II", 5000)?, "declined")?;
-    bank.expect_balance(990)
-}
-
-/// What any shop may rely on, and what a faulty one may send.
-fn keeps_protocol(run: &Run<'_>, bank: &Client<'_>) -> Step {
-    let id = "Zoé's shop/1";
-    bank.set_balance(1000)?;
-    bank.expect_decision(&json!({"id": id, "card": CARD, "amount": 300, "note": "Rex"}), "paid")?;
-    bank.expect_decision(&payment(id, 300), "paid")?;
-    for (body, status) in [
-        (payment(id, 400), 422),
-        (json!({"id": id, "card": "7009", "amount": 300}), 422),
-        (json!({"id": "check-1", "card": CARD, "amount": -500}), 400),
-        (json!({"id": "check-2", "card": CARD, "amount": 2.5}), 400),
-        (json!({"id": "check-3", "card": CARD, "amount": "300"}), 400),
-        (payment("check-4", 0), 400),
-        (json!({"id": "check-5", "amount": 300}), 400),
-        (json!({"card": CARD, "amount": 300}), 400),
-    ] {
-        bank.expect_refusal(Request::post("/payments").json(&body), status)?;
+    let animals = [("Bulle II", 40), ("Simba II", 5000), ("Zaza II", 40)];
+    bob.add_animal("Simba II", 5000)?;
+    bank.with_card("7002").set_balance(6000)?;
+    let mut purchases = Vec::new();
+    for (card, outcome) in [("7001", "declined"), ("7009", "declined"), ("7002", "paid")] {
+        animals.iter().try_for_each(|(name, price)| bob.expect_for_sale(name, *price))?;
+        animals.iter().try_for_each(|(name, _)| bob.choose(name))?;
+        let id = bob.with_card(card).buy()?;
+        bob.expect_outcome(&id, outcome)?;
+        bob.expect_basket("Bob", &[])?;
+        purchases.push((id, outcome));
     }
-    bank.expect_balance(700)?;
-    bank.expect_decision(&payment("check-6", 900), "declined")?;
-    run.say(text!(
-        "The card is topped up, and a late copy of the declined payment arrives. The decision must not change.",
-        "La carte est rechargée, et une copie tardive du paiement refusé arrive. La décision ne doit pas changer."
-    ));
-    bank.set_balance(2000)?;
-    bank.expect_decision(&payment("check-6", 900), "declined")?;
-    bank.expect_balance(2000)
+    animals.iter().try_for_each(|(name, _)| bob.expect_taken(name))?;
+    purchases.iter().try_for_each(|(id, outcome)| bob.expect_outcome(id, outcome))?;
+    bank.with_card("7002").expect_balance(920)?;
+    bank.expect_balance(700)
 }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use tester::language::Language;
 
-use crate::{Project, Server, stage::Run};
+use crate::{Partner, Project, Server, stage::Run};
 
 /// What is checked, and how.
 #[derive(Clone, Copy, Debug)]
@@ -13,7 +13,7 @@ pub struct Check<'a> {
     /// The learner's program.
     pub server: &'a Server,
     /// A classmate's program, for the stages that can use one.
-    pub partner: Option<&'a Server>,
+    pub partner: Option<&'a Partner>,
     /// The language of the stories.
     pub language: Language,
     /// Gets a folder with the nodes' logs for each stage.

@@ -2,7 +2,7 @@
 
 use std::{
     io::{self, ErrorKind, Read, Write},
-    net::{Ipv4Addr, Shutdown, TcpStream},
+    net::{Shutdown, SocketAddr, TcpStream},
     sync::{
         Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError, Weak,
         atomic::{AtomicBool, AtomicU64, Ordering},
@@ -127,16 +127,16 @@ impl Direction {
         }
     }
 
-    /// Forwards a connection to a port of this machine, until one of the nodes closes it.
+    /// Forwards a connection to an address, until one of the nodes closes it.
     ///
     /// # Errors
     /// If the receiver cannot be reached.
-    pub(crate) fn forward(&self, sender: TcpStream, port: u16) -> io::Result<()> {
+    pub(crate) fn forward(&self, sender: TcpStream, to: SocketAddr) -> io::Result<()> {
         let Some(early) = self.wait_for_link(&sender).filter(|_| !self.is_removed()) else {
             return Ok(());
         };
         thread::sleep(self.delay());
-        let receiver = TcpStream::connect((Ipv4Addr::LOCALHOST, port))?;
+        let receiver = TcpStream::connect(to)?;
         sender.set_nodelay(true)?;
         receiver.set_nodelay(true)?;
         self.carry(Connection { sender, receiver }, &early);
@@ -356,7 +356,7 @@ mod tests {
         let (watched, mut received) = (sender.try_clone().unwrap(), [0; 5]);
         watched.peek(&mut [0]).unwrap();
         thread::scope(|scope| {
-            scope.spawn(|| direction.forward(sender, listener.local_addr().unwrap().port()));
+            scope.spawn(|| direction.forward(sender, listener.local_addr().unwrap()));
             while ioctl_fionread(&watched).unwrap() > 0 {
                 thread::yield_now();
             }

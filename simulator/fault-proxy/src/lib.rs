@@ -9,7 +9,7 @@ mod tap;
 
 use std::{
     io,
-    net::{Ipv4Addr, TcpListener, TcpStream},
+    net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream},
     sync::Arc,
     thread,
 };
@@ -44,13 +44,30 @@ impl Link {
         Self::open_shared(to, direction, |_| None)
     }
 
+    /// Opens a link from a given port of this machine to any address.
+    ///
+    /// # Errors
+    /// If the port is in use.
+    pub fn open_at(port: u16, to: SocketAddr) -> io::Result<Self> {
+        Self::listen(port, to, Arc::default(), |_| None)
+    }
+
     /// Opens a port for several senders. A connection belongs to `direction` unless `choose` names another.
     fn open_shared(
         to: u16,
         direction: Arc<Direction>,
         choose: impl Fn(&TcpStream) -> Option<Arc<Direction>> + Send + Sync + 'static,
     ) -> io::Result<Self> {
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+        Self::listen(0, (Ipv4Addr::LOCALHOST, to).into(), direction, choose)
+    }
+
+    fn listen(
+        port: u16,
+        to: SocketAddr,
+        direction: Arc<Direction>,
+        choose: impl Fn(&TcpStream) -> Option<Arc<Direction>> + Send + Sync + 'static,
+    ) -> io::Result<Self> {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))?;
         let link = Self { port: listener.local_addr()?.port(), direction };
         let (direction, choose) = (Arc::clone(&link.direction), Arc::new(choose));
         thread::spawn(move || {

@@ -1,10 +1,10 @@
 //! Follows the book's page for a class. Each laptop is a network namespace, and a bridge connects them.
 
-use std::{env, fs, path::PathBuf, process::Command};
+use std::{env, fs, path::PathBuf, process::Command, thread};
 
 use harness::{
-    Folder, Process, archipel, command, foreign, program, require_program, run, wait_for,
-    wait_until,
+    Folder, Process, TIMEOUT, archipel, command, foreign, program, require_program, run,
+    run_within, wait_for, wait_until,
 };
 use labs::{CodeLanguage, choice::choose};
 use serde_json::{Value, json};
@@ -44,6 +44,17 @@ impl Host {
         serde_json::from_str(&output.stdout).unwrap_or_default()
     }
 
+    /// Sends a request to a project's server, and returns the body of the response.
+    fn call(&self, url: &str, token: &str, body: &Value) -> Value {
+        let data = if body.is_null() {
+            String::new()
+        } else {
+            format!("-H 'Transfer-Encoding: chunked' -d '{body}'")
+        };
+        let line = format!("curl -s --noproxy '*' -H 'Authorization: Bearer {token}' {url} {data}");
+        serde_json::from_str(&run(&mut self.command(&line)).stdout).unwrap_or_default()
+    }
+
     /// Repeats a request until its reply has this value at this place.
     fn wait_for(&self, kind: &str, fields: &Value, pointer: &str, value: impl Into<Value>) {
         let value = value.into();
@@ -53,17 +64,17 @@ impl Host {
     }
 }
 
-/// Three laptops with the addresses on the page.
-struct Class {
-    laptops: [Host; 3],
+/// Laptops with the addresses on the page.
+struct Class<const COUNT: usize> {
+    laptops: [Host; COUNT],
     switch: Host,
     folder: Folder,
 }
 
-impl Class {
+impl<const COUNT: usize> Class<COUNT> {
     fn new() -> Self {
         ["unshare", "nsenter", "ip", "curl"].into_iter().for_each(require_program);
-        let (switch, laptops) = (Host::new(), [(); 3].map(|()| Host::new()));
+        let (switch, laptops) = (Host::new(), [(); COUNT].map(|()| Host::new()));
         switch.run("ip link add switch type bridge; ip link set switch up");
         for (index, laptop) in laptops.iter().enumerate() {
             let process = laptop.0.id();
@@ -84,10 +95,9 @@ impl Class {
         folder
     }
 
-    /// Types the page's command for a lab, with the changes that a reader makes.
-    fn serve(&self, laptop: usize, lab: &str, changes: &[(&str, &str)]) -> Process {
-        let start = format!("archipel lab serve --lab {lab} ");
-        let block = PAGE.split("```text\n").find(|block| block.starts_with(&start)).unwrap();
+    /// The page's command that begins like this, with the changes that a reader makes.
+    fn typed(&self, laptop: usize, start: &str, changes: &[(&str, &str)]) -> Command {
+        let block = &PAGE[PAGE.find(&format!("\n{start}")).unwrap() + 1..];
         let typed = choose(block.split("\n```").next().unwrap(), CodeLanguage::Python);
         let typed = changes.iter().fold(typed, |typed, (old, new)| typed.replace(old, new));
         let first =
@@ -95,10 +105,14 @@ impl Class {
         let path = env::join_paths(
             first.into_iter().chain(env::split_paths(&env::var_os("PATH").unwrap())),
         );
-        let mut shell = self.laptops[laptop].command(&format!("exec {typed}"));
-        let node = Process::watch(
-            shell.current_dir(self.folder.join(format!("n{laptop}"))).env("PATH", path.unwrap()),
-        );
+        let mut shell = self.laptops[laptop].command(&format!("exec env {typed}"));
+        shell.current_dir(self.folder.join(format!("n{laptop}"))).env("PATH", path.unwrap());
+        shell
+    }
+
+    fn serve(&self, laptop: usize, lab: &str, changes: &[(&str, &str)]) -> Process {
+        let start = format!("archipel lab serve --lab {lab} ");
+        let node = Process::watch(&mut self.typed(laptop, &start, changes));
         node.wait_for_line("is ready at");
         node
     }
@@ -117,7 +131,7 @@ fn wait_for_quote(node: &Process, quote: &str) {
 #[test]
 #[ignore = "needs root and Node: `cargo xtask ci --only pages` runs it"]
 fn three_laptops_form_a_raft_cluster_and_name_the_wrong_program() {
-    let class = Class::new();
+    let class = Class::<3>::new();
     let languages = ["--python", "--typescript", "--python"];
     let folders =
         [0, 1, 2].map(|laptop| class.write_solution(laptop, "raft-together", languages[laptop]));
@@ -173,7 +187,7 @@ fn three_laptops_form_a_raft_cluster_and_name_the_wrong_program() {
 #[test]
 #[ignore = "needs root and Node: `cargo xtask ci --only pages` runs it"]
 fn a_shop_pays_once_at_a_bank_on_another_laptop() {
-    let class = Class::new();
+    let class = Class::<3>::new();
     class.write_solution(0, "shop", "--python");
     class.write_solution(1, "bank", "--typescript");
     let nodes = [class.serve(0, "shop", &[]), class.serve(1, "bank", &[("main.py", "main.ts")])];
@@ -190,4 +204,83 @@ fn a_shop_pays_once_at_a_bank_on_another_laptop() {
     shop.wait_for("audit", &nothing, "/orders/dog", "paid");
     assert_eq!(bank.ask("audit", &nothing)["balances"]["ada"], 480);
     assert!(nodes.iter().all(|node| !node.output().contains("breaks the rule")));
+}
+
+/// Two customers race for a new animal at a laptop's shop. One gets it, for 100 cents.
+fn race_for(laptop: &Host, animal: &str) {
+    let call = |path: &str, token: &str, body: Value| {
+        laptop.call(&format!("127.0.0.1:4001/{path}"), token, &body)
+    };
+    assert_eq!(
+        call("animals", "", json!({ "name": animal, "species": "cat", "price": 100 })),
+        json!({})
+    );
+    let tokens = ["Ada", "Bob"].map(|name| {
+        let token =
+            call("login", "", json!({ "name": name }))["token"].as_str().unwrap().to_owned();
+        assert_eq!(call("basket", &token, json!({ "animal": animal })), json!({}));
+        token
+    });
+    let replies = thread::scope(|scope| {
+        let buyers = tokens
+            .each_ref()
+            .map(|token| scope.spawn(|| call("purchases", token, json!({ "card": "4242" }))));
+        buyers.map(|buyer| buyer.join().unwrap())
+    });
+    let (token, id) = match replies.each_ref().map(|reply| reply["id"].as_str()) {
+        [Some(id), None] => (&tokens[0], id),
+        [None, Some(id)] => (&tokens[1], id),
+        _ => panic!("{animal} must be sold once: {replies:?}"),
+    };
+    wait_until("the purchase is paid", || {
+        call(&format!("purchases/{id}"), token, Value::Null)["status"] == "paid"
+    });
+}
+
+#[test]
+#[ignore = "needs root and Node: `cargo xtask ci --only pages` runs it"]
+fn two_pet_shops_and_a_bank_share_a_store_that_loses_each_node_in_turn() {
+    let (class, bank, teacher) = (Class::<4>::new(), 2, 3);
+    fs::create_dir(class.folder.join(format!("n{teacher}"))).unwrap();
+    let cluster = Process::watch(&mut class.typed(teacher, "archipel up ", &[]));
+    cluster.wait_for_line("All nodes are up");
+    let mut programs = Vec::new();
+    for (laptop, group, language, role, port) in [
+        (bank, "owls", "--python", "ROLE=bank ", 4003),
+        (0, "otters", "--python", "ROLE=shop ", 4001),
+        (1, "hérons", "--typescript", "ROLE=shop ", 4001),
+    ] {
+        class.write_solution(laptop, "pet-shop", language);
+        let changes = [("otters", group), ("python3", "node"), (".py", ".ts")];
+        let changes = if language == "--python" { &changes[..1] } else { &changes };
+        for (start, port) in [("GROUP=", 4005), (role, port)] {
+            programs.push(Process::watch(&mut class.typed(laptop, start, changes)));
+            let probe = format!("curl -s --noproxy '*' 127.0.0.1:{port}/");
+            wait_until("it listens", || {
+                run(&mut class.laptops[laptop].command(&probe)).code == Some(0)
+            });
+        }
+    }
+    run_within(5 * TIMEOUT, &mut class.typed(1, "archipel lab check ", &[])).success();
+    for node in ["node1", "node2", "node3"] {
+        let fault = |verb| {
+            run(&mut class.typed(teacher, "archipel fault ", &[("kill", verb), ("node1", node)]))
+                .success()
+        };
+        // Both groups use the same names, which only works if their keys differ.
+        thread::scope(|scope| {
+            for laptop in &class.laptops[..bank] {
+                scope.spawn(move || race_for(laptop, &format!("During {node}")));
+            }
+            fault("kill");
+        });
+        class.laptops[..bank].iter().for_each(|it| race_for(it, &format!("Without {node}")));
+        fault("start");
+        let url = format!("192.0.2.4:300{}/keys", &node[4..]);
+        wait_until("the node serves again", || {
+            class.laptops[0].call(&url, "", &Value::Null).to_string().contains("owls/bank")
+        });
+    }
+    let card = class.laptops[0].call("192.0.2.3:4003/cards/4242", "", &Value::Null);
+    assert_eq!(card["balance"], 50_000 - 12 * 100);
 }

@@ -27,8 +27,9 @@ pub(super) struct StageOptions {
     /// Go on after a stage that does not pass, as grading does.
     #[arg(long, conflicts_with = "stage", help_heading = HEADING)]
     every_stage: bool,
-    /// A classmate's folder of pet-shop, whose program takes part in the last stage. It runs with your rights.
-    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["csv", "junit"], help_heading = HEADING)]
+    /// A classmate's bank for the last stage of pet-shop: the address at which it runs, such as 192.0.2.3:4003, or
+    /// their folder, whose program then runs with your rights.
+    #[arg(long, value_name = "FOLDER|ADDRESS", conflicts_with_all = ["csv", "junit"], help_heading = HEADING)]
     partner: Option<PathBuf>,
 }
 
@@ -62,9 +63,8 @@ pub(super) fn run(
 ) -> CommandResult<CheckResult> {
     let (StageOptions { stage, every_stage, partner }, language) =
         (&once.stages, once.language.get());
-    let classmate = partner.as_deref().map(LearnerFolder::at);
     let check =
-        ProjectCheck::new(project, once.folder(), stage.as_deref(), classmate.as_ref(), language);
+        ProjectCheck::new(project, once.folder(), stage.as_deref(), partner.as_deref(), language);
     let mut check = check.map_err(command_error)?;
     check.order = if *every_stage { StageOrder::Every } else { order };
     // A grader must not change a submission.

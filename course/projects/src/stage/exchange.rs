@@ -12,6 +12,7 @@ pub(super) const MESSAGE_BYTES_MAX: usize = 4096;
 const SHOWN_CHARACTERS_MAX: usize = 160;
 /// A story has so many exchanges of each kind: errors, those with a fault, those with a body, and the rest.
 const SHOWN_PER_KIND_MAX: usize = 3;
+const SHOWN_MESSAGES_MAX: usize = 16;
 const SHOWN_HEADERS: [&str; 3] = ["if-match:", "if-none-match:", "transfer-encoding:"];
 
 /// The bytes of an exchange.
@@ -24,6 +25,7 @@ pub(super) struct Recording {
     pub(super) request: Vec<u8>,
     pub(super) response: Vec<u8>,
     pub(super) fault: Option<Fault>,
+    pub(super) is_one_way: bool,
 }
 
 /// A request between nodes, and its response. What is not HTTP has only bodies. Long bodies are cut.
@@ -49,6 +51,8 @@ pub struct Exchange {
     pub response: String,
     /// What a trap has done to it.
     pub fault: Option<Fault>,
+    /// True for a message on a WebSocket, which `from` has sent. It has only a body.
+    pub is_one_way: bool,
 }
 
 impl Recording {
@@ -66,12 +70,24 @@ impl Recording {
     }
 
     pub(super) fn parse(&self) -> Exchange {
-        let Self { from, to, time, answered_at, fault, .. } = *self;
+        let Self { from, to, time, answered_at, fault, is_one_way, .. } = *self;
         let ((start, headers, body), (status, _, response)) =
             (split_message(&self.request), split_message(&self.response));
         let request = start.rsplit_once(' ').unwrap_or_default().0.to_owned();
         let status = status.split(' ').nth(1).and_then(|code| code.parse().ok());
-        Exchange { from, to, time, answered_at, request, headers, body, status, response, fault }
+        Exchange {
+            from,
+            to,
+            time,
+            answered_at,
+            request,
+            headers,
+            body,
+            status,
+            response,
+            fault,
+            is_one_way,
+        }
     }
 }
 
@@ -87,7 +103,7 @@ fn split_message(bytes: &[u8]) -> (String, Vec<String>, String) {
     (lines.remove(0), lines, if is_chunked { join_chunks(body) } else { text(body) })
 }
 
-fn split_at<'a>(bytes: &'a [u8], separator: &[u8]) -> Option<(&'a [u8], &'a [u8])> {
+pub(super) fn split_at<'a>(bytes: &'a [u8], separator: &[u8]) -> Option<(&'a [u8], &'a [u8])> {
     let at = bytes.windows(separator.len()).position(|it| it == separator)?;
     Some((&bytes[..at], &bytes[at + separator.len()..]))
 }
@@ -105,8 +121,8 @@ fn join_chunks(mut rest: &[u8]) -> String {
 }
 
 impl Exchange {
-    /// A line for the request, and one for the response.
-    pub(super) fn describe(&self, characters_max: usize, language: Language) -> [String; 2] {
+    /// A line for the request, and one for the response if it can have one.
+    pub(super) fn describe(&self, characters_max: usize, language: Language) -> Vec<String> {
         let (from, to, time) = (node_name(self.from), node_name(self.to), self.time.as_secs_f64());
         let is_shown =
             |line: &&String| SHOWN_HEADERS.iter().any(|it| line.to_lowercase().starts_with(it));
@@ -114,6 +130,9 @@ impl Exchange {
             self.headers.iter().filter(is_shown).map(|it| format!(" [{it}]")).collect();
         let [body, response] = [&self.body, &self.response]
             .map(|it| shorten(it.trim_end().as_bytes(), characters_max));
+        if self.is_one_way {
+            return vec![format!("{time:7.3}  {from} → {to}  {body}")];
+        }
         let remark = language.choose(match self.fault {
             Some(Fault::RejectRequest | Fault::LoseRequest) => {
                 ["(the check drops the request)", "(la vérification supprime la requête)"]
@@ -127,7 +146,7 @@ impl Exchange {
         });
         let status = self.status.map(|it| it.to_string()).unwrap_or_default();
         let request = shorten(self.request.as_bytes(), characters_max) + &headers.concat();
-        [
+        vec![
             format!("{time:7.3}  {from} → {to}  {}", format!("{request} {body}").trim()),
             format!("{:7}  {from} ← {to}  {}", "", format!("{status} {response} {remark}").trim()),
         ]
@@ -143,6 +162,9 @@ impl Exchange {
 
 /// The latest exchanges of each kind. One stands for all on its link with the same path and status.
 pub(super) fn summarize(exchanges: &[Exchange], language: Language) -> Vec<String> {
+    if exchanges.iter().any(|it| it.is_one_way) {
+        return summarize_messages(exchanges, language);
+    }
     let mut groups = BTreeMap::new();
     for it in exchanges {
         let key = (it.kind(), it.from, it.to, &it.request, it.status);
@@ -164,4 +186,18 @@ pub(super) fn summarize(exchanges: &[Exchange], language: Language) -> Vec<Strin
         lines
     };
     shown.into_iter().rev().flat_map(describe).collect()
+}
+
+/// The latest messages on a WebSocket, with only a few of each sender and `type`.
+fn summarize_messages(exchanges: &[Exchange], language: Language) -> Vec<String> {
+    let mut counts = BTreeMap::new();
+    let is_shown = |it: &&Exchange| {
+        let body: serde_json::Value = serde_json::from_str(&it.body).unwrap_or_default();
+        let count = counts.entry((it.from, body["type"].to_string())).or_insert(0);
+        *count += 1;
+        *count <= SHOWN_PER_KIND_MAX
+    };
+    let latest = exchanges.iter().rev().filter(|it| it.is_one_way).filter(is_shown);
+    let shown: Vec<_> = latest.take(SHOWN_MESSAGES_MAX).collect();
+    shown.iter().rev().flat_map(|it| it.describe(SHOWN_CHARACTERS_MAX, language)).collect()
 }

@@ -5,7 +5,7 @@
 //!   tcp, http, websocket ─▶ stream         conversations, which go into the transcript
 //!   files                                  what a node has stored
 //!   clients                                several conversations at the same time
-//!   traffic ─▶ exchange                    what the nodes send each other, and faults for single requests
+//!   traffic ─▶ exchange, frames            what the nodes send each other, and faults for single requests
 //!   waiting                                timeouts that do not blame a program for a slow machine
 //!   trial ─▶ chaos::run                    many clients, a fault and a checker
 //!   story, log, crash                      the failure, the end of the transcript, the logs, and advice
@@ -17,6 +17,7 @@ mod crash;
 mod exchange;
 mod faults;
 mod files;
+mod frames;
 mod http;
 mod log;
 mod nodes;
@@ -75,6 +76,12 @@ impl Stop {
             _ => self,
         }
     }
+
+    /// True if it blames the learner's program.
+    #[must_use]
+    pub fn is_failure(&self) -> bool {
+        self.verdict == Verdict::Failed
+    }
 }
 
 /// One stage, played with one program. Several threads can use it at once.
@@ -91,8 +98,6 @@ pub struct Run<'a> {
 /// What belongs to the latest cluster.
 struct State {
     cluster: Option<Cluster>,
-    /// What must be dropped after the cluster.
-    kept: Vec<Box<dyn Send>>,
     members: Vec<Member>,
     began: Instant,
     /// The folder with its logs, and the time up to which the story shows them.
@@ -110,7 +115,6 @@ impl State {
         let (began, logs) = (Instant::now(), (logs, Duration::MAX));
         Self {
             cluster: None,
-            kept: Vec::new(),
             members,
             began,
             logs,
@@ -166,11 +170,6 @@ impl<'a> Run<'a> {
 
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Keeps something that the nodes use until they have ended, or their logs would end with misleading errors.
-    pub fn keep(&self, value: impl Send + 'static) {
-        self.state().kept.push(Box::new(value));
     }
 
     /// The program is wrong. The reason says what was expected; the transcript and the logs are added to it.

@@ -9,11 +9,12 @@ use std::{
 };
 
 use chaos::{Cluster, ClusterConfig, FaultKind, NodeConfig, node_name, sentences};
+use fault_proxy::Link;
 use runner::Toolchain;
 use tester::language::{CodeLanguage, Language, Translated};
 
 use super::{Run, State, Step, broken};
-use crate::Server;
+use crate::{Partner, Server};
 
 /// How long a script may take to listen, and a command that may have to compile its program first.
 const START_S: u64 = 6;
@@ -26,7 +27,7 @@ const PROBE_TIMEOUT: Duration = Duration::from_millis(100);
 #[must_use]
 pub struct Node {
     supplied: Option<String>,
-    prefers_partner: bool,
+    is_partner: bool,
     env: BTreeMap<String, String>,
     is_down: bool,
 }
@@ -42,9 +43,9 @@ impl Node {
         Self { supplied: Some(stem.to_owned()), ..Self::default() }
     }
 
-    /// A classmate's program if the check has one, or else a supplied one.
-    pub fn partner_or(stem: &str) -> Self {
-        Self { prefers_partner: true, ..Self::supplied(stem) }
+    /// The classmate's program. The check must [have one](Run::has_partner).
+    pub fn partner() -> Self {
+        Self { is_partner: true, ..Self::default() }
     }
 
     /// Sets a variable. In its value, `{n2}` is the address at which this node reaches n2, through a proxy.
@@ -72,6 +73,8 @@ pub(super) struct Member {
     pub(super) server: Server,
     pub(super) author: Author,
     pub(super) has_listened: bool,
+    /// If it runs elsewhere, this leads there from its port.
+    pub(super) remote: Option<Link>,
 }
 
 impl Run<'_> {
@@ -82,13 +85,22 @@ impl Run<'_> {
         let cluster = Cluster::new(config, &self.folder, began).map_err(broken)?;
         self.state().traffic.watch(&cluster.network, began);
         self.state().cluster = Some(cluster);
+        if let Some(Partner::Running(address)) = self.check.partner
+            && let Some(node) = nodes.iter().position(|node| node.is_partner)
+        {
+            let (name, link) = (node_name(node), Link::open_at(self.port(node), *address));
+            self.state().members[node].remote = Some(link.map_err(broken)?);
+            self.say(text!(
+                "{name} is the program at {address}",
+                "{name} est le programme à l'adresse {address}"
+            ));
+        }
         self.restart(&(0..nodes.len()).filter(|node| !nodes[*node].is_down).collect::<Vec<_>>())
     }
 
     /// Starts those of the nodes that are down, and waits until they listen.
     pub fn restart(&self, nodes: &[usize]) -> Step {
-        let down: Vec<usize> =
-            nodes.iter().copied().filter(|node| !self.state().cluster().is_up(*node)).collect();
+        let down: Vec<usize> = nodes.iter().copied().filter(|node| !self.is_up(*node)).collect();
         for &node in &down {
             let (name, port) = (node_name(node), self.port(node));
             let has_listened = self.state().members[node].has_listened;
@@ -101,6 +113,18 @@ impl Run<'_> {
             self.state().cluster().start(node).map_err(broken)?;
         }
         down.into_iter().try_for_each(|node| self.wait_for_port(node))
+    }
+
+    pub(super) fn is_up(&self, node: usize) -> bool {
+        let mut state = self.state();
+        state.members[node].remote.is_some() || state.cluster().is_up(node)
+    }
+
+    /// Blames this node for a failure. If its program is not the learner's, the stage is then undecided.
+    pub fn blaming<T>(&self, node: usize, result: Step<T>) -> Step<T> {
+        result.map_err(
+            |stop| if stop.is_failure() { self.state().blame(node, stop.reason) } else { stop },
+        )
     }
 
     /// True if the check has a classmate's program.
@@ -184,11 +208,15 @@ impl Run<'_> {
 
     fn member(&self, node: &Node) -> Step<Member> {
         let (server, author) = match (self.check.partner, &node.supplied) {
-            (Some(partner), _) if node.prefers_partner => (partner.clone(), Author::Partner),
+            (Some(Partner::Program(it)), _) if node.is_partner => {
+                (Server::clone(it), Author::Partner)
+            }
+            // This program is never started.
+            _ if node.is_partner => (self.check.server.clone(), Author::Partner),
             (_, Some(stem)) => (self.supplied(stem).map_err(broken)?, Author::Course),
             (_, None) => (self.check.server.clone(), Author::Learner),
         };
-        Ok(Member { server, author, has_listened: false })
+        Ok(Member { server, author, has_listened: false, remote: None })
     }
 
     fn supplied(&self, stem: &str) -> Result<Server, String> {

@@ -59,7 +59,7 @@ impl<'a> Stream<'a> {
     pub(super) fn open(run: &'a Run<'a>, client: &str, node: usize, limit: Limit) -> Step<Self> {
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, run.port(node)));
         // The port of a node that is down may be anybody's.
-        while run.state().cluster().is_up(node) {
+        while run.is_up(node) {
             let socket = Socket::new(Domain::IPV4, Type::STREAM, None).map_err(broken)?;
             socket.set_tcp_nodelay(true).map_err(broken)?;
             match socket.connect_timeout(&address.into(), CONNECT_TIMEOUT) {

@@ -10,7 +10,8 @@ use fault_proxy::{Fate, Inspector, Network, Tap};
 
 use super::{
     Run,
-    exchange::{Exchange, Recording},
+    exchange::{Exchange, Recording, split_at},
+    frames::Frames,
 };
 
 /// Older exchanges are dropped.
@@ -68,6 +69,8 @@ struct Link {
 struct Connection {
     link: Link,
     latest: Mutex<Option<Arc<Mutex<Recording>>>>,
+    /// Once it has become a WebSocket: what its sender sends, and what its receiver does.
+    frames: Mutex<Option<[Frames; 2]>>,
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -130,6 +133,15 @@ impl Traffic {
         network.tap(|from, to| Box::new(Link { traffic: Arc::clone(self), from, to, began }));
     }
 
+    fn add(&self, recording: Recording) -> Arc<Mutex<Recording>> {
+        let (new, mut recordings) = (Arc::new(Mutex::new(recording)), lock(&self.recordings));
+        if recordings.len() == EXCHANGES_MAX {
+            recordings.pop_front();
+        }
+        recordings.push_back(Arc::clone(&new));
+        new
+    }
+
     pub(super) fn exchanges(&self, is_wanted: impl Fn(&Recording) -> bool) -> Vec<Exchange> {
         let recordings = lock(&self.recordings).clone();
         recordings
@@ -143,7 +155,11 @@ impl Traffic {
 
 impl Tap for Link {
     fn open(&self) -> Box<dyn Inspector> {
-        Box::new(Connection { link: self.clone(), latest: Mutex::default() })
+        Box::new(Connection {
+            link: self.clone(),
+            latest: Mutex::default(),
+            frames: Mutex::default(),
+        })
     }
 }
 
@@ -152,26 +168,46 @@ impl Connection {
     fn recording(&self, is_response: bool) -> Arc<Mutex<Recording>> {
         let (Link { traffic, from, to, began }, mut latest) = (&self.link, lock(&self.latest));
         latest.take_if(|it| !is_response && !lock(it).response.is_empty());
-        Arc::clone(latest.get_or_insert_with(|| {
-            let new = Arc::new(Mutex::new(Recording::new(*from, *to, began.elapsed())));
-            let mut recordings = lock(&traffic.recordings);
-            if recordings.len() == EXCHANGES_MAX {
-                recordings.pop_front();
-            }
-            recordings.push_back(Arc::clone(&new));
-            new
-        }))
+        Arc::clone(
+            latest.get_or_insert_with(|| traffic.add(Recording::new(*from, *to, began.elapsed()))),
+        )
+    }
+
+    /// False if the connection is no WebSocket.
+    fn record_frames(&self, piece: &[u8], is_response: bool) -> bool {
+        let Some(ways) = &mut *lock(&self.frames) else { return false };
+        let Link { ref traffic, from, to, began } = self.link;
+        let (from, to) = if is_response { (to, from) } else { (from, to) };
+        for message in ways[usize::from(is_response)].push(piece) {
+            let mut recording = Recording::new(from, to, began.elapsed());
+            recording.is_one_way = true;
+            recording.add(&message, false, began.elapsed());
+            traffic.add(recording);
+        }
+        true
     }
 }
 
 impl Inspector for Connection {
     fn inspect(&self, piece: &[u8], is_response: bool) -> Fate {
+        if self.record_frames(piece, is_response) {
+            return Fate::Pass;
+        }
         if is_response && piece.starts_with(b"HTTP/1.1 100") && piece.ends_with(b"\r\n\r\n") {
             return Fate::Pass;
         }
         let (Link { traffic, from, to, began }, shared) = (&self.link, self.recording(is_response));
         let mut recording = lock(&shared);
         let earlier = recording.add(piece, is_response, began.elapsed());
+        if is_response
+            && recording.response.starts_with(b"HTTP/1.1 101")
+            && let Some((_, rest)) = split_at(&recording.response, b"\r\n\r\n")
+        {
+            let head_length = recording.response.len() - rest.len();
+            recording.response.truncate(head_length);
+            *lock(&self.frames) = Some(Default::default());
+            self.record_frames(&piece[head_length - earlier..], true);
+        }
         // A trap that is set in the middle of a message must not cut that message in two.
         let is_hit = |rule: &Rule| {
             let has_text = |bytes: &[u8]| {

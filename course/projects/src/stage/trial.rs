@@ -144,6 +144,21 @@ const EXPLANATIONS: &[(&str, &str, &str)] = &[
         "Les écritures ont cessé, mais les serveurs ne finissent pas par s'accorder sur une valeur écrite.",
     ),
     (
+        "changed-result",
+        "One payment was both paid and declined.",
+        "Un même paiement a été à la fois accepté et refusé.",
+    ),
+    (
+        "lost-payment",
+        "The card has lost less than the sum of the payments that the bank has confirmed.",
+        "La carte a perdu moins que la somme des paiements confirmés par la banque.",
+    ),
+    (
+        "charged-twice",
+        "The card has lost more than the sum of its payments: a repeated id was charged again.",
+        "La carte a perdu plus que la somme de ses paiements : un id répété a été débité de nouveau.",
+    ),
+    (
         "two-holders",
         "A task was delivered again while a worker had its lease.",
         "Une tâche a été redistribuée alors que son bail courait encore.",

@@ -1,0 +1,163 @@
+//! [`Chat`]: what all users have posted and seen. Each event is judged against it as it arrives.
+
+use std::{
+    cell::RefCell,
+    collections::{BTreeMap, BTreeSet},
+};
+
+use tester::blame::shorten;
+
+use crate::stage::{Node, Run, Step};
+
+/// The author and the text of a message.
+pub(super) type Message = (String, String);
+
+#[derive(Default)]
+struct Room {
+    /// Everybody who has ever joined it.
+    visitors: BTreeSet<String>,
+    posts: Vec<Message>,
+    /// What each number stands for, and who was the first to receive it.
+    numbered: BTreeMap<u64, (Message, String)>,
+}
+
+/// The history of one cluster.
+pub(super) struct Chat<'a> {
+    pub(super) run: &'a Run<'a>,
+    /// The number of the stage. The rules of later stages do not apply yet.
+    stage: usize,
+    rooms: RefCell<BTreeMap<String, Room>>,
+    /// The texts of the posts that were answered with `unavailable`.
+    pub(super) refused: RefCell<Vec<String>>,
+}
+
+/// As much of a text as fits into a sentence.
+pub(super) fn beginning(text: &str) -> String {
+    shorten(text.as_bytes(), 50)
+}
+
+impl<'a> Chat<'a> {
+    pub(super) fn start(run: &'a Run<'a>, stage: usize, nodes: &[Node]) -> Step<Self> {
+        run.start(nodes)?;
+        Ok(Self { run, stage, rooms: RefCell::default(), refused: RefCell::default() })
+    }
+
+    pub(super) const fn has_presence(&self) -> bool {
+        self.stage >= 3
+    }
+
+    pub(super) const fn has_numbers(&self) -> bool {
+        self.stage >= 4
+    }
+
+    pub(super) const fn has_window(&self) -> bool {
+        self.stage >= 5
+    }
+
+    fn with_room<T>(&self, room: &str, act: impl FnOnce(&mut Room) -> T) -> T {
+        act(self.rooms.borrow_mut().entry(room.to_owned()).or_default())
+    }
+
+    pub(super) fn record_join(&self, room: &str, name: &str) {
+        self.with_room(room, |room| room.visitors.insert(name.to_owned()));
+    }
+
+    pub(super) fn record_post(&self, room: &str, message: Message) {
+        self.with_room(room, |room| room.posts.push(message));
+    }
+
+    /// The messages of a room that somebody has received, in the order of their numbers.
+    pub(super) fn messages(&self, room: &str) -> Vec<Message> {
+        self.with_room(room, |room| room.numbered.values().map(|it| it.0.clone()).collect())
+    }
+
+    /// A message was posted in the reader's room, and arrives no more often than that.
+    pub(super) fn judge_message(
+        &self,
+        (name, room): (&str, &str),
+        message: &Message,
+        earlier: &[Message],
+    ) -> Step {
+        let count = |messages: &[Message]| messages.iter().filter(|it| *it == message).count();
+        let post_count = self.with_room(room, |room| count(&room.posts));
+        let (author, text, rooms) = (&message.0, beginning(&message.1), self.rooms.borrow());
+        let reason = if self.refused.borrow().contains(&message.1) {
+            text!(
+                "{name} has received \"{text}\", although that post was answered with `unavailable`. It must be \
+                 dropped.",
+                "{name} a reçu « {text} », alors que la réponse à ce `post` était `unavailable`. Il doit être \
+                 abandonné."
+            )
+        } else if count(earlier) < post_count {
+            return Ok(());
+        } else if post_count > 0 {
+            text!(
+                "{name} has received \"{text}\" from {author} a second time.",
+                "{name} a reçu une seconde fois « {text} », écrit par {author}."
+            )
+        } else if let Some((other, _)) = rooms.iter().find(|(_, it)| it.posts.contains(message)) {
+            text!(
+                "{name} has received \"{text}\" in the room \"{room}\", but it was posted in \"{other}\".",
+                "{name} a reçu « {text} » dans le salon « {room} », alors qu'il a été publié dans « {other} »."
+            )
+        } else if let Some((real, _)) = rooms[room].posts.iter().rfind(|it| it.1 == message.1) {
+            text!(
+                "{name} has received \"{text}\" from {author}, but its author is {real}.",
+                "{name} a reçu « {text} » de la part de {author}, alors que son auteur est {real}."
+            )
+        } else {
+            text!(
+                "{name} has received \"{text}\" from {author}, but nobody has posted exactly that. Does the server \
+                 change texts? Does it keep messages of an earlier run outside the folder DATA?",
+                "{name} a reçu « {text} » de la part de {author}, mais personne n'a publié exactement cela. Le serveur \
+                 modifie-t-il les textes ? Garde-t-il d'anciens messages en dehors du dossier DATA ?"
+            )
+        };
+        Err(self.run.fail(reason))
+    }
+
+    /// A number stands for the same message for all readers, at all servers, and after any crash.
+    pub(super) fn judge_number(
+        &self,
+        (name, room): (&str, &str),
+        message: &Message,
+        number: u64,
+    ) -> Step {
+        let (first, reader) = self.with_room(room, |room| {
+            room.numbered
+                .entry(number)
+                .or_insert_with(|| (message.clone(), name.to_owned()))
+                .clone()
+        });
+        let (old, new) = (beginning(&first.1), beginning(&message.1));
+        self.run.ensure(
+            first == *message,
+            text!(
+                "Two messages of \"{room}\" have the number {number}: {reader} has received \"{old}\", and now {name} \
+                 receives \"{new}\". Give each number once, and save the message before you send it.",
+                "Deux messages de « {room} » portent le numéro {number} : {reader} a reçu « {old} », et {name} reçoit \
+                 maintenant « {new} ». N'attribuez chaque numéro qu'une fois, et enregistrez le message avant de \
+                 l'envoyer."
+            ),
+        )
+    }
+
+    /// A `presence` lists only users of the reader's room, each once. `users` is sorted.
+    pub(super) fn judge_presence(&self, (name, room): (&str, &str), users: &[String]) -> Step {
+        let is_stranger = |user: &&String| self.with_room(room, |it| !it.visitors.contains(*user));
+        if let Some(user) = users.iter().find(is_stranger).map(|it| beginning(it)) {
+            return Err(self.run.fail(text!(
+                "{name} is in the room \"{room}\", and has received a `presence` with \"{user}\", who has never joined \
+                 it. Each room has its own list, which goes to that room only.",
+                "{name} est dans le salon « {room} », et a reçu un événement `presence` avec « {user} », qui n'en a \
+                 jamais fait partie. Chaque salon a sa propre liste, qui n'est envoyée qu'à lui."
+            )));
+        }
+        let Some([user, _]) = users.windows(2).find(|it| it[0] == it[1]) else { return Ok(()) };
+        Err(self.run.fail(text!(
+            "{name} should have received a `presence` that lists {user} once, however many windows {user} has.",
+            "{name} aurait dû recevoir un événement `presence` où {user} figure une seule fois, même avec plusieurs \
+             fenêtres."
+        )))
+    }
+}

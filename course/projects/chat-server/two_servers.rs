@@ -1,0 +1,265 @@
+//! The stages with a second server.
+
+use std::{
+    net::{Ipv4Addr, TcpListener},
+    time::Duration,
+};
+
+use tokio_tungstenite::tungstenite::{
+    self,
+    protocol::{CloseFrame, frame::coding::CloseCode},
+};
+
+use super::{
+    ODD_TEXT, OTHER_ROOM, ROOM, crowd::Crowd, expect_saved, file_stamps, fill_window, heartbeat,
+    history::Chat, server, switch_windows, user::User,
+};
+use crate::stage::{Run, Step};
+
+/// With it, messages between the servers cross each other.
+const DELAY: Duration = Duration::from_millis(25);
+/// Long enough for a pause that doubles after each attempt to become too long.
+const OUTAGE: Duration = Duration::from_secs(8);
+/// The page allows one second between two attempts to connect.
+const RETRY_S: u64 = 2;
+
+/// Once Ada and Bob see each other, their servers are connected.
+fn meet(ada: &mut User<'_>, bob: &mut User<'_>) -> Step {
+    ada.expect_users(&["Ada", "Bob"])?;
+    bob.expect_users(&["Ada", "Bob"])
+}
+
+fn traffic(run: &Run<'_>) -> u64 {
+    run.with_network(|network| network.passed_bytes(0))
+}
+
+pub(super) fn second_server(run: &Run<'_>) -> Step {
+    run.step(1);
+    // n1 listens first, so n2 need not retry yet.
+    let chat = Chat::start(run, 6, &[server(), server().down()])?;
+    let mut ada = chat.enter("Ada", 0, ROOM)?;
+    let mut eve = chat.enter("Eve", 0, OTHER_ROOM)?;
+    run.restart(&[1])?;
+    let mut bob = chat.enter("Bob", 1, ROOM)?;
+    let failure = text!(
+        "n2 does not connect to n1, whose address is in the variable PEERS.",
+        "n2 ne se connecte pas à n1, dont l'adresse est dans la variable PEERS."
+    );
+    run.wait_until(5, failure.clone(), || Ok(traffic(run) > 0))?;
+    // Before step 4, nothing tells a client that the servers have finished greeting each other.
+    let end = run.fair_time() + Duration::from_secs(3);
+    run.wait_until(5, failure, || {
+        ada.drain().and_then(|()| bob.drain())?;
+        Ok((ada.users.len(), bob.users.len()) == (2, 2) || run.fair_time() >= end)
+    })?;
+
+    run.step(2);
+    ada.say("A1")?;
+    bob.expect_messages(&ada.messages)?;
+    eve.say("Woof")?;
+    ada.say("A2")?;
+    bob.expect_messages(&ada.messages)?;
+    let mut zoe = chat.expect_history(1, OTHER_ROOM)?;
+
+    run.step(3);
+    bob.say("B1")?;
+    ada.expect_messages(&bob.messages)?;
+    zoe.say(ODD_TEXT)?;
+    zoe.say(ODD_TEXT)?;
+    eve.expect_messages(&zoe.messages)?;
+    let mut max = chat.enter("Max", 1, "mice")?;
+    max.say("Squeak")?;
+    let mut guest = chat.expect_history(0, "mice")?;
+
+    run.step(4);
+    run.say(text!(
+        "Ada and Eve had joined before n2 was started. The users of both servers must see each other.",
+        "Ada et Eve étaient là avant le lancement de n2. Les utilisateurs des deux serveurs doivent se voir."
+    ));
+    meet(&mut ada, &mut bob)?;
+    zoe.expect_users(&["Eve", "Zoé"])?;
+    guest.expect_users(&["Max", "Zoé"])?;
+    eve.socket.close();
+    zoe.expect_users_at_rest(&["Zoé"])?;
+    let bob = switch_windows(&chat, &mut ada, bob, 0)?;
+    switch_windows(&chat, &mut ada, bob, 1)?.socket.close();
+    ada.expect_users_at_rest(&["Ada"])?;
+    chat.enter("Max", 1, ROOM)?.expect_users(&["Ada", "Max"])?;
+
+    run.step(5);
+    fill_window(&chat, 1)?;
+    let mut crowd = Crowd::gather(&chat, 2)?;
+    crowd.talk(2)?;
+    run.slow_down(1, DELAY);
+    crowd.talk(2)?;
+    overtake(&chat, &mut ada)?;
+    crowd.expect_agreement()?;
+    heartbeat::check(run, 2)
+}
+
+/// A user moves to n2 with an `after` that n2 has not reached yet.
+fn overtake<'a>(chat: &'a Chat<'a>, ada: &mut User<'_>) -> Step {
+    chat.run.slow_down(1, 12 * DELAY);
+    chat.run.say(text!(
+        "Ada moves to n2 with a message that is still on its way there. She must not get it again.",
+        "Ada passe sur n2 avec un message qui est encore en route vers lui. Elle ne doit pas le recevoir de nouveau."
+    ));
+    let moved = chat.connect("Ada", 1)?;
+    ada.say("A3")?;
+    let mut moved = moved.join(ROOM, ada.last_number)?;
+    chat.run.heal();
+    ada.say("A4")?;
+    moved.wait_for_message("Ada", "A4").map(drop)
+}
+
+pub(super) fn crashes(run: &Run<'_>) -> Step {
+    let chat = Chat::start(run, 7, &[server(), server().down()])?;
+    run.restart(&[1])?;
+    let mut bob = lose_follower(&chat)?;
+    lose_sequencer(&chat, &mut bob)?;
+    let mut crowd = Crowd::gather(&chat, 2)?;
+    run.slow_down(1, DELAY);
+    crowd.talk(1)?;
+    crowd.crash(0)?;
+    crowd.crash(1)?;
+    crowd.expect_agreement()?;
+    lose_both(&chat)
+}
+
+/// Returns Bob, who is on n2 again.
+fn lose_follower<'a>(chat: &'a Chat<'a>) -> Step<User<'a>> {
+    let run = chat.run;
+    let (mut ada, mut bob) = (chat.enter("Ada", 0, ROOM)?, chat.enter("Bob", 1, ROOM)?);
+    let files = file_stamps(&run.data(1));
+    let _max = chat.enter("Max", 1, "mice")?;
+    meet(&mut ada, &mut bob)?;
+    ada.say("A1")?;
+    bob.expect_messages(&ada.messages)?;
+    bob.say("B1")?;
+    ada.expect_messages(&bob.messages)?;
+    run.kill(&[1]);
+    expect_saved(run, 1, &files)?;
+    ada.expect_users(&["Ada"])?;
+    chat.enter("Eve", 0, "mice")?.expect_users(&["Eve"])?;
+    run.say(text!(
+        "Ada posts 120 messages of 10 kB, and Eve one in a new room. Ada keeps writing while n2 catches up.",
+        "Ada publie 120 messages de 10 ko, et Eve un autre dans un nouveau salon. Ada continue pendant que n2 \
+         rattrape son retard."
+    ));
+    let padding = "z".repeat(10_000);
+    run.briefly(|| (2..122).try_for_each(|number| ada.say(&format!("A{number} {padding}"))))?;
+    chat.enter("Eve", 0, OTHER_ROOM)?.say("Woof")?;
+    run.slow_down(1, DELAY);
+    run.restart(&[1])?;
+    let mut bob = chat.connect("Bob", 1)?.join(ROOM, 2)?;
+    for number in 122..162 {
+        run.briefly(|| ada.say(&format!("A{number}")))?;
+        run.sleep(DELAY / 5);
+    }
+    run.heal();
+    let advice = text!(
+        "After its restart, n2 must catch up in every room, with each missed message once and in order.",
+        "Après son redémarrage, n2 doit rattraper son retard dans tous les salons, avec chaque message manqué une \
+         seule fois et dans l'ordre."
+    );
+    bob.expect_messages(&ada.messages[2..])
+        .and_then(|()| chat.expect_history(1, OTHER_ROOM))
+        .map_err(|stop| stop.advise(&advice))?;
+    meet(&mut ada, &mut bob)?;
+    ada.socket.close();
+    bob.expect_users_at_rest(&["Bob"]).map(|()| bob)
+}
+
+fn lose_sequencer<'a>(chat: &'a Chat<'a>, bob: &mut User<'_>) -> Step {
+    let run = chat.run;
+    let _eve = chat.enter("Eve", 0, OTHER_ROOM)?;
+    let mut ada = chat.connect("Ada", 0)?.join(ROOM, bob.last_number)?;
+    meet(&mut ada, bob)?;
+    run.kill(&[0]);
+    bob.expect_users(&["Bob"])?;
+    run.say(text!(
+        "Without n1, n2 still has the history, but it must refuse new messages.",
+        "Sans n1, n2 a toujours l'historique, mais doit refuser les nouveaux messages."
+    ));
+    chat.expect_history(1, OTHER_ROOM)?.expect_users(&["Zoé"])?;
+    let mut zoe = chat.expect_history(1, ROOM)?;
+    zoe.expect_unavailable("Z1")?;
+    expect_prompt_replies(run, &mut zoe)?;
+    bob.expect_users(&["Bob", "Zoé"])?;
+    zoe.socket.close();
+    run.let_run(OUTAGE)?;
+    stand_in_for_sequencer(run)?;
+    run.restart(&[0])?;
+    let mut ada = chat.connect("Ada", 0)?.join(ROOM, bob.last_number)?;
+    meet(&mut ada, bob)?;
+    bob.say("B2")?;
+    ada.wait_for_message("Bob", "B2").map(drop)
+}
+
+/// A server that sleeps between its attempts to connect makes most requests wait.
+fn expect_prompt_replies(run: &Run<'_>, user: &mut User<'_>) -> Step {
+    let began = run.fair_time();
+    for number in 2..=60 {
+        user.expect_unavailable(&format!("Z{number}"))?;
+        run.ensure(
+            run.fair_time() < began + Duration::from_secs(4),
+            text!(
+                "While n1 is down, n2 is very slow to answer. Does its pause between two attempts to connect freeze \
+                 the whole program, as `time.sleep` does?",
+                "Pendant la panne de n1, n2 met très longtemps à répondre. Sa pause entre deux tentatives de connexion \
+                 fige-t-elle tout le programme, comme le fait `time.sleep` ?"
+            ),
+        )?;
+    }
+    Ok(())
+}
+
+/// Listens on the port of n1, which is down, to count the attempts of n2. One of them succeeds, and ends as at Ctrl-C.
+fn stand_in_for_sequencer(run: &Run<'_>) -> Step {
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, run.port(0)));
+    let listener =
+        listener.and_then(|it| it.set_nonblocking(true).map(|()| it)).map_err(|error| {
+            run.undecided(text!(
+                "The check cannot open a port: {error}",
+                "La vérification ne peut pas ouvrir de port : {error}"
+            ))
+        })?;
+    let failure = text!(
+        "n2 has not tried to connect to n1 for {RETRY_S} seconds. It must try at least once a second, however long n1 \
+         is down, and also after a connection that has ended without an error.",
+        "n2 n'a pas essayé de se connecter à n1 depuis {RETRY_S} secondes. Il doit essayer au moins une fois par \
+         seconde, si longue que soit la panne, et même après une connexion qui s'est terminée sans erreur."
+    );
+    let next_attempt = || run.wait_for(RETRY_S, failure.clone(), || Ok(listener.accept().ok()));
+    drop(next_attempt()?);
+    let (stream, _) = next_attempt()?;
+    run.say(text!(
+        "n1 comes back for a moment, and closes the connection without an error, as it does at Ctrl+C",
+        "n1 revient un instant, et ferme la connexion sans erreur, comme après Ctrl+C"
+    ));
+    // If one of these calls fails, the connection merely ends like the one before.
+    let _ = stream.set_nonblocking(false);
+    let _ = stream.set_read_timeout(Some(Duration::from_secs(1)));
+    if let Ok(mut socket) = tungstenite::accept(stream) {
+        let _ = socket.read();
+        let _ = socket.close(Some(CloseFrame { code: CloseCode::Away, reason: "".into() }));
+        let _ = (0..100).try_for_each(|_| socket.read().ok().map(drop));
+    }
+    next_attempt().map(drop)
+}
+
+fn lose_both<'a>(chat: &'a Chat<'a>) -> Step {
+    let run = chat.run;
+    run.kill(&[0, 1]);
+    // A proxy would accept the connections that the port of a dead server refuses.
+    run.set_env(1, "PEERS", &format!("n1=127.0.0.1:{}", run.port(0)));
+    run.restart(&[1])?;
+    let mut bob = chat.enter("Bob", 1, ROOM)?;
+    bob.expect_unavailable("B3")?;
+    run.restart(&[0])?;
+    let mut ada = chat.enter("Ada", 0, ROOM)?;
+    meet(&mut ada, &mut bob)?;
+    bob.expect_messages(&chat.messages(ROOM))?;
+    bob.say("B4")?;
+    ada.expect_messages(&bob.messages)
+}

@@ -1,0 +1,277 @@
+//! Races for the store that do not depend on luck: one write is held back until another has overtaken it.
+
+use std::{
+    panic,
+    thread::{self, ScopedJoinHandle},
+    time::Duration,
+};
+
+use chaos::node_name;
+use serde_json::json;
+
+use super::{
+    BANK, PAYMENT, SECOND_BANK, SECOND_SHOP, SHOP, STORE,
+    clients::{Client, animal_request},
+    crowd::winner,
+};
+use crate::stage::{Fault, Request, Run, Step, Trap};
+
+const WRITE: &str = "PUT ";
+/// A held write is released after this time, since it may be the one that frees a lock in the store.
+const HOLD_TIME_MAX: Duration = Duration::from_millis(1500);
+/// So many times in a row one request loses its race, if it retries promptly.
+const CONFLICT_COUNT: usize = 12;
+
+/// Waits for something that a correct program need not do.
+pub(super) fn wait_briefly(run: &Run<'_>, holds: impl FnMut() -> Step<bool>) -> Step<bool> {
+    run.wait_at_most(HOLD_TIME_MAX, holds)
+}
+
+fn join<T>(thread: ScopedJoinHandle<'_, T>) -> T {
+    thread.join().unwrap_or_else(|cause| panic::resume_unwind(cause))
+}
+
+fn hold_writes(run: &Run<'_>, node: usize) -> Trap {
+    run.trap(&[node], STORE, Fault::HoldRequest, WRITE)
+}
+
+/// False if the request has ended without falling into the trap.
+fn is_caught<T>(run: &Run<'_>, trap: &Trap, request: &ScopedJoinHandle<'_, T>) -> bool {
+    while trap.hit_count() == 0 && !request.is_finished() {
+        run.sleep(Duration::from_millis(5));
+    }
+    !request.is_finished()
+}
+
+/// Acts while a trap holds a write, and then releases it.
+fn overtake<T: Send>(run: &Run<'_>, trap: Trap, act: impl FnOnce() -> Step<T> + Send) -> Step<T> {
+    thread::scope(|scope| {
+        let acting = scope.spawn(act);
+        let waited = wait_briefly(run, || Ok(acting.is_finished()));
+        drop(trap);
+        waited.and(join(acting))
+    })
+}
+
+/// Acts as the second client after the node of the first has read the store, and before its write arrives there.
+fn race<'a, T: Send>(
+    clients: [&Client<'a>; 2],
+    act: impl Fn(&Client<'a>, usize) -> Step<T> + Sync,
+) -> Step<[T; 2]> {
+    let (run, [slow, fast]) = (clients[0].run, clients.map(|it| node_name(it.node)));
+    run.say(text!(
+        "The next write of {slow} is delayed, and one of {fast} overtakes it. {slow} must not overwrite that one.",
+        "La prochaine écriture de {slow} est retardée, et une de {fast} la double. {slow} ne doit pas l'écraser."
+    ));
+    let trap = hold_writes(run, clients[0].node);
+    thread::scope(|scope| {
+        let first = scope.spawn(|| act(clients[0], 0));
+        is_caught(run, &trap, &first);
+        let second = overtake(run, trap, || act(clients[1], 1));
+        Ok([join(first)?, second?])
+    })
+}
+
+/// Kills a node as soon as this write of a request has reached the store. False if the request takes fewer writes.
+pub(super) fn crash_after_write(
+    client: &Client<'_>,
+    request: &Request,
+    write: usize,
+) -> Step<bool> {
+    let (run, node, name) = (client.run, client.node, node_name(client.node));
+    let hold = || run.trap(&[node], STORE, Fault::HoldResponse, WRITE);
+    let mut trap = hold();
+    thread::scope(|scope| {
+        let sending = scope.spawn(|| run.http(node, request));
+        for _ in 1..write {
+            is_caught(run, &trap, &sending);
+            trap = hold();
+        }
+        if !is_caught(run, &trap, &sending) {
+            return join(sending).map(|_| false);
+        }
+        run.say(text!(
+            "Write number {write} of {name} for this request has reached the store.",
+            "L'écriture numéro {write} de {name} pour cette requête a atteint la base."
+        ));
+        run.kill(&[node]);
+        Ok(true)
+    })
+}
+
+/// Lets each kind of write lose a race. The store is empty at first.
+pub(super) fn compare_and_set(run: &Run<'_>) -> Step {
+    let [bank, shop] = [BANK, SHOP].map(|node| Client::new(run, node));
+    let advice = text!(
+        "Two processes have created the same key at once. After 404, write with `If-None-Match: *`. After 412, \
+         read the state again and repeat the whole change.",
+        "Deux processus ont créé la même clé en même temps. Après un 404, écrivez avec `If-None-Match: *`. Après \
+         un 412, relisez l'état et refaites toute la modification."
+    );
+    let customers =
+        create_cards(&bank, ["7001", "7002"]).and_then(|()| log_in(&shop, ["Ada", "Bob"]));
+    let [ada, bob] = customers.map_err(|stop| stop.advise(&advice))?;
+    let advice = text!(
+        "Two writes have competed. Each needs `If-Match` with the version on which its tests were made, and after \
+         412 those tests must be repeated too.",
+        "Deux écritures étaient en concurrence. Chacune doit porter dans `If-Match` la version sur laquelle ses \
+         tests ont été faits, et après un 412 il faut aussi refaire ces tests."
+    );
+    race_requests(&bank, &ada, &bob).map_err(|stop| stop.advise(&advice))?;
+    let advice = text!(
+        "The state has changed while `settle` was at work. It must record a decision with a new `update`, and \
+         recording it twice must do no harm.",
+        "L'état a changé pendant que `settle` travaillait. Elle doit noter une décision par un nouvel `update`, et \
+         la noter deux fois doit être sans conséquence."
+    );
+    record_decision_late(&ada, &bob)
+        .and_then(|()| decline_twice(&ada))
+        .map_err(|stop| stop.advise(&advice))?;
+    bank.expect_balance(290)?;
+    let advice = text!(
+        "One request has got 412 many times in a row. Does `update` give up?",
+        "Une requête a reçu 412 de nombreuses fois de suite. `update` abandonne-t-elle ?"
+    );
+    keep_losing(&bank, &shop).map_err(|stop| stop.advise(&advice))
+}
+
+/// Leaves an animal for 10 cents in both baskets, and 300 cents on the card.
+fn race_requests<'a>(bank: &Client<'_>, ada: &Client<'a>, bob: &Client<'a>) -> Step {
+    spend_twice(bank)?;
+    sell_twice(ada, bob)?;
+    bank.expect_balance(300)?;
+    create_cards(bank, ["7003", "7004"])?;
+    log_in(ada, ["Max", "Zoé"])?;
+    let added = race([ada, bob], |it, _| it.send(animal_request("Nemo II", 10)))?;
+    winner(ada.run, "POST /animals", "Nemo II", &added)?;
+    race([ada, bob], |it, _| it.choose("Nemo II"))?;
+    ada.expect_basket("Ada", &["Nemo II"])?;
+    bob.expect_basket("Bob", &["Nemo II"])
+}
+
+fn keep_losing(bank: &Client<'_>, shop: &Client<'_>) -> Step {
+    let (card, animal) = (|index| format!("71{index}"), |index| format!("Ant {index}"));
+    let count = lose_repeatedly(bank, |it, index| it.with_card(&card(index)).set_balance(5))?;
+    [0, count].into_iter().try_for_each(|index| bank.with_card(&card(index)).expect_balance(5))?;
+    let count = lose_repeatedly(shop, |it, index| it.add_animal(&animal(index), 5))?;
+    [0, count].into_iter().try_for_each(|index| shop.expect_for_sale(&animal(index), 5))
+}
+
+fn create_cards(bank: &Client<'_>, cards: [&str; 2]) -> Step {
+    race([bank, &bank.at(SECOND_BANK)], |it, index| {
+        it.with_card(cards[index]).set_balance(1000)?;
+        // This catches a response that is sent before its write has succeeded.
+        it.at(SECOND_BANK).with_card(cards[index]).expect_balance(1000)
+    })?;
+    cards.into_iter().try_for_each(|card| bank.with_card(card).expect_balance(1000))
+}
+
+fn log_in<'a>(shop: &Client<'a>, names: [&str; 2]) -> Step<[Client<'a>; 2]> {
+    let customers = race([shop, &shop.at(SECOND_SHOP)], |it, index| {
+        let customer = it.log_in(names[index])?;
+        customer.at(SECOND_SHOP).expect_basket(names[index], &[]).map(|()| customer)
+    })?;
+    customers[1].expect_basket(names[1], &[]).map(|()| customers)
+}
+
+fn spend_twice(bank: &Client<'_>) -> Step {
+    let banks = [bank, &bank.at(SECOND_BANK)];
+    let decisions = race(banks, |it, index| it.pay(&it.payment(&format!("race-{index}"), 550)))?;
+    let [first, second] = &decisions;
+    bank.run.ensure(
+        decisions.contains(&json!("paid")) && decisions.contains(&json!("declined")),
+        text!(
+            "The card covers exactly one of the two payments, but the banks have answered {first} and {second}.",
+            "La carte couvre exactement un des deux paiements, mais les banques ont répondu {first} et {second}."
+        ),
+    )?;
+    bank.expect_balance(450)?;
+    race(banks, |it, _| it.expect_decision(&it.payment("race-2", 50), "paid"))?;
+    bank.expect_balance(400)
+}
+
+fn sell_twice(ada: &Client<'_>, bob: &Client<'_>) -> Step {
+    ada.choose_new("Tom II", 100)?;
+    bob.choose("Tom II")?;
+    let responses = race([ada, bob], |it, _| it.send(it.purchase_request()))?;
+    let index = winner(ada.run, "POST /purchases", "Tom II", &responses)?;
+    let buyer = [ada, bob][index];
+    buyer.expect_outcome(&buyer.purchase_id(&responses[index])?, "paid")
+}
+
+/// The state changes while `settle` waits for the bank, and again while its write is on the way. Ada buys her basket.
+fn record_decision_late(ada: &Client<'_>, bob: &Client<'_>) -> Step {
+    let run = ada.run;
+    run.say(text!(
+        "n3 adds one animal while n1 waits for the bank, and another while n1 writes the decision. `settle` must not \
+         overwrite them.",
+        "n3 ajoute un animal pendant que n1 attend la banque, et un autre pendant que n1 écrit la décision. `settle` \
+         ne doit pas les écraser."
+    ));
+    let other = run.trap(&[SECOND_SHOP], SECOND_BANK, Fault::LoseResponse, PAYMENT);
+    let decision = run.trap(&[SHOP], BANK, Fault::HoldResponse, PAYMENT);
+    let id = ada.buy()?;
+    wait_briefly(run, || Ok(decision.hit_count() > 0))?;
+    let write = hold_writes(run, SHOP);
+    thread::scope(|scope| {
+        let adding = scope.spawn(|| overtake(run, decision, || bob.add_animal("Bulle II", 10)));
+        wait_briefly(run, || Ok(adding.is_finished() && write.hit_count() > 0))?;
+        overtake(run, write, || join(adding).and_then(|()| bob.add_animal("Zaza II", 10)))
+    })?;
+    wait_briefly(run, || Ok(ada.status(&id)? != "pending"))?;
+    drop(other);
+    ada.expect_outcome(&id, "paid")?;
+    ["Bulle II", "Zaza II"].into_iter().try_for_each(|animal| bob.expect_for_sale(animal, 10))
+}
+
+/// Both shops record the same decision, and the animal has found another buyer in between.
+fn decline_twice(ada: &Client<'_>) -> Step {
+    let (run, there) = (ada.run, ada.at(SECOND_SHOP));
+    run.say(text!(
+        "Both shops send the same payment, which is declined. When n1 hears that, n3 has sold the animal again.",
+        "Les deux boutiques envoient le même paiement, qui est refusé. Quand n1 l'apprend, n3 a déjà revendu l'animal."
+    ));
+    let [late, early] = [(SHOP, BANK), (SECOND_SHOP, SECOND_BANK)]
+        .map(|(shop, bank)| run.trap(&[shop], bank, Fault::HoldResponse, PAYMENT));
+    let id = ada.buy_new("Simba II", 900)?;
+    wait_briefly(run, || Ok(late.hit_count() > 0))?;
+    drop(early);
+    let id = overtake(run, late, || {
+        there.expect_outcome(&id, "declined")?;
+        there.choose("Simba II").and_then(|()| there.with_card("7002").buy())
+    })?;
+    there.expect_outcome(&id, "paid")?;
+    run.let_run(Duration::from_millis(200))?;
+    ada.expect_taken("Simba II")
+}
+
+/// The write with the index 0 is overtaken again and again, by those of the second shop or bank. Returns how often.
+fn lose_repeatedly<'a>(
+    client: &Client<'a>,
+    write: impl Fn(&Client<'a>, usize) -> Step + Sync,
+) -> Step<usize> {
+    let (run, rival) = (client.run, client.at(client.node + SECOND_SHOP));
+    let name = node_name(client.node);
+    run.say(text!(
+        "The next write of {name} is overtaken up to {CONFLICT_COUNT} times in a row. It must go back to reading after \
+         each 412.",
+        "La prochaine écriture de {name} est doublée jusqu'à {CONFLICT_COUNT} fois de suite. Il doit tout relire après \
+         chaque 412."
+    ));
+    let (mut trap, end) = (hold_writes(run, client.node), run.fair_time() + HOLD_TIME_MAX);
+    let mut count = 0;
+    thread::scope(|scope| {
+        let (write, rival) = (&write, &rival);
+        let (first, mut rivals) = (scope.spawn(|| write(client, 0)), Vec::new());
+        while count < CONFLICT_COUNT && is_caught(run, &trap, &first) && run.fair_time() < end {
+            count += 1;
+            let second = scope.spawn(move || run.quietly(|| write(rival, count)));
+            wait_briefly(run, || Ok(second.is_finished()))?;
+            rivals.push(second);
+            trap = hold_writes(run, client.node);
+        }
+        drop(trap);
+        join(first).and(rivals.into_iter().try_for_each(join))
+    })?;
+    Ok(count)
+}

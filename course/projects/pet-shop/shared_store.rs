@@ -1,0 +1,194 @@
+//! The stage in which two shops and two banks keep their state in one store.
+
+use std::time::Duration;
+
+use super::{
+    BANK, PAYMENT, SECOND_BANK, SECOND_SHOP, SHOP,
+    clients::{Client, payment_request},
+    crowd,
+    races::{self, crash_after_write},
+    role,
+};
+use crate::stage::{Fault, Node, Run, Step, Trap};
+
+const SHOPS: [usize; 2] = [SHOP, SECOND_SHOP];
+const BANKS: [usize; 2] = [BANK, SECOND_BANK];
+/// Of a request that takes more writes, only the first ones are followed by a crash.
+const WRITES_MAX: usize = 3;
+
+pub(super) fn shared_store(run: &Run<'_>) -> Step {
+    run.step(1);
+    start(run)?;
+    let advice = text!(
+        "Is the whole state in the store, and does each request read it anew and write it before the response?",
+        "Tout l'état est-il dans la base ? Chaque requête le relit-elle, et l'écrit-elle avant de répondre ?"
+    );
+    let (ada, bank) = share_requests(run).map_err(|stop| stop.advise(&advice))?;
+    run.step(2);
+    share_purchases(&ada, &bank)?;
+    run.step(3);
+    start(run)?;
+    races::compare_and_set(run)?;
+    run.step(4);
+    let advice = text!(
+        "A bank has crashed in the middle of a payment. Does it take more than one write?",
+        "Une banque est tombée au milieu d'un paiement. Celui-ci demande-t-il plus d'une écriture ?"
+    );
+    crash_bank(run).map_err(|stop| stop.advise(&advice))?;
+    crash_shop(run)?;
+    crowd::fill_baskets(run, &SHOPS)?;
+    crowd::share_card(run, &BANKS, 4)?;
+    crowd::repeat_payments(run, &BANKS, 4)?;
+    let traps = lose_responses(run);
+    let books = crowd::go_shopping(run, &SHOPS)?;
+    run.kill(&[SHOP, BANK, SECOND_SHOP, SECOND_BANK]);
+    drop(traps);
+    [SHOP, BANK].into_iter().try_for_each(|node| run.wipe(node))?;
+    run.restart(&[SHOP, BANK])?;
+    books.expect_balanced(&[SHOP])
+}
+
+fn start(run: &Run<'_>) -> Step {
+    let node = |name, bank| role(name).env("STORE", "{n5}").env("BANK", bank).down();
+    // With `CLUSTER` from the learner's shell, the store would write to that of the class.
+    let store = Node::supplied("store").env("CLUSTER", "");
+    let [first, second] = ["{n2}", "{n4}"];
+    run.start(&[
+        node("shop", first),
+        node("bank", first),
+        node("shop", second),
+        node("bank", second),
+        store,
+    ])?;
+    run.say(text!(
+        "n5 is a new, empty store. The shop n1 pays at the bank n2, and the shop n3 at the bank n4.",
+        "n5 est une base neuve et vide. La boutique n1 paie à la banque n2, et la boutique n3 à la banque n4."
+    ));
+    run.restart(&[SHOP, BANK, SECOND_SHOP, SECOND_BANK])
+}
+
+fn lose_responses(run: &Run<'_>) -> [Trap; 2] {
+    run.say(text!(
+        "For a while, the banks' responses to the shops are lost.",
+        "Pendant un moment, les réponses des banques aux boutiques se perdent."
+    ));
+    [0, 1].map(|index| run.trap(&[SHOPS[index]], BANKS[index], Fault::LoseResponse, PAYMENT))
+}
+
+/// Returns Ada, whose basket costs 30 cents, and a client of the bank, whose card has 900.
+fn share_requests<'a>(run: &'a Run<'a>) -> Step<(Client<'a>, Client<'a>)> {
+    run.say(text!(
+        "What one process has confirmed, the other must find in the store at its next request.",
+        "Ce qu'un processus a confirmé, l'autre doit le trouver dans la base dès sa requête suivante."
+    ));
+    let bank = Client::new(run, BANK);
+    bank.set_balance(1000)?;
+    bank.at(SECOND_BANK).expect_balance(1000)?;
+    for (id, amount, decision) in [("check-1", 100, "paid"), ("check-2", 2000, "declined")] {
+        bank.expect_decision(&bank.payment(id, amount), decision)?;
+        bank.at(SECOND_BANK).expect_balance(900)?;
+        bank.at(SECOND_BANK).set_balance(5000)?;
+        bank.at(SECOND_BANK).expect_decision(&bank.payment(id, amount), decision)?;
+        bank.expect_balance(5000)?;
+        bank.set_balance(900)?;
+    }
+    let ada = Client::new(run, SHOP).log_in("Ada")?;
+    let there = ada.at(SECOND_SHOP);
+    there.expect_basket("Ada", &[])?;
+    there.animals("/animals")?;
+    ada.choose_new("Félix II", 10)?;
+    there.expect_for_sale("Félix II", 10)?;
+    there.expect_basket("Ada", &["Félix II"])?;
+    there.choose_new("Tom II", 20)?;
+    ada.expect_basket("Ada", &["Félix II", "Tom II"])?;
+    Ok((ada, bank))
+}
+
+fn share_purchases(ada: &Client<'_>, bank: &Client<'_>) -> Step {
+    let (run, there) = (ada.run, ada.at(SECOND_SHOP));
+    let bob = ada.log_in("Bob")?;
+    bob.choose("Tom II")?;
+    let traps = lose_responses(run);
+    let id = ada.buy()?;
+    there.expect_pending(&id)?;
+    there.expect_taken("Tom II")?;
+    bob.expect_refusal(bob.purchase_request(), 409)?;
+    bob.at(SECOND_SHOP).expect_basket("Bob", &[])?;
+    let failure = text!(
+        "No shop calls its bank. Does `settle` read the pending purchases from the store?",
+        "Aucune boutique n'appelle sa banque. `settle` lit-elle les achats en attente dans la base ?"
+    );
+    run.wait_until(10, failure, || Ok(traps.iter().any(|trap| trap.hit_count() > 0)))?;
+    // n1 dies in the middle of a call, which it may have marked as its own.
+    let held = run.trap(&[SHOP], BANK, Fault::HoldResponse, PAYMENT);
+    traps[0].release();
+    races::wait_briefly(run, || Ok(held.hit_count() > 0))?;
+    run.kill(&[SHOP]);
+    drop((traps, held));
+    run.say(text!(
+        "The banks answer again. n3 must finish the purchase that n1 has recorded.",
+        "Les banques répondent de nouveau. n3 doit terminer l'achat que n1 a enregistré."
+    ));
+    let advice = text!(
+        "That includes the purchases of a shop that has crashed.",
+        "Cela vaut aussi pour les achats d'une boutique tombée en panne."
+    );
+    there.expect_outcome(&id, "paid").map_err(|stop| stop.advise(&advice))?;
+    bank.expect_balance(870)?;
+    run.wipe(SHOP)?;
+    let _unanswered = run.trap(&[SHOP], BANK, Fault::LoseResponse, PAYMENT);
+    run.restart(&[SHOP])?;
+    run.say(text!(
+        "n1 gets no response from its bank, so it can only find the decision in the store.",
+        "n1 ne reçoit aucune réponse de sa banque : il ne peut trouver la décision que dans la base."
+    ));
+    ada.expect_outcome(&id, "paid")?;
+    ada.expect_taken("Tom II")
+}
+
+/// Wherever a payment is interrupted, its repetition leaves the card charged once.
+fn crash_bank(run: &Run<'_>) -> Step {
+    let bank = Client::new(run, BANK);
+    for write in 1..=WRITES_MAX {
+        bank.set_balance(1000)?;
+        let payment = bank.payment(&format!("crash-{write}"), 100);
+        if !crash_after_write(&bank, &payment_request(&payment), write)? {
+            break;
+        }
+        run.say(text!(
+            "The payment is repeated at n4. The new balance and the decision must have been written together.",
+            "Le paiement est répété sur n4. Le nouveau solde et la décision doivent avoir été écrits ensemble."
+        ));
+        bank.at(SECOND_BANK).expect_decision(&payment, "paid")?;
+        bank.at(SECOND_BANK).expect_balance(900)?;
+        run.restart(&[BANK])?;
+    }
+    Ok(())
+}
+
+/// Wherever a purchase is interrupted, the animal is either for sale or paid for.
+fn crash_shop(run: &Run<'_>) -> Step {
+    for write in 1..=WRITES_MAX {
+        let (animal, card) = (format!("Lucky {write}"), format!("703{write}"));
+        let bank = Client::new(run, BANK).with_card(&card);
+        let eve = bank.at(SHOP).log_in(&format!("Eve {write}"))?;
+        bank.set_balance(1000)?;
+        eve.choose_new(&animal, 100)?;
+        if !crash_after_write(&eve, &eve.sign(eve.purchase_request()), write)? {
+            break;
+        }
+        run.restart(&[SHOP])?;
+        run.let_run(Duration::from_millis(600))?;
+        let failure = text!(
+            "After the crash, {animal} must be either for sale and not paid for, or sold and paid for once. Reserve \
+             the animals and record the purchase in one write, and call the bank only afterwards.",
+            "Après la panne, {animal} doit être soit en vente et non payé, soit vendu et payé une fois. Réservez les \
+             animaux et enregistrez l'achat en une seule écriture, et n'appelez la banque qu'ensuite."
+        );
+        run.wait_until(10, failure, || {
+            let is_sold = eve.offers(&animal)?.is_empty();
+            Ok(bank.balance()? == if is_sold { 900 } else { 1000 })
+        })?;
+    }
+    Ok(())
+}
