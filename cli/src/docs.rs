@@ -21,6 +21,7 @@ const PAGES: &[(&str, &str)] = &[
     ("labs-in-go", include_str!("../../docs/labs-in-go.md")),
     ("lab-debug", include_str!("../../docs/lab-debug.md")),
     ("lab", include_str!("../../docs/lab.md")),
+    ("lab-up", include_str!("../../docs/lab-up.md")),
     ("lab-serve", include_str!("../../docs/lab-serve.md")),
     ("grading", include_str!("../../docs/grading.md")),
     ("write-a-lab", include_str!("../../course/labs/README.md")),

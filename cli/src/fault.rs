@@ -1,6 +1,10 @@
-//! `archipel fault`: causes faults on a cluster that `archipel up` runs on this machine.
+//! `archipel fault`: causes faults on a cluster that `archipel up` or `archipel lab up` runs on this machine.
 
-use std::{io, path::PathBuf, time::Duration};
+use std::{
+    io,
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 use api::controls::{ControlledCluster, CutLink};
 use clap::{Args, Subcommand};
@@ -9,17 +13,20 @@ use command::{
     exit::{CommandError, CommandResult, Exit},
     table::{Table, escape_line, print_json},
 };
+use controls::{Access, AccessFile, Action, ActionKind, DEFAULT_FOLDER};
+use runner::OWN_FOLDER;
 use serde_json::Value;
-use supervisor::{AccessFile, Action, ActionKind, DEFAULT_FOLDER};
 
 /// How long `archipel up` may take to accept a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Inject faults into the cluster of `archipel up`: kill nodes and cut links.
+/// Inject faults into `archipel up` or `archipel lab up`: kill nodes and cut links.
 ///
 /// The page of the cluster, whose address `archipel up` shows, can do the same. A restart of `archipel up` ends all
 /// faults. Before the first link is cut, the nodes restart one after the other, unless the cluster was started with
 /// `archipel up --forward-links`.
+///
+/// For `archipel lab up`, run this in the folder of the lab or project. Its workers count as nodes, and `stop` kills.
 #[derive(Debug, Subcommand)]
 pub(crate) enum FaultCommand {
     /// Show the state of the nodes, and which links are cut.
@@ -79,7 +86,7 @@ Examples:
 /// Which cluster, and how to print the result.
 #[derive(Args, Debug)]
 pub(crate) struct Target {
-    /// The folder of the cluster, as for `archipel up`.
+    /// The folder of the cluster, as for `archipel up`, or that of a lab or project.
     #[arg(long, value_name = "FOLDER", default_value = DEFAULT_FOLDER)]
     dir: PathBuf,
     /// Print the state of the cluster as JSON.
@@ -180,6 +187,21 @@ async fn list(target: &Target) -> CommandResult {
 }
 
 impl Target {
+    /// Connects to the first controls that run. By default, a lab in the current folder comes first.
+    async fn connect(&self) -> Option<(Access, Connection)> {
+        let lab = if self.dir == Path::new(DEFAULT_FOLDER) { Path::new(".") } else { &self.dir };
+        for access in
+            [&lab.join(OWN_FOLDER), &self.dir].map(|it| AccessFile::read(it)).into_iter().flatten()
+        {
+            let (address, options) =
+                (format!("127.0.0.1:{}", access.port), ConnectOptions::default());
+            if let Ok(connection) = Connection::open(&address, &options, CONNECT_TIMEOUT).await {
+                return Some((access, connection));
+            }
+        }
+        None
+    }
+
     /// Sends a request to the controls of the running cluster.
     async fn send(&self, request: &Request<'_>) -> CommandResult<Value> {
         let folder = self.dir.display();
@@ -187,18 +209,16 @@ impl Target {
             CommandError::new(
                 Exit::Unavailable,
                 format!(
-                    "No cluster of `archipel up` is running in {folder}. Start it, or name its folder with --dir."
+                    "No cluster of `archipel up` is running in {folder}. Start it, or name its folder with --dir. \
+                     For `archipel lab up`, go into the folder of the lab or project."
                 ),
             )
         };
-        let access = AccessFile::read(&self.dir).ok_or_else(not_running)?;
+        let (access, mut connection) = self.connect().await.ok_or_else(not_running)?;
         let address = format!("127.0.0.1:{}", access.port);
         let headers = format!("authorization: {}\r\n", access.authorization());
         let (mut bytes, mut response) = (Vec::new(), Response::default());
         request.write_to(&address, &headers, &mut bytes);
-        let connection =
-            Connection::open(&address, &ConnectOptions::default(), CONNECT_TIMEOUT).await;
-        let mut connection = connection.map_err(|_| not_running())?;
         let exchange = connection.exchange(&bytes, &mut response).await;
         exchange.map_err(|error: io::Error| {
             CommandError::new(

@@ -6,6 +6,7 @@ mod check;
 mod completions;
 mod docs;
 mod exercise;
+mod fault;
 mod lab;
 mod learn;
 mod manual;
@@ -30,8 +31,6 @@ mod doctor;
 mod dynamo;
 #[cfg(unix)]
 mod export;
-#[cfg(unix)]
-mod fault;
 #[cfg(unix)]
 mod import;
 #[cfg(unix)]
@@ -110,6 +109,7 @@ fn run(ParsedArguments { command, matches }: ParsedArguments) -> CommandResult {
         Command::Server(command) => server_commands::run(command, &matches),
         Command::Chaos(options) => chaos::run(&options),
         Command::Check(options) => check::run(&options),
+        Command::Fault(command) => command::block_on(fault::run(&command)),
         Command::Sim(options) => sim::run(&options),
         Command::Lab(command) => lab::run(&command),
         Command::Learn(options) => learn::run(&options),

@@ -266,6 +266,32 @@ class Labs(Learner):
                     self.assertEqual(it.wait(TIMEOUT_S), 0)
             self.assertEqual(reply["task"], "thé", reply)
 
+    def test_a_running_store_fails_over_after_a_cut_and_after_a_kill(self) -> None:
+        def wait_for_leader(name: str, besides: str = "") -> str:
+            deadline = time.monotonic() + TIMEOUT_S
+            while time.monotonic() < deadline:
+                nodes = json.loads(self.archipel(f"fault list --json --dir {name}"))["nodes"]
+                leaders = [node["name"] for node in nodes if node["role"] == "leader" and node["name"] != besides]
+                if len(leaders) == 1:
+                    return str(leaders[0])
+            self.fail(nodes)
+
+        for language in MAIN_FILES:
+            name = self.solution("failover", language)
+            with self.started(f"lab up {name} --no-open --port 0") as process:
+                port = int(self.read_until(process, r"n2 +127.0.0.1:(\d+)")[1])
+                self.read_until(process, "All processes have started")
+                first = wait_for_leader(name)
+                self.archipel(f"fault isolate {first} --dir {name}")
+                second = wait_for_leader(name, first)
+                self.archipel(f"fault kill {second} --dir {name}")
+                self.assertNotEqual(wait_for_leader(name, first), second)
+                self.archipel(f"fault start {second} --dir {name}")
+                self.read_until(process, "All processes have started")
+                press_ctrl_c(process)
+                self.assertEqual(process.wait(TIMEOUT_S), 0)
+            self.assertRaises(OSError, socket.create_connection, ("127.0.0.1", port))
+
 
 class OtherCommands(Learner):
     def test_the_page_of_the_course_checks_a_program(self) -> None:

@@ -24,6 +24,7 @@ use crate::{
     completions::CompletionsOptions,
     docs::DocsOptions,
     exercise::ExerciseOptions,
+    fault::FaultCommand,
     lab::{self, LabCommand},
     learn::LearnOptions,
     manual::ManOptions,
@@ -58,6 +59,8 @@ fn version() -> String {
 pub(crate) enum Command {
     #[command(flatten)]
     Server(ServerCommand),
+    #[command(subcommand)]
+    Fault(FaultCommand),
     Chaos(ChaosOptions),
     Check(CheckOptions),
     Learn(LearnOptions),

@@ -8,6 +8,7 @@ use command::{
     table::escape_line,
 };
 use folder::{CourseResult, LearnerFolder, compose::Cluster};
+use labs::System;
 use tester::{language::Language, translate};
 
 use super::{course::LanguageOption, terminal::command_error};
@@ -15,7 +16,8 @@ use super::{course::LanguageOption, terminal::command_error};
 /// Write a Dockerfile and a Compose file that run a cluster of a program.
 ///
 /// The files are written into the program's folder, all of which goes into the image. Each node runs `archipel lab
-/// serve`, and has a volume and a port on this machine.
+/// serve`, and has a volume and a port on this machine. Without --node-count and --workers, the folder of a lab gets
+/// the same processes as with `archipel lab up`.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
@@ -27,13 +29,13 @@ pub(crate) struct ComposeOptions {
     #[arg(value_name = "FILE", default_value = ".")]
     file: PathBuf,
 
-    /// The number of nodes. Default: 3, or 1 with workers.
+    /// The number of nodes. Default: that of the lab, or else 3, or 1 with workers.
     #[arg(long, alias = "nodes", value_name = "COUNT", value_parser = value_parser!(u16).range(1..=100))]
     node_count: Option<u16>,
 
     /// For a queue: add a producer, and this many workers that take its tasks from n0.
-    #[arg(long, value_name = "COUNT", default_value_t = 0, value_parser = value_parser!(u16).range(0..=100))]
-    workers: u16,
+    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u16).range(0..=100))]
+    workers: Option<u16>,
 
     /// The port of the first node on this machine. The others get the next ones.
     #[arg(long, value_name = "PORT", default_value_t = 3001, value_parser = value_parser!(u16).range(1..=65_000))]
@@ -72,10 +74,8 @@ pub(crate) fn run(options: &ComposeOptions) -> CommandResult {
         (LearnerFolder::at(&options.file), options.language.get(), options.port);
     folder.refuse_project(language).map_err(command_error)?;
     let written = folder.write_compose_files(Cluster {
-        node_count: options.node_count.unwrap_or(if options.workers > 0 { 1 } else { 3 }),
-        worker_count: options.workers,
+        system: &System { port, ..choose_system(options, &folder) },
         language,
-        port,
         base_image: options.base_image.as_deref(),
         archipel_image: options.archipel_image.as_deref(),
         arguments: &options.arguments,
@@ -90,6 +90,16 @@ pub(crate) fn run(options: &ComposeOptions) -> CommandResult {
     );
     println!("{next_step}");
     Ok(Exit::Success)
+}
+
+/// The system of the lab, unless the options describe another one.
+fn choose_system(options: &ComposeOptions, folder: &LearnerFolder) -> System {
+    if options.node_count.is_none() && options.workers.is_none() {
+        return folder.lab_system();
+    }
+    let worker_count = options.workers.unwrap_or_default();
+    let node_count = options.node_count.unwrap_or(if worker_count > 0 { 1 } else { 3 });
+    System { nodes: System::numbered_nodes(node_count), worker_count, ..System::default() }
 }
 
 /// Writes the files of the course's container, unless one of them exists.

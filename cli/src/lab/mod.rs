@@ -6,6 +6,7 @@
 //!   test ─▶ summary                  many seeds, and a failure repeated and shrunk; the result for people or as JSON
 //!   play                             one run in the player
 //!   serve  compose                   the program as a real service, also in containers
+//!   up                               the whole system of a lab or project, with controls
 //!   scenes                           scripted scenes against one node
 //!   terminal                         errors and status lines of the crates in `course/`
 //! ```
@@ -20,6 +21,7 @@ mod serve;
 mod summary;
 mod terminal;
 mod test;
+mod up;
 
 use std::ffi::OsString;
 
@@ -34,6 +36,7 @@ pub(crate) enum LabCommand {
     List(course::list::ListOptions),
     New(course::starter::NewOptions),
     Check(Box<course::check::CheckOptions>),
+    Up(up::UpOptions),
     Debug(course::debug::DebugOptions),
     Hint(course::hint::HintOptions),
     Solution(course::starter::SolutionOptions),
@@ -53,6 +56,7 @@ pub(crate) fn run(command: &LabCommand) -> CommandResult {
         LabCommand::List(options) => course::list::run(options),
         LabCommand::New(options) => course::starter::new(options),
         LabCommand::Check(options) => course::check::run(options),
+        LabCommand::Up(options) => up::run(options),
         LabCommand::Debug(options) => course::debug::run(options),
         LabCommand::Hint(options) => course::hint::run(options),
         LabCommand::Solution(options) => course::starter::solution(options),

@@ -226,7 +226,16 @@ fn configure(options: &ServeOptions) -> CommandResult<Config> {
     };
     let mut allowed = options.origins.allow_origins.clone();
     allowed.extend(options.peers.iter().filter_map(|peer| peer.host.parse().ok()));
-    let page = Page { lab, ports: page_ports(options), shared_files: &CLUSTER_PAGE };
+    let system = options.lab.map(|lab| lab.system.clone());
+    let system =
+        system.or_else(|| Some(folder_of(&options.command)?.lab_system())).unwrap_or_default();
+    let page = Page {
+        lab,
+        system,
+        has_controls: false,
+        ports: page_ports(options),
+        shared_files: &CLUSTER_PAGE,
+    };
     allowed.extend(page.origins("http").filter_map(|origin| origin.parse().ok()));
     let default_folder = || PathBuf::from("archipel-lab").join(&options.node);
     let mut program = Program::native(&options.command).map_err(CommandError::usage)?;

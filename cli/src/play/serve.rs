@@ -3,9 +3,9 @@
 
 use std::{
     convert::Infallible,
-    io::ErrorKind::{ConnectionAborted, ConnectionReset},
     net::{IpAddr, TcpListener},
     sync::Arc,
+    time::Duration,
 };
 
 use bytes::Bytes;
@@ -24,6 +24,8 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 
 use super::runs::Runs;
 
+/// How long to wait before accepting again, as when no file descriptor is free.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 /// The most bytes of a request.
 const REQUEST_BYTES_MAX: usize = 64 << 10;
 /// The same for a request that may contain a program and its modules.
@@ -75,13 +77,9 @@ pub(crate) fn serve(listener: TcpListener, site: Site, machine: Option<Machine>)
         let is_on_loopback = listener.local_addr().map_err(server_error)?.ip().is_loopback();
         let server = Arc::new(Server { site, machine, is_on_loopback });
         loop {
-            let stream = match listener.accept().await {
-                Ok((stream, _)) => stream,
-                // On macOS and Windows, this is a browser that has disconnected while it waited.
-                Err(error) if matches!(error.kind(), ConnectionAborted | ConnectionReset) => {
-                    continue;
-                }
-                Err(error) => return Err(server_error(error)),
+            let Ok((stream, _)) = listener.accept().await else {
+                tokio::time::sleep(ACCEPT_PAUSE).await;
+                continue;
             };
             let server = Arc::clone(&server);
             tokio::spawn(async move {
@@ -179,7 +177,7 @@ impl Site {
 /// True for requests of programs, and of pages that this server sent. This protects against other web sites, also if
 /// their host name resolves to this machine (DNS rebinding). A server for other machines is reached by
 /// its address.
-fn is_same_origin(headers: &HeaderMap, is_on_loopback: bool) -> bool {
+pub(crate) fn is_same_origin(headers: &HeaderMap, is_on_loopback: bool) -> bool {
     let header = |name| headers.get(name).map(|value| value.to_str().unwrap_or_default());
     let host = header(HOST).unwrap_or_default();
     let name =

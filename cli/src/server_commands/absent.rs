@@ -10,7 +10,7 @@ use command::exit::{CommandError, CommandResult};
 use crate::play::{RecordingOptions, Runs};
 
 /// The names and summaries of the commands.
-const COMMANDS: [(&str, &str); 22] = [
+const COMMANDS: [(&str, &str); 21] = [
     ("up", "Start a cluster on this machine, and keep it running"),
     ("node", "Run one node until Ctrl-C or a signal stops it"),
     ("import", "Import the data of Redis, Valkey or etcd"),
@@ -26,7 +26,6 @@ const COMMANDS: [(&str, &str); 22] = [
     ("dynamo", "Read and write the leaderless store, which stays available during partitions"),
     ("status", "Show the state of the cluster's nodes"),
     ("doctor", "Find out what is wrong with a cluster, and what to do"),
-    ("fault", "Inject faults into the cluster of `archipel up`: kill nodes and cut links"),
     ("member", "Show and change the members of a cluster"),
     ("leader", "Transfer leadership to another node"),
     ("dht", "Run and use a distributed hash table (BitTorrent's DHT)"),

@@ -19,7 +19,6 @@ use crate::{
     doctor::{self, DoctorOptions},
     dynamo::{self, DynamoCommand},
     export::{self, ExportOptions},
-    fault::{self, FaultCommand},
     import::{self, ImportOptions},
     kv::{self, KvCommand},
     leader::{self, LeaderCommand},
@@ -61,8 +60,6 @@ pub(crate) enum ServerCommand {
     Status(StatusOptions),
     Doctor(DoctorOptions),
     #[command(subcommand)]
-    Fault(FaultCommand),
-    #[command(subcommand)]
     Member(MemberCommand),
     #[command(subcommand)]
     Leader(LeaderCommand),
@@ -92,7 +89,6 @@ pub(crate) fn run(command: ServerCommand, matches: &ArgMatches) -> CommandResult
         ServerCommand::Shop(options) => shop_demo::run(&options),
         ServerCommand::Dynamo(command) => block_on(dynamo::run(&command)),
         ServerCommand::Status(options) => block_on(status::run(&options)),
-        ServerCommand::Fault(command) => block_on(fault::run(&command)),
         ServerCommand::Doctor(options) => block_on(doctor::run(&options, matches)),
         ServerCommand::Member(command) => block_on(member::run(&command)),
         ServerCommand::Leader(command) => block_on(leader::run(&command)),

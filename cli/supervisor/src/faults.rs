@@ -15,7 +15,7 @@ impl Supervisor {
             (ActionKind::Stop | ActionKind::Kill, &[node]) => self.stop_node(node, action.kind)?,
             (ActionKind::Pause, &[node]) => self.pause_node(node)?,
             (ActionKind::Start, &[node]) => self.start_node(node)?,
-            (_, nodes) => self.change_links(action, nodes)?,
+            _ => self.change_links(action)?,
         };
         self.event(&sentence);
         Ok(sentence)
@@ -67,38 +67,16 @@ impl Supervisor {
     }
 
     /// Cuts, resets or restores links.
-    fn change_links(&self, action: &Action<usize>, nodes: &[usize]) -> Result<String, String> {
+    fn change_links(&self, action: &Action<usize>) -> Result<String, String> {
         if self.processes.len() == 1 {
             return Err("A single node has no links.".to_owned());
         }
-        let name = |node: usize| &self.processes[node].name;
-        let all = 0..self.processes.len();
-        let pairs = all.clone().flat_map(|from| all.clone().map(move |to| (from, to)));
-        // Without nodes, this is about all links; with one, about all of its links.
-        let concerns = |&(from, to): &(usize, usize)| match *nodes {
-            [one, two] if action.is_one_way => (from, to) == (one, two),
-            [one, two] => (from, to) == (one, two) || (from, to) == (two, one),
-            [node] => from == node || to == node,
-            _ => true,
-        };
-        for (from, to) in pairs.filter(|(from, to)| from != to).filter(concerns) {
+        for (from, to) in action.directions(self.processes.len()) {
             match action.kind {
                 ActionKind::Reset => self.links.reset(from, to),
                 kind => self.links.set_cut(from, to, kind != ActionKind::Heal),
             }
         }
-        let link = match *nodes {
-            [one, two] if action.is_one_way => {
-                format!("The link from {} to {}", name(one), name(two))
-            }
-            [one, two] => format!("The link between {} and {}", name(one), name(two)),
-            [node] => format!("The link between {} and every other node", name(node)),
-            _ => "Every link".to_owned(),
-        };
-        Ok(match action.kind {
-            ActionKind::Reset => format!("{link} was reset: its connections are closed."),
-            ActionKind::Heal => format!("{link} works."),
-            _ => format!("{link} is cut."),
-        })
+        Ok(action.describe_links(|node| &self.processes[node].name))
     }
 }

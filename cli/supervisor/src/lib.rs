@@ -31,8 +31,7 @@ pub mod process_table;
 mod supervisor;
 mod view;
 
-pub use controls::{Access, AccessFile, Action, ActionKind};
-pub use options::{DEFAULT_FOLDER, UpOptions};
+pub use options::UpOptions;
 pub use process::{own_path, spawn_node};
 
 use std::pin::Pin;

@@ -11,9 +11,6 @@ use node::{
     system::{self, System},
 };
 
-/// The folder of a cluster, unless --dir names another one.
-pub const DEFAULT_FOLDER: &str = "./archipel-data";
-
 /// Start a cluster on this machine, and keep it running.
 ///
 /// It prints the address of a page that shows the cluster. There, and with `archipel fault`, you can stop nodes and cut
@@ -52,7 +49,7 @@ pub struct UpOptions {
     pub replicas: Option<u8>,
 
     /// The folder for the data and the logs of all nodes.
-    #[arg(long, value_name = "FOLDER", default_value = DEFAULT_FOLDER)]
+    #[arg(long, value_name = "FOLDER", default_value = controls::DEFAULT_FOLDER)]
     pub dir: PathBuf,
 
     /// The first node's port for clients; the other nodes use the next ports. Default: as in --dir, or 3001 for a new

@@ -51,15 +51,7 @@ impl Learn {
 
     /// Returns the status and the body.
     fn send(&self, request_line: &str, headers: &str, body: &str) -> (u16, String) {
-        let mut stream = TcpStream::connect(&self.host).unwrap();
-        let length = body.len();
-        let request = format!(
-            "{request_line} HTTP/1.1\r\n{headers}\r\nContent-Length: {length}\r\nConnection: close\r\n\r\n{body}"
-        );
-        stream.write_all(request.as_bytes()).unwrap();
-        let mut response = String::new();
-        stream.read_to_string(&mut response).unwrap();
-        (response[9..12].parse().unwrap(), response.split_once("\r\n\r\n").unwrap().1.to_owned())
+        send(&self.host, request_line, headers, body)
     }
 
     fn post(&self, action: &str, fields: &Value) -> (u16, String) {
@@ -79,6 +71,19 @@ impl Learn {
     fn written(&self) -> usize {
         fs::read_dir(self.path("")).unwrap().count()
     }
+}
+
+/// Sends a request to a host, and returns the status and the body.
+pub(super) fn send(host: &str, request_line: &str, headers: &str, body: &str) -> (u16, String) {
+    let mut stream = TcpStream::connect(host).unwrap();
+    let length = body.len();
+    let request = format!(
+        "{request_line} HTTP/1.1\r\n{headers}\r\nContent-Length: {length}\r\nConnection: close\r\n\r\n{body}"
+    );
+    stream.write_all(request.as_bytes()).unwrap();
+    let mut response = String::new();
+    stream.read_to_string(&mut response).unwrap();
+    (response[9..12].parse().unwrap(), response.split_once("\r\n\r\n").unwrap().1.to_owned())
 }
 
 /// Returns the process, its host and its secret.
@@ -121,7 +126,7 @@ fn without_the_secret_of_this_start_the_book_can_only_be_read() {
     let bearer = |secret: &str| format!("{host}\r\nAuthorization: Bearer {secret}");
     for headers in [host.clone(), bearer(""), bearer(&other.secret), bearer(&learn.secret[..63])] {
         for action in
-            ["progress", "solved", "read", "modules", "write", "start", "continue", "stop"]
+            ["progress", "solved", "read", "modules", "write", "start", "continue", "stop", "up"]
         {
             assert_eq!(
                 learn.send(&format!("POST /learn/{action}"), &headers, &fields).0,

@@ -12,6 +12,8 @@ mod cluster_recording;
 mod cluster_views;
 mod figures;
 mod lab;
+mod lab_up;
+mod lab_up_page;
 mod learn;
 mod learn_drafts;
 mod learn_editor;

@@ -47,7 +47,7 @@ impl Served {
 }
 
 /// Types into the fields of a form, and sends it.
-fn submit(browser: &mut Browser, form: &str, values: &[&str]) {
+pub(super) fn submit(browser: &mut Browser, form: &str, values: &[&str]) {
     let form = format!("document.querySelector('#{form}')");
     browser.evaluate(&format!(
         "{values:?}.forEach((value, at) => {form}[at].value = value); {form}.requestSubmit()"
@@ -68,7 +68,7 @@ fn join_and_freeze(port: u16) -> TcpStream {
     stream
 }
 
-fn wait_for_text(browser: &mut Browser, selector: &str, text: &str) {
+pub(super) fn wait_for_text(browser: &mut Browser, selector: &str, text: &str) {
     browser.wait_for(&format!(
         "!!document.querySelector({selector:?})?.textContent.includes({text:?})"
     ));

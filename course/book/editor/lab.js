@@ -9,6 +9,7 @@ import { placeOfLab } from "./places.js";
 import { drawProgress, drawResult } from "./result.js";
 import { hasSandbox, openSandbox } from "./sandbox.js";
 import { durable } from "./stored.js";
+import { systemButton } from "./system.js";
 import { button, create, messageOf, texts, withCode } from "./texts.js";
 import { listTodos } from "./todos.js";
 import { showVersions } from "./versions.js";
@@ -44,6 +45,7 @@ class Lab {
     this.result.append(create("small", {}, `${texts.keys} ${texts.leaveEditor}`));
     this.runButton = button(texts.check, "run main", () => this.check());
     this.stopButton = Object.assign(button(texts.stop, "stop", () => this.session?.stop()), { disabled: true });
+    const system = systemButton(() => this.save().then(() => this.program), this.result);
     this.todoButton = button(texts.nextTodo, "next-todo", () => this.goToTodo(1));
     this.host.addEventListener("keydown", (event) => {
       if (event.key !== "F8") return;
@@ -59,7 +61,7 @@ class Lab {
       button(texts.download, "download", () => this.report(this.download())),
       button(texts.load, "load", () => chooser.click()), chooser, this.dockButton);
     section.querySelector(".bench")?.append(tools, this.notice, this.host,
-      create("div", { className: "buttons" }, this.runButton, this.stopButton, this.todoButton, this.place),
+      create("div", { className: "buttons" }, this.runButton, this.stopButton, system, this.todoButton, this.place),
       this.result);
 
     // Other pages may have several labs, and mdBook's have another layout.
@@ -177,17 +179,22 @@ class Lab {
     if (this.draft) showVersions(this.draft, create("h2", {}, texts.allWork), advice, download);
   }
 
+  /** Saves the program, and returns its draft. */
+  async save() {
+    await this.opening;
+    const { draft } = this;
+    await draft?.synchronize(true);
+    if (draft?.hasConflict) throw new Error(texts.conflict);
+    if (!draft || (machine && draft.isChanged)) throw new Error(`${this.place.textContent}`);
+    return draft;
+  }
+
   async check() {
     if (this.runButton.disabled) return;
     [this.runButton.disabled, this.result.ariaBusy] = [true, "true"];
     this.result.replaceChildren(create("p", {}, texts.loading));
     try {
-      await this.opening;
-      const { draft } = this;
-      await draft?.synchronize(true);
-      if (draft?.hasConflict) throw new Error(texts.conflict);
-      if (!draft || (machine && draft.isChanged)) throw new Error(`${this.place.textContent}`);
-      await this.runCheck(draft);
+      await this.runCheck(await this.save());
     } catch (error) {
       this.result.replaceChildren(create("p", { className: "verdict bad" }, ...withCode(messageOf(error))));
     }

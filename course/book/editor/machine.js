@@ -31,7 +31,7 @@ export async function askMachine(action, fields = {}) {
   };
   for (const secret of listSecrets()) {
     const headers = { Authorization: `Bearer ${secret}`, "Content-Type": "application/json" };
-    const signal = ["start", "continue"].includes(action) ? null : AbortSignal.timeout(TIMEOUT_MS);
+    const signal = ["start", "continue", "up"].includes(action) ? null : AbortSignal.timeout(TIMEOUT_MS);
     const request = { method: "POST", headers, body: JSON.stringify(fields), keepalive: action === "stop", signal };
     const response = await fetch(new URL(`../../learn/${action}`, import.meta.url), request).catch(fail);
     if (response.status === 401) continue;

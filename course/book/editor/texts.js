@@ -3,6 +3,7 @@
 const ENGLISH = {
   lang: "en",
   program: "Your program",
+  runSystem: "Run my system", openSystem: "Open the page of your system",
   check: "Check", stop: "Stop", run: "Run", edit: "Edit", reset: "Start again", download: "Download", load: "Load",
   dock: "Beside the text", undock: "In the text", close: "Close", watch: "Watch the run", why: "Read why",
   hint: "Hint", scenes: "All scenes", showLine: "Show line",
@@ -66,6 +67,7 @@ const ENGLISH = {
 const FRENCH = {
   lang: "fr",
   program: "Votre programme",
+  runSystem: "Lancer mon système", openSystem: "Ouvrir la page de votre système",
   check: "Vérifier", stop: "Arrêter", run: "Lancer", edit: "Modifier", reset: "Recommencer", download: "Télécharger",
   load: "Charger", dock: "À côté du texte", undock: "Dans le texte", close: "Fermer", watch: "Voir l'exécution",
   why: "Comprendre pourquoi", hint: "Indice", scenes: "Toutes les scènes", showLine: "Voir la ligne",

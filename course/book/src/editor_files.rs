@@ -55,6 +55,7 @@ pub fn editor_files() -> impl Iterator<Item = (String, &'static str)> {
         "sandbox.js",
         "stored.js",
         "syntax.js",
+        "system.js",
         "texts.js",
         "todos.js",
         "typescript.js",

@@ -11,6 +11,7 @@
 //! | `start` | a new `id`, and a `request` | the first line that a new [`session`] writes |
 //! | `continue` | `id`, and perhaps a `request` | its next line, or `{hasEnded}` |
 //! | `stop` | `id` | |
+//! | `up` | those of `read` | the `address` of the page of `archipel lab up`, or its `error` |
 //!
 //! Whoever can send these runs code with the user's rights. So each needs the secret of this start, in a header that no
 //! link or form can set. The server has checked `Host` and `Origin` before.
@@ -18,6 +19,7 @@
 mod folders;
 mod modules;
 pub mod session;
+mod system;
 
 use std::{
     env,
@@ -37,7 +39,7 @@ use tokio::{
     process::{Child, ChildStdin, ChildStdout, Command},
 };
 
-use self::folders::Folders;
+use self::{folders::Folders, system::SystemProcess};
 
 /// The most sessions. Another one ends the oldest.
 const SESSIONS_MAX: usize = 8;
@@ -51,6 +53,7 @@ pub struct Machine {
     /// This program. It is looked up early, because an upgrade may replace its file.
     program: OsString,
     sessions: Mutex<Vec<Session>>,
+    system: tokio::sync::Mutex<SystemProcess>,
 }
 
 /// A process that runs [`session::run`]. It is killed when this is dropped, and its programs end with it.
@@ -76,7 +79,14 @@ impl Machine {
         let program =
             env::current_exe().map_or_else(|_| "archipel".into(), PathBuf::into_os_string);
         let folders = Folders::new(folder, adapt);
-        Self { secret, folders, progress, program, sessions: Mutex::default() }
+        Self {
+            secret,
+            folders,
+            progress,
+            program,
+            sessions: Mutex::default(),
+            system: SystemProcess::default().into(),
+        }
     }
 
     /// The folder that has the labs' folders.
@@ -132,6 +142,13 @@ impl Machine {
                     self.lock().iter().find(|it| it.id == id).map(|it| Arc::clone(&it.pipes));
                 let Some(pipes) = pipes else { return Ok(ended()) };
                 return Ok(exchange(&pipes, &fields["request"]).await);
+            }
+            "up" => {
+                let (folder, language) =
+                    (self.folders.find(fields)?, PageLab::of(fields)?.language);
+                let started =
+                    self.system.lock().await.start(&self.program, folder.given(), language).await;
+                return started.map_err(|error| format!("no process has started: {error}"));
             }
             "stop" => {
                 let id = text("id")?;

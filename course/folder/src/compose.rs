@@ -5,6 +5,7 @@
 //!   Dockerfile           an image of Python, Node.js or Go, the folder, and the command
 //!   compose.yaml         the nodes, each with a volume and a port on loopback
 //!   clients/             for a queue: a producer and a worker, unless they are there
+//!   bank.py              our solution for a node that runs another lab, unless it is there
 //!   .dockerignore        unless there is one
 //!   .archipel/archipel   a copy of archipel for Linux, so that the build needs no registry for it
 //! ```
@@ -12,12 +13,14 @@
 //! `archipel learn --compose` writes the same kinds of files for the course's container.
 
 use std::{
+    collections::BTreeMap,
     env,
     fs::File,
     io,
     path::{Path, PathBuf},
 };
 
+use labs::{CodeLanguage, Lab, System, SystemNode, Version};
 use runner::{OWN_FOLDER, Toolchain, go};
 use serde_json::json;
 use tester::{language::Language, translate};
@@ -34,14 +37,10 @@ const IGNORED: &str = ".git\n.env\n.venv\n**/__pycache__\narchipel-lab\n";
 /// The containers that run a program.
 #[derive(Clone, Copy, Debug)]
 pub struct Cluster<'a> {
-    /// The number of nodes.
-    pub node_count: u16,
-    /// The number of workers that take tasks from the first node. With any, there is a producer too.
-    pub worker_count: u16,
+    /// Its processes and their ports on this machine.
+    pub system: &'a System,
     /// The language of the comments, of errors, and of the nodes.
     pub language: Language,
-    /// The port of the first node on this machine. The others get the next ones.
-    pub port: u16,
     /// An image that has the interpreter, in place of the usual one.
     pub base_image: Option<&'a str>,
     /// An image from which archipel is copied, in place of this installation.
@@ -63,12 +62,19 @@ impl LearnerFolder {
             ("Dockerfile", dockerfile(self, toolchain, name, cluster)),
             ("compose.yaml", compose_file(toolchain, cluster)),
         ];
-        if cluster.worker_count > 0 {
+        if cluster.system.worker_count > 0 {
             files.extend(queue_clients::files(toolchain, cluster.base_image));
         }
         for (_, text) in &mut files {
             *text = choose_comments(text, language);
         }
+        let supplied: BTreeMap<_, _> = cluster
+            .system
+            .nodes
+            .iter()
+            .filter_map(|node| supplied_file(node, toolchain, language))
+            .collect();
+        files.extend(supplied.iter().map(|(name, text)| (name.as_str(), text.clone())));
         let program = cluster.archipel_image.is_none().then(|| require_linux_program(language));
         write_new(self, files, program.transpose()?.as_deref(), language)
     }
@@ -86,7 +92,7 @@ impl LearnerFolder {
 }
 
 /// Of the comments that begin with `en:` or `fr:`, keeps those in this language, without that mark.
-fn choose_comments(text: &str, language: Language) -> String {
+pub(crate) fn choose_comments(text: &str, language: Language) -> String {
     let [own, other] = [language, language.other()].map(|it| format!("{}:", it.tag()));
     let choose = |line: &str| {
         let (sign, words) =
@@ -269,29 +275,44 @@ CMD {command}
     )
 }
 
-fn compose_file(toolchain: &Toolchain, options: Cluster<'_>) -> String {
-    let nodes = || 0..options.node_count;
-    let peers = nodes().map(|node| format!("n{node}:3000")).collect::<Vec<_>>().join(",");
-    let service = |node| {
-        format!(
-            r#"  n{node}:
-    <<: *node
-    environment: {{ <<: *peers, ARCHIPEL_NAME: n{node} }}
-    ports: ["127.0.0.1:{}:3000"]
-    volumes: ["n{node}:/data"]
+/// The name and the text of the program that a node runs in place of the learner's. An image of Go has only one program.
+fn supplied_file(
+    node: &SystemNode,
+    toolchain: &Toolchain,
+    language: Language,
+) -> Option<(String, String)> {
+    let code = Some(toolchain.language).filter(|code| *code != CodeLanguage::Go)?;
+    let lab = Lab::named(node.supplied.as_ref()?)?;
+    Some((
+        format!("{}.{}", lab.name, code.extension()),
+        lab.program(code, Version::Solution, language)?,
+    ))
+}
 
-"#,
-            options.port + node
+fn compose_file(toolchain: &Toolchain, options: Cluster<'_>) -> String {
+    let system = options.system;
+    let nodes = || system.nodes.iter().zip(system.port..);
+    let peers =
+        nodes().map(|(node, _)| format!("{}:3000", node.name)).collect::<Vec<_>>().join(",");
+    let service = |(node, port): (&SystemNode, u16)| {
+        let command = supplied_file(node, toolchain, options.language)
+            .map(|(file, _)| format!("    command: [{}, /app/{file}]\n", toolchain.command));
+        let (name, command) = (&node.name, command.unwrap_or_default());
+        format!(
+            r#"  {name}:
+    <<: *node
+{command}    environment: {{ <<: *peers, ARCHIPEL_NAME: {name} }}
+    ports: ["127.0.0.1:{port}:3000"]
+    volumes: ["{name}:/data"]
+
+"#
         )
     };
     let mut services: String = nodes().map(service).collect();
-    let ports = nodes().map(|node| (options.port + node).to_string()).collect::<Vec<_>>().join(",");
-    let mut clients = "";
-    if options.worker_count > 0 {
-        clients = queue_clients::SHARED_SETTINGS;
-        services += &queue_clients::services(toolchain, options.worker_count);
-    }
-    let volumes: String = nodes().map(|node| format!("  n{node}:\n")).collect();
+    services += &queue_clients::services(toolchain, system);
+    let ports = nodes().map(|(_, port)| port.to_string()).collect::<Vec<_>>().join(",");
+    let clients = if system.worker_count > 0 { queue_clients::SHARED_SETTINGS } else { "" };
+    let volumes: String = nodes().map(|(node, _)| format!("  {}:\n", node.name)).collect();
     format!(
         r#"#en: A cluster of the program in this folder.
 #en: Each node has a volume, and a port that only this machine reaches.

@@ -57,12 +57,12 @@ pub(crate) fn only_for_labs(project: &Project, language: Language) -> CourseErro
     let (name, page) = (&project.name, book::project_page(project).how_to_read());
     CourseError::from(translate!(
         language,
-        "This command is only for labs. The project {name} is an ordinary server: you start it and debug it like any \
-         program, and deploy it with a Dockerfile of your own. `{page}` shows how. `archipel lab check` tests it, and \
-         shows what it has printed.",
-        "Cette commande est réservée aux TP. Le projet {name} est un serveur ordinaire : vous le lancez et le \
-         déboguez comme tout programme, et le déployez avec votre propre Dockerfile. `{page}` montre comment. \
-         `archipel lab check` le teste, et montre ce qu'il a affiché."
+        "This command is only for labs. The project {name} is an ordinary server: `archipel lab up` runs it. You \
+         debug it like any program, and deploy it with a Dockerfile of your own. `{page}` shows how. \
+         `archipel lab check` tests it, and shows what it has printed.",
+        "Cette commande est réservée aux TP. Le projet {name} est un serveur ordinaire : `archipel lab up` le \
+         lance. Vous le déboguez comme tout programme, et le déployez avec votre propre Dockerfile. `{page}` \
+         montre comment. `archipel lab check` le teste, et montre ce qu'il a affiché."
     ))
 }
 

@@ -8,7 +8,7 @@
 //!            node.py      the library
 //!            README.md    the task; the settings of an editor lie beside it                     readme
 //!            Dockerfile   and compose.yaml                                                      compose
-//!            .archipel/   a recording for the debugger, and archipel for containers
+//!            .archipel/   a recording for the debugger, archipel for containers, the token of `lab up`
 //! ```
 //! The folder of a project has no library, and its `lab.toml` may have a `command`: see `project`.
 //!
@@ -28,6 +28,7 @@ mod queue_clients;
 mod readme;
 mod sources;
 mod staging;
+mod system;
 pub mod text;
 
 pub use assignment::Assignment;

@@ -1,6 +1,7 @@
-//! The producer and the workers that Compose starts beside a learner's queue. Their programs are in
-//! `course/folder/clients/`, and the learner gets a copy to read and change.
+//! The producer and the workers that run beside a learner's queue. Their programs are in
+//! `course/folder/clients/`, and with Compose the learner gets a copy to read and change.
 
+use labs::System;
 use runner::Toolchain;
 use tester::language::CodeLanguage;
 
@@ -15,15 +16,19 @@ const fn of_clients(queue: &Toolchain) -> &Toolchain {
     Toolchain::of(queue.language.in_book())
 }
 
+/// The paths and texts of the programs, with comments in both languages.
+pub(crate) const fn programs(code: CodeLanguage) -> [(&'static str, &'static str); 3] {
+    match code {
+        CodeLanguage::TypeScript => programs!("client.ts", "producer.ts", "worker.ts"),
+        _ => programs!("client.py", "producer.py", "worker.py"),
+    }
+}
+
 /// The programs and their Dockerfile, with comments in both languages.
 pub(crate) fn files(queue: &Toolchain, image: Option<&str>) -> Vec<(&'static str, String)> {
     let toolchain = of_clients(queue);
     let base_image =
         image.filter(|_| toolchain.language == queue.language).unwrap_or(toolchain.image);
-    let programs = match toolchain.language {
-        CodeLanguage::TypeScript => programs!("client.ts", "producer.ts", "worker.ts"),
-        _ => programs!("client.py", "producer.py", "worker.py"),
-    };
     let dockerfile = format!(
         "#en: The image of the producer and the workers.
 #fr: L'image du producteur et des workers.
@@ -34,7 +39,8 @@ USER 65532:65532
 WORKDIR /app
 "
     );
-    let programs = programs.into_iter().map(|(name, text)| (name, text.to_owned()));
+    let programs =
+        programs(toolchain.language).into_iter().map(|(name, text)| (name, text.to_owned()));
     programs.chain([("clients/Dockerfile", dockerfile)]).collect()
 }
 
@@ -50,10 +56,10 @@ x-client: &client
 ";
 
 /// Their services in the Compose file.
-pub(crate) fn services(queue: &Toolchain, worker_count: u16) -> String {
+pub(crate) fn services(queue: &Toolchain, system: &System) -> String {
     let toolchain = of_clients(queue);
     let (command, extension) = (toolchain.command, toolchain.language.extension());
-    let service = |name: &str, program: &str| {
+    let service = |(name, program)| {
         format!(
             r#"  {name}:
     <<: *client
@@ -63,6 +69,5 @@ pub(crate) fn services(queue: &Toolchain, worker_count: u16) -> String {
 "#
         )
     };
-    let workers = (1..=worker_count).map(|number| service(&format!("worker-{number}"), "worker"));
-    service("producer", "producer") + &workers.collect::<String>()
+    system.clients().map(service).collect()
 }

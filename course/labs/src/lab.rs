@@ -7,7 +7,7 @@ use tester::{
     translate,
 };
 
-use crate::{Comments, SolutionCosts, hints::RuleHint, labs, runs::Runs, source::Source};
+use crate::{Comments, SolutionCosts, System, hints::RuleHint, labs, runs::Runs, source::Source};
 
 /// A program that the learner completes, and how it is judged.
 #[derive(Clone, Debug)]
@@ -32,6 +32,8 @@ pub struct Lab {
     pub seeds: u64,
     /// Nodes of the random runs that run our solution of a lab, unless the learner names another program.
     pub supplied: Vec<(usize, String)>,
+    /// The processes that run it as a real service, and their page.
+    pub system: System,
     /// What its solutions cost in its runs.
     pub cost: SolutionCosts,
     /// Hints, from the smallest to the one that almost gives the solution away.

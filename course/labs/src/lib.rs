@@ -39,6 +39,7 @@ mod session;
 mod shared;
 mod source;
 mod story;
+mod system;
 mod witness;
 
 pub use carry_over::{Addition, CarriedOver};
@@ -55,5 +56,6 @@ pub use registry::{SUITES, Suite, rulebook_of, workload_named, workloads};
 pub use runs::{parse_availability, parse_concurrency, parse_nemeses};
 pub use session::{CheckSession, PageLab};
 pub use source::Version;
+pub use system::{System, SystemNode, SystemPage};
 pub use tester::language::CodeLanguage;
 pub use witness::Witness;

@@ -12,6 +12,7 @@ use crate::{
     models, registry,
     runs::Runs,
     source::Source,
+    system::{self, System},
 };
 
 /// The name of the file that makes a folder a lab.
@@ -30,6 +31,7 @@ pub(crate) const KEYS: &[&str] = &[
     "starter-failure",
     "seeds",
     "supplied",
+    system::KEY,
     "all-runs",
     "runs",
     "hints",
@@ -48,7 +50,7 @@ impl Lab {
     }
 }
 
-fn manifest_of(folder: &LabFolder) -> Result<Document, FolderError> {
+pub(crate) fn manifest_of(folder: &LabFolder) -> Result<Document, FolderError> {
     folder.document(MANIFEST)?.ok_or_else(|| {
         folder.error(
             MANIFEST,
@@ -135,6 +137,10 @@ impl Manifest<'_> {
             scenes,
             seeds: self.read_seeds(runs.options.len() as u64)?,
             supplied: self.or_original(supplied, |lab| &lab.supplied),
+            system: keys
+                .read(system::KEY, System::of_lab)?
+                .or_else(|| Some(inherited?.system.clone()))
+                .unwrap_or_default(),
             cost: self.read_cost(own_source.is_some())?,
             short_hints: self.read_short_hints(&hints)?,
             hints,
@@ -267,7 +273,7 @@ impl Manifest<'_> {
     }
 }
 
-fn lab_name(field: Field<'_>) -> Result<String, FolderError> {
+pub(crate) fn lab_name(field: Field<'_>) -> Result<String, FolderError> {
     let name = field.text()?;
     catalog::names().find(|known| *known == name).map(str::to_owned).ok_or_else(|| {
         let names = catalog::names().collect::<Vec<_>>().join(", ");

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use labs::{Comments, Lab, LabFolder};
-use serde::Deserialize;
+use labs::{Comments, Lab, LabFolder, MANIFEST, System};
+use serde::{Deserialize, de::IgnoredAny};
 use tester::language::{CodeLanguage, Translated};
 
 use crate::{Hint, Project, Stage, cases::Edit, project::Needs, stage::StageFn};
@@ -21,6 +21,9 @@ struct Manifest {
     partner: bool,
     #[serde(default)]
     files: Vec<String>,
+    /// [`System::of_project`] reads it.
+    #[serde(rename = "system")]
+    _system: IgnoredAny,
     stages: Vec<StageEntry>,
     /// `LANGUAGE-files` and `LANGUAGE-packages`.
     #[serde(flatten)]
@@ -114,6 +117,7 @@ pub(crate) fn read(
         is_optional: entry.optional,
         play: *play,
     });
+    let folder = as_lab_folder(name, &files);
     Ok(Project {
         name: name.to_owned(),
         number: manifest.number,
@@ -123,17 +127,16 @@ pub(crate) fn read(
         main_edits: manifest.main_edits,
         has_partner: manifest.partner,
         stages: stages.collect(),
-        comments: read_comments(name, &files)?,
+        comments: Comments::read(&folder).map_err(|error| error.to_string())?,
+        system: System::of_project(&folder).map_err(|error| error.to_string())?,
         needs,
         files,
     })
 }
 
-fn read_comments(name: &str, files: &BTreeMap<String, String>) -> Result<Comments, String> {
-    let file = files
-        .get(Comments::FILE)
-        .map(|text| (Comments::FILE.to_owned(), text.clone().into_bytes()));
-    let folder =
-        LabFolder { name: name.to_owned(), path: name.to_owned(), files: Vec::from_iter(file) };
-    Comments::read(&folder).map_err(|error| error.to_string())
+/// The files that are read like those of a lab.
+fn as_lab_folder(name: &str, files: &BTreeMap<String, String>) -> LabFolder {
+    let read = |file: &str| Some((file.to_owned(), files.get(file)?.clone().into_bytes()));
+    let files = [MANIFEST, Comments::FILE].into_iter().filter_map(read).collect();
+    LabFolder { name: name.to_owned(), path: name.to_owned(), files }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use labs::{Comments, Lab, Version};
+use labs::{Comments, Lab, System, Version};
 use tester::language::{CodeLanguage, Language, Translated};
 
 use crate::{cases::Edit, stage::StageFn};
@@ -22,6 +22,8 @@ pub struct Project {
     pub library_of: Option<String>,
     /// True if a stage can use a classmate's program.
     pub has_partner: bool,
+    /// The processes that `archipel lab up` starts, and their page.
+    pub system: System,
     /// Its stages, in their order.
     pub stages: Vec<Stage>,
     /// The French text of the comments in its files.

@@ -7,6 +7,7 @@ use std::{
     sync::Arc,
 };
 
+use chaos::NodeConfig;
 use runner::{Program, ScratchFolder, Toolchain};
 use tester::language::CodeLanguage;
 
@@ -69,6 +70,35 @@ impl Server {
             interpreter.map(OsString::from).into_iter().chain(main),
         ))?;
         Ok(Self { program, folder, _scratch: Some(Arc::new(scratch)) })
+    }
+
+    /// What it runs.
+    #[must_use]
+    pub const fn program(&self) -> &Program {
+        &self.program
+    }
+
+    /// How a cluster starts it, with the variables that each node of a project gets.
+    #[must_use]
+    pub fn node_config(&self, name: &str, peers: &str) -> NodeConfig {
+        let env = [
+            ("PORT", "{port}"),
+            ("HOST", "127.0.0.1"),
+            ("NAME", name),
+            ("PEERS", peers),
+            ("DATA", "{folder}"),
+            // Otherwise Python sends its requests for other nodes to the proxy of a school's network.
+            ("no_proxy", "*"),
+            ("PYTHONBREAKPOINT", "0"),
+            ("PYTHONDONTWRITEBYTECODE", "1"),
+        ];
+        let env = env.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
+        NodeConfig {
+            command: self.words(),
+            env,
+            folder: self.folder.clone(),
+            ..NodeConfig::default()
+        }
     }
 
     /// Its language, if it is one of the course.

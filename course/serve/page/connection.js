@@ -2,20 +2,33 @@
 
 const STATUS_TIMEOUT_MS = 4000;
 
-/** @type {{ lab: string | null, language: string, ports: number[] }} */
+/**
+ * @type {{ lab: string | null, language: string, ports: number[], page: string, hasFailover: boolean,
+ *   hasControls: boolean }}
+ */
 export const settings = await (await fetch("settings")).json();
 
 // The ports are those of the nodes' own machine. Anywhere else, they may belong to other programs.
 const ownIndex = settings.ports.indexOf(Number(location.port));
 const isLocal = ["localhost", "127.0.0.1"].includes(location.hostname) && ownIndex >= 0;
-// In these labs, the nodes are different services, or do not share their data.
-const canMove = isLocal && !/^(shop|bank|one-node)$|queue$/.test(settings.lab ?? "");
+const canMove = settings.hasControls || (isLocal && settings.hasFailover);
 const origins = canMove ? settings.ports.map((port) => `http://${location.hostname}:${port}`) : [location.origin];
-let index = canMove ? ownIndex : 0;
+let index = canMove && isLocal ? ownIndex : 0;
 let departure = new AbortController();
 
-/** The address of the node, and a signal that fires when the page leaves it. */
-export const currentNode = () => ({ origin: origins[index], signal: departure.signal });
+/** The address of the node, its position, and a signal that fires when the page leaves it. */
+export const currentNode = () => ({ origin: origins[index], index, signal: departure.signal });
+
+/** The beginning of a line about a request. It names the node if the learner can choose one. */
+export const nodePrefix = () => (settings.hasControls && origins.length > 1 ? `n${index} ` : "");
+
+/** @param {number} next */
+export function moveTo(next) {
+  if (next === index) return;
+  const left = departure;
+  [index, departure] = [next, new AbortController()];
+  left.abort();
+}
 
 /**
  * The status of the current node, after a move if necessary; null if no node responds.
@@ -27,11 +40,7 @@ export async function fetchStatus() {
     const request = fetch(`${origins[next]}/status`, { signal: AbortSignal.timeout(STATUS_TIMEOUT_MS) });
     const status = await request.then((response) => response.json()).catch(() => null);
     if (!status?.peers) continue;
-    if (next !== index) {
-      const left = departure;
-      [index, departure] = [next, new AbortController()];
-      left.abort();
-    }
+    moveTo(next);
     return status;
   }
   return null;

@@ -1,32 +1,39 @@
-// The page of `archipel lab serve`: a client for the program, and the nodes of its cluster.
+// The page of `archipel lab serve` and `archipel lab up`: a client for the program, and the nodes of its cluster.
 
 import { chat } from "./chat.js";
 import { fetchStatus, settings } from "./connection.js";
+import { actions } from "./controls.js";
 import { element } from "./elements.js";
 import { noteEvent } from "./events.js";
-import { nodes, showNodes } from "./nodes.js";
-import { exchanges, isFrench, say } from "./parts.js";
+import { drawNodes, showNodes } from "./nodes.js";
+import { exchanges, isFrench, say, showChildren } from "./parts.js";
+import { lines, ownPages } from "./project.js";
 import { queue } from "./queue.js";
 import { requests } from "./requests.js";
 import { shop } from "./shop.js";
 import { store } from "./store.js";
+import { chooser, drawSystem, refreshSystem } from "./system.js";
 
 const REFRESH_MS = 500;
-const STORE_LABS = /^(one-node|shards|failover|primary-|quorums|raft-)/;
 
-/** The clients, each with the labs for which the page opens with it. The last one is for all other programs. */
-const CLIENTS = [
-  { name: "queue", title: say("Queue", "File"), labs: /queue$/, make: queue },
-  { name: "store", title: say("Store", "Base"), labs: STORE_LABS, make: store },
-  { name: "chat", title: "Chat", labs: /^room$/, make: chat },
-  { name: "shop", title: say("Shop and bank", "Boutique et banque"), labs: /^(shop|bank)$/, make: shop },
-  { name: "requests", title: say("Any request", "Requête libre"), labs: /^/, make: requests },
+/** The clients of labs, each with the values of a manifest's `page` that choose it. */
+const OF_LABS = [
+  { name: "queue", title: say("Queue", "File"), pages: ["queue"], make: queue },
+  { name: "store", title: say("Store", "Base"), pages: ["registers", "store", "raft"], make: store },
+  { name: "chat", title: "Chat", pages: ["chat"], make: chat },
+  { name: "shop", title: say("Shop and bank", "Boutique et banque"), pages: ["shop"], make: shop },
+  { name: "requests", title: say("Any request", "Requête libre"), pages: ["requests"], make: requests },
+];
+const OF_PROJECTS = [
+  { name: "lines", pages: ["lines"], make: lines },
+  { name: "own", pages: ["served", "replicas", "file"], make: ownPages },
 ];
 
 const lab = settings.lab ?? "";
-const fitting = CLIENTS.filter(({ labs }) => labs.test(lab));
+const ofProject = OF_PROJECTS.find(({ pages }) => pages.includes(settings.page));
+const fitting = OF_LABS.filter(({ name, pages }) => name === "requests" || pages.includes(settings.page));
 // If the lab has a client of its own, those of other labs would only get errors.
-const offered = fitting.length > 1 ? fitting : CLIENTS;
+const offered = fitting.length > 1 ? fitting : OF_LABS;
 const links = offered.map(({ name, title }) => element("a", { href: `#${name}` }, title));
 const [heading, summary, place] = [element("h1"), element("p", { id: "summary" }), element("div", { id: "client" })];
 /** @type {Map<string, import("./parts.js").Client>} */
@@ -34,8 +41,8 @@ const made = new Map();
 
 /** The client that the address names. It is made once, so a chat stays connected while another one is shown. */
 function chosenClient() {
-  const named = CLIENTS.find(({ name }) => `#${name}` === location.hash);
-  const { name, make } = named ?? fitting[0];
+  const named = OF_LABS.find(({ name }) => `#${name}` === location.hash);
+  const { name, make } = ofProject ?? named ?? fitting[0];
   const client = made.get(name) ?? make();
   made.set(name, client);
   return { name, client };
@@ -70,23 +77,49 @@ async function refreshNodes() {
   summary.className = reached === all ? "healthy" : "wrong";
 }
 
-/** @param {() => Promise<void> | undefined} refresh */
+const silence = element("p", { id: "silence", class: "error", role: "alert" });
+
+async function refreshProcesses() {
+  const system = await refreshSystem().catch((error) => showChildren(silence, [new Text(error.message)]));
+  document.body.classList.toggle("outdated", !system);
+  if (!system) return;
+  silence.textContent = "";
+  chosenClient().client.showSystem?.(system);
+  const [running, all] = [system.nodes.filter(({ state }) => state === "running").length, system.nodes.length];
+  summary.textContent = say(`${running} of ${all} processes running`, `Processus en marche : ${running} sur ${all}`);
+  summary.className = running === all ? "healthy" : "wrong";
+}
+
+/**
+ * Calls `refresh` again and again, and sooner after an action of the controls.
+ * @param {() => Promise<void> | undefined} refresh
+ */
 async function repeat(refresh) {
-  try {
-    await refresh();
-  } finally {
-    setTimeout(() => repeat(refresh), REFRESH_MS);
+  let wake = () => {};
+  actions.addEventListener("change", () => wake());
+  while (true) {
+    await refresh()?.catch(reportError);
+    await new Promise((resolve) => {
+      wake = () => resolve(null);
+      setTimeout(resolve, REFRESH_MS);
+    });
   }
 }
 
 document.documentElement.lang = isFrench ? "fr" : "en";
 const history = element("h3", {}, say("Your requests", "Vos requêtes"));
 const otherLanguage = element("a", { href: say("?lang=fr", "?lang=en") }, say("Français", "English"));
-document.body.append(
-  element("header", {}, heading, element("nav", { class: "tabs" }, ...links), summary, otherLanguage),
-  element("main", {}, element("section", { class: "card" }, place, history, exchanges), nodes),
-);
+const tabs = element("nav", { class: "tabs" }, ...(ofProject ? [] : links));
+const card = element("section", { class: "card" }, ofProject ? null : chooser, place, history, exchanges);
+document.body.append(element("header", {}, heading, tabs, summary, otherLanguage));
+if (settings.hasControls) {
+  const [toolbar, system] = drawSystem(() => chosenClient().client.onRestart?.());
+  document.title = heading.textContent = lab;
+  document.body.append(element("main", { id: "up" }, silence, toolbar, card, system));
+} else {
+  document.body.append(element("main", {}, card, drawNodes()));
+}
 addEventListener("hashchange", showClient);
 showClient();
-repeat(refreshNodes);
+repeat(settings.hasControls ? refreshProcesses : refreshNodes);
 repeat(() => chosenClient().client.refresh?.());

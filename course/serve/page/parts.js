@@ -1,10 +1,16 @@
 // What the clients of this page share: the language, forms, tables, and requests to the program.
 
-import { currentNode, settings } from "./connection.js";
+import { currentNode, nodePrefix, settings } from "./connection.js";
 import { element } from "./elements.js";
 
 /** @typedef {Record<string, unknown>} Body */
-/** @typedef {{ content: Node[], refresh?: () => Promise<void> }} Client Its `refresh` is called again and again. */
+/**
+ * @typedef {object} Client
+ * @property {Node[]} content
+ * @property {() => Promise<void>} [refresh] Is called again and again.
+ * @property {(system: import("./controls.js").System) => void} [showSystem] Gets each state of `archipel lab up`.
+ * @property {() => void} [onRestart] Is called when that has restarted all processes.
+ */
 
 // English is also what a node has by default, so in that case the browser decides.
 const preferred = settings.language === "fr" ? "fr" : navigator.language;
@@ -13,6 +19,8 @@ export const isFrench = (new URLSearchParams(location.search).get("lang") ?? pre
 /** @type {(english: string, french: string) => string} */
 export const say = (english, french) => (isFrench ? french : english);
 
+/** A node that runs gives up a request after 5 seconds. */
+const REQUEST_TIMEOUT_MS = 10_000;
 const EXCHANGES_MAX = 30;
 const TEXT_LENGTH_MAX = 400;
 
@@ -30,11 +38,11 @@ export function toText(value) {
 /** @type {(value: unknown) => Body} */
 export const toBody = (value) => (typeof value === "object" && value !== null ? { ...value } : {});
 
-/** @type {(request: Body, reply: Body) => void} */
-export function noteExchange(request, reply) {
+/** @type {(request: Body, reply: Body, prefix?: string) => void} */
+export function noteExchange(request, reply, prefix = nodePrefix()) {
   const isError = "error" in reply || reply.type === "error";
   const outcome = element("div", { class: isError ? "bad" : "good" }, `← ${toText(reply.error ?? reply)}`);
-  exchanges.prepend(element("li", {}, `→ ${toText(request)}`, outcome));
+  exchanges.prepend(element("li", {}, `→ ${prefix}${toText(request)}`, outcome));
   exchanges.children[EXCHANGES_MAX]?.remove();
 }
 
@@ -44,7 +52,9 @@ export function noteExchange(request, reply) {
  */
 export async function askQuietly(type, fields = {}) {
   try {
-    const { origin, signal } = currentNode();
+    const { origin, signal: departure } = currentNode();
+    // A learner who turns to the other side of a partition still wants the reply from this one.
+    const signal = settings.hasControls ? AbortSignal.timeout(REQUEST_TIMEOUT_MS) : departure;
     const body = JSON.stringify(fields);
     const response = await fetch(`${origin}/${encodeURIComponent(type)}`, { method: "POST", body, signal });
     return await response.json();
@@ -59,8 +69,9 @@ export async function askQuietly(type, fields = {}) {
  * @type {(type: string, fields?: Body) => Promise<Body>}
  */
 export async function ask(type, fields = {}) {
+  const prefix = nodePrefix();
   const reply = await askQuietly(type, fields);
-  noteExchange({ type, ...fields }, reply);
+  noteExchange({ type, ...fields }, reply, prefix);
   return reply;
 }
 

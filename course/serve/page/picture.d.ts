@@ -1,7 +1,9 @@
 // The types of servers/cluster-page/page/picture.js, which the program serves beside this page.
 
 type Scene = {
-  nodes: { name: string; kind: string; role: string; text: string; term?: number; termName?: string }[];
+  nodes: {
+    name: string; kind: string; role: string; text: string; term?: number; termName?: string; canBeChosen?: boolean;
+  }[];
   nameLink?(one: string, other: string): string;
   link(one: number, other: number): { kind: string; text: string; sign?: string; isReversed?: boolean };
 };

@@ -1,6 +1,6 @@
 // A client for the labs whose programs answer `read`, `write` and `cas`. Keys and values are strings.
 
-import { settings } from "./connection.js";
+import { nodePrefix, settings } from "./connection.js";
 import { button, element } from "./elements.js";
 import { ask, askQuietly, form, say, toText } from "./parts.js";
 
@@ -44,21 +44,25 @@ function steadyWriter() {
 /** @returns {import("./parts.js").Client} */
 export function store() {
   const result = element("p", { id: "result", role: "status" });
+  let sentCount = 0;
 
   /** @type {(type: string, fields: Record<string, string>) => Promise<void>} */
   async function send(type, fields) {
     [result.className, result.textContent] = ["soft", "…"];
+    sentCount += 1;
+    const [number, node] = [sentCount, element("small", {}, nodePrefix())];
     const { error, value = fields.value ?? fields.to } = await ask(type, fields);
+    if (number < sentCount) return;
     result.className = error ? "bad" : "good";
-    result.textContent = error ? toText(error) : `${fields.key} = ${toText(value)}`;
+    result.replaceChildren(node, error ? toText(error) : `${fields.key} = ${toText(value)}`);
   }
 
   const key = ["key", say("Key", "Clé"), say("colour", "couleur")];
   const value = ["value", say("Value", "Valeur"), say("blue", "bleu")];
   const change = [["from", say("Expected", "Attendue")], ["to", say("New value", "Nouvelle valeur")]];
   const cas = form("cas", [key, ...change], "Compare-and-set", ([key, from, to]) => send("cas", { key, from, to }));
-  cas.hidden = settings.lab === "failover";
-  const isRaft = settings.lab?.startsWith("raft-");
+  cas.hidden = settings.page === "registers";
+  const isRaft = settings.page === "raft";
   const content = [
     element("h2", {}, isRaft ? say("Raft database", "Base Raft") : say("Key/value store", "Base clé-valeur")),
     steadyWriter(),

@@ -7,6 +7,7 @@ use hyper::{
     header::{ACCEPT, CACHE_CONTROL, CONTENT_SECURITY_POLICY, LOCATION, X_CONTENT_TYPE_OPTIONS},
     http::{HeaderValue, request::Parts},
 };
+use labs::System;
 use serde_json::json;
 use tester::language::Language;
 
@@ -29,6 +30,11 @@ const FILES: &[PageFile] = files! {
     "served.css": "css";
     "main.js": "javascript";
     "connection.js": "javascript";
+    "controls.js": "javascript";
+    "processes.js": "javascript";
+    "project.js": "javascript";
+    "state.js": "javascript";
+    "system.js": "javascript";
     "events.js": "javascript";
     "nodes.js": "javascript";
     "parts.js": "javascript";
@@ -42,8 +48,12 @@ const FILES: &[PageFile] = files! {
 /// What the page needs from the program that serves it.
 #[derive(Clone, Debug, Default)]
 pub struct Page {
-    /// The lab that the program solves, if that is known. It chooses the client that the page opens with.
+    /// The lab that the program solves, if that is known.
     pub lab: Option<String>,
+    /// The system that the node belongs to. It chooses the client that the page opens with.
+    pub system: System,
+    /// True if `archipel lab up` serves the page, which then has its controls.
+    pub has_controls: bool,
     /// The ports at which a browser on this machine reaches the nodes. The page moves there if its node dies.
     pub ports: Vec<u16>,
     /// The files of the page of a running cluster.
@@ -59,7 +69,8 @@ impl Page {
     }
 
     /// The response to a request; `None` if it is not for the page.
-    pub(crate) fn respond(&self, head: &Parts, language: Language) -> Option<ApiResponse> {
+    #[must_use]
+    pub fn respond(&self, head: &Parts, language: Language) -> Option<ApiResponse> {
         if head.method != Method::GET || framework::websocket::is_requested(&head.headers) {
             return None;
         }
@@ -71,8 +82,11 @@ impl Page {
         }
         let name = match path.strip_prefix(PATH)? {
             "settings" => {
-                let settings =
-                    json!({ "lab": self.lab, "language": language.tag(), "ports": self.ports });
+                let settings = json!({
+                    "lab": self.lab, "language": language.tag(), "ports": self.ports,
+                    "page": self.system.page.name(), "hasFailover": self.system.has_failover(),
+                    "hasControls": self.has_controls,
+                });
                 return Some(ApiResponse::ok(&settings));
             }
             "" => "index.html",
@@ -80,7 +94,8 @@ impl Page {
         };
         let file = FILES.iter().chain(self.shared_files).find(|file| file.name == name)?;
         let nodes: Vec<String> = self.origins("http").chain(self.origins("ws")).collect();
-        let policy = format!("{POLICY}; connect-src 'self' {}", nodes.join(" "));
+        let nodes = nodes.join(" ");
+        let policy = format!("{POLICY}; frame-src 'self' {nodes}; connect-src 'self' {nodes}");
         let policy = HeaderValue::from_str(policy.trim_end()).expect("origins are ASCII");
         let response = ApiResponse::file(file.content_type, file.bytes)
             .header(CACHE_CONTROL, HeaderValue::from_static("no-cache"))

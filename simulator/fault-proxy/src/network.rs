@@ -94,6 +94,12 @@ impl Network {
         self.ports[number][from][to]
     }
 
+    /// The connections that the node `from` opens to the node `to`.
+    #[must_use]
+    pub fn direction(&self, from: usize, to: usize) -> &Direction {
+        &self.directions[from][to]
+    }
+
     fn between(
         &self,
         is_chosen: impl Fn(usize, usize) -> bool,

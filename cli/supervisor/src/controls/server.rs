@@ -20,6 +20,7 @@ use std::{
 use api::controls::{PageError, StartClients};
 use bytes::Bytes;
 use client::ConnectOptions;
+use controls::{Sender, sender};
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::{
     Method, Request, Response, StatusCode,
@@ -34,17 +35,15 @@ use hyper::{
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::{
     sync::{mpsc, oneshot},
-    time::timeout,
+    time::{sleep, timeout},
 };
 
-use super::{
-    Access, AccessFile, Action, ClusterState,
-    access::{Sender, sender},
-    clients::Clients,
-};
+use super::{Access, AccessFile, Action, ClusterState, clients::Clients};
 
 /// The most bytes of a request.
 const REQUEST_BYTES_MAX: usize = 64 << 10;
+/// How long to wait before accepting again, as when no file descriptor is free.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 /// How long the clients may take to remove their keys when the cluster stops.
 const CLIENTS_STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -123,7 +122,10 @@ impl Controls {
 async fn serve(listener: TcpListener, server: Arc<Server>) -> io::Result<()> {
     let listener = tokio::net::TcpListener::from_std(listener)?;
     loop {
-        let (stream, _) = listener.accept().await?;
+        let Ok((stream, _)) = listener.accept().await else {
+            sleep(ACCEPT_PAUSE).await;
+            continue;
+        };
         let server = Arc::clone(&server);
         tokio::spawn(async move {
             let service = service_fn(|request| {

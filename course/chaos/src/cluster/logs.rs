@@ -14,6 +14,8 @@ use std::{
 const FILE_BYTES_MAX: usize = 8 << 20;
 /// A longer line is divided.
 const LINE_BYTES_MAX: u64 = 4096;
+/// So many lines are also kept in memory.
+const RECENT_LINES_MAX: usize = 100;
 /// A process that has escaped its group may keep the pipe open.
 const END_WAIT_MAX: Duration = Duration::from_secs(1);
 
@@ -23,6 +25,8 @@ struct Writer {
     file: File,
     bytes: usize,
     began: Instant,
+    /// The last lines that were printed since the last pipe was opened.
+    recent: VecDeque<String>,
 }
 
 #[derive(Debug)]
@@ -33,6 +37,14 @@ pub(crate) struct Log {
 }
 
 impl Writer {
+    fn add_output(&mut self, text: &str) -> io::Result<()> {
+        if self.recent.len() == RECENT_LINES_MAX {
+            self.recent.pop_front();
+        }
+        self.recent.push_back(text.trim_end().to_owned());
+        self.add(text)
+    }
+
     fn add(&mut self, text: &str) -> io::Result<()> {
         if self.bytes > FILE_BYTES_MAX {
             fs::rename(&self.path, self.path.with_added_extension("old"))?;
@@ -48,7 +60,8 @@ impl Log {
     pub(crate) fn create(folder: &Path, name: &str, began: Instant) -> io::Result<Self> {
         let path = folder.join(format!("{name}.log"));
         let _ = fs::remove_file(path.with_added_extension("old"));
-        let writer = Writer { file: File::create(&path)?, path, bytes: 0, began };
+        let writer =
+            Writer { file: File::create(&path)?, path, bytes: 0, began, recent: VecDeque::new() };
         Ok(Self { writer: Arc::new(Mutex::new(writer)), ends: Vec::new() })
     }
 
@@ -58,10 +71,15 @@ impl Log {
             self.writer.lock().unwrap_or_else(PoisonError::into_inner).add(&format!("[{text}]"));
     }
 
+    pub(crate) fn recent_output(&self) -> Vec<String> {
+        self.writer.lock().unwrap_or_else(PoisonError::into_inner).recent.clone().into()
+    }
+
     /// A pipe whose lines go to the file.
     pub(crate) fn open_pipe(&mut self) -> io::Result<PipeWriter> {
         let ((reader, pipe), (is_open, end)) = (io::pipe()?, mpsc::channel());
         let writer = Arc::clone(&self.writer);
+        writer.lock().unwrap_or_else(PoisonError::into_inner).recent.clear();
         thread::Builder::new().spawn(move || {
             let (mut reader, mut line) = (BufReader::new(reader), Vec::new());
             while reader
@@ -74,7 +92,7 @@ impl Log {
                 let _ = writer
                     .lock()
                     .unwrap_or_else(PoisonError::into_inner)
-                    .add(&String::from_utf8_lossy(&line));
+                    .add_output(&String::from_utf8_lossy(&line));
                 line.clear();
             }
             drop(is_open);

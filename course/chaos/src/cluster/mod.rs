@@ -11,7 +11,6 @@ use std::{
     collections::BTreeSet,
     fs,
     io::{self, PipeWriter},
-    net::{Ipv4Addr, TcpStream},
     path::{Path, PathBuf},
     process::{Command, ExitStatus, Stdio},
     time::{Duration, Instant},
@@ -32,12 +31,9 @@ use self::{
     senders::Senders,
 };
 use crate::{
-    config::{ClusterConfig, Proxy, node_name},
+    config::{ClusterConfig, NodeConfig, Proxy, node_name},
     disk::Disk,
 };
-
-/// Windows takes two seconds to refuse a connection.
-const CONNECT_TIMEOUT: Duration = Duration::from_millis(100);
 
 struct Node {
     /// Its program, and then its sidecars. There are none while it is down.
@@ -96,7 +92,7 @@ impl Cluster {
     pub fn new(config: ClusterConfig, logs: &Path, began: Instant) -> io::Result<Self> {
         let (count, data, senders) =
             (config.nodes.len(), ScratchFolder::new()?, Senders::default());
-        let ports = Ports::reserve(config.ports.len())?;
+        let ports = Ports::reserve(config.ports.len(), &config.preferred_ports)?;
         let for_peers = |node| {
             ports.get(if config.has_peer_port(node) { FOR_PEERS } else { FOR_CLIENTS }, node)
         };
@@ -144,6 +140,18 @@ impl Cluster {
         self.data.path().join(node_name(node))
     }
 
+    /// Empties the data folder of a node that is down.
+    ///
+    /// # Errors
+    /// If a file cannot be removed.
+    pub fn erase_data(&self, node: usize) -> io::Result<()> {
+        let folder = self.data_folder(node);
+        if folder.exists() {
+            fs::remove_dir_all(&folder)?;
+        }
+        fs::create_dir(folder)
+    }
+
     /// Sets a variable for the next starts of a node. The value may have placeholders.
     pub fn set_env(&mut self, node: usize, name: &str, value: &str) {
         self.config.nodes[node].env.insert(name.to_owned(), value.to_owned());
@@ -168,9 +176,26 @@ impl Cluster {
     }
 
     /// True if something accepts connections on the node's port for clients.
-    pub(crate) fn is_listening(&self, node: usize) -> bool {
-        let address = (Ipv4Addr::LOCALHOST, self.ports.get(FOR_CLIENTS, node)).into();
-        TcpStream::connect_timeout(&address, CONNECT_TIMEOUT).is_ok()
+    #[must_use]
+    pub fn is_listening(&self, node: usize) -> bool {
+        ports::is_listening(self.ports.get(FOR_CLIENTS, node))
+    }
+
+    /// The id of a node's first process, while it is up.
+    #[must_use]
+    pub fn process_id(&self, node: usize) -> Option<u32> {
+        self.nodes[node].processes.first().map(Process::id)
+    }
+
+    /// The last lines that a node has printed since its last start. They are not escaped.
+    #[must_use]
+    pub fn recent_output(&self, node: usize) -> Vec<String> {
+        self.nodes[node].log.recent_output()
+    }
+
+    /// Replaces how a node is started from now on. It must use the same ports.
+    pub fn reconfigure(&mut self, node: usize, config: NodeConfig) {
+        self.config.nodes[node] = config;
     }
 
     /// True if something still listens on the port of a node that was killed.
@@ -261,7 +286,8 @@ impl Cluster {
         processes.iter_mut().for_each(Process::kill);
     }
 
-    pub(crate) fn set_paused(&mut self, node: usize, is_paused: bool) {
+    /// Stops or continues the processes of a node, if [`Process::CAN_PAUSE`].
+    pub fn set_paused(&mut self, node: usize, is_paused: bool) {
         self.nodes[node].processes.iter_mut().for_each(|process| process.set_paused(is_paused));
     }
 

@@ -6,7 +6,7 @@
 use std::{
     hash::{BuildHasher, RandomState},
     io,
-    net::{Ipv4Addr, SocketAddr, TcpListener},
+    net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream},
     thread,
     time::{Duration, Instant},
 };
@@ -18,6 +18,8 @@ use crate::config::NODES_MAX;
 const FIRST: u16 = 9_400;
 const BLOCK_COUNT: u16 = 90;
 const BLOCK_SIZE: u16 = 2 * NODES_MAX + 2;
+/// Windows takes two seconds to refuse a connection.
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Which of a node's ports is meant. The named ones follow these two.
 pub(super) const FOR_CLIENTS: usize = 0;
@@ -35,6 +37,8 @@ pub(super) struct Ports {
     blocks: Vec<Block>,
     /// How many each node has.
     count: usize,
+    /// The ports for clients of the first nodes, in place of those in the blocks.
+    preferred: Vec<u16>,
 }
 
 /// The socket does not listen. A process that another thread is starting has a copy of it for a moment, which would
@@ -46,6 +50,10 @@ fn is_free(port: u16) -> bool {
         socket.bind(&SocketAddr::from((Ipv4Addr::LOCALHOST, port)).into())
     };
     Socket::new(Domain::IPV4, Type::STREAM, None).and_then(bind).is_ok()
+}
+
+pub(super) fn is_listening(port: u16) -> bool {
+    TcpStream::connect_timeout(&(Ipv4Addr::LOCALHOST, port).into(), CONNECT_TIMEOUT).is_ok()
 }
 
 impl Block {
@@ -66,10 +74,16 @@ impl Block {
 }
 
 impl Ports {
-    pub(super) fn reserve(named_count: usize) -> io::Result<Self> {
+    pub(super) fn reserve(named_count: usize, preferred: &[u16]) -> io::Result<Self> {
         let count = FOR_PEERS + 1 + named_count;
         let blocks = (0..count.div_ceil(2)).map(|_| Block::reserve()).collect::<io::Result<_>>()?;
-        Ok(Self { blocks, count })
+        // On macOS and Windows, a port can be bound on loopback while another program has it on all addresses.
+        let are_free = preferred.iter().all(|port| is_free(*port) && !is_listening(*port));
+        Ok(Self {
+            blocks,
+            count,
+            preferred: if are_free { preferred.to_vec() } else { Vec::new() },
+        })
     }
 
     /// A node that a script has started may outlive that script for a moment, although both were killed.
@@ -86,8 +100,11 @@ impl Ports {
         self.all_of(node).all(is_free)
     }
 
-    /// Its last digit is the node's number.
+    /// In a block, its last digit is the node's number.
     pub(super) fn get(&self, kind: usize, node: usize) -> u16 {
+        if let Some(port) = self.preferred.get(node).filter(|_| kind == FOR_CLIENTS) {
+            return *port;
+        }
         self.blocks[kind / 2].first + (kind % 2) as u16 * BLOCK_SIZE / 2 + 1 + node as u16
     }
 

@@ -64,6 +64,8 @@ pub struct NodeConfig {
 #[derive(Clone, Debug)]
 pub struct ClusterConfig {
     pub(crate) nodes: Vec<NodeConfig>,
+    /// The ports for clients that the first nodes get, if all of them are free.
+    pub preferred_ports: Vec<u16>,
     pub(crate) peer: String,
     pub(crate) separator: String,
     pub(crate) proxy: Proxy,
@@ -104,6 +106,7 @@ impl ClusterConfig {
         assert!(nodes.len() <= NODES_MAX.into(), "each node has ports of its own");
         Self {
             nodes,
+            preferred_ports: Vec::new(),
             peer: "{address}".to_owned(),
             separator: ",".to_owned(),
             proxy: Proxy::PerLink,

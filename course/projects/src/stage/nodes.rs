@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use chaos::{Cluster, ClusterConfig, FaultKind, NodeConfig, node_name, sentences};
+use chaos::{Cluster, ClusterConfig, FaultKind, node_name, sentences};
 use fault_proxy::Link;
 use runner::Toolchain;
 use tester::language::{CodeLanguage, Language, Translated};
@@ -175,26 +175,9 @@ impl Run<'_> {
             let others = (0..nodes.len()).filter(|other| *other != index).map(node_name);
             let peers =
                 others.map(|name| format!("{name}={{{name}}}")).collect::<Vec<_>>().join(",");
-            let usual = [
-                ("PORT", "{port}"),
-                ("HOST", "127.0.0.1"),
-                ("NAME", "{name}"),
-                ("PEERS", &peers),
-                ("DATA", "{folder}"),
-                // Otherwise Python sends its requests for other nodes to the proxy of a school's network.
-                ("no_proxy", "*"),
-                ("PYTHONBREAKPOINT", "0"),
-                ("PYTHONDONTWRITEBYTECODE", "1"),
-            ];
-            let mut env =
-                BTreeMap::from(usual.map(|(name, value)| (name.to_owned(), value.to_owned())));
-            env.extend(nodes[index].env.clone());
-            NodeConfig {
-                command: server.words(),
-                env,
-                folder: server.folder.clone(),
-                ..NodeConfig::default()
-            }
+            let mut config = server.node_config("{name}", &peers);
+            config.env.extend(nodes[index].env.clone());
+            config
         };
         let config = ClusterConfig::new(members.iter().enumerate().map(configure).collect());
         let rejected = members.iter().enumerate().find_map(|(node, Member { server, .. })| {

@@ -18,7 +18,7 @@ pub struct Access {
 
 impl Access {
     /// Access at this port, with a new token.
-    pub(super) fn new(port: u16) -> Self {
+    pub fn new(port: u16) -> Self {
         Self { port, token: BASE64_URL_SAFE_NO_PAD.encode(host_io::random_secret::<16>()) }
     }
 
@@ -28,7 +28,7 @@ impl Access {
     }
 
     /// True if a request has the token.
-    pub(super) fn allows(&self, headers: &HeaderMap) -> bool {
+    pub fn allows(&self, headers: &HeaderMap) -> bool {
         let expected = self.authorization();
         let sent = headers.get(AUTHORIZATION).map(HeaderValue::as_bytes).unwrap_or_default();
         // The time of the comparison does not depend on the first byte that differs.
@@ -63,7 +63,7 @@ impl FromStr for Access {
 
 /// Where a request comes from.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Sender {
+pub enum Sender {
     /// A program, which sends no origin.
     Program,
     /// A page of the cluster.
@@ -73,7 +73,7 @@ pub(super) enum Sender {
 }
 
 /// Tells who sends a request. `client_ports` are those of the nodes, which serve the page.
-pub(super) fn sender(headers: &HeaderMap, client_ports: &[u16]) -> Sender {
+pub fn sender(headers: &HeaderMap, client_ports: &[u16]) -> Sender {
     let text = |name| headers.get(name).and_then(|value: &HeaderValue| value.to_str().ok());
     let is_here = |host: &str| matches!(host, "localhost" | "127.0.0.1");
     let host = text(HOST).unwrap_or_default();

@@ -16,7 +16,10 @@ pub struct AccessFile(PathBuf);
 
 impl AccessFile {
     /// Writes the file, so that only this user can read it.
-    pub(super) fn create(folder: &Path, access: &Access) -> io::Result<Self> {
+    ///
+    /// # Errors
+    /// If the folder cannot be written.
+    pub fn create(folder: &Path, access: &Access) -> io::Result<Self> {
         let path = folder.join(FILE);
         writeln!(host_io::create_private_file(&path)?, "{access}")?;
         Ok(Self(path))

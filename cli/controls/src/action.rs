@@ -25,7 +25,7 @@ pub enum ActionKind {
 
 impl ActionKind {
     /// True if the connections between the nodes must pass through `archipel up` for it.
-    pub(crate) const fn needs_forwarding(self) -> bool {
+    pub const fn needs_forwarding(self) -> bool {
         matches!(self, Self::Cut | Self::Isolate | Self::Reset)
     }
 }
@@ -71,7 +71,7 @@ impl Action<usize> {
     ///
     /// # Errors
     /// A sentence that says what is wrong.
-    pub(super) fn parse(body: &[u8], names: &[String]) -> Result<Self, String> {
+    pub fn parse(body: &[u8], names: &[String]) -> Result<Self, String> {
         let NamedAction { action: name, nodes, one_way } =
             serde_json::from_slice(body).map_err(|error| format!("This is no action: {error}."))?;
         let known = KINDS.iter().find(|(_, known, ..)| *known == name);
@@ -95,6 +95,35 @@ impl Action<usize> {
             ));
         }
         Ok(Self { kind, nodes, is_one_way: one_way == Some(true) })
+    }
+
+    /// The senders and receivers that it is about, among `count` nodes. Without nodes, it is about all links; with one,
+    /// about all links of that node.
+    pub fn directions(&self, count: usize) -> impl Iterator<Item = (usize, usize)> {
+        let pairs = (0..count).flat_map(move |from| (0..count).map(move |to| (from, to)));
+        pairs.filter(|(from, to)| from != to).filter(|&(from, to)| match self.nodes[..] {
+            [one, two] if self.is_one_way => (from, to) == (one, two),
+            [one, two] => (from, to) == (one, two) || (from, to) == (two, one),
+            [node] => from == node || to == node,
+            _ => true,
+        })
+    }
+
+    /// Says what an action on links has done.
+    pub fn describe_links<'a>(&self, name: impl Fn(usize) -> &'a str) -> String {
+        let link = match self.nodes[..] {
+            [one, two] if self.is_one_way => {
+                format!("The link from {} to {}", name(one), name(two))
+            }
+            [one, two] => format!("The link between {} and {}", name(one), name(two)),
+            [node] => format!("The link between {} and every other node", name(node)),
+            _ => "Every link".to_owned(),
+        };
+        match self.kind {
+            ActionKind::Reset => format!("{link} was reset: its connections are closed."),
+            ActionKind::Heal => format!("{link} works."),
+            _ => format!("{link} is cut."),
+        }
     }
 }
 

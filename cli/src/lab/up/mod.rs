@@ -1,0 +1,197 @@
+//! `archipel lab up`: runs the whole system of a lab or a project. `docs/lab-up.md` is the manual.
+//!
+//! ```text
+//!   page, `archipel fault` ─▶ server ─▶ running ─▶ chaos::Cluster ─▶ the processes, and the proxies between them
+//!                               │          │
+//!                            requests     plan       the manifest's `system` as commands and variables
+//! ```
+//! The page sends the requests of its client straight to the nodes, so no cut affects them.
+
+mod plan;
+mod requests;
+mod running;
+mod sentences;
+mod server;
+
+use std::{
+    fs::{self, File, TryLockError},
+    io,
+    path::{Path, PathBuf},
+    sync::Arc,
+    thread,
+    time::Duration,
+};
+
+use clap::{Args, value_parser};
+use command::{
+    desktop,
+    exit::{CommandError, CommandResult, Exit},
+    stop_signals::StopSignals,
+};
+use controls::{Access, AccessFile};
+use folder::{CourseError, LearnerFolder};
+use framework::server::{listen, wait_for_stop};
+use runner::OWN_FOLDER;
+use serde_json::json;
+use tester::translate;
+use tokio::{sync::watch, time::sleep};
+
+use self::{plan::Plan, running::RunningSystem, server::Server};
+use super::{
+    course::LanguageOption,
+    terminal::{command_error, say},
+};
+
+/// The usual port of the page. Only the system that has it takes the usual ports of the nodes, so no other one takes
+/// them while those nodes are down.
+const PAGE_PORT: u16 = 7600;
+/// How often the processes are examined.
+const WATCH_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Run your whole system on this machine, and break it on its page.
+///
+/// This starts the nodes of a lab or a project, with the producer, workers, bank or store that belong to it. The page
+/// sends requests to any node, kills and pauses processes, cuts links, and restarts the nodes with your saved program.
+/// `archipel fault` works in the same folder. Ctrl-C ends all processes and removes their data. See `archipel docs
+/// lab-up`.
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  archipel lab up
+  archipel lab up failover --no-open
+
+In another terminal:
+  archipel fault isolate n0")]
+pub(crate) struct UpOptions {
+    /// The folder of a lab or a project, or the program in it.
+    #[arg(value_name = "FOLDER", default_value = ".")]
+    folder: PathBuf,
+
+    /// The port of the first node; the others get the next ones. With 0, or if one is taken, free ports are chosen.
+    /// Default: 3001 for a lab, and the port in its text for a project.
+    #[arg(long, value_name = "PORT", value_parser = value_parser!(u16).range(..=64_000))]
+    port: Option<u16>,
+
+    /// Only print the address of the page.
+    #[arg(long)]
+    no_open: bool,
+
+    /// For `archipel learn`: print one line of JSON, and stop when standard input closes.
+    #[arg(long, hide = true)]
+    attached: bool,
+
+    #[command(flatten)]
+    language: LanguageOption,
+}
+
+/// Runs the system until it is stopped.
+pub(crate) fn run(options: &UpOptions) -> CommandResult {
+    match command::block_on(serve(options)) {
+        Err(error) if options.attached => {
+            println!("{}", json!({ "error": error.message }));
+            Ok(error.exit)
+        }
+        result => result,
+    }
+}
+
+async fn serve(options: &UpOptions) -> CommandResult {
+    let (folder, language) = (LearnerFolder::at(&options.folder), options.language.get());
+    let own_folder = folder.file(OWN_FOLDER);
+    let unwritable = |error| command_error(CourseError::of_file(&error, &own_folder));
+    let usual = options.port.is_none().then(|| listen(&format!("127.0.0.1:{PAGE_PORT}")).ok());
+    let listener =
+        usual.flatten().map_or_else(|| listen("127.0.0.1:0"), Ok).map_err(cannot_start)?;
+    let access = Access::new(listener.local_addr().map_err(cannot_start)?.port());
+    let plan = Plan::new(folder, access.port, language).map_err(command_error)?;
+    let Some(_lock) = lock(&own_folder).map_err(unwritable)? else {
+        return open_running(options, &own_folder);
+    };
+    let connections_max = framework::raise_open_files(server::CONNECTIONS_MAX);
+    let first_port =
+        options.port.or_else(|| (access.port == PAGE_PORT).then_some(plan.system.port));
+    let report: fn(&str) = if options.attached { |_| {} } else { say };
+    let system = RunningSystem::start(Arc::new(plan), first_port.filter(|port| *port > 0), report)?;
+    let mut signals = StopSignals::listen()?;
+    let _file = AccessFile::create(&own_folder, &access).map_err(unwritable)?;
+    report(&sentences::addresses(&system, options.port));
+    announce(options, &access);
+    report(language.choose([
+        "Stop with Ctrl-C, which also removes the data.",
+        "Ctrl-C arrête tout, et supprime les données.",
+    ]));
+
+    let (stop, mut stopped) = watch::channel(false);
+    if options.attached {
+        let stop = stop.clone();
+        thread::spawn(move || {
+            let _ = io::copy(&mut io::stdin(), &mut io::sink());
+            stop.send_replace(true);
+        });
+    }
+    let server = Arc::new(Server::new(system, access, stop.clone()));
+    let http = Arc::clone(&server).http(connections_max).serve(listener, stopped.clone());
+    let supervise = async {
+        loop {
+            tokio::select! {
+                _ = signals.next() => break,
+                () = wait_for_stop(&mut stopped) => break,
+                () = sleep(WATCH_INTERVAL) => server.with_system(RunningSystem::watch).await,
+            }
+        }
+        stop.send_replace(true);
+        server.with_system(RunningSystem::kill_all).await;
+    };
+    tokio::join!(http, supervise);
+    report(language.choose(["The system has stopped.", "Le système est arrêté."]));
+    Ok(Exit::Success)
+}
+
+fn cannot_start(error: io::Error) -> CommandError {
+    CommandError::from_io_error(&error, format!("The system cannot be started: {error}."))
+}
+
+/// Locks out a second system in the same folder. `None` if one runs already.
+fn lock(own_folder: &Path) -> io::Result<Option<File>> {
+    fs::create_dir_all(own_folder)?;
+    fs::write(own_folder.join(".gitignore"), "*\n")?;
+    let file = File::options()
+        .write(true)
+        .create(true)
+        .truncate(false)
+        .open(own_folder.join("up.lock"))?;
+    // Some network drives have no locks.
+    Ok((!matches!(file.try_lock(), Err(TryLockError::WouldBlock))).then_some(file))
+}
+
+fn open_running(options: &UpOptions, own_folder: &Path) -> CommandResult {
+    let text = options.language.get().choose([
+        "The system of this folder is already running.",
+        "Le système de ce dossier tourne déjà.",
+    ]);
+    let access = AccessFile::read(own_folder)
+        .ok_or_else(|| CommandError::new(Exit::TemporaryFailure, text))?;
+    if !options.attached {
+        say(text);
+    }
+    announce(options, &access);
+    Ok(Exit::Success)
+}
+
+/// Prints the address of the page, and opens it.
+fn announce(options: &UpOptions, access: &Access) {
+    // A browser sends the fragment to no server.
+    let address = format!("http://127.0.0.1:{}/page/#up={access}", access.port);
+    if options.attached {
+        println!("{}", json!({ "address": address }));
+        return;
+    }
+    say(&translate!(
+        options.language.get(),
+        "The page is at {address}",
+        "La page est à l'adresse {address}"
+    ));
+    if !options.no_open {
+        desktop::open_in_browser(&address);
+    }
+}

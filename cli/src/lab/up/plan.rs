@@ -1,0 +1,151 @@
+//! [`Plan`]: turns the `system` of a manifest into the commands and variables of its processes.
+//!
+//! The nodes come first, and then the producer and the workers. The placeholders are those of `docs/chaos.md`, which
+//! calls the processes n1, n2 and so on, whatever their names are here.
+
+use std::{env, path};
+
+use chaos::{NodeConfig, node_name};
+use folder::{CourseError, CourseResult, LearnerFolder};
+use labs::{CodeLanguage, System};
+use projects::Server;
+use runner::ScratchFolder;
+use tester::{language::Language, translate};
+
+/// What stays the same while a system runs.
+pub(super) struct Plan {
+    pub(super) folder: LearnerFolder,
+    /// The name of the lab or the project.
+    pub(super) name: String,
+    pub(super) system: System,
+    /// The names of all processes.
+    pub(super) names: Vec<String>,
+    pub(super) language: Language,
+    /// Has the logs, and the temporary files that a killed node cannot remove.
+    pub(super) scratch: ScratchFolder,
+    is_project: bool,
+    page_port: u16,
+}
+
+impl Plan {
+    pub(super) fn new(
+        folder: LearnerFolder,
+        page_port: u16,
+        language: Language,
+    ) -> CourseResult<Self> {
+        if folder.given().exists()
+            && !folder.has_lab_file()
+            && !LearnerFolder::new(folder.path()).defines_a_lab()
+        {
+            let file = folder.path().join(folder::LAB_FILE);
+            let file = file.display();
+            return Err(CourseError::from(translate!(
+                language,
+                "There is no {file}. Go into the folder of a lab or a project, as in `cd work-queue`.",
+                "Il n'y a pas de {file}. Allez dans le dossier d'un TP ou d'un projet, par exemple avec \
+                 `cd work-queue`."
+            )));
+        }
+        let project = folder.project(None);
+        let (name, system) = match project {
+            Some(project) => (project.name.clone(), project.system.clone()),
+            None => folder.lab(None, language).map(|lab| (lab.name.clone(), lab.system.clone()))?,
+        };
+        let nodes = system.nodes.iter().map(|node| node.name.clone());
+        let names = nodes.chain(system.clients().map(|(name, _)| name)).collect();
+        let scratch =
+            ScratchFolder::new().map_err(|error| CourseError::of_file(&error, &env::temp_dir()))?;
+        Ok(Self {
+            folder,
+            name,
+            system,
+            names,
+            language,
+            scratch,
+            is_project: project.is_some(),
+            page_port,
+        })
+    }
+
+    /// False for the producer and the workers.
+    pub(super) const fn is_node(&self, process: usize) -> bool {
+        process < self.system.nodes.len()
+    }
+
+    /// True if `archipel lab serve` runs the program of this process.
+    pub(super) const fn is_served(&self, process: usize) -> bool {
+        self.is_node(process) && !self.is_project
+    }
+
+    /// True for a server of ours that the learner's nodes rely on, such as the pet shop's store.
+    pub(super) fn is_backend(&self, process: usize) -> bool {
+        self.system
+            .nodes
+            .get(process)
+            .is_some_and(|node| node.is_internal && node.supplied.is_some())
+    }
+
+    /// Loads the programs as they are saved now, and says how each process is started.
+    pub(super) fn load(&self) -> CourseResult<(Vec<Server>, Vec<NodeConfig>)> {
+        let programs = self.folder.load_system(&self.system, self.language)?;
+        let configs = programs.iter().enumerate().map(|(process, program)| {
+            if self.is_served(process) {
+                self.served_node(process, program)
+            } else {
+                Ok(self.plain_process(process, program))
+            }
+        });
+        let configs = configs.collect::<CourseResult<_>>()?;
+        Ok((programs, configs))
+    }
+
+    fn plain_process(&self, process: usize, program: &Server) -> NodeConfig {
+        let address = |node: usize| format!("{{{}}}", node_name(node));
+        let others =
+            || self.names.iter().enumerate().filter(|(it, _)| *it != process && self.is_node(*it));
+        let peers: Vec<_> =
+            others().map(|(node, name)| format!("{name}={}", address(node))).collect();
+        let mut config = program.node_config(&self.names[process], &peers.join(","));
+        let fill = |value: &String| {
+            let named = others().find(|(_, name)| *value == format!("{{{name}}}"));
+            named.map_or_else(|| value.clone(), |(node, _)| address(node))
+        };
+        config.env.extend(match self.system.nodes.get(process) {
+            Some(node) => {
+                node.env.iter().map(|(name, value)| (name.clone(), fill(value))).collect()
+            }
+            None if self.is_project => {
+                vec![("QUEUE".into(), "127.0.0.1".into()), ("PORT".into(), "{n1.port}".into())]
+            }
+            None => vec![("QUEUE".into(), address(0))],
+        });
+        config
+    }
+
+    fn served_node(&self, node: usize, program: &Server) -> CourseResult<NodeConfig> {
+        let mut config = program.node_config(&self.names[node], "");
+        let code = program.program().toolchain().map(|toolchain| toolchain.language);
+        if code == Some(CodeLanguage::Go) && self.system.nodes[node].supplied.is_none() {
+            // `lab serve` needs the source to show the line of a panic.
+            let main = self.folder.main(self.language)?;
+            config.command = vec![path::absolute(&main).unwrap_or(main).display().to_string()];
+        }
+        let count = self.system.nodes.len();
+        let peer = |peer: usize| match (&self.names[peer], node_name(peer)) {
+            // Without a port for peers, the proxies lead to the port for clients, which the workers need.
+            (name, _) if count == 1 => format!("{name}=127.0.0.1:{{port}}"),
+            (name, _) if peer == node => format!("{name}=127.0.0.1:{{port}}/{{peer_port}}"),
+            (name, id) => format!("{name}=127.0.0.1:{{{id}.client_port}}/{{{id}.port}}"),
+        };
+        let peers = (0..count).map(peer).collect::<Vec<_>>().join(",");
+        let (name, port, lang) = (&self.names[node], self.page_port, self.language.tag());
+        let serve = format!(
+            "archipel lab serve --node {name} --peers {peers} --dir {{folder}} --lang {lang} \
+             --allow-origins http://127.0.0.1:{port},http://localhost:{port} --"
+        );
+        config.command.splice(..0, serve.split(' ').map(str::to_owned));
+        let temporary = if cfg!(windows) { "TMP" } else { "TMPDIR" };
+        config.env.insert(temporary.to_owned(), self.scratch.path().display().to_string());
+        Ok(config)
+    }
+}

@@ -1,0 +1,345 @@
+//! [`RunningSystem`]: carries out the actions of the controls on a [`Cluster`], and tracks the state of each process.
+//!
+//! ```text
+//!   starting ─▶ running ◀─▶ paused        a kill ─▶ stopped        its own end ─▶ crashed
+//! ```
+//! Nothing restarts by itself: the error of a crashed program stays on the page.
+
+use std::{
+    collections::VecDeque,
+    process::ExitStatus,
+    sync::Arc,
+    thread,
+    time::{Duration, Instant},
+};
+
+use api::controls::{ClusterEvent, ControlledCluster, ControlledNode, CutLink};
+use chaos::{Cluster, ClusterConfig};
+use command::exit::{CommandError, CommandResult};
+use controls::{Action, ActionKind};
+use folder::Stamp;
+use labs::SystemPage;
+use projects::Server;
+use runner::{Process, RecentLog, describe_exit};
+use serde_json::{Value, json};
+use tester::{traceback::Activity, translate};
+
+use super::{cannot_start, plan::Plan, sentences};
+
+/// How many of the last events are kept.
+const EVENTS_MAX: usize = 50;
+/// How long the other processes wait for a backend, and how often it is probed.
+const BACKEND_START_TIMEOUT: Duration = Duration::from_secs(5);
+const PROBE_INTERVAL: Duration = Duration::from_millis(20);
+/// Begins the error with which `archipel lab serve` ends.
+const ERROR_PREFIX: &str = "archipel: ";
+const HEAL_ALL: Action<usize> =
+    Action { kind: ActionKind::Heal, nodes: Vec::new(), is_one_way: false };
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum State {
+    /// It does not listen yet.
+    Starting,
+    Running,
+    Paused,
+    Stopped,
+    /// It has ended by itself or could not start, as this text explains.
+    Crashed(String),
+}
+
+impl State {
+    const fn name(&self) -> &'static str {
+        match self {
+            Self::Starting => "starting",
+            Self::Running => "running",
+            Self::Paused => "paused",
+            Self::Stopped => "stopped",
+            Self::Crashed(_) => "crashed",
+        }
+    }
+}
+
+/// The processes end when this is dropped.
+pub(super) struct RunningSystem {
+    cluster: Cluster,
+    pub(super) plan: Arc<Plan>,
+    /// The port for clients of each node.
+    pub(super) ports: Vec<u16>,
+    programs: Vec<Server>,
+    /// The learner's files when the programs were loaded.
+    stamps: Vec<Stamp>,
+    states: Vec<State>,
+    events: VecDeque<ClusterEvent>,
+    /// Prints an event.
+    report: fn(&str),
+}
+
+impl RunningSystem {
+    pub(super) fn start(
+        plan: Arc<Plan>,
+        first_port: Option<u16>,
+        report: fn(&str),
+    ) -> CommandResult<Self> {
+        let (stamps, node_count) = (plan.folder.stamps(), plan.system.nodes.len());
+        let (programs, configs) =
+            plan.load().map_err(|error| CommandError::usage(error.message))?;
+        let mut config = ClusterConfig::new(configs);
+        config.preferred_ports =
+            first_port.into_iter().flat_map(|first| first..).take(node_count).collect();
+        let cluster =
+            Cluster::new(config, plan.scratch.path(), Instant::now()).map_err(cannot_start)?;
+        let ports = cluster.addresses().ports[..node_count].to_vec();
+        let (states, events) = (vec![State::Stopped; programs.len()], VecDeque::new());
+        let mut system = Self { cluster, plan, ports, programs, stamps, states, events, report };
+        system.start_all();
+        Ok(system)
+    }
+
+    /// Notices the processes that have ended, and the nodes that have begun to listen.
+    pub(super) fn watch(&mut self) {
+        while let Some((process, status)) = self.cluster.find_ended() {
+            self.record_crash(process, self.explain_end(process, status));
+        }
+        let was_starting = self.states.contains(&State::Starting);
+        for (process, state) in self.states.iter_mut().enumerate() {
+            // A WebSocket library would log a probe as a failed handshake, with a traceback.
+            let is_probed = self.plan.is_node(process) && self.plan.system.page != SystemPage::File;
+            if *state == State::Starting && (!is_probed || self.cluster.is_listening(process)) {
+                *state = State::Running;
+            }
+        }
+        if was_starting && self.states.iter().all(|state| *state == State::Running) {
+            self.record(
+                self.plan
+                    .language
+                    .choose(["All processes have started.", "Tous les processus sont lancés."]),
+            );
+        }
+    }
+
+    /// Says what it has done, or why that is impossible.
+    pub(super) fn carry_out(&mut self, action: &Action<usize>) -> Result<String, String> {
+        let sentence = if action.kind.needs_forwarding() || action.kind == ActionKind::Heal {
+            self.change_links(action);
+            sentences::links(action, &self.plan)
+        } else {
+            let process = action.nodes[0];
+            let outcome = self.change_process(action.kind, process);
+            let say = |predicate| {
+                format!("{} {}", self.plan.names[process], self.plan.language.choose(predicate))
+            };
+            outcome.map(say).map_err(say)?
+        };
+        Ok(self.record(&sentence))
+    }
+
+    /// Restarts all processes with the saved programs. If those cannot be loaded, nothing changes.
+    pub(super) fn restart(&mut self) -> Result<String, String> {
+        self.reload_and_kill()?;
+        self.start_all();
+        Ok(self.record(self.plan.language.choose([
+            "All processes restart with the saved program, and keep their disks.",
+            "Tous les processus redémarrent avec le programme enregistré, et gardent leur disque.",
+        ])))
+    }
+
+    /// The same with empty disks and without cuts.
+    pub(super) fn begin_again(&mut self) -> Result<String, String> {
+        self.reload_and_kill()?;
+        self.kill_all();
+        self.change_links(&HEAL_ALL);
+        for node in 0..self.ports.len() {
+            self.cluster.erase_data(node).map_err(|error| {
+                let name = &self.plan.names[node];
+                translate!(
+                    self.plan.language,
+                    "The disk of {name} cannot be erased: {error}.",
+                    "Impossible d'effacer le disque de {name} : {error}."
+                )
+            })?;
+        }
+        self.start_all();
+        Ok(self.record(self.plan.language.choose([
+            "All processes begin again with empty disks.",
+            "Tous les processus repartent avec un disque vide.",
+        ])))
+    }
+
+    pub(super) fn kill_all(&mut self) {
+        self.kill(&Vec::from_iter(0..self.states.len()));
+    }
+
+    fn kill(&mut self, processes: &[usize]) {
+        self.cluster.kill(processes);
+        processes.iter().for_each(|process| self.states[*process] = State::Stopped);
+    }
+
+    /// The state in the format of `archipel up`, with what the page needs in addition.
+    pub(super) fn to_json(&self, done: Option<String>) -> Value {
+        let Plan { name, names, system, folder, .. } = &*self.plan;
+        let describe = |(process, state): (usize, &State)| ControlledNode {
+            name: names[process].clone(),
+            address: self
+                .ports
+                .get(process)
+                .map(|port| format!("127.0.0.1:{port}"))
+                .unwrap_or_default(),
+            state: state.name().to_owned(),
+            role: None,
+            term: None,
+            process_id: self.cluster.process_id(process),
+        };
+        let all = HEAL_ALL;
+        let cut = all
+            .directions(names.len())
+            .filter(|(from, to)| self.cluster.network.direction(*from, *to).is_cut());
+        let mut json = json!(ControlledCluster {
+            system: name.clone(),
+            nodes: self.states.iter().enumerate().map(describe).collect(),
+            forwards_links: true,
+            cut_links: cut
+                .map(|(from, to)| CutLink { from: names[from].clone(), to: names[to].clone() })
+                .collect(),
+            events: self.events.clone().into(),
+            done,
+            clients: None,
+        });
+        json["isProgramChanged"] = (folder.stamps() != self.stamps).into();
+        for (process, state) in self.states.iter().enumerate() {
+            let own = &mut json["nodes"][process];
+            own["isInternal"] =
+                system.nodes.get(process).is_none_or(|node| node.is_internal).into();
+            own["output"] = self.cluster.recent_output(process).into();
+            if let State::Crashed(error) = state {
+                own["error"] = error.as_str().into();
+            }
+        }
+        json
+    }
+
+    /// Both outcomes are sentences without their subject, in English and French.
+    fn change_process(
+        &mut self,
+        kind: ActionKind,
+        process: usize,
+    ) -> Result<[&'static str; 2], [&'static str; 2]> {
+        match (kind, &self.states[process]) {
+            (ActionKind::Start, State::Paused) => {
+                self.cluster.set_paused(process, false);
+                self.states[process] = State::Starting;
+                Ok(["continues.", "reprend."])
+            }
+            (ActionKind::Start, State::Stopped | State::Crashed(_)) => {
+                self.start_process(process);
+                Ok(["is started again.", "redémarre."])
+            }
+            (ActionKind::Start, _) => Err(["is running already.", "tourne déjà."]),
+            (_, State::Stopped | State::Crashed(_)) => {
+                Err(["is not running. Start it first.", "ne tourne pas. Démarrez-le d'abord."])
+            }
+            (ActionKind::Pause, State::Paused) => Err(["is paused already.", "est déjà en pause."]),
+            (ActionKind::Pause, _) if !Process::CAN_PAUSE => Err([
+                "cannot be paused on Windows. Isolate it: to the others, that looks the same.",
+                "ne peut pas être mis en pause sous Windows. Isolez-le : pour les autres, c'est pareil.",
+            ]),
+            (ActionKind::Pause, _) => {
+                self.cluster.set_paused(process, true);
+                self.states[process] = State::Paused;
+                Ok([
+                    "is paused: it neither responds nor ends.",
+                    "est en pause : il ne répond plus.",
+                ])
+            }
+            _ => {
+                self.kill(&[process]);
+                Ok(["is killed.", "est tué."])
+            }
+        }
+    }
+
+    fn change_links(&self, action: &Action<usize>) {
+        let is_used =
+            |(from, to): &(usize, usize)| self.plan.is_node(*from) || self.plan.is_node(*to);
+        for (from, to) in action.directions(self.states.len()).filter(is_used) {
+            let direction = self.cluster.network.direction(from, to);
+            match action.kind {
+                ActionKind::Reset => direction.reset(),
+                kind => direction.set_cut(kind != ActionKind::Heal),
+            }
+        }
+    }
+
+    fn reload_and_kill(&mut self) -> Result<(), String> {
+        let stamps = self.plan.folder.stamps();
+        let (programs, configs) = self.plan.load()?;
+        // A backend keeps its data in memory.
+        self.kill(&Vec::from_iter((0..self.states.len()).filter(|it| !self.plan.is_backend(*it))));
+        // What a cut has held back must not reach the new processes.
+        self.change_links(&Action { kind: ActionKind::Reset, ..HEAL_ALL });
+        for (process, config) in configs.into_iter().enumerate() {
+            self.cluster.reconfigure(process, config);
+        }
+        (self.programs, self.stamps) = (programs, stamps);
+        Ok(())
+    }
+
+    /// Starts the processes that are down. A backend comes first, because a program may use it as soon as it starts.
+    fn start_all(&mut self) {
+        let down = (0..self.states.len()).filter(|process| !self.cluster.is_up(*process));
+        let (backends, others): (Vec<_>, Vec<_>) = down.partition(|it| self.plan.is_backend(*it));
+        for node in backends {
+            self.start_process(node);
+            let until = Instant::now() + BACKEND_START_TIMEOUT;
+            while self.states[node] == State::Starting && Instant::now() < until {
+                thread::sleep(PROBE_INTERVAL);
+                self.watch();
+            }
+        }
+        others.into_iter().for_each(|process| self.start_process(process));
+    }
+
+    fn start_process(&mut self, process: usize) {
+        match self.cluster.start(process) {
+            Ok(()) => self.states[process] = State::Starting,
+            Err(error) => self.record_crash(process, error),
+        }
+    }
+
+    /// The error of a process that has ended, with its line in the program if the output tells.
+    fn explain_end(&self, process: usize, status: ExitStatus) -> String {
+        let (lines, language) = (self.cluster.recent_output(process), self.plan.language);
+        let error = lines.iter().position(|line| line.starts_with(ERROR_PREFIX));
+        if let Some(start) = error.filter(|_| self.plan.is_served(process)) {
+            return lines[start..].join("\n").split_off(ERROR_PREFIX.len());
+        }
+        let mut log = RecentLog::default();
+        lines.into_iter().for_each(|line| log.push(line));
+        let traceback = log
+            .traceback(self.programs[process].program(), Activity::Unknown)
+            .filter(|_| !status.success());
+        let details =
+            traceback.map_or_else(|| log.end().join("\n"), |it| it.explain(None, language));
+        let (name, how) = (&self.plan.names[process], describe_exit(status, language));
+        format!("{name} {how}.\n\n{details}").trim_end().to_owned()
+    }
+
+    fn record_crash(&mut self, process: usize, error: String) {
+        self.record(&error);
+        self.states[process] = State::Crashed(error);
+    }
+
+    /// Prints an event, keeps it for `archipel fault`, and returns it.
+    fn record(&mut self, text: &str) -> String {
+        (self.report)(text);
+        let number = self.events.back().map_or(1, |last| last.number + 1);
+        if self.events.len() == EVENTS_MAX {
+            self.events.pop_front();
+        }
+        self.events.push_back(ClusterEvent {
+            number,
+            at_ms: host_io::wall_ms(),
+            text: text.to_owned(),
+        });
+        text.to_owned()
+    }
+}

@@ -1,0 +1,204 @@
+//! [`Server`]: the page of a running system, and its controls.
+//!
+//! ```text
+//!   GET  /page/...     the page of `lab serve`
+//!   GET  /own/NODE     a project's `page.html`, for that node
+//!   GET  /             the state of the processes and links
+//!   POST /actions      carries out an action of `archipel fault`, and returns the new state
+//!   POST /restart      restarts all processes with the saved program; /begin-again also erases their disks
+//!   POST /line         sends its body to the first node as a line, and returns the `reply`
+//!   POST /stop         ends the command
+//! ```
+//! As with the editor's server, a request must come from a program or from this server's own page, and all but the
+//! first two routes need the token.
+
+use std::{
+    fs::File,
+    io::Read,
+    sync::{Arc, Mutex, PoisonError},
+};
+
+use controls::{Access, Action};
+use framework::{
+    Limits,
+    error::ApiError,
+    origin::Origins,
+    response::ApiResponse,
+    standalone::{Handler, StandaloneServer},
+};
+use hyper::{
+    StatusCode,
+    header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, HeaderValue},
+    http::request::Parts,
+};
+use labs::SystemPage;
+use serde_json::{Value, json};
+use serve::Page;
+use tester::translate;
+use tokio::{sync::watch, task::spawn_blocking};
+
+use super::{plan::Plan, requests, running::RunningSystem};
+use crate::play::{CLUSTER_PAGE, is_same_origin};
+
+pub(super) const CONNECTIONS_MAX: u32 = 1024;
+const OWN_PAGE: &str = "page.html";
+const OWN_PAGE_BYTES_MAX: u64 = 4 << 20;
+/// In a sandbox, the learner's page has an origin of its own, and so no access to the token.
+const OWN_PAGE_POLICY: &str =
+    "sandbox allow-scripts allow-forms allow-modals; frame-ancestors 'self'";
+
+pub(super) struct Server {
+    system: Arc<Mutex<RunningSystem>>,
+    plan: Arc<Plan>,
+    page: Page,
+    access: Access,
+    stop: watch::Sender<bool>,
+}
+
+impl Server {
+    pub(super) fn new(system: RunningSystem, access: Access, stop: watch::Sender<bool>) -> Self {
+        let plan = Arc::clone(&system.plan);
+        let page = Page {
+            lab: Some(plan.name.clone()),
+            system: plan.system.clone(),
+            has_controls: true,
+            ports: system.ports.clone(),
+            shared_files: &CLUSTER_PAGE,
+        };
+        Self { system: Arc::new(Mutex::new(system)), plan, page, access, stop }
+    }
+
+    pub(super) fn http(self: Arc<Self>, connections_max: u32) -> StandaloneServer {
+        let handler: Handler = Box::new(move |head, body, _| {
+            let server = Arc::clone(&self);
+            Box::pin(async move { server.respond(&head, &body).await })
+        });
+        StandaloneServer::new(
+            Limits { connections_max, ..Limits::default() },
+            Origins::default(),
+            handler,
+        )
+    }
+
+    /// Uses the system on another thread, because compiling, starting and killing block.
+    pub(super) async fn with_system<T: Send + 'static>(
+        &self,
+        act: impl FnOnce(&mut RunningSystem) -> T + Send + 'static,
+    ) -> T {
+        let system = Arc::clone(&self.system);
+        let task =
+            spawn_blocking(move || act(&mut system.lock().unwrap_or_else(PoisonError::into_inner)));
+        task.await.expect("an action does not panic")
+    }
+
+    async fn respond(&self, head: &Parts, body: &[u8]) -> Result<ApiResponse, ApiError> {
+        if !is_same_origin(&head.headers, true) {
+            let message = "Only programs and pages of this server may send requests.";
+            return Err(ApiError::new(StatusCode::FORBIDDEN, "origin", message));
+        }
+        let path = head.uri.path();
+        if let Some(file) =
+            self.page.respond(head, self.plan.language).or_else(|| self.own_page(path))
+        {
+            return Ok(file);
+        }
+        if !self.access.allows(&head.headers) {
+            let message = "This needs the token in the address that `archipel lab up` has printed.";
+            return Err(ApiError::new(StatusCode::UNAUTHORIZED, "unauthenticated", message));
+        }
+        let refuse = |message: String| ApiError::new(StatusCode::CONFLICT, "refused", message);
+        let done = match (head.method.as_str(), path) {
+            ("GET", "/") => None,
+            ("POST", "/actions") => {
+                let action = Action::parse(body, &self.plan.names).map_err(refuse)?;
+                Some(self.with_system(move |system| system.carry_out(&action)).await)
+            }
+            ("POST", "/restart") => Some(self.with_system(RunningSystem::restart).await),
+            ("POST", "/begin-again") => Some(self.with_system(RunningSystem::begin_again).await),
+            ("POST", "/line") => return self.send_line(body).await.map_err(refuse),
+            ("POST", "/stop") => {
+                self.stop.send_replace(true);
+                return Ok(ApiResponse::ok(&json!({})));
+            }
+            _ => {
+                return Err(ApiError::new(
+                    StatusCode::NOT_FOUND,
+                    "no_such_route",
+                    "There is no such route.",
+                ));
+            }
+        };
+        let state = self.state(done.transpose().map_err(refuse)?).await;
+        Ok(ApiResponse::ok(&state).header(CACHE_CONTROL, HeaderValue::from_static("no-store")))
+    }
+
+    /// The state of the system, with what each running node shows. Each is asked itself, so a cut hides none.
+    async fn state(&self, done: Option<String>) -> Value {
+        let mut state = self.with_system(|system| system.to_json(done)).await;
+        let is_asked = |node: &usize| {
+            self.plan.system.page.has_status() && state["nodes"][node]["state"] == "running"
+        };
+        let ask = |node: usize| (node, tokio::spawn(requests::fetch_status(self.page.ports[node])));
+        let requests: Vec<_> = (0..self.page.ports.len()).filter(is_asked).map(ask).collect();
+        for (node, request) in requests {
+            let Ok(Some(mut status)) = request.await else { continue };
+            let shown = if self.plan.is_served(node) { status["state"].take() } else { status };
+            let own = &mut state["nodes"][node];
+            own["role"] = shown["role"].as_str().into();
+            own["term"] = shown["term"].as_u64().or_else(|| shown["epoch"].as_u64()).into();
+            own["shown"] = shown;
+        }
+        state
+    }
+
+    async fn send_line(&self, line: &[u8]) -> Result<ApiResponse, String> {
+        let reply =
+            requests::exchange_line(self.page.ports[0], &String::from_utf8_lossy(line)).await;
+        reply.map(|reply| ApiResponse::ok(&json!({ "reply": reply }))).map_err(|error| {
+            translate!(self.plan.language, "No reply: {error}.", "Pas de réponse : {error}.")
+        })
+    }
+
+    /// The learner's page with the real addresses in place of the usual ones, beginning with that of the named node.
+    fn own_page(&self, path: &str) -> Option<ApiResponse> {
+        let Plan { folder, system, .. } = &*self.plan;
+        let name = path.strip_prefix("/own/").filter(|_| system.page == SystemPage::File)?;
+        let mut ports = self.page.ports.clone();
+        ports.rotate_left(system.nodes.iter().position(|node| node.name == name)?);
+        let mut bytes = Vec::new();
+        let read = |file: File| file.take(OWN_PAGE_BYTES_MAX).read_to_end(&mut bytes);
+        if let Err(error) = File::open(folder.file(OWN_PAGE)).and_then(read) {
+            return Some(ApiResponse::text(StatusCode::NOT_FOUND, format!("{OWN_PAGE}: {error}.")));
+        }
+        let page = move_ports(&folder::text::decode(&bytes), system.port, &ports);
+        let response = ApiResponse::text(StatusCode::OK, page)
+            .header(CONTENT_TYPE, HeaderValue::from_static("text/html; charset=utf-8"))
+            .header(CONTENT_SECURITY_POLICY, HeaderValue::from_static(OWN_PAGE_POLICY))
+            .header(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+        Some(response)
+    }
+}
+
+/// In the addresses of this machine, replaces the port `first` and the next ones with `ports`.
+fn move_ports(text: &str, first: u16, ports: &[u16]) -> String {
+    let replace = |part: &str| {
+        let rest = part.trim_start_matches(|it: char| it.is_ascii_digit());
+        let usual: u16 = part.strip_suffix(rest)?.parse().ok()?;
+        Some(format!("{}{rest}", ports.get(usize::from(usual.checked_sub(first)?))?))
+    };
+    text.split_inclusive("127.0.0.1:")
+        .map(|part| replace(part).unwrap_or_else(|| part.to_owned()))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::move_ports;
+
+    #[test]
+    fn each_usual_port_is_replaced_once() {
+        let moved =
+            move_ports("127.0.0.1:4001 127.0.0.1:4002 127.0.0.1:40010 4001", 4001, &[4002, 4001]);
+        assert_eq!(moved, "127.0.0.1:4002 127.0.0.1:4001 127.0.0.1:40010 4001");
+    }
+}

@@ -1,0 +1,99 @@
+// Requests to the controls of `archipel lab up`, which `cli/src/lab/up/server.rs` lists.
+
+import { button, element } from "./elements.js";
+import { say } from "./parts.js";
+
+/**
+ * @typedef {object} Process A node, a producer or a worker. Only a node has an address.
+ * @property {string} name
+ * @property {string} address
+ * @property {"starting" | "running" | "paused" | "stopped" | "crashed"} state
+ * @property {number | null} processId
+ * @property {boolean} isInternal
+ * @property {string[]} output
+ * @property {string} [error]
+ * @property {unknown} [shown]
+ */
+/**
+ * @typedef {{ from: string, to: string }} Cut
+ * @typedef {{ nodes: Process[], cutLinks: Cut[], isProgramChanged: boolean }} System
+ */
+
+const FRAGMENT = /^#up=\d+-([\w-]+)$/;
+const STORAGE_KEY = "archipel-lab-up";
+
+/** Takes the token out of the address, so that nobody copies or projects it. Without storage, it has to stay there. */
+function takeFragment() {
+  try {
+    if (FRAGMENT.test(location.hash)) {
+      sessionStorage.setItem(STORAGE_KEY, location.hash);
+      history.replaceState(null, "", location.pathname + location.search);
+    }
+    return sessionStorage.getItem(STORAGE_KEY) ?? "";
+  } catch {
+    return location.hash;
+  }
+}
+
+/** The end of an address that gives another window the controls too. */
+export const fragment = takeFragment();
+// An address that differs only in its fragment does not load the page again.
+addEventListener("hashchange", () => FRAGMENT.test(location.hash) && location.reload());
+
+/** Why the last action has failed. */
+export const problem = element("pre", { id: "problem", class: "error", role: "alert" });
+/** Fires `change` after each action. */
+export const actions = new EventTarget();
+
+/**
+ * Sends a `POST` if there is a body. Throws an error with a message for people.
+ * @type {(path: string, body?: string) => Promise<unknown>}
+ */
+export async function askControls(path, body) {
+  const headers = { Authorization: `Bearer ${FRAGMENT.exec(fragment)?.[1]}` };
+  const response = await fetch(path, { method: body === undefined ? "GET" : "POST", headers, body }).catch(() => null);
+  if (!response) {
+    throw new Error(say("The system has stopped. To start it again, run “archipel lab up” or press “Run my system”.",
+      "Le système est arrêté. Pour le relancer, tapez « archipel lab up » ou cliquez sur « Lancer mon système »."));
+  }
+  if (response.status === 401) {
+    throw new Error(say("Open the whole address that “archipel lab up” has printed: it changes at each start.",
+      "Ouvrez l'adresse complète affichée par « archipel lab up » : elle change à chaque lancement."));
+  }
+  const content = await response.json();
+  if (!response.ok) throw new Error(content.error);
+  return content;
+}
+
+/**
+ * Carries out an action. Returns false and shows the reason if that fails.
+ * @type {(path: string, fields?: object) => Promise<boolean>}
+ */
+export async function act(path, fields = {}) {
+  document.body.ariaBusy = "true";
+  problem.textContent = await askControls(path, JSON.stringify(fields)).then(() => "", (error) => error.message);
+  document.body.ariaBusy = "false";
+  actions.dispatchEvent(new Event("change"));
+  return !problem.textContent;
+}
+
+/**
+ * A button for an action of `archipel fault`.
+ * @type {(label: string, action: string, nodes: string[]) => HTMLButtonElement}
+ */
+export function faultButton(label, action, nodes) {
+  const kind = ["start", "heal"].includes(action) ? action : `${action} danger`;
+  return button(label, () => act("/actions", { action, nodes }), { class: kind });
+}
+
+/** @type {(process: Process) => boolean} */
+export const isDown = ({ state }) => state === "stopped" || state === "crashed";
+
+/** @type {(system: System, from: string, to: string) => boolean} */
+export const isCut = ({ cutLinks }, from, to) => cutLinks.some((link) => link.from === from && link.to === to);
+
+/**
+ * The producer and the workers talk only to their queue.
+ * @type {(one: Process, other: Process) => boolean}
+ */
+export const areLinked = (one, other) => one !== other && Boolean(one.address || other.address);

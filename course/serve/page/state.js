@@ -1,0 +1,58 @@
+// Draws the state that a program passes to `node.show`.
+
+import { element } from "./elements.js";
+import { say, tint, toBody, toText } from "./parts.js";
+
+const ENTRIES_MAX = 12;
+const PAIRS_MAX = 12;
+
+const legend = element("small", { hidden: true },
+  say("Each box is one of the last entries of the log, with its term. A filled box is committed.",
+    "Chaque case est une des dernières entrées du journal, avec son mandat. Une case pleine est validée."));
+const uncommitted = element("p", { id: "uncommitted", class: "panel", hidden: true }, say(
+  "After a restart of all nodes, “committed: 0” does not mean that data is lost. Raft saves its log, but not how much "
+    + "of it is committed, and a new leader commits old entries only together with one of its own term. Send a "
+    + "request, and the whole log is committed again.",
+  "Après un redémarrage de tous les nœuds, « validées : 0 » ne signifie pas que les données sont perdues. Raft "
+    + "enregistre son journal, mais pas jusqu'où il est validé, et un nouveau leader ne valide les anciennes entrées "
+    + "qu'avec une entrée de son propre mandat. Envoyez une requête : tout le journal sera de nouveau validé."));
+
+/** What a reader needs to know about the logs that are drawn. */
+export const logNotes = element("div", {}, legend, uncommitted);
+
+/** @param {unknown[]} states Those of all nodes. */
+export function explainLogs(states) {
+  const logs = states.map(toBody).filter(({ log }) => Array.isArray(log) && log.length > 0);
+  const hasOnlyOldEntries = logs.some(({ log, term }) => Array.isArray(log) && log.at(-1) < Number(term));
+  legend.hidden = logs.length === 0;
+  uncommitted.hidden = !hasOnlyOldEntries || logs.some(({ commit }) => commit !== 0);
+}
+
+/**
+ * Draws the log of Raft and the values of a store. What neither they nor the picture show remains JSON.
+ * @type {(state: unknown) => HTMLElement}
+ */
+export function drawState(state) {
+  const { log, first_index, commit, data, values = data } = toBody(state);
+  /** @type {(parts: HTMLElement[], drawn: string[]) => HTMLElement} */
+  const row = (parts, drawn) => {
+    const rest = Object.entries(toBody(state)).filter(([name]) => !drawn.includes(name));
+    const json = rest.length > 0 ? element("code", {}, toText(Object.fromEntries(rest))) : null;
+    return element("div", { class: "row" }, ...parts, json);
+  };
+  if (Array.isArray(log) && log.every(Number.isInteger) && typeof first_index === "number") {
+    const entries = log.map((term, offset) => {
+      const kind = first_index + offset <= Number(commit) ? "entry committed" : "entry";
+      return tint(element("span", { class: kind, title: `index ${first_index + offset}` }, `${term}`), term);
+    });
+    const count = element("small", {}, say(`committed: ${toText(commit)}`, `validées : ${toText(commit)}`));
+    return row([...entries.slice(-ENTRIES_MAX), count], ["role", "term", "log", "first_index", "commit"]);
+  }
+  if (typeof values === "object" && values !== null && !Array.isArray(values)) {
+    const texts = Object.entries(values).map(([key, value]) => `${toText(key)} = ${toText(value)}`);
+    if (texts.length > PAIRS_MAX) texts.splice(PAIRS_MAX, Infinity, "…");
+    const pairs = texts.map((text) => element("code", { class: "pair" }, text));
+    return row(pairs, ["role", "epoch", "leader", values === data ? "data" : "values"]);
+  }
+  return element("code", {}, state === null || state === undefined ? "–" : toText(state));
+}
