@@ -110,7 +110,7 @@ fn a_program_that_does_not_start_shows_its_error_and_line() {
         assert_eq!(up.controls.ask("GET /", "")["isProgramChanged"], true);
         assert_eq!(up.controls.ask("POST /restart", "")["isProgramChanged"], false);
         let error = up.controls.wait_for_state(0, "crashed")["error"].to_string();
-        assert!(error.contains("NameError") && error.contains("main.py:3"), "{error}");
+        assert!(error.contains("NameError") && error.contains("main.py, line 3"), "{error}");
     }
 }
 
