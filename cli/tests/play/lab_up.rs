@@ -1,6 +1,6 @@
 //! `archipel lab up` with its controls and their guards. These tests need no browser.
 
-use std::{fs, net::TcpListener};
+use std::{fs, net::TcpListener, sync::OnceLock};
 
 use harness::{
     Folder, Process, Signal, archipel, free_ports, is_running, run, wait_for, wait_until,
@@ -21,7 +21,7 @@ pub(super) struct Controls {
 }
 
 impl Controls {
-    pub(super) fn at(address: &str) -> Self {
+    fn at(address: &str) -> Self {
         let (host, token) =
             (address.split('/').nth(2).unwrap(), address.split_once('-').unwrap().1);
         Self { address: address.to_owned(), host: host.to_owned(), token: token.to_owned() }
@@ -57,16 +57,15 @@ impl Controls {
 pub(super) struct Up {
     process: Process,
     pub(super) controls: Controls,
-    pub(super) folder: Folder,
+    folder: Folder,
 }
 
 impl Up {
     pub(super) fn start(name: &str) -> Self {
-        Self::start_at(name, 0)
+        Self::start_in(solution(name), 0)
     }
 
-    fn start_at(name: &str, port: u16) -> Self {
-        let folder = solution(name);
+    pub(super) fn start_in(folder: Folder, port: u16) -> Self {
         let options = ["lab", "up", "--no-open", "--lang=en", "--port", &port.to_string()];
         let process = Process::watch(archipel().args(options).current_dir(folder.path()));
         let line = process.wait_for_line("The page is at");
@@ -78,7 +77,14 @@ impl Up {
     }
 }
 
-fn solution(name: &str) -> Folder {
+/// While the usual port of the page is taken, its systems leave the usual ports of nodes to other tests.
+pub(super) fn start_course() -> Learn {
+    static PAGE_PORT: OnceLock<Option<TcpListener>> = OnceLock::new();
+    PAGE_PORT.get_or_init(|| TcpListener::bind("127.0.0.1:7600").ok());
+    Learn::start(|_| {})
+}
+
+pub(super) fn solution(name: &str) -> Folder {
     let folder = Folder::new("lab-up");
     run(archipel().args(["lab", "solution", name, "--python", "--write"]).arg(folder.path()))
         .success();
@@ -88,7 +94,7 @@ fn solution(name: &str) -> Folder {
 #[test]
 fn a_restart_keeps_the_data_until_the_system_begins_again() {
     let taken = TcpListener::bind(("127.0.0.1", free_ports(1))).unwrap();
-    let up = Up::start_at("one-node", taken.local_addr().unwrap().port());
+    let up = Up::start_in(solution("one-node"), taken.local_addr().unwrap().port());
     assert!(up.process.output().contains("these ports replace"));
     assert_eq!(up.controls.ask_node(0, "PUT /key/table7", "1").0, 200);
     up.fault("kill n0").success();
@@ -177,7 +183,7 @@ fn the_store_of_the_pet_shop_keeps_its_data_during_a_restart() {
 
 #[test]
 fn a_system_ends_with_the_course_or_when_the_page_starts_another() {
-    let mut learn = Learn::start(|_| {});
+    let mut learn = start_course();
     let start = |lab: &str| {
         let text = code(Lab::named(lab).unwrap(), CodeLanguage::Python, Version::Solution);
         let fields = json!({ "lab": lab, "language": "Python", "lang": "en", "text": text });

@@ -1,5 +1,7 @@
 //! The demos of the sessions on the page of `archipel lab up`, and the button that opens it.
 
+use std::fs;
+
 use harness::{wait_for, wait_until};
 use labs::{CodeLanguage, Lab, Version};
 use serde_json::Value;
@@ -7,9 +9,8 @@ use serde_json::Value;
 use super::{
     browser::Browser,
     click,
-    lab_up::Up,
+    lab_up::{Up, solution, start_course},
     learn_labs::{code, open_lab, text_of, type_program},
-    learn_machine::Learn,
     served::{submit, wait_for_text},
 };
 
@@ -79,11 +80,17 @@ fn session_5_books_one_table_on_both_sides_and_loses_a_confirmed_booking() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn session_10_confirms_only_the_booking_of_the_majority_and_keeps_it() {
-    let up = Up::start("raft-clients");
+    // With longer election timeouts, a leader lasts on a busy machine too.
+    let folder = solution("raft-clients");
+    let program = fs::read_to_string(folder.join("main.py")).unwrap();
+    let (before, after) = program.split_once("(0.15, 0.3)").unwrap();
+    fs::write(folder.join("main.py"), format!("{before}(2.0, 4.0){after}")).unwrap();
+    let up = Up::start_in(folder, 0);
     let page = &mut open(&up);
     let old = isolate_leader(&up, page);
     request(page, &old, "write", &["table7", "Ada"]).unwrap_err();
-    // On a busy machine an election can begin at any time, and Raft is unavailable until it ends.
+    page.wait_for(&format!("!!document.querySelector('#process-{old} .entry')"));
+    // Raft is unavailable until an election has ended.
     wait_until("Ben's booking is confirmed", || {
         request(page, &leader(&up, &old), "write", &["table7", "Ben"]).is_ok()
     });
@@ -106,7 +113,7 @@ fn session_10_confirms_only_the_booking_of_the_majority_and_keeps_it() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn the_button_beside_check_runs_the_program_in_the_editor() {
-    let (learn, mut page) = (Learn::start(|_| {}), Browser::start());
+    let (learn, mut page) = (start_course(), Browser::start());
     page.resize(1280, 800);
     let address =
         format!("http://{}/en/queue-labs/work-queue.html#token={}", learn.host, learn.secret);

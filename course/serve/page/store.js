@@ -65,11 +65,18 @@ export function store() {
   const isRaft = settings.page === "raft";
   const content = [
     element("h2", {}, isRaft ? say("Raft database", "Base Raft") : say("Key/value store", "Base clé-valeur")),
-    steadyWriter(),
     form("write", [key, value], say("Write", "Écrire"), ([key, value]) => send("write", { key, value })),
     form("read", [key], say("Read", "Lire"), ([key]) => send("read", { key })),
     cas,
     result,
+    steadyWriter(),
   ];
+  // Whoever has written a key usually wants to read the same one.
+  const keys = content.flatMap((part) => part.querySelector("input") ?? []);
+  for (const typed of keys) {
+    typed.addEventListener("input", () => {
+      for (const other of keys.filter((it) => it !== typed)) other.value = typed.value;
+    });
+  }
   return { content };
 }
