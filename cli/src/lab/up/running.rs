@@ -28,8 +28,8 @@ use super::{cannot_start, plan::Plan, sentences};
 
 /// How many of the last events are kept.
 const EVENTS_MAX: usize = 50;
-/// How long the other processes wait for a backend, and how often it is probed.
-const BACKEND_START_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long the other processes wait for a backend or a queue, and how often it is probed.
+const LISTEN_TIMEOUT: Duration = Duration::from_secs(5);
 const PROBE_INTERVAL: Duration = Duration::from_millis(20);
 /// Begins the error with which `archipel lab serve` ends.
 const ERROR_PREFIX: &str = "archipel: ";
@@ -283,13 +283,15 @@ impl RunningSystem {
         Ok(())
     }
 
-    /// Starts the processes that are down. A backend comes first, because a program may use it as soon as it starts.
+    /// Starts the processes that are down. A backend or a queue comes first, because the others use it at once.
     fn start_all(&mut self) {
         let down = (0..self.states.len()).filter(|process| !self.cluster.is_up(*process));
-        let (backends, others): (Vec<_>, Vec<_>) = down.partition(|it| self.plan.is_backend(*it));
-        for node in backends {
+        let is_queue = |process: usize| process == 0 && self.plan.system.worker_count > 0;
+        let (first, others): (Vec<_>, Vec<_>) =
+            down.partition(|it| self.plan.is_backend(*it) || is_queue(*it));
+        for node in first {
             self.start_process(node);
-            let until = Instant::now() + BACKEND_START_TIMEOUT;
+            let until = Instant::now() + LISTEN_TIMEOUT;
             while self.states[node] == State::Starting && Instant::now() < until {
                 thread::sleep(PROBE_INTERVAL);
                 self.watch();
