@@ -1,9 +1,9 @@
 //! The inserts of a lab's page: how to begin, and our solution.
 
-use labs::{CodeLanguage, Lab, Version};
+use labs::{CodeLanguage, Lab, SolutionLine, Version};
 use tester::translate;
 
-use crate::{Language, Session, Translated, code::tabs, markdown::escape};
+use crate::{Language, Session, Translated, code::tabs, markdown::escape, starter_lines::indent};
 
 /// The editor, and the commands for a terminal.
 pub(crate) fn start(lab: &Lab, version: Version, language: Language, up: &str) -> String {
@@ -70,14 +70,64 @@ fn editor(lab: &Lab, version: Version, language: Language, up: &str) -> String {
     )
 }
 
-/// Our solution of a starter in both programming languages, folded.
+/// Our solution of a starter in both programming languages, folded. If most of it is ready-made, the learner's lines
+/// come first.
 pub(crate) fn solution(lab: &Lab, starter: Version, language: Language) -> String {
-    let version =
-        if starter == Version::ShortStarter { Version::ShortSolution } else { Version::Solution };
+    let [title, own, all] = [
+        ["Our solution", "Notre solution"],
+        [
+            "The lines that you write, under the headers of their blocks:",
+            "Les lignes que vous écrivez, sous l'en-tête de leur bloc\u{a0}:",
+        ],
+        ["The whole program", "Le programme entier"],
+    ]
+    .map(|text| language.choose(text));
     let panels = CodeLanguage::IN_BOOK.into_iter().filter_map(|code_language| {
-        let (name, code) = (code_language.name(), lab.code(code_language, version, language)?);
-        Some((name, format!("```{}\n{code}```", name.to_lowercase())))
+        let (name, lines) =
+            (code_language.name(), lab.solution_lines(code_language, starter, language)?);
+        let listing = |code: String| format!("```{}\n{code}```", name.to_lowercase());
+        let whole = listing(lines.iter().flat_map(|line| [&line.text, "\n"]).collect());
+        let gaps = filled_gaps(&lines, code_language.comment());
+        if gaps.is_empty() || gaps.lines().count() > lines.len() / 2 {
+            return Some((name, whole));
+        }
+        let gaps = listing(gaps);
+        Some((
+            name,
+            format!(
+                "{own}\n\n{gaps}\n\n<details><summary>{all}</summary>\n\n{whole}\n\n</details>"
+            ),
+        ))
     });
-    let title = language.choose(["Our solution", "Notre solution"]);
     format!("<details class=\"solution\"><summary>{title}</summary>{}</details>", tabs(panels))
+}
+
+/// The lines that the starter lacks, with those that open and close the blocks around them. A comment stands for what
+/// is left out between them.
+fn filled_gaps(lines: &[SolutionLine], comment: &str) -> String {
+    let mut is_shown: Vec<bool> = lines.iter().map(|line| line.fills_gap).collect();
+    let mut blocks: Vec<usize> = Vec::new();
+    for (index, line) in lines.iter().enumerate().filter(|(_, line)| !line.text.is_empty()) {
+        let outer = blocks.partition_point(|at| indent(&lines[*at].text) < indent(&line.text));
+        if line.text.trim_start().starts_with(['}', ')', ']']) {
+            is_shown[index] |= blocks.get(outer).is_some_and(|at| is_shown[*at]);
+        }
+        blocks.truncate(outer);
+        blocks.push(index);
+        blocks.iter().for_each(|at| is_shown[*at] |= line.fills_gap);
+    }
+    let shown: Vec<usize> =
+        (0..lines.len()).filter(|at| is_shown[*at] && !lines[*at].text.is_empty()).collect();
+    let mut text = String::new();
+    for (position, at) in shown.iter().enumerate() {
+        text.extend([&lines[*at].text, "\n"]);
+        let between = shown.get(position + 1).map_or(&[][..], |next| &lines[at + 1..*next]);
+        if let Some(first) = between.iter().find(|line| !line.text.is_empty()) {
+            text.extend([&first.text[..indent(&first.text)], comment, " …\n"]);
+        }
+        if between.iter().any(|line| line.text.is_empty()) {
+            text.push('\n');
+        }
+    }
+    text
 }

@@ -41,7 +41,7 @@ fn code_of(line: &str) -> &str {
     &line[..starts.min().unwrap_or(line.len())]
 }
 
-fn indent(line: &str) -> usize {
+pub(crate) fn indent(line: &str) -> usize {
     line.len() - line.trim_start().len()
 }
 

@@ -60,3 +60,12 @@ fn the_solution_of_a_short_starter_has_its_ready_made_code() {
     let saves = |insert| expand(insert, Language::English, "../").unwrap().contains("disk.append");
     assert!(saves("{{#solution work-queue short}}") && !saves("{{#solution work-queue}}"));
 }
+
+#[test]
+fn a_long_solution_begins_with_the_lines_of_the_learner() {
+    let text = expand("{{#solution raft-vote short}}", Language::English, "../").unwrap();
+    let listings: Vec<&str> = text.split("```").skip(1).step_by(2).collect();
+    let [own, whole, ..] = listings[..] else { panic!("{text}") };
+    assert!(own.lines().count() < 40 && whole.lines().count() > 200, "{own}");
+    assert!(own.contains("class Raft") && own.contains("random.uniform") && !own.contains("TODO"));
+}
