@@ -292,6 +292,28 @@ fn an_unpacked_export_of_gradescope_fills_in_the_gradebook_of_canvas() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only course` runs it"]
+fn our_solution_gets_a_note_and_a_failure_becomes_feedback_in_moodle() {
+    let teacher = Teacher::new();
+    let ours = teacher.run("lab solution work-queue --python").success();
+    teacher.write("class/ann.py", &ours.replace("    ", "\t").replace(":\n", ":  # mine\r\n"));
+    teacher.write("class/bo.py", "raise ValueError('<script>')");
+    let sheet = "Identifier,Full name,Grade,Maximum Grade,Feedback comments\n\
+                 Participant 1,Ann,,20,\nParticipant 2,Bo,,20,\n";
+    teacher.write("moodle.csv", sheet);
+    let scene = &labs::Lab::named("work-queue").unwrap().starter_failure.as_ref().unwrap().scene;
+    let (rows, _) =
+        teacher.grade(&format!("--lab work-queue --scene {scene} --worksheet moodle.csv"));
+    assert_eq!(column(&rows, "score"), json!([100, null]));
+    assert_has(&rows[0]["note"], "equals our published solution");
+    let filled = teacher.script(&["csv", "moodle-filled.csv"]);
+    assert_eq!(filled[0]["Feedback comments"], "");
+    for part in ["ValueError: &lt;script&gt;", rows[1]["failure"]["command"].as_str().unwrap()] {
+        assert_has(&filled[1]["Feedback comments"], part);
+    }
+}
+
+#[test]
 fn a_program_that_is_graded_by_its_path_has_its_modules() {
     let teacher = Teacher::new();
     teacher.write("begun/mine.py", &format!("import words\n{}", teacher.read("solved/main.py")));

@@ -11,9 +11,11 @@
 mod checker;
 mod class;
 mod csv;
+mod feedback;
 mod files;
 mod platforms;
 mod program;
+mod published;
 mod reports;
 mod row;
 mod rubric;
@@ -21,6 +23,7 @@ mod score;
 mod worksheet;
 
 use std::{
+    fs,
     sync::{Mutex, PoisonError, mpsc},
     thread,
 };
@@ -28,7 +31,7 @@ use std::{
 pub use checker::Checker;
 use checking::{CheckResult, OnStatus, Status};
 pub use class::{Class, Layout};
-use folder::LearnerFolder;
+use folder::{LearnerFolder, text::decode};
 pub use reports::{gradebook, junit};
 pub use row::Row;
 pub use rubric::Rubric;
@@ -80,11 +83,16 @@ impl Grader {
     pub fn score(&self, result: CheckResult, folder: &LearnerFolder) -> Row {
         let (assignment, language) = (self.rubric().assignment(), self.rubric().language());
         let origin = Origin::of(assignment, folder.code_language(), &folder.text());
-        let row = self
+        let mut row = self
             .scorer
             .row(result, origin)
             .unwrap_or_else(|error| Row::unchecked(assignment, error));
-        Row { program: folder.main(language).ok().map(|main| main.display().to_string()), ..row }
+        let main = folder.main(language).ok();
+        let read = |name: &str| Some(decode(&fs::read(main.as_ref()?.with_file_name(name)).ok()?));
+        if published::is_published(assignment, origin, &folder.text(), read) {
+            row.add_note(language.choose(published::NOTE));
+        }
+        Row { program: main.map(|main| main.display().to_string()), ..row }
     }
 
     /// Checks so many submissions at a time, and passes a row for each author to `on_row`, in order.

@@ -16,6 +16,7 @@ use tester::{language::Language, translate};
 
 use crate::{
     files::{Files, extension},
+    published,
     score::Origin,
 };
 
@@ -330,6 +331,10 @@ pub(crate) fn choose(
     let is_beside_main =
         sources.iter().any(|it| it.is_main() && it.folder == chosen.folder && it.path != original);
     let (path, origin) = (arrange(files, &sources, chosen, assignment), chosen.origin(assignment));
+    let read = |name: &str| Some(decode(all.get(&format!("{}{name}", chosen.folder))?));
+    if published::is_published(assignment, origin, &chosen.text, read) {
+        notes.insert(0, language.choose(published::NOTE).to_owned());
+    }
     Ok(Choice { original: original.to_owned(), path, origin, is_beside_main, notes })
 }
 

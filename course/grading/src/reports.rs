@@ -196,7 +196,7 @@ pub fn junit(rows: &[Row], rubric: &Rubric, rules: TextRules) -> String {
 }
 
 /// XML has no way to write U+FFFE or U+FFFF.
-fn escape_xml(text: &str) -> String {
+pub(crate) fn escape_xml(text: &str) -> String {
     let text = text.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}");
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }

@@ -10,8 +10,9 @@ use folder::{Assignment, text::decode};
 use tester::{language::Language, translate};
 
 use crate::{
-    Class, Layout, Row,
+    Class, Layout, Row, TextRules,
     csv::{self, Record},
+    feedback,
     row::Author,
 };
 
@@ -20,6 +21,7 @@ const IDENTIFIER: [&str; 2] = ["identifier", "identifiant"];
 const FULL_NAME: [&str; 2] = ["full name", "nom complet"];
 const GRADE: [&str; 2] = ["grade", "note"];
 const MAXIMUM: [&str; 2] = ["maximum grade", "note maximale"];
+const FEEDBACK: [&str; 2] = ["feedback comments", "feedback par commentaires"];
 /// A column whose title has one of these words identifies a student.
 const IDENTITY_WORDS: [&str; 7] =
     ["id", "username", "email", "courriel", "identification", "utilisateur", "matricule"];
@@ -53,7 +55,7 @@ pub struct Filled {
     pub text: String,
     /// A row for each student without a submission.
     pub absent: Vec<Row>,
-    /// A sentence for each score that was not entered, or has replaced another grade.
+    /// A sentence for each score or feedback that was not entered, and each grade that was replaced.
     pub warnings: Vec<String>,
 }
 
@@ -226,9 +228,10 @@ impl Worksheet {
         ))
     }
 
-    /// Enters the scores, scaled to the highest grade. The cell of a student without a score stays as it is.
+    /// Enters the scores, scaled to the highest grade, and Moodle's feedback. The grade of a student without a score
+    /// stays as it is.
     #[must_use]
-    pub fn fill(&self, rows: &[Row], assignment: Assignment) -> Filled {
+    pub fn fill(&self, rows: &[Row], assignment: Assignment, rules: TextRules) -> Filled {
         let (mut records, language) = (self.records.clone(), self.language);
         let owners: Vec<_> = rows.iter().map(|row| self.find(&row.author, row.layout)).collect();
         let (mut absent, mut warnings) = (Vec::new(), Vec::new());
@@ -240,9 +243,13 @@ impl Worksheet {
                 "La feuille n'a aucune ligne, ou en a plusieurs, pour {name} ({submission}). Saisissez cette note."
             ));
         }
+        let feedback_column = self
+            .find_column(&FEEDBACK)
+            .filter(|at| self.platform == Layout::Moodle && *at != self.grade_column);
         for (index, student) in self.students.iter().enumerate() {
             let own = rows.iter().zip(&owners).filter(|(_, owner)| **owner == Some(index));
-            let scores: Vec<Option<usize>> = own.map(|(row, _)| row.score).collect();
+            let own: Vec<&Row> = own.map(|(row, _)| row).collect();
+            let scores: Vec<Option<usize>> = own.iter().map(|row| row.score).collect();
             if scores.is_empty() {
                 let error = language.choose(["There is no submission.", "Il n'y a pas de rendu."]);
                 absent.push(Row {
@@ -250,8 +257,19 @@ impl Worksheet {
                     ..Row::unchecked(assignment, error.to_owned())
                 });
             } else {
-                let cell = &mut records[student.record].1[self.grade_column];
-                warnings.extend(student.enter(&scores, cell, language));
+                let cells = &mut records[student.record].1;
+                let are_equal = scores.iter().all(|score| *score == scores[0]);
+                let score = scores[0].filter(|_| are_equal);
+                warnings.extend(student.enter(score, &mut cells[self.grade_column], language));
+                if let Some(at) = feedback_column.filter(|_| are_equal) {
+                    warnings.extend(feedback::enter(
+                        own[0],
+                        &student.label(),
+                        &mut cells[at],
+                        rules,
+                        language,
+                    ));
+                }
             }
         }
         // A name must not become a formula. The platforms do not import it.
@@ -273,19 +291,15 @@ impl Worksheet {
 }
 
 impl Student {
-    /// Writes the grade for the scores of their submissions into its cell. Returns what the teacher must know.
-    fn enter(
-        &self,
-        scores: &[Option<usize>],
-        cell: &mut String,
-        language: Language,
-    ) -> Option<String> {
+    fn label(&self) -> String {
         let Author { name, id, .. } = &self.author;
-        let (name, old) =
-            (format!("{name} ({})", id.as_deref().unwrap_or_default()), cell.trim().to_owned());
-        let (name, (maximum, sign)) = (name.trim_start(), self.maximum);
-        let Some(score) = scores[0].filter(|_| scores.iter().all(|score| *score == scores[0]))
-        else {
+        format!("{name} ({})", id.as_deref().unwrap_or_default()).trim_start().to_owned()
+    }
+
+    /// Writes the grade for a score into its cell. Returns what the teacher must know.
+    fn enter(&self, score: Option<usize>, cell: &mut String, language: Language) -> Option<String> {
+        let (name, old, (maximum, sign)) = (self.label(), cell.trim().to_owned(), self.maximum);
+        let Some(score) = score else {
             return Some(translate!(
                 language,
                 "{name} has no score, or several that differ. Enter that grade yourself.",
@@ -402,8 +416,12 @@ fn hundredths(text: &str) -> Option<(usize, char)> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Assignment, Author, Filled, Language, Layout, Row, Worksheet};
+    use checking::{CheckResult, FirstFailure};
 
+    use super::{Assignment, Author, Filled, Language, Layout, Row, TextRules, Worksheet, csv};
+
+    const RULES: TextRules =
+        TextRules { escape: str::to_owned, adapt: str::to_owned, quote: str::to_owned };
     const MOODLE: &str = "\u{feff}Identifier,Full name,Email address,Status,Grade,Maximum Grade,\
                           Last modified (grade)\r\n\
                           Participant 7,\"Lee, Zoé\",zoe@example.edu,Submitted,,20.00,-\r\n\
@@ -429,7 +447,7 @@ mod tests {
             score,
             ..Row::unchecked(lab, String::new())
         };
-        read(bytes, None).unwrap().fill(&rows.iter().map(row).collect::<Vec<_>>(), lab)
+        read(bytes, None).unwrap().fill(&rows.iter().map(row).collect::<Vec<_>>(), lab, RULES)
     }
 
     #[test]
@@ -450,6 +468,38 @@ mod tests {
                 (filled.absent.len(), filled.absent[0].name(), filled.warnings.len()),
                 (1, "Bo Roe", 0)
             );
+        }
+    }
+
+    #[test]
+    fn feedback_is_escaped_and_bounded_and_replaces_nothing() {
+        let lab = Assignment::Lab(labs::Lab::named("pay-once").unwrap());
+        let (story, command) =
+            (format!("<img>{}", "\"".repeat(50_000)), "archipel lab check".to_owned());
+        let failure = FirstFailure { story, command, ..FirstFailure::default() };
+        let feedback = |old: &str, score| {
+            let failure = (score != Some(100)).then(|| failure.clone());
+            let row = Row::checked(CheckResult { failure, ..CheckResult::default() });
+            let row = Row { author: Author::new("Ann", None), score, ..row };
+            let header = "Identifiant,Nom complet,Note,Note maximale,Feedback par commentaires";
+            let sheet = format!("{header}\nParticipant7,Ann,,20,{}", csv::quote(old));
+            let filled = read(sheet.as_bytes(), None).unwrap().fill(&[row], lab, RULES);
+            (
+                csv::parse(&filled.text.replace('\r', ""), ',').unwrap()[1].1[4].clone(),
+                filled.warnings.len(),
+            )
+        };
+        let (ours, warnings) = feedback("", Some(35));
+        assert!(ours.contains("&lt;img&gt;") && ours.ends_with("<pre>archipel lab check</pre>"));
+        assert!(ours.len() < 32_767 && warnings == 0);
+        for (old, score, warnings) in [
+            ("", Some(100), 0),
+            ("<p>Good,\n\"Ann\"</p>", Some(100), 0),
+            ("See me.", Some(35), 1),
+            (&ours, Some(35), 0),
+            (&ours, Some(100), 1),
+        ] {
+            assert_eq!(feedback(old, score), (old.to_owned(), warnings));
         }
     }
 

@@ -220,7 +220,8 @@ impl<'a> Grading<'a> {
             "{passed} of {total} submissions passed. Without a score: {unscored}.",
             "Rendus réussis : {passed} sur {total}. Sans note : {unscored}."
         );
-        let filled = worksheet.map(|(sheet, path)| (sheet.fill(&rows, assignment), sheet, path));
+        let filled =
+            worksheet.map(|(sheet, path)| (sheet.fill(&rows, assignment, TEXT_RULES), sheet, path));
         if let Some((Filled { absent, .. }, ..)) = &filled {
             let count = absent.len();
             summary +=
