@@ -7,8 +7,8 @@ use std::{env, fmt::Write, fs, path::Path};
 const BUILT: &str = "../simulator/player/built";
 
 /// The modules of the book's editor.
-const EDITOR_MODULES: [&str; 4] =
-    ["python.wasm.gz", "python-library.bin.gz", "amaro.js.gz", "licences.txt"];
+const EDITOR_MODULES: [&str; 5] =
+    ["python.wasm.gz", "python-library.bin.gz", "amaro.js.gz", "acorn.js.gz", "licences.txt"];
 
 /// The stack of the main thread on Linux and macOS. Windows would give it only 1 MiB.
 const STACK_BYTES: usize = 8 << 20;

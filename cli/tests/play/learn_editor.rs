@@ -9,6 +9,7 @@ use serde_json::json;
 use crate::play::{
     browser::Browser,
     click,
+    driver::Driver,
     learn_labs::{address, check, code, open_lab, text_of, type_program},
     learn_machine::Learn,
 };
@@ -28,12 +29,6 @@ fn press_with(browser: &mut Browser, modifiers: u8, key: &str) {
     browser.call("Input.dispatchKeyEvent", event);
 }
 
-fn type_keys(browser: &mut Browser, text: &str) {
-    for letter in text.chars() {
-        browser.press(&letter.to_string().replace('\n', "Enter"));
-    }
-}
-
 /// The rows, which the learner sees, must have the same text as the text area.
 #[track_caller]
 fn assert_text(browser: &mut Browser, expected: &str) {
@@ -51,7 +46,7 @@ fn the_keys_indent_close_brackets_comment_out_and_leave_the_editor() {
     open_lab(browser, &address(&learn, "queue-labs/echo"), Python);
     type_program(browser, "");
     browser.evaluate("learner.area().focus()");
-    type_keys(browser, "if f(\"<b>#\"):\nreturn 1\nx");
+    browser.type_keys("if f(\"<b>#\"):\nreturn 1\nx");
     let typed = "if f(\"<b>#\"):\n    return 1\nx";
     assert_text(browser, typed);
     assert_eq!(text_of(browser, ".token-string"), "\"<b>#\"");
@@ -69,7 +64,7 @@ fn the_keys_indent_close_brackets_comment_out_and_leave_the_editor() {
     type_program(browser, "");
     browser.evaluate("learner.area().focus()");
     press_with(browser, CTRL | ALT, "{");
-    type_keys(browser, "\na(");
+    browser.type_keys("\na(");
     for key in ["Backspace", "Escape", "Tab"] {
         press_with(browser, 0, key);
     }
@@ -136,4 +131,35 @@ fn a_solved_short_starter_links_to_the_next_session() {
     open_lab(browser, &address(&learn, "queue-labs/work-queue"), Python);
     wait_for_todo(browser, "TODO");
     browser.save_screenshot("editor-docked");
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn a_session_shows_rules_code_and_story_together() {
+    let (learn, browser) = (Learn::start(|_| {}), &mut Browser::start());
+    let is_seen = |selector: &str| format!("learner.sees({selector:?})");
+    browser.resize(1366, 680);
+    open_lab(browser, &address(&learn, "sessions/01"), Python);
+    browser.wait_for(&is_seen("#contents"));
+    browser.evaluate("location.hash = 'exercise'");
+    browser.wait_for(&is_seen("[data-lab=echo] .frame"));
+    browser.evaluate("location.hash = 'the-rules-for-your-lines'");
+    check(browser, &format!("{}nothing(){}", "\n".repeat(57), "\n".repeat(99)));
+    browser.evaluate("learner.area().closest('.frame').scrollTo(0, 0)");
+    assert_eq!(browser.evaluate(&is_seen(".error-line")), false);
+    click(browser, ".show-line");
+    for selector in ["#the-rules-for-your-lines", ".error-line", ".story"] {
+        browser.wait_for(&is_seen(selector));
+    }
+    browser.save_screenshot("session-docked");
+    browser.evaluate("document.querySelector('#second-program-pay-once').scrollIntoView()");
+    browser.wait_for(&is_seen("[data-lab=pay-once] .frame"));
+    click(browser, ".current .programs :first-child");
+    browser.wait_for(&is_seen(".story"));
+
+    click(browser, ".current .dock");
+    browser.evaluate("document.querySelector('.story').scrollIntoView()");
+    assert_eq!(browser.evaluate(&is_seen(".error-line")), false);
+    click(browser, ".show-line");
+    browser.wait_for(&is_seen(".error-line"));
 }

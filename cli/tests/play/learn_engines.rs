@@ -1,12 +1,15 @@
-//! A slip in TypeScript gets its line and its advice in each browser, although their engines word errors differently.
+//! TypeScript in each browser's sandbox. Modules mean the same as in Node, and a slip gets its line and its advice,
+//! although the engines word errors differently.
 
 use std::{
+    collections::BTreeMap,
     env::{self, consts::ARCH},
     fs,
+    process::Command,
 };
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use harness::{Folder, Process, command, foreign, require_program};
+use harness::{Folder, Process, command, foreign};
 use serde_json::{Value, json};
 use tester::{
     advice,
@@ -15,7 +18,7 @@ use tester::{
     turn::Misbehaviour,
 };
 
-use crate::play::{browser::Browser, learn_site::Site};
+use crate::play::{browser::Browser, driver::Driver, firefox::Firefox, learn_site::Site};
 
 /// The first line of each program.
 const BEGINNING: &str =
@@ -44,23 +47,21 @@ const SLIPS: [(&str, &str); 16] = [
     ("node.after(5000, () => {}); throw new Error();", "warning: main.ts:2: this timer"),
 ];
 
-pub(super) fn open_firefox(address: &str, profile: &Folder) -> Process {
-    require_program("firefox-esr");
-    let preferences =
-        "user_pref('network.dns.disabled', true); user_pref('network.proxy.type', 0);";
-    fs::write(profile.join("user.js"), preferences).unwrap();
-    let mut firefox = command("firefox-esr");
-    firefox.args(["--headless", "--no-remote", "--profile"]).arg(profile.path()).arg(address);
-    Process::watch(firefox.env("HOME", profile.path()).env("TMPDIR", profile.path()))
+fn node() -> Command {
+    command(env::var_os("ARCHIPEL_NODE").unwrap_or_else(|| foreign("node/bin/node").into()))
 }
 
-/// A site with only the editor, and with Amaro out of Node, as `cargo xtask play` takes it.
+/// A site with only the editor, and with Amaro and Acorn out of Node, as `cargo xtask play` takes them.
 fn serve_editor() -> Site {
-    let node = env::var_os("ARCHIPEL_NODE").unwrap_or_else(|| foreign("node/bin/node").into());
-    let source = "process.binding('natives')['internal/deps/amaro/dist/index']";
-    let amaro = harness::run(command(node).args(["--print", source])).success();
-    let modules =
-        [("amaro.js".into(), &*amaro), ("modules.json".into(), r#"{"amaro":"amaro.js"}"#)];
+    let [amaro, acorn] = ["amaro/dist/index", "acorn/acorn/dist/acorn"].map(|name| {
+        let source = format!("process.binding('natives')['internal/deps/{name}']");
+        harness::run(node().args(["--print", &source])).success()
+    });
+    let modules = [
+        ("amaro.js".into(), &*amaro),
+        ("acorn.js".into(), &*acorn),
+        ("modules.json".into(), r#"{"amaro":"amaro.js","acorn":"acorn.js"}"#),
+    ];
     let folder = Folder::new("site");
     let write = |(name, text): (String, &str)| {
         let path = folder.join("course/play/editor").join(name);
@@ -72,30 +73,66 @@ fn serve_editor() -> Site {
     Site::serve(folder)
 }
 
+/// The programs of `learn_modules.txt`, each with its title and its files.
+fn programs_with_modules() -> Vec<(&'static str, BTreeMap<&'static str, &'static str>)> {
+    let program = |text: &'static str| {
+        let mut files = text.split("\n--- ").map(|file| file.split_once('\n').unwrap());
+        let (title, main) = files.next().unwrap();
+        (
+            title,
+            files.chain([("main.ts", main), ("package.json", r#"{"type":"module"}"#)]).collect(),
+        )
+    };
+    include_str!("learn_modules.txt").split("\n=== ").skip(1).map(program).collect()
+}
+
+fn assert_same_as_in_node(title: &str, files: &BTreeMap<&str, &str>, result: &Value) {
+    let folder = Folder::new("modules");
+    for (name, text) in files {
+        fs::create_dir_all(folder.join(name).parent().unwrap()).unwrap();
+        fs::write(folder.join(name), text).unwrap();
+    }
+    let real = harness::run(node().arg(folder.join("main.ts")));
+    let error = real.stderr.lines().find(|line| line.contains("Error: "));
+    let line = real.stderr.lines().find_map(|it| it.split_once("main.ts:")?.1.parse::<u32>().ok());
+    let in_page = json!([result["output"], result["end"]["error"][0], result["end"]["lines"][0]]);
+    assert_eq!(in_page, json!([real.stdout, error, line]), "{title}: {result}");
+}
+
+fn next_result(site: &Site) -> Value {
+    let request = site.server.wait_for_line("?result=");
+    let encoded = request.split_once("?result=").unwrap().1.split(' ').next().unwrap();
+    // `btoa` encodes Latin-1.
+    let text: String =
+        BASE64_STANDARD.decode(encoded).unwrap().into_iter().map(char::from).collect();
+    serde_json::from_str(&text).unwrap()
+}
+
 /// `open` shows an address in a browser, which runs until its result is dropped.
-fn assert_each_slip_is_explained<T>(open: impl FnOnce(&str, &Folder) -> T) {
+fn assert_typescript_works<T>(open: impl FnOnce(&str, &Folder) -> T) {
     let (site, profile) = (serve_editor(), Folder::new("profile"));
     let programs = SLIPS.map(|(line, _)| format!("{BEGINNING}\n{line}"));
+    let with_modules = programs_with_modules();
+    let folders = programs.iter().map(|program| json!({ "main.ts": program }));
+    let folders: Value =
+        folders.chain(with_modules.iter().map(|(_, files)| json!(files))).collect();
     // The page reports to the log of the file server.
     let page = format!(
-        "<body><script type=module>
+        "<meta charset=utf-8><body><script type=module>
         import {{ openSandbox }} from './play/editor/sandbox.js';
-        const modules = {{ 'library/node.ts': await (await fetch('play/editor/library/node.ts')).text() }};
+        const library = await (await fetch('play/editor/library/node.ts')).text();
         const session = openSandbox();
-        for (const program of {}) {{
+        for (const {{ 'main.ts': program, ...modules }} of {folders}) {{
+            modules['library/node.ts'] = library;
             const result = await session.ask({{ ask: 'run', language: 'TypeScript', program, modules }});
             await fetch(`?result=${{btoa(JSON.stringify(result))}}`, {{ cache: 'no-store' }});
         }}
-        </script>",
-        json!(programs)
+        </script>"
     );
     fs::write(site.folder.join("course/slips.html"), page).unwrap();
     let _browser = open(&format!("{}/slips.html", site.address), &profile);
     for ((source, expected), program) in SLIPS.into_iter().zip(programs) {
-        let request = site.server.wait_for_line("?result=");
-        let encoded = request.split_once("?result=").unwrap().1.split(' ').next().unwrap();
-        let result: Value =
-            serde_json::from_slice(&BASE64_STANDARD.decode(encoded).unwrap()).unwrap();
+        let result = next_result(&site);
         assert_eq!(result["end"]["lines"][0], 2, "{source}\n{result}");
         let function = advice::lines_down_to(&program, 2);
         let traceback = Traceback {
@@ -120,12 +157,15 @@ fn assert_each_slip_is_explained<T>(open: impl FnOnce(&str, &Folder) -> T) {
         let told = crash.explain(Language::English);
         assert!(told.contains(expected), "{source}\n{result}\n{told}");
     }
+    for (title, files) in with_modules {
+        assert_same_as_in_node(title, &files, &next_result(&site));
+    }
 }
 
 #[test]
 #[ignore = "needs Chromium and Node: `cargo xtask ci --only play` runs it"]
-fn slips_are_explained_in_chromium() {
-    assert_each_slip_is_explained(|address, _| {
+fn typescript_runs_and_fails_like_node_in_chromium() {
+    assert_typescript_works(|address, _| {
         let mut browser = Browser::start();
         browser.call("Page.navigate", json!({ "url": address }));
         browser
@@ -134,14 +174,18 @@ fn slips_are_explained_in_chromium() {
 
 #[test]
 #[ignore = "needs Firefox and Node: `cargo xtask ci --only play` runs it"]
-fn slips_are_explained_in_firefox() {
-    assert_each_slip_is_explained(open_firefox);
+fn typescript_runs_and_fails_like_node_in_firefox() {
+    assert_typescript_works(|address, _| {
+        let mut firefox = Firefox::start();
+        firefox.open(address);
+        firefox
+    });
 }
 
 #[test]
 #[ignore = "needs WebKit and Node: `cargo xtask ci --only play` runs it"]
-fn slips_are_explained_in_webkit() {
-    assert_each_slip_is_explained(|address, profile| {
+fn typescript_runs_and_fails_like_node_in_webkit() {
+    assert_typescript_works(|address, profile| {
         // This browser needs a screen. Xvfb chooses a free one, and prints its number.
         let screen =
             Process::watch(command("sh").args(["-c", "exec Xvfb -displayfd 1 2>/dev/null"]));

@@ -4,11 +4,11 @@ window.learner = {
     while (!find()) await new Promise((resolve) => setTimeout(resolve, 20));
     return find();
   },
-  area: () => document.querySelector(".lab .sheet textarea"),
+  area: () => document.querySelector(".lab")?.querySelector("textarea"),
   read: () => learner.area()?.value,
   isChecking: () => document.querySelector(".lab .run").disabled,
   markedLine: () => document.querySelector(".rows .error-line")?.textContent,
-  drawn: () => [...document.querySelectorAll(".lab .rows > div")].map((row) => row.textContent).join("\n"),
+  drawn: () => [...document.querySelector(".lab .rows").children].map((row) => row.textContent).join("\n"),
 
   /** The TODO above the cursor, if the editor has scrolled to it. */
   shownTodo() {
@@ -27,12 +27,51 @@ window.learner = {
     return scrollHeight === area.previousSibling.offsetHeight;
   },
 
+  /** The widths at which the two layers wrap differently, in steps of a fraction of a pixel over one letter. */
+  driftingWidths() {
+    const lines = Array.from({ length: 8 }, (_, index) => `${"f(1), ".repeat(7)}x\u00a0${"x".repeat(index)}`);
+    learner.type(lines.join("\n"));
+    const { style } = learner.area().closest(".frame");
+    return Array.from({ length: 64 }, (_, step) => 420 + step / 8).filter((width) => {
+      style.width = `${width}px`;
+      return !learner.wrapsAlike();
+    });
+  },
+
+  /** True if the top of an element is on the screen, and nothing but the editor's own text area covers it. */
+  sees(selector) {
+    const element = document.querySelector(selector);
+    const { left, top, width } = element.getBoundingClientRect();
+    return (element.closest(".frame") ?? element).contains(document.elementFromPoint(left + width / 2, top + 9));
+  },
+
+  putCursor(position) {
+    learner.area().focus();
+    learner.area().setSelectionRange(position, position);
+  },
+
+  /** Notes the text right before and after the next key with a letter, since another tab may change it at any time. */
+  watchKey() {
+    learner.area().focus();
+    learner.aroundKey = [];
+    learner.noteKey ??= ({ key }) => key.length === 1 && learner.aroundKey.push(learner.read());
+    for (const capture of [true, false]) addEventListener("keydown", learner.noteKey, { capture });
+  },
+
+  /** Chooses a file after a click on "Load". */
+  async load(name, text) {
+    const chosen = new DataTransfer();
+    chosen.items.add(new File([text], name));
+    Object.assign(document.querySelector(".lab input"), { files: chosen.files }).dispatchEvent(new Event("change"));
+    await learner.until(() => learner.read() === text);
+  },
+
   async choose(language) {
-    const frame = await learner.until(() => document.querySelector(".lab .frame:has(textarea)"));
+    const frame = await learner.until(() => learner.area()?.closest(".frame"));
     const tab = [...document.querySelectorAll(".bench .languages button")].find((it) => it.textContent === language);
     if (tab.ariaPressed === "true") return;
     tab.click();
-    await learner.until(() => !frame.isConnected && document.querySelector(".lab .frame textarea"));
+    await learner.until(() => !frame.isConnected && learner.area());
   },
 
   type(text) {
@@ -59,6 +98,12 @@ window.learner = {
 
   /** True if the browser would ask before it leaves the page. */
   objectsToLeaving: () => !dispatchEvent(new Event("beforeunload", { cancelable: true })),
+
+  /** Prevents the dialogs in which the browser would wait for a yes. */
+  agreeToEverything() {
+    window.confirm = () => true;
+    BeforeUnloadEvent.prototype.preventDefault = () => {};
+  },
 
   fillStorage() {
     for (let size = 1 << 22; size >= 1; size >>= 1) {

@@ -14,7 +14,8 @@ use tester::language::Language;
 use crate::play::{
     browser::Browser,
     click,
-    learn_engines::open_firefox,
+    driver::Driver,
+    firefox::Firefox,
     learn_labs::{LEARNER, check, code, load, open_lab, result, text_of, type_program, watch_run},
     learn_machine::add_node,
 };
@@ -174,7 +175,7 @@ fn on_the_site_correct_programs_of_other_shapes_pass() {
 fn the_site_has_the_licences_of_its_modules() {
     let site = Site::start();
     let text = fs::read_to_string(site.folder.join("course/play/editor/licences.txt")).unwrap();
-    for owner in ["Python Software Foundation", "Amaro contributors", "serde_json"] {
+    for owner in ["Python Software Foundation", "Amaro contributors", "deps/acorn", "serde_json"] {
         assert!(text.contains(owner), "{owner}");
     }
 }
@@ -443,7 +444,7 @@ fn task_code_and_result_fit_a_laptop_and_a_phone() {
 #[test]
 #[ignore = "needs Firefox and the modules for browsers: `cargo xtask ci --only play` runs it"]
 fn firefox_runs_a_lab_in_each_language() {
-    let (site, profile, lab) = (Site::start(), Folder::new("firefox"), named("pay-once"));
+    let (site, mut firefox, lab) = (Site::start(), Firefox::start(), named("pay-once"));
     let [python, typescript] = CodeLanguage::IN_BOOK.map(|it| code(lab, it, Version::Solution));
     let checks = [
         ("python", "Python", python),
@@ -469,7 +470,7 @@ fn firefox_runs_a_lab_in_each_language() {
         fs::read_to_string(&page).unwrap() + "<script type=module src=learner.js></script>",
     )
     .unwrap();
-    let _firefox = open_firefox(&site.page(lab), &profile);
+    firefox.open(&site.page(lab));
     for (name, ..) in checks {
         let line = site.server.wait_for_line(&format!("?{name}="));
         // Only recent versions have JavaScript Promise Integration.

@@ -1,7 +1,8 @@
-//! A random walk of a learner with two tabs, who types, reloads, restarts the server and fills the storage.
+//! A random walk of a learner with two tabs, who types, undoes, reloads, restarts the server and fills the storage.
 //!
 //! Each line that is typed is unique. Until the learner discards it, it must be in its tab's editor, in the saved
-//! program, or among the unsaved texts that the page offers. What they discard must be under "Versions".
+//! program, or among the unsaved texts that the page offers. What they discard or undo must be
+//! under "Versions".
 
 use std::{env, fs};
 
@@ -12,6 +13,8 @@ use serde_json::json;
 
 use crate::play::{
     browser::Browser,
+    driver::Driver,
+    firefox::Firefox,
     learn_labs::{LEARNER, address},
     learn_machine::Learn,
 };
@@ -30,25 +33,25 @@ struct Line {
     language: CodeLanguage,
 }
 
-struct Walk {
+struct Walk<B> {
     learn: Learn,
     is_running: bool,
     /// Without the secret, the page is that of a static site.
     has_secret: bool,
-    browser: Browser,
+    browser: B,
     tabs: Vec<Tab>,
     current: usize,
     lines: Vec<Line>,
     steps: Vec<String>,
 }
 
-impl Walk {
-    fn run(seed: u64, has_secret: bool) {
+impl<B: Driver> Walk<B> {
+    fn run(browser: B, seed: u64, has_secret: bool) {
         let mut walk = Self {
             learn: Learn::start(|_| {}),
             is_running: true,
             has_secret,
-            browser: Browser::start(),
+            browser,
             tabs: Vec::new(),
             current: 0,
             lines: Vec::new(),
@@ -67,11 +70,13 @@ impl Walk {
             walk.steps.push(step.to_owned());
             walk.check_lines();
         }
-        assert!(walk.steps.iter().any(|step| step == "discard"), "{:?}", walk.steps);
+        for wanted in ["discard", "undo", "redo"] {
+            assert!(walk.steps.iter().any(|step| step == wanted), "{:?}", walk.steps);
+        }
     }
 
     fn step(&mut self, number: usize, rng: &mut Rng) -> &'static str {
-        match rng.below(26) {
+        match rng.below(32) {
             0..10 => self.type_line(format!("line-{number}-")),
             10..13 => {
                 self.current = 1 - self.current;
@@ -106,6 +111,15 @@ impl Walk {
                 step
             }
             22 => self.discard(".reset"),
+            23 | 24 => self.type_undo_and_redo(format!("line-{number}-")),
+            25 | 26 => {
+                (0..=rng.below(6)).for_each(|_| _ = self.press_control('z'));
+                "undo"
+            }
+            27 | 28 => {
+                (0..=rng.below(6)).for_each(|_| _ = self.press_control('y'));
+                "redo"
+            }
             _ => self.discard(if rng.ratio(1, 2) { ".mine" } else { ".theirs" }),
         }
     }
@@ -120,11 +134,31 @@ impl Walk {
         "type"
     }
 
+    /// Unless the other tab's text arrives in between, each key leads exactly to the text before the last change.
+    fn type_undo_and_redo(&mut self, text: String) -> &'static str {
+        let line = format!("\n{text}");
+        self.type_line(text);
+        let [typed, undone] = self.press_control('z');
+        let [before_redo, redone] = self.press_control('Z');
+        assert!(typed.strip_suffix(&line).is_none_or(|rest| rest == undone), "{typed}\n{undone}");
+        assert!(before_redo != undone || redone == typed, "{typed}\n{redone}");
+        "type, undo and redo"
+    }
+
+    /// Returns the text before and after the key.
+    fn press_control(&mut self, letter: char) -> [String; 2] {
+        self.browser.evaluate("learner.watchKey()");
+        self.browser.press_control(letter);
+        // The list shows a text only once, under its latest reason.
+        self.forget_lines_in_versions("details:not(.unsaved)");
+        serde_json::from_value(self.browser.evaluate("learner.aroundKey")).unwrap()
+    }
+
     fn load(&mut self, is_new_address: bool) -> &'static str {
         let page = address(&self.learn, "queue-labs/echo");
         let with_secret = is_new_address && self.has_secret;
         self.browser.open(if with_secret { &page } else { page.split('#').next().unwrap() });
-        self.browser.evaluate(&format!("{LEARNER}; window.confirm = () => true"));
+        self.browser.evaluate(&format!("{LEARNER}; learner.agreeToEverything()"));
         self.choose_language();
         if is_new_address { "new address" } else { "reload" }
     }
@@ -151,13 +185,18 @@ impl Walk {
         if self.browser.evaluate(&press) == false {
             return "nothing to discard";
         }
-        let discarded = self.browser.evaluate("learner.versions(':is(.reset, .conflict)').join()");
+        self.forget_lines_in_versions(":is(.reset, .conflict)");
+        "discard"
+    }
+
+    /// A line may leave the editor if these versions have it.
+    fn forget_lines_in_versions(&mut self, selector: &str) {
+        let discarded = self.browser.evaluate(&format!("learner.versions('{selector}').join()"));
         let (discarded, kept) =
             (discarded.as_str().unwrap(), self.browser.evaluate("learner.read()"));
         self.lines.retain(|line| {
             !discarded.contains(&line.text) || kept.as_str().unwrap().contains(&line.text)
         });
-        "discard"
     }
 
     fn check_lines(&mut self) {
@@ -185,11 +224,23 @@ fn seed() -> u64 {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_random_walk_loses_no_line_that_is_saved_in_a_folder() {
-    Walk::run(seed(), true);
+    Walk::run(Browser::start(), seed(), true);
 }
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_random_walk_loses_no_line_that_is_saved_in_the_browser() {
-    Walk::run(seed() + 1000, false);
+    Walk::run(Browser::start(), seed() + 1000, false);
+}
+
+#[test]
+#[ignore = "needs Firefox: `cargo xtask ci --only play` runs it"]
+fn a_random_walk_in_firefox_loses_no_line_that_is_saved_in_a_folder() {
+    Walk::run(Firefox::start(), seed(), true);
+}
+
+#[test]
+#[ignore = "needs Firefox: `cargo xtask ci --only play` runs it"]
+fn a_random_walk_in_firefox_loses_no_line_that_is_saved_in_the_browser() {
+    Walk::run(Firefox::start(), seed() + 1000, false);
 }

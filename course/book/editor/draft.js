@@ -6,6 +6,7 @@
 
 import { Copies } from "./copies.js";
 import { Editor } from "./editor.js";
+import { historyOf } from "./history.js";
 import { UnreachableError } from "./machine.js";
 import { FolderPlace } from "./places.js";
 import { button, create, messageOf, texts, withCode } from "./texts.js";
@@ -58,6 +59,8 @@ export class Draft {
   #routineAt = 0;
   #isClosed = false;
   #queue = Promise.resolve();
+  /** The number of tasks for which the learner is waiting. */
+  #awaited = 0;
   #timer = 0;
   hasConflict = false;
 
@@ -76,7 +79,11 @@ export class Draft {
     const begun = saved.text === null && !unsaved ? await options.begin?.() : undefined;
     const savedText = saved.text ?? begun?.text ?? starter;
     const text = unsaved?.text ?? savedText;
-    const editor = new Editor(view.host, { text, language, onChange: () => draft.#noteChange(), onRun });
+    const editor = new Editor(view.host, {
+      text, language, onRun, history: historyOf(place.key),
+      onChange: () => draft.#noteChange(),
+      onUndo: () => void draft.keep("undo", draft.content({})),
+    });
     const draft = new Draft(options, editor, copies);
     [draft.#savedText, draft.#previous, draft.#newModules] = [savedText, text, (unsaved ?? begun)?.modules ?? {}];
     draft.#version = unsaved && text !== saved.text ? unsaved.base ?? null : saved.version;
@@ -136,9 +143,11 @@ export class Draft {
 
   /** The same for what the learner has asked for, and is waiting for. @param {() => Promise<void>} task */
   async #perform(task) {
+    this.#awaited += 1;
     this.view.host.ariaBusy = "true";
     await this.#enqueue(task);
-    this.view.host.ariaBusy = "false";
+    this.#awaited -= 1;
+    this.view.host.ariaBusy = String(this.#awaited > 0);
   }
 
   /** Has an unsaved copy for as long as there is a change. Returns false if only this tab has that copy. */
@@ -259,6 +268,7 @@ export class Draft {
       if (losesSomething && !this.keep(reason, old) && !confirm(texts.discard)) return;
       this.#newModules = { ...this.#newModules, ...modules };
       this.#show(text);
+      this.editor.focus();
       this.tell(losesSomething ? texts.keptAsVersion : "");
       await this.#exchange(hasAny(modules));
     });

@@ -1,11 +1,38 @@
 // The editor: a text area with invisible letters, over a copy of its lines with numbers and syntax colours. Both wrap
-// in the same places. So typing, undoing, searching and screen readers work as in any other text area.
+// in the same places. So typing, searching and screen readers work as in any other text area.
 
-import { editFor } from "./keys.js";
-import { matchBrackets, tokenize } from "./syntax.js";
+import { directionOf, editFor } from "./keys.js";
+import { INVISIBLE, matchBrackets, tokenize } from "./syntax.js";
 import { create, texts } from "./texts.js";
 
-/** @typedef {{ text: string, language: string, onChange: () => void, onRun: () => void }} EditorOptions */
+/**
+ * @typedef {import("./history.js").Action} Action
+ * @typedef {import("./history.js").State} State
+ * @typedef {object} EditorOptions
+ * @property {string} text
+ * @property {string} language
+ * @property {import("./history.js").History} history
+ * @property {() => void} onChange
+ * @property {() => void} onUndo Called before the newest text is undone.
+ * @property {() => void} onRun
+ */
+
+/** @type {Map<string, Action>} By the `inputType` of an event. */
+const ACTIONS = new Map([
+  ["insertText", "type"], ["insertCompositionText", "type"],
+  ["deleteContentBackward", "delete"], ["deleteContentForward", "delete"],
+]);
+
+/** @type {Editor | undefined} */
+let lastFocused;
+
+// After a click on a button such as "Check", the keys still mean the editor, as long as it is on the screen.
+addEventListener("keydown", (event) => {
+  const direction = directionOf(event);
+  if (!direction || document.activeElement?.matches("input, textarea")) return;
+  event.preventDefault();
+  if (lastFocused?.isOnScreen()) lastFocused.move(direction);
+});
 
 export class Editor {
   #area = /** @type {HTMLTextAreaElement} */ (create("textarea", { spellcheck: false, autocapitalize: "off" }));
@@ -17,6 +44,12 @@ export class Editor {
   #drawn = [];
   /** After Escape, Tab moves on as everywhere else. */
   #isLeaving = false;
+  /** @type {State} The text and the selection before the change that is being made. */
+  #before;
+  /** True from the first change of a composition to its end. */
+  #isComposing = false;
+  /** @type {import("./keys.js").Pair[]} */
+  #pairs = [];
 
   /**
    * Replaces the content of `host`.
@@ -29,7 +62,13 @@ export class Editor {
     Object.assign(area, { value: options.text, selectionStart: 0, selectionEnd: 0, ariaLabel: texts.program });
     area.setAttribute("autocorrect", "off");
     area.setAttribute("aria-description", texts.leaveEditor);
-    area.addEventListener("input", () => this.#noteChange());
+    this.#before = this.#state();
+    // The program may have been changed elsewhere since its last editor was closed.
+    options.history.record({ ...this.#before, text: options.history.text ?? area.value }, this.#before, "other");
+    area.addEventListener("focus", () => { lastFocused = this; });
+    area.addEventListener("beforeinput", (event) => this.#prepareInput(event));
+    area.addEventListener("input", (event) => this.#handleInput(/** @type {InputEvent} */ (event)));
+    area.addEventListener("compositionend", () => { this.#isComposing = false; });
     area.addEventListener("keydown", (event) => this.#handleKey(event));
     for (const name of ["keyup", "click"]) area.addEventListener(name, () => this.#draw());
     this.#tokens = tokenize(area.value, options.language);
@@ -52,9 +91,28 @@ export class Editor {
   /** @param {string} value */
   replace(value) {
     const [{ selectionStart }, { scrollTop }] = [this.#area, this.#frame];
-    Object.assign(this.#area, { value, selectionStart, selectionEnd: selectionStart });
-    this.#noteChange();
+    this.#before = this.#state();
+    this.#setState({ text: value, selection: [selectionStart, selectionStart] });
+    this.#record("other");
     this.#frame.scrollTop = scrollTop;
+  }
+
+  /** Undoes or redoes one step. @param {"undo" | "redo"} direction */
+  move(direction) {
+    const { history, onUndo } = this.options;
+    const [isNewest, state] = [!history.canRedo, history.move(direction)];
+    this.#area.focus({ preventScroll: true });
+    if (!state) return;
+    if (isNewest) onUndo();
+    this.#setState(state);
+    this.#noteChange();
+    this.#revealCursor();
+  }
+
+  isOnScreen() {
+    const { left, right, top, bottom } = this.#frame.getBoundingClientRect();
+    const middle = (Math.max(top, 0) + Math.min(bottom, innerHeight)) / 2;
+    return document.elementFromPoint((left + right) / 2, middle) === this.#area;
   }
 
   /** @param {number | null} line */
@@ -74,6 +132,12 @@ export class Editor {
     this.showLine(this.#lineAt(position));
   }
 
+  /** Puts the cursor at the end of a line, and brings that onto the screen. @param {number} line */
+  goToLine(line) {
+    this.focus();
+    this.moveCursor(this.read().split("\n", line).join("\n").length);
+  }
+
   focus() {
     this.#area.focus({ preventScroll: true });
     this.#frame.scrollIntoView({ block: "nearest" });
@@ -89,7 +153,45 @@ export class Editor {
     return this.read().slice(0, position).split("\n").length;
   }
 
+  #revealCursor() {
+    this.#row(this.#lineAt(this.#area.selectionStart))?.scrollIntoView({ block: "nearest" });
+  }
+
+  /** @returns {State} */
+  #state() {
+    return { text: this.read(), selection: [this.#area.selectionStart, this.#area.selectionEnd] };
+  }
+
+  /** @param {State} state */
+  #setState({ text, selection }) {
+    this.#area.value = text;
+    this.#area.setSelectionRange(...selection);
+  }
+
+  /** The browser's own undo arrives here from its menus, but also from other fields. @param {InputEvent} event */
+  #prepareInput(event) {
+    this.#before = this.#state();
+    if (!event.inputType.startsWith("history")) return;
+    event.preventDefault();
+    if (document.activeElement === this.#area) this.move(event.inputType === "historyUndo" ? "undo" : "redo");
+  }
+
+  /** @param {InputEvent} event */
+  #handleInput({ inputType = "", isComposing }) {
+    // The browser's own undo cannot always be cancelled beforehand.
+    if (inputType.startsWith("history")) return this.#setState(this.#before);
+    this.#record(this.#isComposing ? "compose" : ACTIONS.get(inputType) ?? "other");
+    this.#isComposing = isComposing;
+  }
+
+  /** @param {Action} action */
+  #record(action) {
+    this.options.history.record(this.#before, this.#state(), action);
+    this.#noteChange();
+  }
+
   #noteChange() {
+    this.#before = this.#state();
     this.options.onChange();
     this.markError(null);
     this.#tokens = tokenize(this.read(), this.options.language);
@@ -113,11 +215,9 @@ export class Editor {
     const rows = [...this.#rows.children];
     const added = drawn.length - old.length;
     for (const row of rows.slice(first, first + Math.max(0, -added))) row.remove();
-    const piece = (/** @type {string[]} */ [kind, text]) =>
-      ["", "bracket"].includes(kind) ? text : create("span", { className: `token-${kind}` }, text);
     for (let index = first; index < lines.length; index += 1) {
-      if (index < first + added) this.#rows.insertBefore(create("div", {}, ...lines[index].map(piece)), rows[first]);
-      else if (old[index - added] !== drawn[index]) rows[index - added].replaceChildren(...lines[index].map(piece));
+      if (index < first + added) this.#rows.insertBefore(create("div", {}, ...drawLine(lines[index])), rows[first]);
+      else if (old[index - added] !== drawn[index]) rows[index - added].replaceChildren(...drawLine(lines[index]));
     }
     this.#drawn = drawn;
   }
@@ -128,23 +228,35 @@ export class Editor {
     if (event.key !== "Shift") this.#isLeaving = event.key === "Escape";
     // Safari marks the key that ends a composition only by this code.
     if (leaves || event.isComposing || event.keyCode === 229) return;
-    const edit = editFor(event, this.#area, this.options.language);
+    const [edit, direction] = [editFor(event, this.#area, this.options.language, this.#pairs), directionOf(event)];
     if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) this.options.onRun();
-    else if (edit) this.#apply(edit);
+    else if (direction) this.move(direction);
+    else if (edit) this.#apply(edit, actionOf(event));
     else return;
     event.preventDefault();
   }
 
-  /** @param {import("./keys.js").Edit} edit */
-  #apply({ from, to, text, selection = [from + text.length, from + text.length] }) {
-    const area = this.#area;
-    area.setSelectionRange(from, to);
-    // Unlike a change of the value, these commands can be undone.
-    if (text !== area.value.slice(from, to) && !document.execCommand(text ? "insertText" : "delete", false, text)) {
-      area.setRangeText(text);
-      this.#noteChange();
-    }
-    area.setSelectionRange(...selection);
-    if (selection[0] === selection[1]) this.#row(this.#lineAt(selection[0]))?.scrollIntoView({ block: "nearest" });
+  /** @type {(edit: import("./keys.js").Edit, action: Action) => void} */
+  #apply({ from, to, text, selection = [from + text.length, from + text.length], pairs = this.#pairs }, action) {
+    [this.#before, this.#pairs] = [this.#state(), pairs];
+    this.#area.setRangeText(text, from, to);
+    this.#area.setSelectionRange(selection[0], selection[1]);
+    this.#record(action);
+    if (selection[0] === selection[1]) this.#revealCursor();
   }
+}
+
+/** For a key that the editor handles itself. A slash is Ctrl+/. @type {(event: KeyboardEvent) => Action} */
+function actionOf({ key }) {
+  if (key === "Backspace") return "delete";
+  return ["Enter", "Tab", "/"].includes(key) ? "other" : "type";
+}
+
+/** Invisible characters are marked, except in comments, where they do no harm. @param {string[][]} pieces */
+function drawLine(pieces) {
+  return pieces.flatMap(([kind, text]) => {
+    const parts = (["comment", "todo"].includes(kind) ? [text] : text.split(INVISIBLE)).map((part, index) =>
+      (index % 2 ? create("span", { className: "token-invisible", title: texts.invisible }, part) : part));
+    return ["", "bracket"].includes(kind) ? parts : create("span", { className: `token-${kind}` }, ...parts);
+  });
 }

@@ -2,7 +2,7 @@
 // words. The text of the function is sent to the worker, so it uses nothing outside itself.
 
 /**
- * Rewrites an error of Firefox or WebKit as Node would word it. Other errors stay as they are.
+ * Rewrites an error of Acorn, Firefox or WebKit as Node would word it. Other errors stay as they are.
  * @param {string} error Its name and its message.
  * @param {string} line The line of the program that has failed, or nothing.
  */
@@ -15,6 +15,12 @@ export function wordLikeNode(error, line) {
   }
   /** @type {[RegExp, string][]} The first that fits counts. */
   const wordings = [
+    // A call of an imported name, as `module-syntax.js` rewrites it
+    [/^TypeError: \(0 ?, (\S+)\)(.*? is not a function[^.]*).*/s, "TypeError: $1$2"],
+    // Acorn
+    [/Shorthand property assignments are valid only .*/, "Invalid shorthand property initializer"],
+    [/Argument name clash/, "Duplicate parameter name not allowed in this context"],
+    [/^SyntaxError: Export '.*' is not defined$/, "$& in module"],
     // Firefox
     [/^TypeError: invalid assignment to const .*/, "TypeError: Assignment to constant variable."],
     [/can't access lexical declaration (.*) before/, "Cannot access $1 before"],

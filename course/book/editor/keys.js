@@ -1,12 +1,25 @@
 // What the keys do in the editor, beyond a plain text area: they indent, close brackets, and comment lines out.
 
+import { maskText } from "./syntax.js";
+
 /**
  * Replaces the text between `from` and `to`. The cursor then follows the new text, unless there is a `selection`.
- * @typedef {{ from: number, to: number, text: string, selection?: [number, number] }} Edit
+ * @typedef {{ from: number, to: number, text: string, selection?: [number, number], pairs?: Pair[] }} Edit
  * @typedef {Pick<HTMLTextAreaElement, "value" | "selectionStart" | "selectionEnd">} Area
+ * @typedef {{ head: string, tail: string }} Pair A bracket or quote that the editor has closed: the program up to and
+ * with the opening one, and from the closing one on. So any change outside the pair ends it.
  */
 
 const CLOSING = new Map([["(", ")"], ["[", "]"], ["{", "}"], ['"', '"']]);
+/** The clauses that continue a statement in Python, each with those that it may follow. */
+const CLAUSES = [
+  [/^else$/, /^(if|elif|for|async for|while|except)\b/],
+  [/^elif\b/, /^(if|elif)\b/],
+  [/^except\b/, /^(try|except)\b/],
+  [/^finally$/, /^(try|except|else)\b/],
+];
+
+const hasOpenBracket = (/** @type {string} */ code) => code.split(/[([{]/).length > code.split(/[)\]}]/).length;
 
 /** @type {(text: string, position: number) => number} */
 const lineStart = (text, position) => text.slice(0, position).lastIndexOf("\n") + 1;
@@ -29,8 +42,37 @@ function toggleComment(lines, sign) {
   return lines.replace(new RegExp(String.raw`^.{${depth}}(?=.*\S)`, "gm"), `$&${sign} `);
 }
 
-/** Nothing if the key does what it does everywhere. @type {(e: KeyboardEvent, a: Area, l: string) => Edit | null} */
-export function editFor({ key, shiftKey, ctrlKey, metaKey, altKey }, area, language) {
+/** Types the colon of a clause such as `else`, and aligns it with its statement. @type {(a: Area) => Edit | null} */
+function alignClause({ value, selectionStart: cursor }) {
+  const [own, ...above] = maskText(`${value.slice(0, cursor)}:`, "Python").split("\n").reverse();
+  const [, follows] = CLAUSES.find(([clause]) => clause.test(own.slice(0, -1).trim())) ?? [];
+  if (!follows || !own.endsWith(":") || hasOpenBracket(own)) return null;
+  let depthMax = own.search(/\S/);
+  for (const line of above.filter((it) => /^\s*[^\s)\]}]/.test(it))) {
+    const [depth, from] = [line.search(/\S/), lineStart(value, cursor)];
+    if (depth > depthMax) continue;
+    if (follows.test(line.trim())) {
+      return { from, to: cursor, text: `${line.slice(0, depth)}${value.slice(from, cursor).trimStart()}:` };
+    }
+    depthMax = depth - 1;
+  }
+  return null;
+}
+
+/** @type {(event: KeyboardEvent) => "undo" | "redo" | null} */
+export function directionOf({ key, code, shiftKey, ctrlKey, metaKey, altKey }) {
+  if (altKey || !(ctrlKey || metaKey)) return null;
+  // On a keyboard without Latin letters, the position of the key counts.
+  const letter = (/^\P{ASCII}$/u.test(key) ? code.replace("Key", "") : key).toLowerCase();
+  if (letter === "z") return shiftKey ? "redo" : "undo";
+  return letter === "y" && ctrlKey ? "redo" : null;
+}
+
+/**
+ * Nothing if the key does what it does everywhere.
+ * @type {(event: KeyboardEvent, area: Area, language: string, pairs: Pair[]) => Edit | null}
+ */
+export function editFor({ key, shiftKey, ctrlKey, metaKey, altKey }, area, language, pairs) {
   const [step, sign] = language === "Python" ? ["    ", "#"] : ["  ", "//"];
   const { value, selectionStart: from, selectionEnd: to } = area;
   const [before, next] = [value.slice(lineStart(value, from), from), value.charAt(to)];
@@ -46,21 +88,30 @@ export function editFor({ key, shiftKey, ctrlKey, metaKey, altKey }, area, langu
   if (key === "Tab" && from < to) return changeLines(area, (lines) => lines.replace(/^(?=.)/gm, step));
   if (key === "Tab") return { from, to, text: step.slice(before.length % step.length) };
   if (key === "Enter") {
-    const [indent, code] = [before.replace(/\S.*/, ""), before.trim()];
-    const opens = /[:{([]$/.test(code) && !code.startsWith(sign);
-    if (opens) return aroundCursor(`\n${indent}${step}`, isInEmptyPair ? `\n${indent}` : "");
+    const indent = before.replace(/[^ \t].*/, "");
+    const code = maskText(value.slice(0, from), language).slice(from - before.length).trim();
+    if (/[:{([]$/.test(code)) return aroundCursor(`\n${indent}${step}`, isInEmptyPair ? `\n${indent}` : "");
     const endsBlock = language === "Python" && /^(return|break|continue|raise)\b/.test(code) && !next.trim();
-    return { from, to, text: `\n${endsBlock ? dedent(indent) : indent}` };
+    return { from, to, text: `\n${endsBlock && !hasOpenBracket(code) ? dedent(indent) : indent}` };
   }
   const closing = CLOSING.get(key);
   if (from < to) {
     return closing ? { from, to, text: key + value.slice(from, to) + closing, selection: [from + 1, to + 1] } : null;
   }
-  if (key === next && [...CLOSING.values()].includes(key)) return { from, to: to + 1, text: key };
+  if (key === ":" && language === "Python") return alignClause(area);
+  const around = pairs.filter(({ head, tail }) =>
+    value.slice(0, from).startsWith(head) && value.slice(to).endsWith(tail));
+  // A key passes over a bracket only if the editor has added it, and no other one waits to be closed.
+  const pair = around.find(({ tail }) => key === next && tail.length === value.length - to);
+  if (pair && !hasOpenBracket(maskText(value.slice(0, from), language).slice(pair.head.length))) {
+    return { from, to: to + 1, text: key, pairs: around.filter((other) => other !== pair) };
+  }
   if (key === "Backspace" && isInEmptyPair) return { from: from - 1, to: to + 1, text: "" };
   if (["Backspace", "}"].includes(key) && /^ +$/.test(before)) {
     return { from: from - (before.length % step.length || step.length), to, text: key === "}" ? key : "" };
   }
   const endsString = key === '"' && (before.endsWith(key) || before.split(key).length % 2 === 0);
-  return closing && !endsString && /^[\s)\]},;:]?$/.test(next) ? aroundCursor(key, closing) : null;
+  if (!closing || endsString || !/^[\s)\]},;:]?$/.test(next)) return null;
+  const added = { head: value.slice(0, from) + key, tail: closing + value.slice(to) };
+  return { ...aroundCursor(key, closing), pairs: [...around, added] };
 }

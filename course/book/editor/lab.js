@@ -21,7 +21,7 @@ const ARCHIVE_BYTES_MAX = 16 << 20;
 class Lab {
   /** @param {HTMLElement} section */
   constructor(section) {
-    const { lab = "", up = "", page = "", continues = "", short } = section.dataset;
+    const { lab = "", up = "", continues = "", short } = section.dataset;
     this.section = section;
     this.name = lab;
     this.up = up;
@@ -52,22 +52,20 @@ class Lab {
       event.preventDefault();
       this.goToTodo(event.shiftKey ? -1 : 1);
     });
-    this.dockButton = button(texts.dock, "dock", () => this.dock(!section.classList.contains("docked")));
+    /** @type {(sign: string, direction: "undo" | "redo") => HTMLElement} */
+    const arrow = (sign, direction) => Object.assign(button(sign, direction, () => this.draft?.editor.move(direction)),
+      { title: texts[direction], ariaLabel: texts[direction] });
     const chooser = /** @type {HTMLInputElement} */ (create("input", { type: "file", accept: ".py,.ts,.js,.zip" }));
     Object.assign(chooser, { hidden: true, onchange: () => this.report(this.load(chooser)) });
-    const tools = create("div", { className: "tools" },
+    const tools = create("div", { className: "tools" }, arrow("↶", "undo"), arrow("↷", "redo"),
       button(texts.reset, "reset", () => this.reset()),
       button(texts.versions, "show-versions", () => this.showVersions()),
       button(texts.download, "download", () => this.report(this.download())),
-      button(texts.load, "load", () => chooser.click()), chooser, this.dockButton);
+      button(texts.load, "load", () => chooser.click()), chooser);
     section.querySelector(".bench")?.append(tools, this.notice, this.host,
       create("div", { className: "buttons" }, this.runButton, this.stopButton, system, this.todoButton, this.place),
       this.result);
 
-    // Other pages may have several labs, and mdBook's have another layout.
-    const isOwnPage = location.pathname.replace(/\.html$/, "").endsWith(`/${page}`) && !!section.closest("article");
-    this.dockButton.hidden = !isOwnPage;
-    this.dock(isOwnPage);
     this.tabs.addEventListener("change", () => this.open());
     this.open();
   }
@@ -79,12 +77,6 @@ class Lab {
   /** @returns {import("./places.js").LabProgram} */
   get program() {
     return { lab: this.name, language: this.language, isShort: this.isShort };
-  }
-
-  /** On a wide screen, a docked lab stays beside the text. @param {boolean} isDocked */
-  dock(isDocked) {
-    this.section.classList.toggle("docked", isDocked);
-    this.dockButton.textContent = isDocked ? texts.undock : texts.dock;
   }
 
   /** @param {string} text */
@@ -201,7 +193,8 @@ class Lab {
     [this.runButton.disabled, this.stopButton.disabled, this.result.ariaBusy] = [false, true, "false"];
     // Below a tall editor, the result may begin outside the window.
     const { top, bottom } = this.host.getBoundingClientRect();
-    if (top < innerHeight / 2 && bottom > innerHeight * 0.6 && !this.section.matches(".docked")) {
+    const isInText = getComputedStyle(this.host.parentElement ?? this.host).position !== "fixed";
+    if (top < innerHeight / 2 && bottom > innerHeight * 0.6 && isInText) {
       scrollBy(0, bottom - innerHeight * 0.6);
     }
   }
@@ -229,7 +222,7 @@ class Lab {
     }
     if (result.error) throw new Error(result.error);
     const nextSession = this.section.closest(".step") ? this.section.dataset.nextSession : undefined;
-    drawResult(this.result, result, { up: this.up, session, nextSession, showLine: (line) => editor.showLine(line) });
+    drawResult(this.result, result, { up: this.up, session, nextSession, showLine: (line) => editor.goToLine(line) });
     if (result.line && editor.read() === request.program) {
       editor.markError(result.line);
       editor.showLine(result.line);

@@ -1,14 +1,16 @@
 // The editors of a page of the book, which `page/lab.js` loads.
 //
-//   lab, program ─▶ draft ─▶ editor              a text area, with `syntax` and `keys`
+//   lab, program ─▶ draft ─▶ editor              a text area, with `syntax`, `keys` and `history`
 //                         ─▶ places              the saved program, in a folder or in the browser
 //                         ─▶ copies              unsaved texts and earlier versions, which `versions` shows
 //                ─▶ todos                        where the learner has something to write
 //                ─▶ backup ─▶ folder ─▶ archive  all work, or a lab's folder, as a ZIP file
 //                ─▶ machine                      `archipel learn` runs it with the reader's Python or Node
 //                ─▶ sandbox ─▶ worker ─▶ python  or the browser runs it, with driver.py and event_loop.py
-//                                     ─▶ node    with typescript, node-globals, digest and errors
+//                                     ─▶ node    with typescript, module-syntax, linker, node-globals, digest, errors
+//   dock                                         puts a lab beside the text
 
+import { dockLabs } from "./dock.js";
 import { startLab } from "./lab.js";
 import { machine } from "./machine.js";
 import { startProgram } from "./program.js";
@@ -21,4 +23,5 @@ for (const name of machine?.solved ?? []) {
   target.dispatchEvent(new CustomEvent("archipel-solved", { bubbles: true, detail: name }));
 }
 all(".lab[data-lab]").forEach(startLab);
+dockLabs([...all(".lab[data-lab]")]);
 all(".program[data-program]").forEach(startProgram);

@@ -5,17 +5,19 @@
  * @typedef {import("./typescript.js").Module} Module
  * @typedef {import("./node-globals.js").Process & { start: (() => void) | null }} Process
  * @typedef {ReturnType<typeof import("./node-globals.js").createGlobals>} Globals
+ * @typedef {Error & { code?: string, sourceFile?: string, sourceLine?: number }} LocatedError
  * @typedef {{ kind: string, [field: string]: unknown }} End
  */
 
 /**
  * @param {ReturnType<typeof import("./typescript.js").loadCompiler>} compiler
+ * @param {typeof import("./linker.js").runModules} runModules
  * @param {(process: Process, seed: bigint) => Globals} createGlobals
  * @param {typeof import("./errors.js").wordLikeNode} wordLikeNode
  * @param {{ isAsync: boolean, watchesLoops: boolean }} options A turn of an async program returns a promise.
  * @returns {import("./worker.js").Runtime}
  */
-export function startNode({ compile, stackOf }, createGlobals, wordLikeNode, { isAsync, watchesLoops }) {
+export function startNode({ compile, stackOf }, runModules, createGlobals, wordLikeNode, { isAsync, watchesLoops }) {
   /** What one turn may write to a stream, and what a line costs beside its characters. */
   const [WRITTEN_MAX, LINE_COST] = [32 << 20, 300];
   /** The rounds that a turn which is known to hang may run, so that it is inside its endless loop. */
@@ -24,7 +26,7 @@ export function startNode({ compile, stackOf }, createGlobals, wordLikeNode, { i
   const TIMERS_MAX = 1000;
   /** @type {Map<string, Process>} */
   const processes = new Map();
-  /** @type {Map<string, Module>} */
+  /** @type {Map<string, Map<string, Module>>} By their sources, and then by their files. */
   const modules = new Map();
   const sources = { library: "", programs: [""], modules: /** @type {Record<string, string>} */ ({}) };
   /** @type {{ out: string, log: string, wake?: number, end?: End }} */
@@ -46,11 +48,12 @@ export function startNode({ compile, stackOf }, createGlobals, wordLikeNode, { i
       response.end ??= { kind: "crash", error: [String(thrown)], lines: [] };
       return;
     }
-    const { name, code, message, sourceLine } = /** @type {Error & { code?: string, sourceLine?: number }} */ (thrown);
-    const lines = sourceLine ? [sourceLine] : linesOf(thrown);
+    const { name, code, message, sourceFile, sourceLine } = /** @type {LocatedError} */ (thrown);
+    const place = sourceLine && sourceFile !== "main.ts" ? ` (${sourceFile}:${sourceLine})` : "";
+    const lines = sourceLine && !place ? [sourceLine] : linesOf(thrown);
     const error = `${name}${typeof code === "string" ? ` [${code}]` : ""}: ${message}`;
     const failing = sources.programs[0].split("\n")[lines[0] - 1] ?? "";
-    response.end ??= { kind: "crash", error: wordLikeNode(error, failing).split("\n"), lines };
+    response.end ??= { kind: "crash", error: (wordLikeNode(error, failing) + place).split("\n"), lines };
   }
 
   /** @type {Process["write"]} */
@@ -71,43 +74,16 @@ export function startNode({ compile, stackOf }, createGlobals, wordLikeNode, { i
   /** @type {(process: Process, program: string, seed: bigint) => void} */
   function runProgram(process, program, seed) {
     const { globals, builtins } = createGlobals(process, seed);
-    const files = new Map([...Object.entries(sources.modules), ["node.ts", sources.library]]);
-    /** @type {Map<string, object | null>} The exports of each file; null while it runs for the first time. */
-    const loaded = new Map();
-    /** @param {string} file */
-    function load(file) {
-      const source = files.get(file);
-      if (source !== undefined && !loaded.has(file)) loaded.set(file, null).set(file, run(source, file));
-      if (loaded.get(file) === null) endProcess({ kind: "unavailable", name: `circular import of ${file}` });
-      return loaded.get(file);
+    const files = new Map([...Object.entries(sources.modules), ["node.ts", sources.library], ["main.ts", program]]);
+    /** @type {(source: string, file: string) => Module} */
+    function compileOnce(source, file) {
+      const known = modules.get(source) ?? new Map();
+      if (!known.has(file)) known.set(file, compile(source, { file, globals: Object.keys(globals), watchesLoops }));
+      modules.set(source, known);
+      return known.get(file);
     }
-    /** @type {(importer: string, ...rest: Parameters<import("./typescript.js").Importer>) => object} */
-    function importFrom(importer, specifier, names, sourceLine) {
-      const builtin = builtins[specifier.replace(/^node:/, "")];
-      const path = () => decodeURI(new URL(specifier, `file:///${importer}`).pathname.slice(1));
-      const found = specifier.startsWith(".") ? load(path()) : builtin && { ...builtin, default: builtin };
-      const missing = names.find((name) => !(name in (found ?? {})));
-      if (found && !missing) return found;
-      if (found && missing === "default" && path() !== "node.ts") {
-        endProcess({ kind: "unavailable", name: "export default" });
-      }
-      if (found && !builtin) {
-        const message = `The requested module '${specifier}' does not provide an export named '${missing}'`;
-        throw Object.assign(new SyntaxError(message), { sourceLine });
-      }
-      if (!specifier.startsWith(".")) endProcess({ kind: "unavailable", name: builtin ? missing : specifier });
-      throw Object.assign(new Error(`Cannot find module '${specifier}'`), { code: "ERR_MODULE_NOT_FOUND", sourceLine });
-    }
-    /** @type {(source: string, file: string) => object} */
-    function run(source, file) {
-      const [isMain, $import] = [file === "main.ts", importFrom.bind(null, file)];
-      const scope = { ...globals, $import, $loop: countRound };
-      const options = { file, globals: Object.keys(scope), isAsync: isAsync && isMain, watchesLoops };
-      const module = modules.get(source) ?? compile(source, options);
-      modules.set(source, module);
-      return module(scope);
-    }
-    const finished = run(program, "main.ts");
+    const { endAsUnavailable } = process;
+    const finished = runModules({ files, compile: compileOnce, globals, builtins, countRound, endAsUnavailable });
     if (finished instanceof Promise) finished.catch(crash);
   }
 

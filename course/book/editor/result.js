@@ -31,7 +31,7 @@ export function drawProgress(host, { scenes, counts, done, total }) {
 export function drawResult(host, { isSolved, counts, story, hints, page, line, run, scenes, cost }, context) {
   const actions = create("p", { className: "buttons" });
   if (run) actions.append(button(texts.watch, "watch", () => openPlayer(context.up, run, context.session)));
-  if (line) actions.append(button(`${texts.showLine} ${line}`, "", () => context.showLine(line)));
+  if (line) actions.append(button(`${texts.showLine} ${line}`, "show-line", () => context.showLine(line)));
   if (page && !location.pathname.endsWith(`/${page}.html`)) {
     actions.append(create("a", { href: `${context.up}${texts.lang}/${page}.html`, target: "_blank" }, texts.why));
   }

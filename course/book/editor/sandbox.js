@@ -3,6 +3,8 @@
 import { createDigest } from "./digest.js";
 import { wordLikeNode } from "./errors.js";
 import { loadFile, modules } from "./files.js";
+import { runModules } from "./linker.js";
+import { rewriteModule } from "./module-syntax.js";
 import { createGlobals } from "./node-globals.js";
 import { startNode } from "./node.js";
 import { startPython } from "./python.js";
@@ -12,9 +14,13 @@ import { runWorker } from "./worker.js";
 
 /**
  * A check or a program, here or on the reader's machine. After a check, it responds to the player.
- * @typedef {{ ask: string, language?: string, program?: string, [field: string]: unknown }} Request
+ * @typedef {{ ask: string, language?: string, program?: string, modules?: object, [field: string]: unknown }} Request
  * @typedef {{ ask(request: Request, onProgress?: (progress: any) => void): Promise<any>, stop(): void }} Session
  */
+
+/** The functions whose text is sent to the worker. @typedef {typeof PARTS} WorkerParts */
+const PARTS =
+  { startPython, startNode, loadCompiler, rewriteModule, runModules, createGlobals, createDigest, wordLikeNode };
 
 /** A turn hangs after so many ticks. They are counted, because the clock also runs while a laptop sleeps. */
 const [TICK_MS, TICKS_MAX] = [250, 20];
@@ -38,15 +44,25 @@ function usesPromises(program) {
   return /\b(async|await|new Promise|Promise(?=\.\w)|queueMicrotask|nextTick)\b|\.then\(/.test(code);
 }
 
+/** The program, and the modules that it may import, directly or not. @param {Request} request */
+function sourcesInUse({ program = "", modules: files = {} }) {
+  const used = new Set([program]);
+  for (const source of used) {
+    for (const [path, text] of Object.entries(files)) if (source.includes(`/${path.split("/").at(-1)}`)) used.add(text);
+  }
+  return [...used];
+}
+
 /**
  * @param {Request} request
  * @param {Record<number, number>} hangs
  * @returns {Promise<import("./worker.js").Setup>}
  */
-async function prepare({ ask, language, program = "" }, hangs) {
-  const runtime = language === "Python" ? ["python", "python-library", "driver", "event_loop"] : ["amaro"];
+async function prepare(request, hangs) {
+  const { ask, language } = request;
+  const runtime = language === "Python" ? ["python", "python-library", "driver", "event_loop"] : ["amaro", "acorn"];
   const names = { run: runtime, check: ["course", ...runtime] }[ask] ?? ["course"];
-  const isAsync = names.includes("amaro") && (ask === "run" || usesPromises(program));
+  const isAsync = names.includes("amaro") && (ask === "run" || sourcesInUse(request).some(usesPromises));
   if (isAsync && ask === "check" && !("Suspending" in WebAssembly)) throw new Error(texts.noPromises);
   const files = await Promise.all(names.map(async (name) => [name, await loadFile(name)]));
   return { files: Object.fromEntries(files), isAsync, hangs };
@@ -58,8 +74,7 @@ async function startWorker(setup) {
   frame.setAttribute("sandbox", "allow-scripts");
   await new Promise((resolve) => document.body.append(Object.assign(frame, { onload: resolve })));
   const [requests, control] = [new MessageChannel(), new MessageChannel()];
-  const parts = [startPython, startNode, loadCompiler, createGlobals, createDigest, wordLikeNode];
-  const script = `(${runWorker})(${parts.join(", ")})`;
+  const script = `(${runWorker})({ ${Object.entries(PARTS).map(([name, part]) => `${name}: ${part}`)} })`;
   frame.contentWindow?.postMessage({ script, setup }, "*", [requests.port2, control.port2]);
   control.port1.onmessage = () => frame.remove();
   return { port: requests.port1, stop: () => control.port1.postMessage(null) };

@@ -29,6 +29,9 @@ const TYPESCRIPT = grammar({
   constant: words("true false null undefined"),
 });
 
+/** Characters that look like a space or like nothing, such as the no-break space. */
+export const INVISIBLE = /([^\S\t\n ]|[\u00ad\u200b\u200e\u200f\u2060])/;
+
 /** Together, the tokens are the whole program. @type {(program: string, language: string) => Token[]} */
 export function tokenize(program, language) {
   const tokens = [];
@@ -40,6 +43,12 @@ export function tokenize(program, language) {
     end = start + text.length;
   }
   return [...tokens, { kind: "", text: program.slice(end), start: end }];
+}
+
+/** The same lines, with spaces for comments and quotes for strings. @type {(text: string, l: string) => string} */
+export function maskText(text, language) {
+  const masks = new Map([["comment", " "], ["todo", " "], ["string", '"']]);
+  return tokenize(text, language).map((token) => token.text.replace(/./g, masks.get(token.kind) ?? "$&")).join("");
 }
 
 /** The bracket beside the cursor and its partner, or nothing. @type {(tokens: Token[], cursor: number) => Token[]} */

@@ -2,16 +2,18 @@
 // The text of the function is sent to the worker, so it uses nothing outside itself.
 
 /**
- * @typedef {(specifier: string, names: string[], line: number) => object} Importer
- * @typedef {(scope: { [name: string]: unknown, $import: Importer }) => object} Module
- * @typedef {{ file: string, globals: string[], isAsync: boolean, watchesLoops: boolean }} ModuleOptions
+ * @typedef {(imports: object) => (globals: object, host: object) => Generator | AsyncGenerator} Factory
+ * The first step of the generator declares the module's variables, and the second runs its statements.
+ * @typedef {import("./module-syntax.js").Links & { create: Factory }} Module
+ * @typedef {{ file: string, globals: string[], watchesLoops: boolean }} ModuleOptions
  */
 
 /**
- * Loads Amaro, with which Node removes types.
- * @param {ArrayBuffer} script
+ * Loads two parts of Node: Amaro, which removes types, and the parser Acorn.
+ * @param {Record<string, ArrayBuffer>} scripts
+ * @param {typeof import("./module-syntax.js").rewriteModule} rewriteModule
  */
-export function loadCompiler(script) {
+export function loadCompiler(scripts, rewriteModule) {
   /** @param {string} base64 */
   function decodeBase64(base64) {
     const text = atob(base64);
@@ -19,42 +21,42 @@ export function loadCompiler(script) {
     for (let index = 0; index < text.length; index += 1) bytes[index] = text.charCodeAt(index);
     return bytes;
   }
-  const amaro = { exports: { transformSync: (/** @type {string} */ code, _options = {}) => ({ code }) } };
   const builtins = () => ({ Buffer: { from: decodeBase64 }, TextEncoder, TextDecoder });
-  new Function("module", "exports", "require", new TextDecoder().decode(script))(amaro, amaro.exports, builtins);
+  const [amaro, acorn] = [scripts.amaro, scripts.acorn].map((script) => {
+    const module = { exports: /** @type {any} */ ({}) };
+    new Function("module", "exports", "require", new TextDecoder().decode(script))(module, module.exports, builtins);
+    return module.exports;
+  });
 
   // WebKit gives every error a `line`, which may be one of the library. So this field has another name.
-  /** @type {(message: string, sourceLine: number, code?: string) => Error} */
-  const syntaxError = (message, sourceLine, code) => Object.assign(new SyntaxError(message), { sourceLine, code });
-  const blank = (/** @type {string} */ text) => text.replace(/[^\n]/g, " ");
+  /** @type {(message: string, sourceFile: string, sourceLine: number, code?: string) => Error} */
+  const syntaxError = (message, sourceFile, sourceLine, code) =>
+    Object.assign(new SyntaxError(message), { sourceFile, sourceLine, code });
 
-  /** @param {string} source */
-  function removeTypes(source) {
+  /** @type {(source: string, file: string) => string} */
+  function removeTypes(source, file) {
     try {
-      return amaro.exports.transformSync(source, { mode: "strip-only" }).code.replace(/^#!.*/, "");
+      return amaro.transformSync(source, { mode: "strip-only" }).code.replace(/^#!.*/, "");
     } catch (error) {
       const { code, message, startLine } = /** @type {{ code: string, message: string, startLine: number }} */ (error);
       const kind = code === "UnsupportedSyntax" ? "UNSUPPORTED" : "INVALID";
-      throw syntaxError(message, startLine, `ERR_${kind}_TYPESCRIPT_SYNTAX`);
+      throw syntaxError(message, file, startLine, `ERR_${kind}_TYPESCRIPT_SYNTAX`);
     }
   }
 
-  /** The declarations for `import CLAUSE from`. @type {(clause: string, specifier: string, line: number) => string} */
-  function declareImport(clause, specifier, line) {
-    const text = clause.replace(/\/\/.*|\/\*[\s\S]*?\*\//g, "");
-    const [, byDefault] = /^\s*([\w$]+)/.exec(text) ?? [];
-    const [, namespace] = /\*\s*as\s+([\w$]+)/.exec(text) ?? [];
-    const listed = /\{([^}]*)\}/.exec(text)?.[1].split(",").map((item) => item.trim().split(/\s+as\s+/)) ?? [];
-    const pairs = [...listed, ["default", byDefault]].filter((pair) => pair.at(-1));
-    const load = `$import(${JSON.stringify(specifier)}, ${JSON.stringify(pairs.map(([name]) => name))}, ${line})`;
-    const named = `const { ${pairs.map((pair) => pair.join(": "))} } = ${load};`;
-    return namespace ? `${named}const ${namespace} = ${load};` : named;
+  /** @type {(code: string, options: ModuleOptions) => ReturnType<typeof rewriteModule>} */
+  function parse(code, { file, watchesLoops }) {
+    try {
+      return rewriteModule(acorn, code, watchesLoops);
+    } catch (error) {
+      const { message, loc } = /** @type {Error & { loc?: { line: number } }} */ (error);
+      throw loc ? syntaxError(message.replace(/ \(\d+:\d+\)$/, ""), file, loc.line) : error;
+    }
   }
 
   // Unlike `new Function`, an indirect `eval` puts no lines before the code.
   /** @type {(code: string, file: string) => any} */
-  const evaluateAs = (code, file) =>
-    Reflect.get(self, "eval")(`"use strict"; ${code}\n//# sourceURL=file:///${file}`);
+  const evaluateAs = (code, file) => Reflect.get(self, "eval")(`${code}\n//# sourceURL=file:///${file}`);
 
   // WebKit's stack traces have lines only for scripts that were loaded from an address, and name them by it.
   const tracesEval = evaluateAs("new Error().stack", "probe.ts").includes("probe.ts:1");
@@ -70,9 +72,9 @@ export function loadCompiler(script) {
     },
   });
 
-  /** @type {(code: string, file: string) => Module} */
+  /** @type {(code: string, file: string) => Factory} */
   function loadAsScript(code, file) {
-    const text = `"use strict"; self.$module = (Error) => ${code}`;
+    const text = `self.$module = (Error) => ${code}`;
     const address = URL.createObjectURL(new Blob([text], { type: "text/javascript" }));
     filesByAddress.set(address, `file:///${file}`);
     Reflect.get(self, "importScripts").call(self, address);
@@ -81,38 +83,17 @@ export function loadCompiler(script) {
   }
 
   /** It throws a `SyntaxError` with a `sourceLine`. @type {(source: string, options: ModuleOptions) => Module} */
-  function compile(source, { file, globals, isAsync, watchesLoops }) {
-    let imports = "";
-    const stripped = removeTypes(source);
-    const declared = stripped.matchAll(/^export\s+(?:const|let|class|(?:async\s+)?function\*?)\s+([\w$]+)/gm);
-    const listed = [...stripped.matchAll(/^export\s+\{([^}]*)\}(?!\s*from)/gm)].flatMap(([, list]) => list.split(","));
-    const exported = [...[...declared].map(([, name]) => name), ...listed.filter((item) => item.trim())]
-      .map((item) => item.trim().split(/\s+as\s+/).reverse().join(": "));
-    let code = stripped
-      .replace(/^[ \t]*import\b(?:([^;"'()]*?)\bfrom)?\s*(["'])(.+?)\2/gm, (all, clause, _quote, specifier, offset) => {
-        imports += declareImport(clause ?? "", specifier, stripped.slice(0, offset).split("\n").length);
-        return blank(all);
-      })
-      .replace(/^[ \t]*export\s+(?:\{[^}]*\}|default\b)?/gm, blank)
-      .replace(/\bimport\.meta\b/g, "({ main: true })");
-    if (watchesLoops) code = code.replace(/^\s*(?:while|for|do)\b.*?\{(?=\s*(?:\}|\/\/.*)?$)/gm, "$&$$loop();");
-    const wrap = (/** @type {string} */ body) =>
-      `(${isAsync ? "async " : ""}function ({ ${globals} }) { { ${imports}${body}\nreturn { ${exported} }; } })`;
-    try {
-      const module = evaluateAs(wrap(code), file);
-      return tracesEval ? module : loadAsScript(wrap(code), file);
-    } catch (error) {
-      // The browser does not say where a name is declared twice. The shortest beginning with that error ends there.
-      const lines = code.split("\n");
-      const failsAlike = (/** @type {string} */ _line, /** @type {number} */ index) => {
-        try {
-          return !evaluateAs(wrap(lines.slice(0, index + 1).join("\n")), file);
-        } catch (other) {
-          return `${other}` === `${error}`;
-        }
-      };
-      throw syntaxError(/** @type {Error} */ (error).message, lines.findIndex(failsAlike) + 1);
-    }
+  function compile(source, options) {
+    const { body, prologue, ...links } = parse(removeTypes(source, options.file), options);
+    const globals = options.globals.filter((name) => !links.imports.has(name));
+    const locals = [...links.exports.values()].filter((name) => typeof name === "string");
+    const bindings = locals.map((name) => `["${name}", () => ${name}]`);
+    const generator = `${links.awaits ? "async " : ""}function* () { "use strict"; `
+      + `$$host.export([${bindings}]); ${prologue} yield; ${body}\n}`;
+    // Through `with`, each use of an imported name reads the current value, unless a local variable hides it.
+    const scope = links.imports.size > 0 ? "with ($$imports)" : "";
+    const code = `($$imports) => { ${scope} return ({ ${globals} }, $$host) => (${generator})(); }`;
+    return { ...links, create: (tracesEval ? evaluateAs : loadAsScript)(code, options.file) };
   }
 
   return { compile, stackOf };

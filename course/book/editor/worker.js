@@ -19,25 +19,21 @@
  */
 
 /**
- * @param {typeof import("./python.js").startPython} startPython
- * @param {typeof import("./node.js").startNode} startNode
- * @param {typeof import("./typescript.js").loadCompiler} loadCompiler
- * @param {typeof import("./node-globals.js").createGlobals} createGlobals
- * @param {typeof import("./digest.js").createDigest} createDigest
- * @param {typeof import("./errors.js").wordLikeNode} wordLikeNode
+ * @param {import("./sandbox.js").WorkerParts} parts
  */
-export function runWorker(startPython, startNode, loadCompiler, createGlobals, createDigest, wordLikeNode) {
+export function runWorker(parts) {
   /** What a lesson's program may print, and the turns that it may take. */
   const [OUTPUT_MAX, TURNS_MAX] = [64 << 10, 10_000];
   const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 
   /** @type {(setup: Setup) => Promise<Runtime> | Runtime | null} */
   function startRuntime({ files, isAsync, hangs }) {
-    if (files.python) return startPython(files);
+    if (files.python) return parts.startPython(files);
     if (!files.amaro) return null;
+    const { startNode, loadCompiler, rewriteModule, runModules, createGlobals, createDigest, wordLikeNode } = parts;
     const [options, digest] = [{ isAsync, watchesLoops: Object.keys(hangs).length > 0 }, createDigest()];
-    const compiler = loadCompiler(files.amaro);
-    return startNode(compiler, (process, seed) => createGlobals(process, seed, digest), wordLikeNode, options);
+    const compiler = loadCompiler(files, rewriteModule);
+    return startNode(compiler, runModules, (it, seed) => createGlobals(it, seed, digest), wordLikeNode, options);
   }
 
   /**

@@ -1,5 +1,5 @@
-//! Builds what the labs need in the book's page from other projects' packages: CPython as WebAssembly, and Amaro,
-//! which removes TypeScript's types. Each has a pinned version and a checked hash, and
+//! Builds what the labs need in the book's page from other projects' packages: CPython as WebAssembly, Amaro,
+//! which removes TypeScript's types, and the parser Acorn. Each has a pinned version and a checked hash, and
 //! `licences.txt` has their licences. The results are kept below `target/foreign`.
 
 mod cpython;
@@ -19,9 +19,13 @@ type Pinned = (&'static str, &'static str);
 
 /// Node contains Amaro as one script, and removes types with it. So the page accepts the same TypeScript.
 const NODE: &str = "nodejs=24.16.0";
-const PRINT_AMARO: &str =
-    "process.stdout.write(process.binding('natives')['internal/deps/amaro/dist/index'])";
 const AMARO_HASH: &str = "b878f771a6e0aa2a134c000f4b139fc629f35fa6190d66eb0fc599ca1c9d6ce3";
+const ACORN_HASH: &str = "2261c5f0e4abe860e889dfc67081683a4ba4d27deb7f4cbc8ad06a1b7fdd510c";
+/// The scripts that are taken from Node, each with its file, its name inside Node and its hash.
+const NODE_SCRIPTS: [(&str, &str, &str); 2] = [
+    ("amaro.js", "internal/deps/amaro/dist/index", AMARO_HASH),
+    ("acorn.js", "internal/deps/acorn/acorn/dist/acorn", ACORN_HASH),
+];
 
 /// The file with the licences, among the modules.
 pub(crate) const LICENCES: &str = "licences.txt";
@@ -37,7 +41,7 @@ pub(crate) struct Component {
 }
 
 /// All of them. Packages of Rust are not among them, since the program itself contains those too.
-pub(crate) const COMPONENTS: [Component; 4] = [
+pub(crate) const COMPONENTS: [Component; 5] = [
     Component {
         url: "pkg:generic/cpython@3.11.2",
         licence: "Python-2.0",
@@ -54,6 +58,7 @@ pub(crate) const COMPONENTS: [Component; 4] = [
         hash: cpython::LIBRARIES[1].1,
     },
     Component { url: "pkg:npm/amaro@1.1.9", licence: "MIT AND Apache-2.0", hash: AMARO_HASH },
+    Component { url: "pkg:npm/acorn@8.16.0", licence: "MIT", hash: ACORN_HASH },
 ];
 
 impl Component {
@@ -70,7 +75,7 @@ impl Component {
 /// If a package cannot be installed or has another hash, or CPython cannot be built.
 pub(crate) fn build(root: &Path) -> Result<Vec<(&'static str, Vec<u8>)>, String> {
     let python = cpython::build(root)?;
-    let (amaro, amaro_licences) = amaro(root)?;
+    let scripts = node_scripts(root)?;
     let licences = [
         ("CPython", read(&python.licence)?),
         ("wasi-libc", read(&python.folder.join("usr/share/doc/wasi-libc/copyright"))?),
@@ -78,7 +83,7 @@ pub(crate) fn build(root: &Path) -> Result<Vec<(&'static str, Vec<u8>)>, String>
             "compiler-rt",
             read(&python.folder.join("usr/share/doc/libclang-rt-14-dev-wasm32/copyright"))?,
         ),
-        ("Amaro and SWC", amaro_licences),
+        ("Acorn, Amaro and SWC", read(&scripts.join(LICENCES))?),
     ];
     let licences =
         licences.map(|(name, text)| format!("\n{}\n\n{name}\n\n{}\n", "=".repeat(80), text.trim()));
@@ -86,7 +91,8 @@ pub(crate) fn build(root: &Path) -> Result<Vec<(&'static str, Vec<u8>)>, String>
     Ok(vec![
         ("python.wasm.gz", pack(&python.module)?),
         ("python-library.bin.gz", pack(&python.library)?),
-        ("amaro.js.gz", pack(&amaro)?),
+        ("amaro.js.gz", pack(&scripts.join("amaro.js"))?),
+        ("acorn.js.gz", pack(&scripts.join("acorn.js"))?),
         (
             LICENCES,
             format!("The book's figures and labs use the programs below.\n{licences}{of_rust}")
@@ -95,29 +101,28 @@ pub(crate) fn build(root: &Path) -> Result<Vec<(&'static str, Vec<u8>)>, String>
     ])
 }
 
-/// Returns the path of the script, and its licences.
-fn amaro(root: &Path) -> Result<(PathBuf, String), String> {
+/// Returns the folder that has [`NODE_SCRIPTS`] and their licences.
+fn node_scripts(root: &Path) -> Result<PathBuf, String> {
     let (folder, environment) = (python::folder(root, "amaro"), python::folder(root, "amaro-node"));
-    let (script, licences) = (folder.join("amaro.js"), folder.join(LICENCES));
-    python::create_once(&folder, &[NODE, AMARO_HASH], || {
+    python::create_once(&folder, &[NODE, AMARO_HASH, ACORN_HASH], || {
         conda::install(root, "amaro-node", &[NODE])?;
-        let mut node = Command::new(environment.join("bin/node"));
-        files::write_if_changed(
-            &script,
-            output_of(node.args(["--eval", PRINT_AMARO]))?.as_bytes(),
-        )?;
-        check_hash(&script, AMARO_HASH)?;
+        for (file, name, hash) in NODE_SCRIPTS {
+            let print = format!("process.stdout.write(process.binding('natives')['{name}'])");
+            let text =
+                output_of(Command::new(environment.join("bin/node")).args(["--eval", &print]))?;
+            files::write_if_changed(&folder.join(file), text.as_bytes())?;
+            check_hash(&folder.join(file), hash)?;
+        }
         // Node's licence has a section for each of its parts.
         let text = read(&package_of_node(&environment)?.join("info/licenses/LICENSE"))?;
-        let is_wanted =
-            |section: &&str| section.starts_with("amaro,") || section.starts_with("swc,");
-        let sections: Vec<&str> = text.split("\n- ").filter(is_wanted).collect();
-        if sections.len() != 2 {
-            return Err("Node's licence has no sections for amaro and swc".to_owned());
-        }
-        files::write_if_changed(&licences, sections.join("\n").as_bytes())
+        let section = |part: &str| {
+            let found = text.split("\n- ").find(|it| it.starts_with(&format!("{part},")));
+            found.ok_or_else(|| format!("Node's licence has no section for {part}"))
+        };
+        let sections = [section("Acorn")?, section("amaro")?, section("swc")?];
+        files::write_if_changed(&folder.join(LICENCES), sections.join("\n").as_bytes())
     })?;
-    Ok((script, read(&licences)?))
+    Ok(folder)
 }
 
 /// The folder in which micromamba has unpacked Node's package. An environment does not have its licence.
@@ -164,7 +169,7 @@ mod tests {
 
     #[test]
     fn the_bill_of_materials_has_the_pinned_versions() {
-        let [python, libc, compiler_rt, _] =
+        let [python, libc, compiler_rt, ..] =
             COMPONENTS.each_ref().map(Component::name_and_version).map(|(_, version)| version);
         for (pinned, version) in [
             (cpython::SOURCE_FOLDER, python),
