@@ -2,7 +2,7 @@
 
 use book::{Task, exercises, site_files};
 
-use crate::play::{PlayServer, browser::Browser, click};
+use crate::play::{PlayServer, browser::Browser, click, driver::Driver};
 
 /// A running `archipel learn`.
 pub(super) struct Course(PlayServer);
@@ -122,6 +122,39 @@ fn the_search_finds_stems_and_synonyms_and_says_when_it_finds_nothing() {
             "document.querySelector(\"#results:not([hidden]) {expected}\") !== null"
         ));
     }
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn the_search_opens_with_a_key_and_leads_to_the_marked_words_of_a_section() {
+    let course = Course::start();
+    let mut browser = Browser::start();
+    course.open(&mut browser, "en/glossary.html");
+    // The second time, the result is in the page that is open.
+    for shortcut in ["/", "s"] {
+        browser.type_keys(&format!("{shortcut}second purchases retry"));
+        assert_eq!(browser.evaluate("document.activeElement.value"), "second purchases retry");
+        let link = "document.querySelector('#results [href*=\"/01.html\"][href$=\"+retry#retry-with-a-key\"]')";
+        browser.wait_for(&format!("{link}.querySelector('mark').textContent === 'Retry'"));
+        browser.press("ArrowDown");
+        assert_eq!(
+            browser.evaluate("document.activeElement.matches('#results :first-child > a')"),
+            true
+        );
+        browser.save_screenshot("search");
+        browser.evaluate(&format!("{link}.click()"));
+        browser.wait_for(
+            "[...document.querySelectorAll('#retry-with-a-key + p mark')].some((it) => {
+                const { x, y } = it.getBoundingClientRect();
+                return it.textContent === 'purchase' && document.elementFromPoint(x + 5, y + 5) === it;
+            })",
+        );
+    }
+    browser.press("Escape");
+    assert_eq!(
+        browser.evaluate("!document.querySelector('article mark') && !location.search"),
+        true
+    );
 }
 
 #[test]

@@ -46,6 +46,22 @@ pub(crate) fn plain_text(markdown: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
+/// Cuts a page at its headings. Each section has the text of its heading, and the Markdown below that. The first is
+/// what comes before all headings.
+pub(crate) fn sections(markdown: &str) -> Vec<(String, &str)> {
+    let (events, ranges): (Vec<_>, Vec<_>) =
+        Parser::new_ext(markdown, options()).into_offset_iter().unzip();
+    let (mut sections, mut heading, mut start) = (Vec::new(), String::new(), 0);
+    for (index, range) in ranges.into_iter().enumerate() {
+        if matches!(events[index], Event::Start(Tag::Heading { .. })) {
+            sections.push((heading, &markdown[start..range.start]));
+            (heading, start) = (heading_text(&events[index..]), range.end);
+        }
+    }
+    sections.push((heading, &markdown[start..]));
+    sections
+}
+
 /// The kind and the arguments of a line such as `{{#question last-seat}}`.
 pub(crate) fn insert_of(line: &str) -> Option<(&str, &str)> {
     let insert = line.strip_prefix("{{#")?.strip_suffix("}}")?;

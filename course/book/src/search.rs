@@ -1,9 +1,13 @@
-//! The search index: the words of every page, and the terms of the glossary. `page/search.js` searches it.
+//! The search index: the words of every section, and the terms of the glossary. `page/search.js` searches it.
 
 use labs::{CodeLanguage, choice::choose, fill_numbers};
 use serde_json::{Value, json};
 
-use crate::{Contents, Language, Session, Term, file, files, markdown::plain_text, terms};
+use crate::{
+    Contents, Language, Session, SessionPart, Term, file, files,
+    markdown::{self, plain_text, slug},
+    terms,
+};
 
 /// The index of a language, as a script that the page loads when the reader begins to search.
 pub(crate) fn index(language: Language) -> String {
@@ -14,13 +18,7 @@ pub(crate) fn index(language: Language) -> String {
         let text = fill_numbers(
             Session::at(&page.path).map_or_else(|| file(&name), |_| files::find(&name))?,
         );
-        let [python, typescript] = CodeLanguage::IN_BOOK.map(|it| choose(&text, it));
-        let others =
-            typescript.lines().filter(|line| python != typescript && !python.contains(line));
-        let lines = python.lines().skip(1).chain(others);
-        let text: Vec<&str> = lines.filter(|line| !line.starts_with("{{#")).collect();
-        let url = page.html_path();
-        Some(json!([url, page.heading(), plain_text(&text.join("\n"))]))
+        Some(json!([page.html_path(), page.heading(), sections(&text, language)]))
     });
     let terms =
         terms(language).into_iter().map(|Term { name, synonyms, translation, means, page }| {
@@ -29,4 +27,31 @@ pub(crate) fn index(language: Language) -> String {
         });
     let (pages, terms): (Value, Value) = (pages.collect(), terms.collect());
     format!("window.archipelSearch = {pages};\nwindow.archipelTerms = {terms};\n")
+}
+
+/// The id, the heading and the words of each section. The text below the title has neither of the first two.
+fn sections(page: &str, language: Language) -> Vec<[String; 3]> {
+    let mut sections: Vec<[String; 3]> = Vec::new();
+    for text in CodeLanguage::IN_BOOK.map(|it| choose(page, it)) {
+        for (index, piece) in text.split("\n{{#part ").enumerate() {
+            let (first_line, rest) = piece.split_once('\n').unwrap_or_default();
+            let part =
+                SessionPart::ALL.into_iter().find(|it| index > 0 && first_line.starts_with(it.id));
+            for (heading, body) in markdown::sections(rest) {
+                let (id, heading) = match part.filter(|_| heading.is_empty()) {
+                    Some(part) => (part.id.to_owned(), part.title(language).to_owned()),
+                    None => (slug(&heading), heading),
+                };
+                let lines = body.split_inclusive('\n').filter(|line| !line.starts_with("{{#"));
+                // The second programming language adds only the lines that differ.
+                match sections.iter_mut().find(|[known, ..]| *known == id) {
+                    Some([.., known]) => {
+                        *known += &lines.filter(|line| !known.contains(line)).collect::<String>()
+                    }
+                    None => sections.push([id, heading, lines.collect()]),
+                }
+            }
+        }
+    }
+    sections.into_iter().map(|[id, heading, text]| [id, heading, plain_text(&text)]).collect()
 }

@@ -72,6 +72,22 @@ fn every_link_on_the_site_leads_to_a_file() {
     assert!(links > 500, "{links}");
 }
 
+#[test]
+fn every_section_in_the_search_index_is_on_its_page() {
+    for language in Language::ALL.map(Language::tag) {
+        let script = site_file(&format!("{language}/search.js")).unwrap().text;
+        let pages = script.lines().next().unwrap().split_once(" = ").unwrap().1;
+        let pages: Vec<(String, String, Vec<[String; 3]>)> =
+            serde_json::from_str(pages.trim_end_matches(';')).unwrap();
+        for (path, _, sections) in pages {
+            let html = site_file(&format!("{language}/{path}")).unwrap().text;
+            for [id, ..] in &sections[1..] {
+                assert!(html.contains(&format!(" id=\"{id}\"")), "{language}/{path} lacks #{id}");
+            }
+        }
+    }
+}
+
 /// The path of a link on a page, from the root of the site.
 fn resolve(page: &str, link: &str) -> String {
     let mut folders: Vec<&str> = page.split('/').collect();
