@@ -43,7 +43,7 @@ pub enum StageOrder {
     FromFirst,
     /// The one that the learner works on. If that passes, the others follow.
     CurrentFirst,
-    /// All, whether or not they pass.
+    /// All, whether or not they pass, and without the parts that only give advice.
     Every,
 }
 
@@ -253,6 +253,7 @@ impl ProjectCheck {
             server: &self.server,
             partner: self.partner.as_ref(),
             language,
+            gives_advice: self.order != StageOrder::Every,
             logs: logs.as_deref(),
         };
         let result = project.check(index, &check);
@@ -289,6 +290,7 @@ impl ProjectCheck {
                 ..FirstFailure::default()
             }),
             environment_error: failed.and_then(|it| self.environment_error(it.crash.as_deref()?)),
+            advice: results.iter().filter_map(|it| it.advice.clone()).collect(),
             stage_results: results,
             ..CheckResult::default()
         }

@@ -168,7 +168,27 @@ fn clients(run: &Run<'_>) -> Step {
         "Bo est parti, mais le serveur garde la connexion ouverte de son côté. Quand une lecture ne renvoie aucun \
          octet, sortez de la boucle et fermez la connexion."
     ))?;
-    guarantees::answers_stay_apart(run)
+    guarantees::answers_stay_apart(run)?;
+    deaf_client(run)
+}
+
+fn deaf_client(run: &Run<'_>) -> Step {
+    let mut eve = run.tcp("Eve", 0)?;
+    run.say(text!(
+        "Eve sends many long requests, and reads no answer",
+        "Eve envoie beaucoup de longues requêtes, et ne lit aucune réponse"
+    ));
+    eve.flood(&format!("ECHO {}\n", "pizza".repeat(3000)));
+    let mut bo = run.tcp("Bo", 0)?;
+    let blocked = text!(
+        "Eve does not read her answers, so sending to her waits. That must not hold up Bo: send outside the lock, \
+         and never wait for one client in a thread that serves the others.",
+        "Eve ne lit pas ses réponses : les envois vers elle attendent donc. Cela ne doit pas bloquer Bo : envoyez \
+         hors du verrou, et n'attendez jamais un client dans un thread qui sert les autres."
+    );
+    // Any answer will do. Some servers take their lock only for the commands of the queue.
+    bo.send("STATS\n")?;
+    bo.line_or(blocked).map(drop)
 }
 
 fn tasks(run: &Run<'_>) -> Step {
@@ -206,7 +226,27 @@ fn tasks(run: &Run<'_>) -> Step {
         "Une tâche reste prise quand son worker ferme la connexion."
     );
     expect(&mut bo, "TAKE", "EMPTY", &left)?;
+    leave_in_mid_request(run, Tcp::reset)?;
+    // The line readers of many languages return such a line, and the page does not rule them out.
+    let closed = text!(
+        "A client can also close its connection in the middle of a request.",
+        "Un client peut aussi fermer sa connexion au milieu d'une requête."
+    );
+    run.as_advice(&closed, || leave_in_mid_request(run, Tcp::close))?;
     guarantees::each_task_is_delivered_once(run)
+}
+
+fn leave_in_mid_request<'a>(run: &'a Run<'a>, leave: fn(Tcp<'a>)) -> Step {
+    let mut dan = run.tcp("Dan", 0)?;
+    let stats = dan.ask("STATS")?;
+    send_in_pieces(run, &mut dan, &[b"PUT marga"])?;
+    leave(dan);
+    run.let_run(GAP)?;
+    let executed = text!(
+        "The server has executed a request without its newline. Drop it: `DONE 1` may be the beginning of `DONE 12`.",
+        "Le serveur a exécuté une requête sans son saut de ligne. Ignorez-la : `DONE 1` peut être le début de `DONE 12`."
+    );
+    expect(&mut run.tcp("Eve", 0)?, "STATS", &stats, &executed)
 }
 
 fn leases(run: &Run<'_>) -> Step {
@@ -283,7 +323,8 @@ fn restart(run: &Run<'_>) -> Step {
     run.expect_files(0)?;
     unusual_log(run)?;
     guarantees::confirmed_tasks_survive(run)?;
-    run.trial(&[with_lease(LEASE.as_secs())], Scenario::RestartAll, WORKLOAD)
+    run.trial(&[with_lease(LEASE.as_secs())], Scenario::RestartAll, WORKLOAD)?;
+run.advise_on_power_cuts(&[with_lease(LEASE.as_secs())], WORKLOAD)
 }
 
 /// The log gets requests that fail or repeat, odd texts, and half a line.
@@ -316,11 +357,17 @@ fn unusual_log(run: &Run<'_>) -> Step {
     let cause = if run.tear_logs(0, &files)? { &torn } else { &replay };
     run.restart(&[0])?;
     expect(&mut run.tcp("Ada", 0)?, "PUT marinara", "OK 6", cause)?;
+    // The newest task is done while older ones wait.
+    ada = run.tcp("Ada", 0)?;
+    ada.expect_answer("PUT regina", "OK 7")?;
+    ada.expect_answer("DONE 7", "OK")?;
     ada = reconnect(run)?;
     for (id, task) in (2..).zip(ODD_TEXTS) {
         expect(&mut ada, "TAKE", &format!("TASK {id} {task}"), &replay)?;
     }
-    expect(&mut ada, "TAKE", "TASK 6 marinara", cause)
+    expect(&mut ada, "TAKE", "TASK 6 marinara", cause)?;
+    expect(&mut ada, "TAKE", "EMPTY", &replay)?;
+    expect(&mut ada, "PUT diavola", "OK 8", &replay)
 }
 
 /// Kills the server, starts it again, and connects Ada.

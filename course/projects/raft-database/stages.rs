@@ -3,6 +3,7 @@
 
 mod conditions;
 mod events;
+mod votes;
 
 use std::time::{Duration, Instant};
 
@@ -230,7 +231,7 @@ fn partition(run: &Run<'_>) -> Step {
         run.cut_off(&[leader]);
         let (status, ()) = run.at_once(
             || expect_no_result(run, leader, &put(key, "Ben")),
-            || expect_no_result(run, leader, &get("table1")).map(drop),
+            || confirms_nothing(run, leader),
         )?;
         run.heal();
         let is_written = retry(run, leader, &get(key))?.status == 200;
@@ -242,6 +243,12 @@ fn partition(run: &Run<'_>) -> Step {
         run.ensure(!is_written, refused_in_vain(key))?;
     }
     run.trial(&three_nodes(), Scenario::LeaderCutOff, CLIENTS)
+}
+
+/// Without a majority, a node cannot even tell that a key is missing, or that it has a value already.
+fn confirms_nothing(run: &Run<'_>, node: usize) -> Step {
+    let requests = [get("table1"), get("table9"), put("table1", "Ada")];
+    run.in_parallel(requests.len(), |client| expect_no_result(run, node, &requests[client])).map(drop)
 }
 
 fn refused_in_vain(key: &str) -> Translated {
@@ -261,7 +268,7 @@ fn require_no_error_in_reply(run: &Run<'_>, node: usize) -> Step {
     run.ensure(!run.has_logged_error_in(node, "reply"), failure)
 }
 
-/// A follower forwards a write, and is cut off before it hears of the commit. The others go on without it.
+/// A follower forwards two writes, and is cut off before it hears of their commit. The others go on without it.
 fn isolate_follower(run: &Run<'_>) -> Step {
     let leader = start_cluster(run)?;
     let follower = others(leader)[0];
@@ -269,18 +276,30 @@ fn isolate_follower(run: &Run<'_>) -> Step {
     let trap = run.trap(&[leader], follower, Fault::RejectRequest, "");
     let name = node_name(follower);
     run.say(text!("the leader's messages to {name} are lost", "les messages du leader à {name} se perdent"));
-    let (response, is_written) = run.at_once(
-        || run.http(follower, &put("table5", "Dan")),
+    // In some designs, the result comes in the response to the forwarded request.
+    let faults = [("table5", Fault::LoseResponse), ("table7", Fault::HoldResponse)];
+    let responses = faults.map(|(key, fault)| run.trap(&[follower], leader, fault, key));
+    let keys = faults.map(|(key, _)| key);
+    let send = |key| Ok(run.http(follower, &put(key, "Dan"))?.status);
+    let (statuses, ()) = run.at_once(
+        || run.at_once(|| send(keys[0]), || send(keys[1])),
         || {
-            let is_written = run.wait_at_most(LAB_TIMEOUT, || Ok(retry(run, leader, &get("table5"))?.status == 200))?;
+            run.wait_at_most(2 * LAB_TIMEOUT, || Ok(responses.iter().all(|it| it.hit_count() > 0)))?;
             run.cut_off(&[follower]);
             trap.release();
-            run.at_once(|| expect_no_result(run, follower, &get("table1")), || serve_without_peer(run, leader))?;
-            Ok(is_written)
+            run.at_once(|| confirms_nothing(run, follower), || serve_without_peer(run, leader))?;
+            Ok(())
         },
     )?;
-    run.ensure(!is_written || response.status != 503, refused_in_vain("table5"))?;
+    drop(responses);
     run.heal();
+    for (key, status) in keys.into_iter().zip(<[u16; 2]>::from(statuses)) {
+        match status {
+            200 => expect_value(run, leader, key, "Dan")?,
+            503 => run.ensure(retry(run, leader, &get(key))?.status == 404, refused_in_vain(key))?,
+            _ => {}
+        }
+    }
     expect_value(run, follower, "table1", "Ada")?;
     require_no_error_in_reply(run, follower)
 }
@@ -351,8 +370,10 @@ fn restart(run: &Run<'_>) -> Step {
     );
     expect_value(run, 1, "table4", "Dan").map_err(|stop| stop.advise(&torn))?;
     expect_odd_entries(run, 2)?;
+    votes::a_vote_survives(run)?;
     run.trial(&three_nodes(), Scenario::Failover, CLIENTS)?;
-    run.trial(&three_nodes(), Scenario::RestartAll, CLIENTS)
+    run.trial(&three_nodes(), Scenario::RestartAll, CLIENTS)?;
+run.advise_on_power_cuts(&three_nodes(), CLIENTS)
 }
 
 /// Starts three nodes, writes Ada to table1, and returns the leader.

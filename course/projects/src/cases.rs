@@ -133,7 +133,8 @@ impl Project {
         self.provide_packages(case.code, &server.folder)?;
         let mut results = Vec::new();
         for index in only.map_or(0..self.stages.len(), |only| only..only + 1) {
-            let check = Check { server: &server, partner: None, language, logs: None };
+            let check =
+                Check { server: &server, partner: None, language, gives_advice: false, logs: None };
             let result = self.check(index, &check);
             let (name, StageResult { stage, verdict, story, .. }) = (&case.name, &result);
             let (expected, step, told) = match &case.expectation {

@@ -16,6 +16,8 @@ pub struct Check<'a> {
     pub partner: Option<&'a Partner>,
     /// The language of the stories.
     pub language: Language,
+    /// False if the parts that only give advice are left out.
+    pub gives_advice: bool,
     /// Gets a folder with the nodes' logs for each stage.
     pub logs: Option<&'a Path>,
 }
@@ -46,6 +48,8 @@ pub struct StageResult {
     pub summary: String,
     /// The summary, then what was sent and received, then the ends of the logs.
     pub story: String,
+    /// The story of a failure that does not count.
+    pub advice: Option<String>,
     /// The end of the log, if the learner's program has ended by itself.
     pub crash: Option<String>,
     /// The folder with the whole logs, if they were kept.

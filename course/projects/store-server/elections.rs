@@ -190,32 +190,38 @@ fn write_on_both_sides(run: &Run<'_>) -> Step {
     ["table8", "table9"].iter().try_for_each(|key| wait_for_agreement(run, key, &advice).map(drop))
 }
 
-/// The leader dies while the follower with the greater name is behind.
+/// Kills the leader while the follower with the greater name lacks a key. Returns the leader and that key.
+fn kill_leader_ahead_of_follower(run: &Run<'_>) -> Step<(usize, String)> {
+    for attempt in 0..ATTEMPTS {
+        // As texts, the version 10 would come before 9.
+        for number in version(run, settle(run, &ALL)?.0)?..9 {
+            run.briefly(|| replicate(run, &ALL, "table4", &number.to_string()))?;
+        }
+        let ((leader, epoch), key) = (settle(run, &ALL)?, format!("seat{attempt}"));
+        let (ahead, behind) = (others(leader)[0], others(leader)[1]);
+        let _traps = [(leader, behind), (behind, leader)].map(|(from, to)| run.trap(&[from], to, Fault::RejectRequest, ""));
+        let name = node_name(behind);
+        run.say(text!("{name} misses the next write", "{name} manque la prochaine écriture"));
+        let written = write(run, leader, &key, "Gus").and_then(|()| wait_for_value(run, &[ahead], &key, "Gus"));
+        // On a slow machine, the follower may have taken over before the write.
+        if run.quietly(|| leaders(run, &ALL))? == [(leader, epoch.into())] {
+            written?;
+            run.kill(&[leader]);
+            return Ok((leader, key));
+        }
+    }
+    Err(run.too_slow())
+}
+
 fn elect_most_recent(run: &Run<'_>) -> Step {
-    let (leader, epoch) = settle(run, &ALL)?;
-    let (ahead, behind) = (others(leader)[0], others(leader)[1]);
-    let traps = [(leader, behind), (behind, leader)].map(|(from, to)| run.trap(&[from], to, Fault::RejectRequest, ""));
-    let name = node_name(behind);
-    run.say(text!("{name} misses the next writes", "{name} manque les prochaines écritures"));
-    // As texts, 10 would come before 9.
-    for _ in version(run, leader)?..10 {
-        run.quietly(|| run.http(leader, &put("table4", "Fay")))?;
-    }
-    let written = write(run, leader, "table5", "Gus").and_then(|()| wait_for_value(run, &[ahead], "table5", "Gus"));
-    // On a slow machine, the follower may have taken over before the first write.
-    if run.quietly(|| leaders(run, &ALL))? != [(leader, epoch.into())] {
-        return Ok(());
-    }
-    written?;
-    run.kill(&[leader]);
-    drop(traps);
+    let (leader, key) = kill_leader_ahead_of_follower(run)?;
     let advice = text!(
         "The follower with the greatest position must win. Compare the versions too, as numbers, and the nodes' \
          names only among equals.",
         "Le suiveur de plus grande position doit gagner. Comparez aussi les versions, comme des nombres, et les noms \
          des nœuds seulement à égalité."
     );
-    let kept = settle(run, &others(leader)).and_then(|_| wait_for_value(run, &others(leader), "table5", "Gus"));
+    let kept = settle(run, &others(leader)).and_then(|_| wait_for_value(run, &others(leader), &key, "Gus"));
     kept.map_err(|stop| stop.advise(&advice))?;
     run.restart(&[leader])
 }

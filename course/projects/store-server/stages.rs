@@ -125,7 +125,25 @@ fn catch_up(run: &Run<'_>) -> Step {
         }
         trap.release();
         has_entries()
-    })
+    })?;
+    large_snapshot(run, follower)
+}
+
+/// Frameworks often limit a message to 1 MiB or less.
+fn large_snapshot(run: &Run<'_>, follower: usize) -> Step {
+    let (value, keys) = ("Pizza for everybody!".repeat(1000), (0..55).map(|it| format!("menu{it}")));
+    let advice = text!(
+        "The store now holds 1.1 MB. Does something limit the size of a message between the nodes?",
+        "La base contient maintenant 1,1 Mo. Quelque chose limite-t-il la taille d'un message entre les nœuds ?"
+    );
+    run.kill(&[follower]);
+    with_leader(run, &others(follower), |leader| {
+        run.briefly(|| keys.clone().try_for_each(|key| write(run, leader, &key, &value)))?;
+        wait_for_value(run, &others(follower), "menu54", &value).map_err(|stop| stop.advise(&advice))
+    })?;
+    run.restart(&[follower])?;
+    let mut sample = keys.step_by(27);
+    sample.try_for_each(|key| wait_for_value(run, &[follower], &key, &value)).map_err(|stop| stop.advise(&advice))
 }
 
 /// Starts three nodes that all have Ada at table1, and returns their leader.

@@ -88,6 +88,13 @@ pub(super) fn run(
         printed.push(index);
     });
     print_remaining_stages(&check, &outcome, &printed);
+    for advice in &outcome.result.advice {
+        say(&translate!(
+            language,
+            "\nAdvice, which does not change the result:\n{advice}",
+            "\nConseil, sans effet sur le résultat :\n{advice}"
+        ));
+    }
     let mut arguments = once.arguments();
     arguments.extend(
         partner.iter().flat_map(|path| ["--partner".to_owned(), path.display().to_string()]),

@@ -37,6 +37,13 @@ impl State {
         let has_listened = self.members[node].has_listened;
         let advice = if status.is_some_and(|status| status.success()) {
             advise_on_end(has_listened)
+        } else if self.has_torn_log {
+            text!(
+                "The check has left half a line at the end of its file. Cut that off at the start, counting in bytes, \
+                 before you decode the file or append to it.",
+                "La vérification a laissé une demi-ligne à la fin de son fichier. Coupez-la au démarrage, en comptant \
+                 en octets, avant de décoder le fichier ou d'y ajouter quoi que ce soit."
+            )
         } else {
             advise_on_package(&log).unwrap_or_else(|| advise_on_error(&log, has_listened))
         };

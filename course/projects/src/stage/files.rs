@@ -44,6 +44,7 @@ impl Run<'_> {
                 "la panne laisse une demi-ligne à la fin du fichier {file} de {name}"
             ));
         }
+        self.state().has_torn_log |= !logs.is_empty();
         Ok(!logs.is_empty())
     }
 

@@ -8,10 +8,12 @@
 //!   traffic ─▶ exchange, frames            what the nodes send each other, and faults for single requests
 //!   waiting                                timeouts that do not blame a program for a slow machine
 //!   trial ─▶ chaos::run                    many clients, a fault and a checker
+//!   advice                                 a failure that does not count
 //!   story, log, crash                      the failure, the end of the transcript, the logs, and advice
 //! ```
 //! Nodes are named by their indexes, from 0. The learner sees them as n1, n2 and so on.
 
+mod advice;
 mod clients;
 mod crash;
 mod exchange;
@@ -32,7 +34,7 @@ mod websocket;
 use std::{
     path::PathBuf,
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
+        Arc, Mutex, MutexGuard, OnceLock, PoisonError,
         atomic::{AtomicUsize, Ordering},
     },
     time::{Duration, Instant},
@@ -92,6 +94,8 @@ pub struct Run<'a> {
     folder: PathBuf,
     /// The number of the current step, or 0.
     step: AtomicUsize,
+    /// The first advice.
+    advice: OnceLock<String>,
     state: Mutex<State>,
 }
 
@@ -108,6 +112,8 @@ struct State {
     traffic: Arc<Traffic>,
     /// The first node that has ended by itself.
     crash: Option<Crash>,
+    /// True once the check has left half a line in a log.
+    has_torn_log: bool,
 }
 
 impl State {
@@ -122,6 +128,7 @@ impl State {
             line_count: 0,
             traffic: Arc::default(),
             crash: None,
+            has_torn_log: false,
         }
     }
 
@@ -135,7 +142,14 @@ impl<'a> Run<'a> {
         let (began, scratch) = (Instant::now(), ScratchFolder::new());
         let folder = scratch.as_ref().map(|it| it.path().join(&stage.name)).unwrap_or_default();
         let state = Mutex::new(State::new(Vec::new(), folder.clone()));
-        let run = Self { project, check, folder, step: AtomicUsize::new(0), state };
+        let run = Self {
+            project,
+            check,
+            folder,
+            step: AtomicUsize::new(0),
+            advice: OnceLock::new(),
+            state,
+        };
         let stop = scratch.as_ref().map_err(broken).and_then(|_| (stage.play)(&run)).err();
         let ended = run.elapsed();
         if stop.is_some() {
@@ -157,6 +171,7 @@ impl<'a> Run<'a> {
             step: Some(run.step.load(Ordering::Relaxed)).filter(|number| *number > 0),
             summary: story.lines().next().unwrap_or_default().to_owned(),
             story,
+            advice: run.advice.get().cloned(),
             crash: crash.map(|crash| state.log(crash.node).join("\n")),
             logs: logs.filter(|folder| state.save_logs(folder, check.language).is_ok()),
             time_ms: began.elapsed().as_millis() as u64,

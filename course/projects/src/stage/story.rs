@@ -39,9 +39,12 @@ pub(super) struct Line {
 }
 
 impl Run<'_> {
-    /// Adds a line to the transcript.
+    /// Adds a line to the transcript, unless it repeats the last one.
     pub fn say(&self, text: Translated) {
-        self.state().add(text.get(self.check.language).to_owned(), false);
+        let (mut state, text) = (self.state(), text.get(self.check.language));
+        if state.transcript.last().is_none_or(|last| last.text != text) {
+            state.add(text.to_owned(), false);
+        }
     }
 
     /// Leaves the messages that this thread exchanges meanwhile out of the transcript.

@@ -1,6 +1,9 @@
 //! [`Tcp`]: a client that sends bytes, and receives lines.
 
-use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
+use std::{
+    io::{self, BufRead, BufReader, ErrorKind, Read, Write},
+    time::{Duration, Instant},
+};
 
 use chaos::node_name;
 use tester::{blame::quote, language::Translated};
@@ -11,6 +14,8 @@ use super::{
 };
 
 const LINE_BYTES_MAX: u64 = 1 << 20;
+const FLOOD_BYTES: usize = 16 << 20;
+const STALL: Duration = Duration::from_millis(400);
 
 /// A TCP connection to a node.
 pub struct Tcp<'a>(BufReader<Stream<'a>>);
@@ -36,6 +41,17 @@ impl Tcp<'_> {
         stream.renew_limit();
         stream.record('→', bytes);
         stream.write_all(bytes).map_err(|_| stream.fail_to_send())
+    }
+
+    /// Repeats a text without reading, until the node reads no more, or the system's buffers must be full.
+    pub fn flood(&mut self, text: &str) {
+        let stream = self.0.get_mut();
+        for _ in 0..FLOOD_BYTES / text.len() {
+            stream.limit = Limit::Real(Instant::now() + STALL);
+            if stream.write_all(text.as_bytes()).is_err() {
+                break;
+            }
+        }
     }
 
     /// The next line, without its `\n` or `\r\n`.

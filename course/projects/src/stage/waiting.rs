@@ -73,15 +73,16 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Waits for something that need not happen, for at most this much real time. Returns whether it has.
+    /// Waits for something that need not happen, for this time, or up to three times as long on a busy machine.
+    /// Returns whether it has.
     pub fn wait_at_most(
         &self,
         time: Duration,
         mut holds: impl FnMut() -> Step<bool>,
     ) -> Step<bool> {
-        let end = Instant::now() + time;
+        let (end, fair_end) = (Instant::now() + time, self.fair_time() + time / 2);
         while !self.quietly(&mut holds)? {
-            if Instant::now() >= end {
+            if Instant::now() >= if self.fair_time() < fair_end { end + 2 * time } else { end } {
                 return Ok(false);
             }
             self.sleep(POLL_INTERVAL.min(time / 50));

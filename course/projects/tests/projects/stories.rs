@@ -25,7 +25,7 @@ fn edited(code: CodeLanguage, old: &str, new: &str) -> Server {
 
 fn check(server: &Server, stage: &str, language: Language) -> StageResult {
     let index = queue().stages.iter().position(|it| it.name == stage).expect("it is a stage");
-    queue().check(index, &Check { server, partner: None, language, logs: None })
+    queue().check(index, &Check { server, partner: None, language, gives_advice: true, logs: None })
 }
 
 #[track_caller]
@@ -150,4 +150,39 @@ fn a_failure_under_load_is_told_in_french() {
         );
         assert_fails(&check(&edited(Python, LISTEN, &new), "restart", French), &[told]);
     }
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+#[ignore = "runs trials with power cuts in real time: the full level runs it"]
+fn only_a_missing_fsync_gets_advice_on_power_cuts() {
+    for (name, stage) in [("queue-server", "restart"), ("raft-database", "restart")] {
+        let project = Project::named(name).unwrap();
+        let index = project.stages.iter().position(|it| it.name == stage).unwrap();
+        for (call, is_advised) in [("os.fsync", false), ("int", true)] {
+            let mut files = project.solution_files(Python, English);
+            for (_, text) in &mut files {
+                *text = text.replace("os.fsync", call);
+            }
+            let server =
+                &Server::from_files(&files, super::interpreter(Python).as_deref()).unwrap();
+            let check =
+                Check { server, partner: None, language: English, gives_advice: true, logs: None };
+            let result = project.check(index, &check);
+            assert_eq!(result.verdict, Verdict::Passed, "{name}: {}", result.story);
+            let advice = result.advice.unwrap_or_default();
+            println!("{advice}");
+            assert_eq!(advice.contains("power cut"), is_advised, "{name}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "runs many clients in real time: the full level runs it"]
+fn executing_the_last_line_without_its_newline_only_gets_advice() {
+    let server =
+        edited(Python, "    except Conn", "        answer(buffer.decode())\n    except Conn");
+    let result = check(&server, "tasks", English);
+    assert_eq!(result.verdict, Verdict::Passed, "{}", result.story);
+    assert!(result.advice.unwrap().contains("without its newline"));
 }
