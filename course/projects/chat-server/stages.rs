@@ -284,11 +284,13 @@ fn fill_window<'a>(chat: &'a Chat<'a>, node: usize) -> Step<(User<'a>, User<'a>)
 /// A user must be sent as many messages as the window holds, and no more.
 fn expect_full_window(chat: &Chat<'_>, user: &mut User<'_>, acknowledged: u64) -> Step {
     let (run, name, limit) = (chat.run, user.name, acknowledged + WINDOW);
-    run.say(text!(
+    let window = text!(
         "The window of {name} counts from {acknowledged}, so it ends at message {limit}.",
         "Pour {name}, la fenêtre part de {acknowledged} : elle s'arrête donc au message {limit}."
-    ));
-    run.briefly(|| user.wait_for_message("Ada", &format!("A{limit}")))?;
+    );
+    run.say(window.clone());
+    run.briefly(|| user.wait_for_message("Ada", &format!("A{limit}")))
+        .map_err(|stop| stop.advise(&window))?;
     run.let_run(Duration::from_millis(100))?;
     user.drain()
 }

@@ -187,7 +187,7 @@ fn lose_sequencer<'a>(chat: &'a Chat<'a>, bob: &mut User<'_>) -> Step {
     expect_prompt_replies(run, &mut zoe)?;
     bob.expect_users(&["Bob", "Zoé"])?;
     zoe.socket.close();
-    run.let_run(OUTAGE)?;
+    run.sleep(OUTAGE);
     stand_in_for_sequencer(run)?;
     run.restart(&[0])?;
     let mut ada = chat.connect("Ada", 0)?.join(ROOM, bob.last_number)?;

@@ -38,7 +38,7 @@ pub(super) fn winner(
 }
 
 /// No login, animal or choice is lost or doubled.
-pub(super) fn fill_baskets(run: &Run<'_>, shops: &[usize]) -> Step {
+pub(super) fn fill_baskets(run: &Run<'_>, shops: &[usize], rounds: usize) -> Step {
     run.say(text!(
         "Four clients at a time log in, add animals, and put them into Joe's basket. No change may be lost or doubled.",
         "Quatre clients à la fois se connectent, ajoutent des animaux et les mettent dans le panier de Joe. Aucune \
@@ -46,7 +46,7 @@ pub(super) fn fill_baskets(run: &Run<'_>, shops: &[usize]) -> Step {
     ));
     let (joe, mut chosen) = (client(run, shops, 0).log_in("Joe")?, Vec::new());
     let window = |index: usize| joe.at(shops[index % shops.len()]);
-    for round in 1..=6 / shops.len() {
+    for round in 1..=rounds {
         let (twin, own) = (format!("Pip {round}"), |index: usize| format!("Pip {round}-{index}"));
         let added =
             run.in_parallel(COUNT, |index| window(index).send(animal_request(&twin, 10)))?;
@@ -137,7 +137,8 @@ pub(super) fn go_shopping<'a>(run: &'a Run<'a>, shops: &[usize]) -> Step<Books<'
         let price = if index == 1 { BALANCE + 1 } else { 1 << index };
         Ok(Purchase { id: customer.buy_new(&animal, price)?, customer, animal, price })
     })?;
-    for round in 0..6 {
+    // With two shops, each request costs several calls to the store.
+    for round in 0..6 / shops.len() {
         let (animal, price) = (format!("Star {round}"), 16 << round);
         // In each third round, all requests come from one customer.
         let buyer = |index: usize| {

@@ -32,7 +32,11 @@ pub(super) fn lost_response(run: &Run<'_>) -> Step {
     run.start(&[shop(), role("bank"), role("shop").down(), role("bank").down()])?;
     run.say(text!("n1 is the shop, and n2 is the bank.", "n1 est la boutique, et n2 la banque."));
     let (ada, bank) = (Client::new(run, SHOP).log_in("Ada")?, Client::new(run, BANK));
-    decide_once(&bank)?;
+    let advice = text!(
+        "Does the bank remember every `id` for good, and look it up before anything else?",
+        "La banque retient-elle chaque `id` pour toujours, et le cherche-t-elle avant toute chose ?"
+    );
+    decide_once(&bank).map_err(|stop| stop.advise(&advice))?;
     let (eve, waiting) = buy_without_bank(run)?;
     let settled = lose_responses(&ada)?;
     bank.expect_balance(890)?;
@@ -65,7 +69,7 @@ pub(super) fn lost_response(run: &Run<'_>) -> Step {
         "Une copie tardive du tout premier paiement arrive. La banque doit encore s'en souvenir."
     ));
     bank.expect_decision(&bank.payment("check-1", 50), "paid")?;
-    bank.expect_balance(880)?;
+    bank.expect_balance(880).map_err(|stop| stop.advise(&advice))?;
     start_bank_late(&eve, &waiting)?;
     run.trial(&[role("bank")], Scenario::NoFault, PAYMENTS)
 }

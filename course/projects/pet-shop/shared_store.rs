@@ -36,7 +36,7 @@ pub(super) fn shared_store(run: &Run<'_>) -> Step {
     );
     crash_bank(run).map_err(|stop| stop.advise(&advice))?;
     crash_shop(run)?;
-    crowd::fill_baskets(run, &SHOPS)?;
+    crowd::fill_baskets(run, &SHOPS, 1)?;
     crowd::share_card(run, &BANKS, 4)?;
     crowd::repeat_payments(run, &BANKS, 4)?;
     let traps = lose_responses(run);

@@ -105,7 +105,7 @@ fn basket(run: &Run<'_>) -> Step {
         visitor.expect_refusal(animal_request(name, 100), 409)?;
         bob.choose(name)?;
     }
-    crowd::fill_baskets(run, &[SHOP])?;
+    crowd::fill_baskets(run, &[SHOP], 6)?;
     run.start(&[role("shop")])?;
     run.ensure(
         visitor.log_in("Ada")?.token != ada.token,

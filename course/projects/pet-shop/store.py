@@ -1,5 +1,7 @@
 """A key/value store with compare-and-set. You do not need to change it."""
 
+from __future__ import annotations
+
 import base64
 import itertools
 import json
@@ -10,7 +12,7 @@ import time
 import uuid
 from http.client import HTTPConnection, HTTPException
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from typing import Any, Optional
+from typing import Any
 from urllib.parse import quote
 
 HOST = os.environ.get("HOST", "127.0.0.1")
@@ -18,9 +20,6 @@ PORT = int(os.environ.get("PORT", "4005"))
 # With the addresses of archipel's nodes in CLUSTER, the keys are kept there, under the name in GROUP.
 NODES = os.environ.get("CLUSTER", "").replace(",", " ").split()
 GROUP = os.environ.get("GROUP", "")
-
-# The version that a write expects: empty for a new key, and absent if any will do.
-Condition = Optional[str]
 
 
 class Memory:
@@ -32,8 +31,9 @@ class Memory:
     def read(self, key: str) -> tuple[bytes, str]:
         return self.entries.get(key, (b"", ""))
 
-    def write(self, key: str, value: bytes, expected: Condition) -> bool:
+    def write(self, key: str, value: bytes, expected: str | None) -> bool:
         with self.lock:
+            # The version that a write expects: empty for a new key, and absent if any will do.
             if expected not in (None, self.read(key)[1]):
                 return False
             self.entries[key] = (value, f'"{uuid.uuid4()}"')
@@ -53,7 +53,7 @@ class Cluster:
         value = base64.b64decode(pair["valueBase64"]) if "valueBase64" in pair else pair["value"].encode()
         return value, f'"{revision}"'
 
-    def write(self, key: str, value: bytes, expected: Condition) -> bool:
+    def write(self, key: str, value: bytes, expected: str | None) -> bool:
         pair: dict[str, object] = {"key": f"{GROUP}/{key}", "valueBase64": base64.b64encode(value).decode()}
         if expected and not expected.strip('"').isdecimal():
             return False
