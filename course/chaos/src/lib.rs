@@ -37,7 +37,7 @@ use std::{
 pub use cluster::{Addresses, Cluster, log_excerpt};
 pub use config::{ClusterConfig, Config, ConfigError, EXAMPLE, NodeConfig, node_name};
 pub use coverage::{Effect, LeaderFault, NodeOutcomes};
-pub use disk::{Loss, power_cut_obstacle};
+pub use disk::{Loss, PowerCut, power_cut_obstacle};
 pub use recorder::{Operation, Outcome};
 pub use report::{Fault, FaultKind, ScenarioReport, StoryLine, Verdict, Violation};
 pub use scenarios::Scenario;

@@ -41,7 +41,9 @@ pub fn killed(nodes: &[usize]) -> Translated {
     about(nodes, ["is killed", "est tué"], ["are killed", "sont tués"])
 }
 
-pub(crate) fn power_cut(nodes: &[usize]) -> Translated {
+/// These nodes lose power.
+#[must_use]
+pub fn power_cut(nodes: &[usize]) -> Translated {
     about(
         nodes,
         ["loses power", "subit une coupure de courant"],

@@ -181,7 +181,24 @@ fn resume(run: &Run<'_>) -> Step {
     let mut crowd = Crowd::gather(&chat, 1)?;
     crowd.talk(11)?;
     crowd.crash(0)?;
-    crowd.expect_agreement()
+    crowd.expect_agreement()?;
+    run.as_advice_on_power_cuts(|| survive_power_cut(run))
+}
+
+/// The second message is only received if the server sends it before its flush has returned.
+fn survive_power_cut(run: &Run<'_>) -> Step {
+    let chat = Chat::start(run, 4, &[server().down()])?;
+    run.observe_disks()?;
+    run.restart(&[0])?;
+    let mut ada = chat.enter("Ada", 0, ROOM)?;
+    ada.say("A1")?;
+    run.cut_power(0, || {
+        ada.post("A2")?;
+        run.let_run(Duration::from_millis(300))?;
+        ada.drain()
+    })?;
+    run.restart(&[0])?;
+    chat.expect_history(0, ROOM).map(drop)
 }
 
 /// The size and the time of the last change of each file below a folder.

@@ -7,7 +7,10 @@ use crate::disk::{Disk, PowerCut};
 
 impl Cluster {
     /// Observes the writes and flushes of all processes that start from now on.
-    pub(crate) fn observe_disks(&mut self, began: Instant) -> io::Result<()> {
+    ///
+    /// # Errors
+    /// If this system does not allow that.
+    pub fn observe_disks(&mut self, began: Instant) -> io::Result<()> {
         for node in &mut self.nodes {
             node.disk = Some(Disk::new(began)?);
         }
@@ -15,12 +18,18 @@ impl Cluster {
     }
 
     /// No flush of this node returns any more.
-    pub(crate) fn stall_flushes(&self, node: usize) {
+    pub fn stall_flushes(&self, node: usize) {
         self.disk(node).stall_flushes();
     }
 
     /// Turns the kill of a node into a power cut.
-    pub(crate) fn drop_unflushed(&self, node: usize) -> io::Result<PowerCut> {
+    ///
+    /// # Errors
+    /// If its files cannot be changed.
+    ///
+    /// # Panics
+    /// If the node is up, or its disk is not observed.
+    pub fn drop_unflushed(&self, node: usize) -> io::Result<PowerCut> {
         assert!(!self.is_up(node), "files are never changed under a running node");
         self.disk(node).cut_power(&self.data_folder(node))
     }

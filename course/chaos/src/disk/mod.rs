@@ -36,7 +36,7 @@ pub struct Loss {
 
 /// What a power cut has done to one node.
 #[derive(Debug, Default)]
-pub(crate) struct PowerCut {
+pub struct PowerCut {
     /// The largest loss comes first.
     pub(crate) losses: Vec<Loss>,
     /// Sentences about the files that were left as they are, although they may have had unflushed writes.

@@ -29,6 +29,11 @@ impl Run<'_> {
     /// Plays a trial with power cuts where that is possible. A grade must not depend on the operating system, so a
     /// loss is only advice.
     pub fn advise_on_power_cuts(&self, nodes: &[Node], settings: &str) -> Step {
+        self.as_advice_on_power_cuts(|| self.trial(nodes, Scenario::PowerCut, settings))
+    }
+
+    /// The same for a script that calls [`Self::cut_power`].
+    pub fn as_advice_on_power_cuts(&self, play: impl FnOnce() -> Step) -> Step {
         if chaos::power_cut_obstacle().is_some() {
             return Ok(());
         }
@@ -37,6 +42,6 @@ impl Run<'_> {
             "Votre serveur ne survit pas à une coupure de courant simulée. Appelez fsync après avoir écrit, et avant \
              de confirmer."
         );
-        self.as_advice(&introduction, || self.trial(nodes, Scenario::PowerCut, settings))
+        self.as_advice(&introduction, play)
     }
 }

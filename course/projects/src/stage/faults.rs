@@ -16,6 +16,21 @@ impl Run<'_> {
         self.say(sentences::killed(nodes));
     }
 
+    /// Makes power cuts possible for the nodes that start from now on.
+    pub fn observe_disks(&self) -> Step {
+        let began = self.state().began;
+        self.state().cluster().observe_disks(began).map_err(broken)
+    }
+
+    /// Kills a node after `last_moment`, in which none of its flushes returns, and undoes its unflushed writes.
+    pub fn cut_power(&self, node: usize, last_moment: impl FnOnce() -> Step) -> Step {
+        self.state().cluster().stall_flushes(node);
+        last_moment()?;
+        self.state().cluster().kill(&[node]);
+        self.say(sentences::power_cut(&[node]));
+        self.state().cluster().drop_unflushed(node).map(drop).map_err(broken)
+    }
+
     /// Empties the data folder of a node that is down.
     pub fn wipe(&self, node: usize) -> Step {
         let (name, folder) = (node_name(node), self.data(node));

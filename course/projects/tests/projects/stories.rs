@@ -156,7 +156,9 @@ fn a_failure_under_load_is_told_in_french() {
 #[cfg(target_os = "linux")]
 #[ignore = "runs trials with power cuts in real time: the full level runs it"]
 fn only_a_missing_fsync_gets_advice_on_power_cuts() {
-    for (name, stage) in [("queue-server", "restart"), ("raft-database", "restart")] {
+    for (name, stage) in
+        [("queue-server", "restart"), ("chat-server", "resume"), ("raft-database", "restart")]
+    {
         let project = Project::named(name).unwrap();
         let index = project.stages.iter().position(|it| it.name == stage).unwrap();
         for (call, is_advised) in [("os.fsync", false), ("int", true)] {
