@@ -136,7 +136,7 @@ fn the_labels_of_widgets_and_diagrams_are_legible() {
     let mut browser = Browser::start();
     course.open(&mut browser, "fr/index.html");
     let pages = browser.evaluate(&format!(
-        "Promise.all({}.filter((name) => /^fr.*html$/.test(name) && !name.includes('print')).map(async (name) =>
+        "Promise.all({}.filter((name) => /^fr.*html$/.test(name) && !/print|-slides/.test(name)).map(async (name) =>
             /class=.(widget|diagram)/.test(await (await fetch('../' + name)).text()) ? [name] : []))
             .then((all) => all.flat())",
         json!(book::site_files())

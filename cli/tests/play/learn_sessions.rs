@@ -1,4 +1,4 @@
-//! The sessions in a real browser: following, projecting and printing one, the contents on a phone, and short answers.
+//! The sessions in a real browser: following and printing one, the contents on a phone, and short answers.
 
 use book::{Answers, Language, questions};
 use serde_json::json;
@@ -9,7 +9,7 @@ use crate::play::{browser::Browser, learn::Course};
 const SHOWN: &str = "[...document.querySelectorAll('h2.part')] \
                      .filter((it) => it.checkVisibility({ visibilityProperty: true })).map((it) => it.id).join()";
 
-fn press(browser: &mut Browser, label: &str) {
+pub(super) fn press(browser: &mut Browser, label: &str) {
     browser.evaluate(&format!(
         "[...document.querySelectorAll('a, button')].find((it) => it.textContent.startsWith({label:?})).click()"
     ));
@@ -43,27 +43,10 @@ fn a_session_is_followed_part_by_part_and_the_contents_count_them() {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn a_session_is_projected_slide_by_slide_and_printed_whole() {
+fn a_session_is_printed_whole() {
     let course = Course::start();
     let mut browser = Browser::start();
     course.open(&mut browser, "en/sessions/08.html");
-    press(&mut browser, "Project");
-    let key = |key: &str| {
-        format!(
-            "document.body.dispatchEvent(new KeyboardEvent('keydown', {{ key: {key:?}, bubbles: true }}))"
-        )
-    };
-    let questions = "[...document.querySelectorAll('.question')] \
-                     .filter((it) => it.checkVisibility({ visibilityProperty: true })).map((it) => it.id).join()";
-    for (pressed, id) in
-        [("ArrowLeft", "ask-from"), ("PageDown", "since-when"), ("ArrowRight", "read-on")]
-    {
-        browser.evaluate(&key(pressed));
-        assert_eq!(browser.evaluate(questions), format!("review-{id}"));
-    }
-    browser.evaluate(&key("ArrowRight"));
-    browser.evaluate(&key("Escape"));
-    assert_eq!(browser.evaluate("location.search + location.hash"), "#exercise");
     browser.call("Emulation.setEmulatedMedia", json!({ "media": "print" }));
     wait_for_parts(&mut browser, "review,exercise,test,concept,diagram,demo,summary");
 }

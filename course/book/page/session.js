@@ -1,18 +1,10 @@
-// The page of a session: one part at a time, slides for a projector, and the whole of it for a printer.
+// The page of a session: one part at a time, the whole of it for a printer, and the way to its slides.
 
 (() => {
   const texts = document.documentElement.lang.startsWith("fr")
-    ? { whole: "Tout afficher", project: "Projeter", print: "Imprimer", preparing: "Préparation…",
-      back: "Diapositive précédente", forward: "Diapositive suivante", leave: "Quitter" }
-    : { whole: "Show all", project: "Project", print: "Print", preparing: "Preparing…",
-      back: "Previous slide", forward: "Next slide", leave: "Leave" };
-
-  /** A slide has at most this many words, unless one paragraph or question has more. */
-  const SLIDE_WORDS_MAX = 150;
-  /** What fills a slide by itself. */
-  const LARGE = ".cluster, .diagram, figure, .widget, .exercise, .question, .program, .tabs, .walk, :has(svg)";
-
-  /** @typedef {{ step: HTMLElement, blocks: Element[] }} Slide */
+    ? { whole: "Tout afficher", slides: "Diapositives", plan: "Fiche de l'enseignant", print: "Imprimer",
+      preparing: "Préparation…" }
+    : { whole: "Show all", slides: "Slides", plan: "Lesson plan", print: "Print", preparing: "Preparing…" };
 
   const steps = /** @type {HTMLElement[]} */ ([...document.querySelectorAll("article > .step")]);
   const article = steps[0]?.parentElement;
@@ -74,70 +66,11 @@
     }).observe(/** @type {Element} */ (step.lastElementChild));
   }
 
-  /** A heading begins a slide, and a large block ends one. @param {HTMLElement} step @returns {Slide[]} */
-  function slidesOf(step) {
-    /** @type {Slide[]} */
-    const slides = [];
-    let words = Infinity;
-    for (const block of step.querySelectorAll(":scope > :not(h2, .next)")) {
-      const isLarge = block.matches(LARGE);
-      // Of a folded text only the title is shown, and of a text for each programming language only one.
-      const shown = block.querySelector(":scope.rules > summary, :scope > [data-only]") ?? block;
-      const own = isLarge ? SLIDE_WORDS_MAX * 0.6 : (shown.textContent ?? "").split(/\s+/).length;
-      const followsHeading = slides.at(-1)?.blocks.at(-1)?.matches("h3, h4");
-      if (!followsHeading && (block.matches("h3, h4") || words + own > SLIDE_WORDS_MAX)) {
-        slides.push({ step, blocks: [] });
-        words = 0;
-      }
-      slides.at(-1)?.blocks.push(block);
-      words += isLarge ? Infinity : own;
-    }
-    return slides;
-  }
+  /** The address of a page for teachers. @param {string} view @returns {string} */
+  const addressOf = (view) => `../${article.dataset.page?.replace(".md", `-${view}.html`)}`;
 
-  /** @type {Slide[]} */
-  let slides = [];
-  let position = 0;
-  const counter = document.createElement("span");
-  const isProjecting = () => document.body.classList.contains("projecting");
-
-  /** @param {number} wanted */
-  function showSlide(wanted) {
-    position = Math.max(0, Math.min(wanted, slides.length - 1));
-    const { step, blocks } = slides[position];
-    history.replaceState(null, "", `?slide=${position + 1}#${idOf(step)}`);
-    showStep();
-    for (const other of steps) other.classList.toggle("away", other !== step);
-    for (const block of slides.flatMap((slide) => slide.blocks)) block.classList.toggle("off", !blocks.includes(block));
-    counter.textContent = `${position + 1} / ${slides.length}`;
-    scrollTo(0, 0);
-  }
-
-  /** @param {number} [first] The slide to begin with; by default, the first of the current part. */
-  function project(first) {
-    slides = steps.flatMap(slidesOf);
-    document.body.classList.add("projecting");
-    showSlide(first ?? slides.findIndex(({ step }) => step === currentStep()));
-  }
-
-  function stopProjecting() {
-    document.body.classList.remove("projecting");
-    history.replaceState(null, "", location.pathname + location.hash);
-    showStep();
-    slides[position].blocks[0].scrollIntoView();
-  }
-
-  /** A presenter's remote control sends Page Up and Page Down. @param {KeyboardEvent} event */
-  function turnSlide(event) {
-    if (!isProjecting() || event.defaultPrevented || event.altKey || event.ctrlKey || event.metaKey) return;
-    const focused = /** @type {Element} */ (event.target);
-    if (focused.closest("textarea, [contenteditable]")) return;
-    if (event.key.startsWith("Arrow") && focused.closest("input, select, .widget, figure")) return;
-    const distance = { ArrowRight: 1, PageDown: 1, ArrowLeft: -1, PageUp: -1 }[event.key];
-    if (distance) {
-      event.preventDefault();
-      showSlide(position + distance);
-    } else if (event.key === "Escape") stopProjecting();
+  function openSlides() {
+    location.assign(addressOf("slides") + (currentStep() === steps[0] ? "" : `#${idOf(currentStep())}`));
   }
 
   function addControls() {
@@ -152,17 +85,9 @@
       print();
     });
     const views = Object.assign(document.createElement("div"), { className: "views" });
-    views.append(whole, button(texts.project, () => project()), printer);
+    const plan = button(texts.plan, () => location.assign(addressOf("plan")));
+    views.append(whole, button(texts.slides, openSlides), plan, printer);
     article?.querySelector(".steps")?.append(views);
-
-    const remote = Object.assign(document.createElement("div"), { className: "remote" });
-    remote.append(
-      Object.assign(button("←", () => showSlide(position - 1)), { ariaLabel: texts.back }),
-      counter,
-      Object.assign(button("→", () => showSlide(position + 1)), { ariaLabel: texts.forward }),
-      button(texts.leave, stopProjecting),
-    );
-    document.body.append(remote);
   }
 
   document.addEventListener("DOMContentLoaded", () => {
@@ -171,12 +96,10 @@
     scrollToTarget();
     steps.forEach(watchEnd);
     addEventListener("hashchange", () => {
-      if (isProjecting()) return project();
       showStep();
       scrollToTarget();
     });
-    addEventListener("keydown", turnSlide);
     const slide = Number.parseInt(new URLSearchParams(location.search).get("slide") ?? "", 10);
-    if (slide > 0) project(slide - 1);
+    if (slide > 0) location.replace(addressOf("slides") + location.search + location.hash);
   });
 })();

@@ -109,7 +109,7 @@ fn question_form(question: &Question, language: Language, up: &str) -> Result<St
 }
 
 /// Renders a text of a question or an exercise.
-fn inline(text: &Translated, language: Language) -> String {
+pub(crate) fn inline(text: &Translated, language: Language) -> String {
     match language {
         Language::English => render_inline(&text.english),
         Language::French => render_inline(&keep_punctuation(&text.french)),
@@ -155,37 +155,43 @@ fn form(
     ))
 }
 
+/// The cluster of an exercise, if it has one.
+pub(crate) fn exercise_figure(
+    exercise: &Exercise,
+    language: Language,
+    up: &str,
+) -> Result<Option<String>, String> {
+    let view = exercise.view.as_ref().map_or_else(String::new, |view| format!("&view={view}"));
+    let parameters = match &exercise.task {
+        Task::Predict(Answers::Run(run, _)) => {
+            format!("{}&until={}{view}&controls=&question=1", run.figure(run.from_ms), run.at_ms)
+        }
+        Task::Predict(_) => return Ok(None),
+        Task::Break { scenario, from_ms, .. } => {
+            format!("{}&at={from_ms}{view}&controls={ALL_CONTROLS}", address_hash(scenario))
+        }
+    };
+    figures::exercise(&exercise.id, &parameters, language, up).map(Some)
+}
+
 fn exercise_section(exercise: &Exercise, language: Language, up: &str) -> Result<String, String> {
-    let Exercise { id, title, asks, why, task, view, .. } = exercise;
+    let Exercise { id, title, asks, why, task, .. } = exercise;
     let label = language.choose(["Exercise", "Exercice"]);
     let title = format!("<p class=\"title\">{label}: {}</p>", inline(title, language));
     let title =
         if language == Language::French { title.replacen(':', "\u{a0}:", 1) } else { title };
-    let view = view.as_ref().map_or_else(String::new, |view| format!("&view={view}"));
+    let figure = exercise_figure(exercise, language, up)?.unwrap_or_default();
     let content = match task {
-        Task::Predict(answers) => {
-            let form = form(id, answers, (asks, why), language)?;
-            match answers {
-                Answers::Run(run, _) => {
-                    let (start, until) = (run.figure(run.from_ms), run.at_ms);
-                    let parameters = format!("{start}&until={until}{view}&controls=&question=1");
-                    figures::exercise(id, &parameters, language, up)? + &form
-                }
-                _ => form,
-            }
-        }
-        Task::Break { scenario, from_ms, hint, .. } => {
-            let hash = address_hash(scenario);
-            let parameters = format!("{hash}&at={from_ms}{view}&controls={ALL_CONTROLS}");
+        Task::Predict(answers) => figure + &form(id, answers, (asks, why), language)?,
+        Task::Break { hint, .. } => {
             let [hint_label, check] =
                 [["Hint", "Indice"], ["Check this run", "Vérifier cette exécution"]]
                     .map(|text| language.choose(text));
             format!(
-                "<p>{}</p>{}<p><button type=\"button\" class=\"check\">{check}</button></p>\
+                "<p>{}</p>{figure}<p><button type=\"button\" class=\"check\">{check}</button></p>\
                  <div class=\"feedback\" role=\"status\"><p class=\"why\" hidden>{}</p></div>\
                  <details><summary>{hint_label}</summary><p>{}</p></details>",
                 inline(asks, language),
-                figures::exercise(id, &parameters, language, up)?,
                 inline(why, language),
                 inline(hint, language)
             )

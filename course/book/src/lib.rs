@@ -5,6 +5,7 @@
 //!                                 │ └───▶ mdBook                 its preprocessor is bin/mdbook-archipel.rs
 //!   questions/ ─▶ questions ──────┘
 //!   sessions ─▶ load, navigation                  the ten sessions, whose pages take `excerpts` of the others
+//!   sessions ─▶ slides                            their slides, speaker's notes and lesson plans
 //!   questions ─▶ run                          reads the right answers from runs of the cluster
 //! ```
 //! `course/book/README.md` describes the files of the book.
@@ -33,6 +34,7 @@ mod script_item;
 mod search;
 mod sessions;
 mod site;
+mod slides;
 mod starter_lines;
 mod walkthroughs;
 mod windows;
@@ -62,6 +64,7 @@ pub use questions::{Answers, Choice, Question, questions};
 pub use run::{Leader, RunReading, SimulatedRun};
 pub use sessions::{Session, SessionPart, sessions};
 pub use site::{SiteFile, site_file, site_files};
+pub use slides::{CommonMistake, Slide, common_mistakes};
 pub use tester::language::{Language, Translated};
 pub use windows::NATIVE as WINDOWS_COMMANDS;
 

@@ -9,6 +9,7 @@
 //! | `{{#labs CHAPTER}}` | the rows of a chapter's table, and in `SUMMARY.md` its entries |
 //! | `{{#projects CHAPTER}}` | in `SUMMARY.md`, the entries of its projects |
 //! | `{{#lesson ...}}`, `{{#rules LAB}}` | sections of other pages: see `excerpts` |
+//! | `{{#slide ...}}` up to `{{#notes}}` | nothing: see `slides` |
 
 use std::{collections::BTreeMap, sync::LazyLock};
 
@@ -16,10 +17,15 @@ use labs::{Lab, Listing, fill_numbers, labs};
 use projects::Project;
 use tester::translate;
 
-use crate::{Language, excerpts, files, project_inserts, projects_of_chapter};
+use crate::{Language, excerpts, files, project_inserts, projects_of_chapter, slides};
 
 /// The texts by their names, such as `en/queue-labs/echo.md`.
 pub(crate) static PAGES: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
+    WITH_SLIDES.iter().map(|(name, text)| (name.clone(), slides::without(text))).collect()
+});
+
+/// The same texts, in which the sessions still have their slides.
+pub(crate) static WITH_SLIDES: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
     let page = |(name, text): &(&str, &str)| {
         let source = Source::of(name)?;
         Some((format!("{}/{}", source.language.tag(), source.address), source.complete(text)))

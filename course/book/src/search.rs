@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use crate::{
     Contents, Language, Session, SessionPart, Term, file, files,
     markdown::{self, plain_text, slug},
-    terms,
+    slides, terms,
 };
 
 /// The index of a language, as a script that the page loads when the reader begins to search.
@@ -18,7 +18,7 @@ pub(crate) fn index(language: Language) -> String {
         let text = fill_numbers(
             Session::at(&page.path).map_or_else(|| file(&name), |_| files::find(&name))?,
         );
-        Some(json!([page.html_path(), page.heading(), sections(&text, language)]))
+        Some(json!([page.html_path(), page.heading(), sections(&slides::without(&text), language)]))
     });
     let terms =
         terms(language).into_iter().map(|Term { name, synonyms, translation, means, page }| {

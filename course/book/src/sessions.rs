@@ -33,7 +33,7 @@ impl SessionPart {
     ];
 
     /// Reads the arguments of `{{#part exercise}}`, or of `{{#part exercise 35}}`, which has other minutes than usual.
-    fn named(arguments: &str) -> Option<Self> {
+    pub(crate) fn named(arguments: &str) -> Option<Self> {
         let (id, minutes) = arguments.split_once(' ').unwrap_or((arguments, ""));
         let usual = Self::ALL.into_iter().find(|part| part.id == id)?;
         let minutes = if minutes.is_empty() { usual.minutes } else { minutes.parse().ok()? };

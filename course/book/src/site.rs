@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   index.html              leads to the reader's language
-//!   en/ fr/                 the pages, and search.js
+//!   en/ fr/                 the pages, search.js, and the slides, notes and plan of each session
 //!   page/                   scripts and styles
 //! ```
 //! The server adds the folder `play/` with the simulated cluster.
@@ -15,7 +15,8 @@ use crate::{
     expand, file, files,
     markdown::{escape, render},
     navigation::Navigation,
-    search,
+    search, sessions,
+    slides::View,
 };
 
 /// A file of the site.
@@ -31,6 +32,9 @@ const HTML: &str = "text/html; charset=utf-8";
 const SCRIPT: &str = "text/javascript; charset=utf-8";
 const STYLE: &str = "text/css; charset=utf-8";
 
+/// A view of a session loads the files in this folder that begin with its name.
+const TEACHING: &str = "page/teaching/";
+
 /// Leads to the language of the browser.
 const INDEX: &str = "<!doctype html>\n<meta charset=\"utf-8\">\n<title>archipel</title>\n\
     <script>location.replace((navigator.language || \"en\").startsWith(\"fr\") ? \"fr/index.html\" : \
@@ -43,11 +47,18 @@ pub fn site_files() -> Vec<String> {
     for language in Language::ALL {
         let page = |page: &Chapter| format!("{}/{}", language.tag(), page.html_path());
         names.extend(Contents::of(language).pages().map(page));
+        names.extend(
+            views().map(|(session, view)| format!("{}/{}", language.tag(), view.path(session))),
+        );
         names.push(format!("{}/search.js", language.tag()));
     }
     let assets = files::FILES.iter().map(|(name, _)| *name);
     names.extend(assets.filter(|name| name.starts_with("page/")).map(str::to_owned));
     names
+}
+
+fn views() -> impl Iterator<Item = (&'static Session, View)> {
+    sessions().iter().flat_map(|session| View::ALL.map(|view| (session, view)))
 }
 
 /// The file of the site with this name.
@@ -68,24 +79,34 @@ pub fn site_file(name: &str) -> Option<SiteFile> {
     if path == "search.js" {
         return Some(SiteFile { content_type: SCRIPT, text: search::index(language).into() });
     }
-    let path = format!("{}.md", path.strip_suffix(".html")?);
+    let view = views().find(|(session, view)| view.path(session) == path);
+    let path = match view {
+        Some((session, _)) => session.path.clone(),
+        None => format!("{}.md", path.strip_suffix(".html")?),
+    };
     let contents = Contents::of(language);
     let position = contents.pages().position(|page| page.path == path)?;
-    Some(SiteFile { content_type: HTML, text: page(&contents, position, language).into() })
+    let current = contents.page(&path)?;
+    let home = "../".repeat(path.matches('/').count());
+    let links = Navigation { contents: &contents, current, home: &home, language };
+    let main = match view {
+        Some((session, view)) => view
+            .render(session, language, &format!("{home}../"))
+            .map(|html| format!("<article>\n{html}</article>")),
+        None => article(&links, position),
+    };
+    let main = main.unwrap_or_else(|error| panic!("{name}: {error}"));
+    Some(SiteFile { content_type: HTML, text: page(&links, view, &main).into() })
 }
 
-/// A complete page.
-fn page(contents: &Contents, position: usize, language: Language) -> String {
+/// The text of the page at this position in the contents, and the links to its neighbours.
+fn article(links: &Navigation<'_>, position: usize) -> Result<String, String> {
+    let Navigation { contents, current, home, language } = *links;
     let pages: Vec<&Chapter> = contents.pages().collect();
-    let current = pages[position];
-    let name = format!("{}/{}", language.tag(), current.path);
-    let text = file(&name)
-        .unwrap_or_else(|| panic!("{name} is in the table of contents, but does not exist"));
-    // From the page to the folder of its language, and to that of all languages.
-    let home = "../".repeat(current.path.matches('/').count());
-    let up = format!("{home}../");
-    let text = expand(text, language, &up).unwrap_or_else(|error| panic!("{name}: {error}"));
-    let links = Navigation { contents, current, home: &home, language };
+    let text = file(&format!("{}/{}", language.tag(), current.path));
+    let text = text.ok_or("it is in the table of contents, but does not exist")?;
+    let text = render(&expand(text, language, &format!("{home}../"))?);
+    let text = text.replacen("<h1 ", &format!("<h1 data-number=\"{}\" ", current.number), 1);
     let turn = |page: Option<&&Chapter>, rel: &str| {
         page.map_or_else(String::new, |page| {
             format!(
@@ -97,8 +118,24 @@ fn page(contents: &Contents, position: usize, language: Language) -> String {
     };
     let previous = turn(position.checked_sub(1).and_then(|before| pages.get(before)), "prev");
     let next = turn(pages.get(position + 1).filter(|next| leads_on(current, next)), "next");
-    let other = language.other();
-    let other_page = format!("{up}{}/{}", other.tag(), current.html_path());
+    Ok(format!(
+        "<article data-page=\"{}\">\n{}</article>\n<nav class=\"turn\">{previous}{next}</nav>",
+        current.path,
+        links.frame(&text)
+    ))
+}
+
+/// A complete page around `main`.
+fn page(links: &Navigation<'_>, view: Option<(&Session, View)>, main: &str) -> String {
+    let Navigation { current, home, language, .. } = *links;
+    let (path, title) = match view {
+        Some((session, view)) => {
+            (view.path(session), format!("{} · {}", view.title(language), current.title))
+        }
+        None => (current.html_path(), current.title.clone()),
+    };
+    let (up, other) = (format!("{home}../"), language.other());
+    let other_page = format!("{up}{}/{path}", other.tag());
     let [skip, search, theme, navigation, other_name] = [
         ["Skip to the text", "Aller au texte"],
         ["Search", "Rechercher"],
@@ -121,19 +158,12 @@ fn page(contents: &Contents, position: usize, language: Language) -> String {
          <button id=\"theme\" aria-label=\"{theme}\" title=\"{theme}\">◐</button>\n</header>\n\
          <nav id=\"contents\" aria-label=\"{navigation}\">\n{list}</nav>\n\
          <main id=\"text\">\n<ol id=\"results\" aria-live=\"polite\" hidden></ol>\n\
-         <article data-page=\"{path}\">\n{text}</article>\n\
-         <nav class=\"turn\">{previous}{next}</nav>\n</main>\n</body>\n</html>\n",
+         {main}\n</main>\n</body>\n</html>\n",
         lang = language.tag(),
-        title = escape(&current.title),
-        assets = assets(&up),
+        title = escape(&title),
+        assets = assets(&up, view.map(|(_, view)| view)),
         other_tag = other.tag(),
         list = links.contents(),
-        path = current.path,
-        text = links.frame(&render(&text).replacen(
-            "<h1 ",
-            &format!("<h1 data-number=\"{}\" ", current.number),
-            1
-        )),
     )
 }
 
@@ -143,11 +173,15 @@ fn leads_on(page: &Chapter, next: &Chapter) -> bool {
 }
 
 /// The styles and scripts of a page. By their names, widgets come after `book.js`, in which they register.
-fn assets(up: &str) -> String {
+fn assets(up: &str, view: Option<View>) -> String {
     let names = files::FILES.iter().map(|(name, _)| *name).filter(|name| name.starts_with("page/"));
-    let mut names: Vec<&str> = names.collect();
-    // The other styles override those of the frame.
-    names.sort_by_key(|name| *name != "page/site.css");
+    let is_needed = |name: &&str| {
+        name.strip_prefix(TEACHING)
+            .is_none_or(|name| view.is_some_and(|view| name.starts_with(view.name())))
+    };
+    let mut names: Vec<&str> = names.filter(is_needed).collect();
+    // The other styles override those of the frame, and those of a view override all.
+    names.sort_by_key(|name| (*name != "page/site.css", name.starts_with(TEACHING)));
     let tags = names.into_iter().filter_map(|name| match name.rsplit('.').next()? {
         "css" => Some(format!("<link rel=\"stylesheet\" href=\"{up}{name}\">\n")),
         "js" => Some(format!("<script defer src=\"{up}{name}\"></script>\n")),

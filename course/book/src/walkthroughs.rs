@@ -14,36 +14,58 @@ use crate::{Language, files, sessions::lab_and_version, starter_lines};
 
 const KEYS: [&str; 6] = ["en", "fr", "py", "ts", "state", "only"];
 
-/// The steps in Markdown, with the marks of [`labs::choice`].
+/// A step in Markdown, with the marks of [`labs::choice`].
+#[derive(Clone, Debug)]
+pub(crate) struct Step {
+    /// Its first sentence.
+    pub(crate) title: String,
+    /// The other sentences.
+    pub(crate) text: String,
+    /// Its lines of the starter, in each programming language.
+    pub(crate) listings: String,
+    /// The state after it.
+    pub(crate) state: String,
+}
+
+/// The whole walkthrough.
+pub(crate) fn markdown(arguments: &str, language: Language) -> Result<String, String> {
+    let steps = steps(arguments, language)?;
+    let (label, count) = (language.choose(["Walkthrough", "Visite guidée"]), steps.len());
+    let block = |(number, Step { title, text, listings, state }): (usize, Step)| {
+        format!(
+            "<div class=\"walk\"><p class=\"count\">{label} · {number}/{count}</p>\n\n\
+             **{title}**{text}\n\n{listings}{state}</div>\n\n"
+        )
+    };
+    Ok((1..).zip(steps).map(block).collect())
+}
+
+/// The steps through a starter.
 ///
 /// # Errors
 /// What is wrong with the file, such as a line that the starter no longer has.
-pub(crate) fn markdown(arguments: &str, language: Language) -> Result<String, String> {
+pub(crate) fn steps(arguments: &str, language: Language) -> Result<Vec<Step>, String> {
     let (lab, version) = lab_and_version(arguments).ok_or("there is no such lab")?;
     let file = files::find(&format!("../labs/{}/walkthrough.toml", lab.name));
     let file = fill_numbers(file.ok_or("the lab has no walkthrough.toml")?);
     let file = file.parse::<Table>().map_err(|error| error.to_string())?;
     let starters = CodeLanguage::IN_BOOK
         .map(|it| (it, lab.program(it, version, language).unwrap_or_default()));
-    let steps = steps(&file, version)?;
-    let (mut markdown, mut state) = (String::new(), Vec::new());
-    for (number, step) in (1..).zip(&steps) {
+    let (mut steps, mut state) = (Vec::new(), Vec::new());
+    for step in tables(&file, version)? {
         let text = text_of(step, language.tag()).ok_or("each step needs `en` and `fr`")?.trim();
         let end = [". ", ".\n", "? ", "?\n"].iter().filter_map(|end| text.find(end)).min();
         let (title, text) = text.split_at(end.map_or(text.len(), |end| end + 1));
-        let label = language.choose(["Walkthrough", "Visite guidée"]);
-        markdown += &format!(
-            "<div class=\"walk\"><p class=\"count\">{label} · {number}/{}</p>\n\n**{title}**{text}\n\n",
-            steps.len()
-        );
+        let mut listings = String::new();
         for (code_language, starter) in &starters {
-            markdown += &listing(step, starter, *code_language, language)?;
+            listings += &listing(step, starter, *code_language, language)?;
         }
         let state =
             changed_state(&mut state, text_of(step, "state").unwrap_or_default(), language)?;
-        markdown += &format!("{END}\n\n{state}</div>\n\n");
+        listings.extend([END, "\n\n"]);
+        steps.push(Step { title: title.to_owned(), text: text.to_owned(), listings, state });
     }
-    Ok(markdown)
+    Ok(steps)
 }
 
 fn text_of<'a>(step: &'a Table, key: &str) -> Option<&'a str> {
@@ -51,7 +73,7 @@ fn text_of<'a>(step: &'a Table, key: &str) -> Option<&'a str> {
 }
 
 /// The steps that are about this starter.
-fn steps(file: &Table, version: Version) -> Result<Vec<&Table>, String> {
+fn tables(file: &Table, version: Version) -> Result<Vec<&Table>, String> {
     let all = file.get("step").and_then(Value::as_array).ok_or("it has no [[step]]")?;
     let mut steps = Vec::new();
     for step in all.iter().filter_map(Value::as_table) {

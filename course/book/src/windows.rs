@@ -48,7 +48,7 @@ pub(crate) fn with_notes(page: &str, language: Language, up: &str) -> Result<Str
 }
 
 /// The commands of a block, each on one line.
-fn commands(kind: &str, lines: &[&str]) -> Vec<String> {
+pub(crate) fn commands(kind: &str, lines: &[&str]) -> Vec<String> {
     let text = lines.iter().map(|line| line.trim()).collect::<Vec<_>>().join("\n");
     let text = text.replace("\\\n", "");
     let prompt = match kind {

@@ -8,6 +8,7 @@ mod languages;
 mod pages;
 mod programs;
 mod sessions;
+mod slides;
 mod tables;
 mod walkthroughs;
 mod windows;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use book::{Answers, Contents, Language, exercises, file, questions, site_file, site_files, terms};
 
 /// What must be equal in both languages: the inserts, the levels of the headings, and the commands without comments.
-fn structure(text: &str) -> Vec<String> {
+pub(crate) fn structure(text: &str) -> Vec<String> {
     let mut structure = Vec::new();
     let mut is_code = false;
     for line in text.lines() {

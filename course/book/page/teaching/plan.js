@@ -1,0 +1,3 @@
+// The button that prints a lesson plan.
+
+document.querySelector("article .print")?.addEventListener("click", () => print());

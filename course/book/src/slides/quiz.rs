@@ -1,0 +1,74 @@
+//! A question or an exercise for a whole class. It is no form, so it neither stores nor shows anybody's progress.
+
+use super::Slide;
+use crate::{Answers, Language, Task, exercises, inserts::inline, markdown::escape, questions};
+
+/// The texts of a question or an exercise, in HTML.
+pub(super) struct Quiz {
+    pub(super) asks: String,
+    /// The right choice after its letter, the short answer, or the hint for breaking a cluster.
+    pub(super) answer: String,
+    pub(super) why: String,
+    /// In the order of the session's page.
+    pub(super) choices: Vec<LetteredChoice>,
+}
+
+pub(super) struct LetteredChoice {
+    pub(super) letter: char,
+    pub(super) text: String,
+    pub(super) is_right: bool,
+    pub(super) misconception: Option<String>,
+}
+
+impl Slide {
+    /// What the slide asks, if anything.
+    pub(super) fn quiz(&self, language: Language) -> Result<Option<Quiz>, String> {
+        let insert =
+            self.inserts().find(|(kind, _)| ["question", "review", "exercise"].contains(kind));
+        insert.map(|(kind, name)| Quiz::of(kind, name, language)).transpose()
+    }
+}
+
+impl Quiz {
+    pub(super) fn of(kind: &str, name: &str, language: Language) -> Result<Self, String> {
+        let new = |asks, why| Self {
+            asks: inline(asks, language),
+            answer: String::new(),
+            why: inline(why, language),
+            choices: Vec::new(),
+        };
+        if let Some(it) = questions().iter().find(|question| question.id == name) {
+            let id = if kind == "review" { format!("review-{name}") } else { name.to_owned() };
+            return new(&it.asks, &it.why).with_answers(&id, &it.answers, language);
+        }
+        let exercise = exercises().iter().find(|exercise| exercise.id == name);
+        let exercise = exercise.ok_or_else(|| format!("there is no {kind} {name}"))?;
+        let quiz = new(&exercise.asks, &exercise.why);
+        match &exercise.task {
+            Task::Predict(answers) => quiz.with_answers(name, answers, language),
+            Task::Break { hint, .. } => Ok(Self { answer: inline(hint, language), ..quiz }),
+        }
+    }
+
+    fn with_answers(
+        mut self,
+        id: &str,
+        answers: &Answers,
+        language: Language,
+    ) -> Result<Self, String> {
+        if let Answers::Short(accepts) = answers {
+            let own = accepts.get(usize::from(language == Language::French));
+            self.answer = escape(own.or_else(|| accepts.first()).ok_or("`accepts` is empty")?);
+        }
+        let right = answers.right_choice()?;
+        for (letter, (index, choice)) in ('A'..).zip(answers.shuffled(id)) {
+            let (text, is_right) = (inline(&choice.text, language), index == right);
+            if is_right {
+                self.answer = format!("{letter} · {text}");
+            }
+            let misconception = choice.misconception.as_ref().map(|it| inline(it, language));
+            self.choices.push(LetteredChoice { letter, text, is_right, misconception });
+        }
+        Ok(self)
+    }
+}

@@ -1,0 +1,55 @@
+//! The slides are short, alike in both languages, and cover their session.
+
+use book::{Language, Slide, common_mistakes, file, sessions, site_file};
+
+use crate::pages::structure;
+
+#[test]
+fn a_session_has_20_to_25_short_slides_that_are_alike_in_both_languages() {
+    for session in sessions() {
+        let [english, french] = Language::ALL.map(|language| session.slides(language));
+        assert!((20..=25).contains(&english.len()), "{}: {}", session.path, english.len());
+        assert_eq!(english.len(), french.len(), "{}", session.path);
+        for (english, french) in english.iter().zip(&french) {
+            let outline = |it: &Slide| (it.part, structure(&it.body), it.answer.is_some());
+            assert_eq!(outline(english), outline(french), "{}", english.title);
+        }
+        for Slide { title, body, .. } in english.iter().chain(&french) {
+            let words = body.split_whitespace().filter(|it| it.contains(char::is_alphabetic));
+            assert!((1..=50).contains(&words.count()), "{}: {title}", session.path);
+        }
+    }
+}
+
+#[test]
+fn each_figure_and_question_of_a_session_is_on_a_slide_of_its_part() {
+    let kinds = ["figure", "diagram", "widget", "question", "review", "exercise", "walkthrough"];
+    let is_shown =
+        |line: &&str| kinds.iter().any(|kind| line.starts_with(&format!("{{{{#{kind} ")));
+    for session in sessions() {
+        let slides = session.slides(Language::English);
+        for (part, prose) in session.parts(Language::English) {
+            let own = slides.iter().filter(|slide| slide.part == Some(part));
+            let bodies: String = own.map(|slide| slide.body.as_str()).collect();
+            assert!(!bodies.is_empty(), "{}: the {} has no slide", session.path, part.id);
+            let missing = prose.lines().filter(is_shown).find(|line| !bodies.contains(line));
+            assert_eq!(missing, None, "{}", session.path);
+        }
+    }
+}
+
+#[test]
+fn the_text_of_a_slide_is_neither_on_the_page_of_its_session_nor_in_the_search() {
+    let has_text = |name| site_file(name).is_some_and(|it| it.text.contains("an empty promise"));
+    let names = ["en/sessions/10-slides.html", "en/sessions/10.html", "en/search.js"];
+    assert_eq!(names.map(has_text), [true, false, false]);
+}
+
+#[test]
+fn each_lab_of_a_session_has_common_mistakes() {
+    let pages = sessions().iter().filter_map(|session| file(&format!("en/{}", session.path)));
+    for arguments in pages.flat_map(str::lines).filter_map(|line| line.strip_prefix("{{#lab ")) {
+        let lab = arguments.split([' ', '}']).next().unwrap_or_default();
+        assert!(common_mistakes().iter().any(|mistake| mistake.lab == lab), "{lab}");
+    }
+}
