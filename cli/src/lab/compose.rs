@@ -16,26 +16,29 @@ use super::{course::LanguageOption, terminal::command_error};
 /// Write a Dockerfile and a Compose file that run a cluster of a program.
 ///
 /// The files are written into the program's folder, all of which goes into the image. Each node runs `archipel lab
-/// serve`, and has a volume and a port on this machine. Without --node-count and --workers, the folder of a lab gets
-/// the same processes as with `archipel lab up`.
+/// serve`, and has a volume and a port on this machine.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
   archipel lab compose raft.py
-  archipel lab compose durable-queue --workers 3
+  archipel lab compose durable-queue --system
   docker compose up --build --detach --wait")]
 pub(crate) struct ComposeOptions {
     /// The program: a file of Python, JavaScript, TypeScript or Go, or the folder of a lab.
     #[arg(value_name = "FILE", default_value = ".")]
     file: PathBuf,
 
-    /// The number of nodes. Default: that of the lab, or else 3, or 1 with workers.
+    /// In the folder of a lab: run the same processes as `archipel lab up`, with its workers or its bank.
+    #[arg(long, conflicts_with_all = ["node_count", "workers"])]
+    system: bool,
+
+    /// The number of nodes. Default: 3, or 1 with workers.
     #[arg(long, alias = "nodes", value_name = "COUNT", value_parser = value_parser!(u16).range(1..=100))]
     node_count: Option<u16>,
 
     /// For a queue: add a producer, and this many workers that take its tasks from n0.
-    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u16).range(0..=100))]
-    workers: Option<u16>,
+    #[arg(long, value_name = "COUNT", default_value_t = 0, value_parser = value_parser!(u16).range(0..=100))]
+    workers: u16,
 
     /// The port of the first node on this machine. The others get the next ones.
     #[arg(long, value_name = "PORT", default_value_t = 3001, value_parser = value_parser!(u16).range(1..=65_000))]
@@ -74,7 +77,7 @@ pub(crate) fn run(options: &ComposeOptions) -> CommandResult {
         (LearnerFolder::at(&options.file), options.language.get(), options.port);
     folder.refuse_project(language).map_err(command_error)?;
     let written = folder.write_compose_files(Cluster {
-        system: &System { port, ..choose_system(options, &folder) },
+        system: &System { port, ..choose_system(options, &folder)? },
         language,
         base_image: options.base_image.as_deref(),
         archipel_image: options.archipel_image.as_deref(),
@@ -92,14 +95,14 @@ pub(crate) fn run(options: &ComposeOptions) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// The system of the lab, unless the options describe another one.
-fn choose_system(options: &ComposeOptions, folder: &LearnerFolder) -> System {
-    if options.node_count.is_none() && options.workers.is_none() {
-        return folder.lab_system();
+/// The system in the lab's manifest, or the one that the options describe.
+fn choose_system(options: &ComposeOptions, folder: &LearnerFolder) -> CommandResult<System> {
+    if options.system {
+        return Ok(folder.lab(None, options.language.get()).map_err(command_error)?.system.clone());
     }
-    let worker_count = options.workers.unwrap_or_default();
+    let worker_count = options.workers;
     let node_count = options.node_count.unwrap_or(if worker_count > 0 { 1 } else { 3 });
-    System { nodes: System::numbered_nodes(node_count), worker_count, ..System::default() }
+    Ok(System { nodes: System::numbered_nodes(node_count), worker_count, ..System::default() })
 }
 
 /// Writes the files of the course's container, unless one of them exists.

@@ -200,11 +200,10 @@ fn a_system_ends_with_the_course_or_when_the_page_starts_another() {
 }
 
 #[test]
-fn compose_has_the_processes_of_the_manifest_unless_options_name_others() {
+fn compose_has_the_processes_of_the_manifest_on_request() {
     for (lab, options, present, absent) in [
-        ("durable-queue", "", "worker-3:", "n1:"),
-        ("durable-queue", "--node-count 3", "n2:", "producer:"),
-        ("shop", "", "/app/bank.py", "n2:"),
+        ("durable-queue", "--system", "worker-3:", "n1:"),
+        ("shop", "--system", "/app/bank.py", "n2:"),
         ("shop", "--node-count 2", "n1:", "command:"),
     ] {
         let folder = solution(lab);

@@ -275,7 +275,8 @@ CMD {command}
     )
 }
 
-/// The name and the text of the program that a node runs in place of the learner's. An image of Go has only one program.
+/// The name and the text of the program that a node runs in place of the learner's.
+/// An image of Go has only one program.
 fn supplied_file(
     node: &SystemNode,
     toolchain: &Toolchain,

@@ -8,7 +8,7 @@ import { showOutput } from "./processes.js";
 
 /** @returns {import("./parts.js").Client} */
 export function ownPages() {
-  const list = element("div", { id: "frames" });
+  const list = element("div", { id: "frames", class: settings.page });
   /** @type {Map<string, HTMLIFrameElement>} */
   const frames = new Map();
 

@@ -145,6 +145,8 @@ impl Cluster {
     /// # Errors
     /// If a file cannot be removed.
     pub fn erase_data(&self, node: usize) -> io::Result<()> {
+        // Windows cannot remove the open files of a process that is still ending.
+        self.ports.wait_until_free(node);
         let folder = self.data_folder(node);
         if folder.exists() {
             fs::remove_dir_all(&folder)?;
