@@ -209,7 +209,7 @@ impl Caller<'_> {
     fn read_words(&self, address: u64, count: usize) -> io::Result<Vec<u64>> {
         let mut words = vec![[0; 8]; count];
         self.memory()?.read_exact_at(words.as_flattened_mut(), address)?;
-        Ok(words.into_iter().map(u64::from_ne_bytes).collect())
+        Ok(words.into_iter().map(u64::from_le_bytes).collect())
     }
 
     fn read_path(&self, folder: u64, address: u64) -> io::Result<PathBuf> {
