@@ -192,10 +192,7 @@ fn purchase(run: &Run<'_>) -> Step {
     }
     ["Bulle II", "Zaza II"].into_iter().try_for_each(|animal| eve.expect_for_sale(animal, 40))?;
     decline(&bob, &bank)?;
-    // The page leaves open whether the name of a sold animal is free again.
-    if is_success(&ada.send(animal_request("Tom II", 55))?) {
-        ada.expect_for_sale("Tom II", 55)?;
-    }
+    reuse_name(&ada)?;
     expect_token_required(
         &ada,
         &[ada.purchase_request(), Request::get(format!("/purchases/{id}"))],
@@ -215,6 +212,18 @@ fn purchase(run: &Run<'_>) -> Step {
             "Après un redémarrage, la boutique réutilise l'id d'un achat précédent. Tirez-le au hasard, comme un jeton."
         ),
     )
+}
+
+/// The page leaves open whether the name of a sold animal is free again.
+fn reuse_name(ada: &Client<'_>) -> Step {
+    if !is_success(&ada.send(animal_request("Tom II", 55))?) {
+        return Ok(());
+    }
+    let advice = text!(
+        "`POST /animals` has accepted the name of an animal that is sold. Answer 409 for those names too.",
+        "`POST /animals` a accepté le nom d'un animal déjà vendu. Répondez aussi 409 pour ces noms-là."
+    );
+    ada.expect_for_sale("Tom II", 55).map_err(|stop| stop.advise(&advice))
 }
 
 /// The shop's first payment must have these fields.
