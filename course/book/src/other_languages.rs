@@ -62,8 +62,10 @@ pub(crate) fn replace_python(page: &str, tools: &str, command: &str) -> String {
     let page = PYTHON_COMMANDS
         .iter()
         .fold(choose(&page, CodeLanguage::Python), |page, it| page.replace(it, "\0"));
-    page.replace(" (on Windows, `\0`)", "")
-        .replace(" (sous Windows, `\0`)", "")
+    let remarks = ["on Windows, ", "on Windows,\n", "sous Windows, ", "sous Windows,\n"];
+    remarks
+        .iter()
+        .fold(page, |page, it| page.replace(&format!(" ({it}`\0`)"), ""))
         .replace('\0', command)
 }
 

@@ -24,7 +24,7 @@ const LEASE: Duration = Duration::from_secs(2);
 const LATENESS_MAX: Duration = Duration::from_millis(1400);
 const EARLINESS_MAX: Duration = Duration::from_millis(300);
 
-/// The text of each task, by its id.
+/// The beginning of the text of each task, by its id.
 type Tasks = BTreeMap<usize, String>;
 
 /// Runs the clients together, once all are connected: some servers let only a few connections wait.
@@ -78,7 +78,7 @@ pub(super) fn each_task_is_delivered_once(run: &Run<'_>) -> Step {
     let confirmed = with_clients(run, |index, client| {
         let began = Instant::now();
         let numbers = (0..TASKS_PER_CLIENT).take_while(|it| *it < BATCH || began.elapsed() < PUT_TIME);
-        numbers.map(|number| put(run, client, format!("pizza {index}-{number}"))).collect()
+        numbers.map(|number| put(run, client, &format!("pizza {index}-{number}"))).collect()
     })?;
     add_confirmed(run, &mut tasks, confirmed)?;
     let count = tasks.len();
@@ -103,10 +103,16 @@ pub(super) fn each_task_is_delivered_once(run: &Run<'_>) -> Step {
 pub(super) fn confirmed_tasks_survive(run: &Run<'_>) -> Step {
     run.start(&[with_lease(3600)])?;
     let mut tasks = Tasks::new();
+    let mut ada = run.tcp("Ada", 0)?;
+    // The file is larger than a usual buffer, and takes a while to rewrite.
+    for _ in 0..8 {
+        let (id, task) = run.briefly(|| put(run, &mut ada, &"pizza".repeat(3500)))?;
+        tasks.insert(id, task);
+    }
     for round in 1..=KILLS {
         let confirmed = with_clients(run, |index, client| {
             let numbers = 0..if index == 0 { 2 * BATCH } else { TASKS_PER_CLIENT };
-            let puts = numbers.map(|it| put(run, client, format!("pizza {round}-{index}-{it}")));
+            let puts = numbers.map(|it| put(run, client, &format!("pizza {round}-{index}-{it}")));
             if index > 0 {
                 return Ok(puts.map_while(Result::ok).collect());
             }
@@ -132,8 +138,9 @@ pub(super) fn confirmed_tasks_survive(run: &Run<'_>) -> Step {
     take_all(run, &tasks, tasks.len() + KILLS * CLIENTS)
 }
 
-fn put(run: &Run<'_>, client: &mut Tcp<'_>, task: String) -> Step<(usize, String)> {
+fn put(run: &Run<'_>, client: &mut Tcp<'_>, task: &str) -> Step<(usize, String)> {
     let answer = client.ask(&format!("PUT {task}"))?;
+    let task = quote(task.as_bytes());
     let id = answer.strip_prefix("OK ").and_then(|id| id.parse().ok());
     let failure = text!(
         "The answer to `PUT {task}` should be `OK` and an id.",

@@ -1,6 +1,7 @@
 //! The stages of a work queue that speaks in lines over TCP.
 
 mod guarantees;
+mod replay;
 
 use std::time::{Duration, Instant};
 
@@ -321,6 +322,7 @@ fn restart(run: &Run<'_>) -> Step {
     ada.expect_answer("STATS", "waiting=0 taken=0 done=2")?;
     ada.expect_answer("PUT marinara", "OK 3")?;
     run.expect_files(0)?;
+    replay::every_change_survives(run)?;
     unusual_log(run)?;
     guarantees::confirmed_tasks_survive(run)?;
     run.trial(&[with_lease(LEASE.as_secs())], Scenario::RestartAll, WORKLOAD)?;
@@ -357,17 +359,11 @@ fn unusual_log(run: &Run<'_>) -> Step {
     let cause = if run.tear_logs(0, &files)? { &torn } else { &replay };
     run.restart(&[0])?;
     expect(&mut run.tcp("Ada", 0)?, "PUT marinara", "OK 6", cause)?;
-    // The newest task is done while older ones wait.
-    ada = run.tcp("Ada", 0)?;
-    ada.expect_answer("PUT regina", "OK 7")?;
-    ada.expect_answer("DONE 7", "OK")?;
     ada = reconnect(run)?;
     for (id, task) in (2..).zip(ODD_TEXTS) {
         expect(&mut ada, "TAKE", &format!("TASK {id} {task}"), &replay)?;
     }
-    expect(&mut ada, "TAKE", "TASK 6 marinara", cause)?;
-    expect(&mut ada, "TAKE", "EMPTY", &replay)?;
-    expect(&mut ada, "PUT diavola", "OK 8", &replay)
+    expect(&mut ada, "TAKE", "TASK 6 marinara", cause)
 }
 
 /// Kills the server, starts it again, and connects Ada.

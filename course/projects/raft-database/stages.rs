@@ -3,6 +3,7 @@
 
 mod conditions;
 mod events;
+mod partition;
 mod votes;
 
 use std::time::{Duration, Instant};
@@ -14,7 +15,7 @@ use crate::{
     key_value::{
         ALL, TIMEOUT_S, get, odd_entries, others, put, read_status, status, three_nodes, wait_for_leader,
     },
-    stage::{Fault, Node, Request, Response, Run, StageFn, Step},
+    stage::{Node, Request, Response, Run, StageFn, Step},
 };
 
 pub(crate) const STAGES: &[(&str, StageFn)] = &[
@@ -23,7 +24,7 @@ pub(crate) const STAGES: &[(&str, StageFn)] = &[
     ("election", election),
     ("operations", operations),
     ("failover", failover),
-    ("partition", partition),
+    ("partition", partition::partition),
     ("restart", restart),
 ("conditions", conditions::conditions),
 ];
@@ -146,6 +147,19 @@ fn operations(run: &Run<'_>) -> Step {
     overwrite(run, "table9")?;
     write_odd_entries(run)?;
     expect_odd_entries(run, 1)?;
+    run.say(text!("the next body arrives in two pieces", "le prochain corps arrive en deux morceaux"));
+    let pieces = text!(
+        "Wait for the whole body of a request before you decode it.",
+        "Attendez tout le corps d'une requête avant de le décoder."
+    );
+    let send = || Ok(run.http_in_pieces(0, &put("drink", "café"))?.status == 200);
+    run.wait_until(2 * TIMEOUT_S, pieces.clone(), send)?;
+    expect_value(run, 1, "drink", "café").map_err(|stop| stop.advise(&pieces))?;
+    // Many frameworks refuse a slash in a key. A program that accepts it must keep the whole key.
+    for path in ["/kv/table1/a", "/kv/a/table1", "/xy/table1"] {
+        run.try_http(0, &Request::put(path).body("Eve"), RESPONSE_TIMEOUT);
+    }
+    expect_value(run, 0, "table1", "Ada")?;
     let follower = others(wait_for_leader(run, &ALL)?.0)[0];
     // The delay makes the two requests overlap.
     run.slow_down(follower, Duration::from_millis(30));
@@ -220,120 +234,23 @@ fn failover(run: &Run<'_>) -> Step {
     run.in_parallel(4, wait).map(drop).map_err(|stop| stop.advise(&several))
 }
 
-fn partition(run: &Run<'_>) -> Step {
-    isolate_follower(run)?;
-    // With one follower dead, the leader has the longest log, and so commits its entries after the partition.
-    let dead = others(wait_for_leader(run, &ALL)?.0)[0];
-    run.kill(&[dead]);
-    for key in ["table2", "table3", "table4"] {
-        let (leader, _) = wait_for_leader(run, &others(dead))?;
-        expect_value(run, leader, "table1", "Ada")?;
-        run.cut_off(&[leader]);
-        let (status, ()) = run.at_once(
-            || expect_no_result(run, leader, &put(key, "Ben")),
-            || confirms_nothing(run, leader),
-        )?;
-        run.heal();
-        let is_written = retry(run, leader, &get(key))?.status == 200;
-        require_no_error_in_reply(run, leader)?;
-        if status == 504 {
-            break;
-        }
-        // A 503 is true if the node has lost its lead just before the cut. Then the next key is tried.
-        run.ensure(!is_written, refused_in_vain(key))?;
-    }
-    run.trial(&three_nodes(), Scenario::LeaderCutOff, CLIENTS)
-}
-
-/// Without a majority, a node cannot even tell that a key is missing, or that it has a value already.
-fn confirms_nothing(run: &Run<'_>, node: usize) -> Step {
-    let requests = [get("table1"), get("table9"), put("table1", "Ada")];
-    run.in_parallel(requests.len(), |client| expect_no_result(run, node, &requests[client])).map(drop)
-}
-
-fn refused_in_vain(key: &str) -> Translated {
-    text!(
-        "The write of {key} got 503, which promises that it has no effect, and yet it has taken effect. After a \
-         timeout the outcome is unknown: respond with 504, and do not deliver the request again.",
-        "L'écriture de {key} a reçu 503, ce qui promet qu'elle est sans effet, et pourtant elle a eu lieu. Quand \
-         le délai expire, le résultat est inconnu : répondez 504, et ne remettez pas la requête une seconde fois."
-    )
-}
-
-fn require_no_error_in_reply(run: &Run<'_>, node: usize) -> Step {
-    let failure = text!(
-        "`reply` has raised an error. Raft also calls it for clients that have left, and it must then do nothing.",
-        "`reply` a levé une erreur. Raft l'appelle aussi pour des clients déjà partis, et elle ne doit alors rien faire."
-    );
-    run.ensure(!run.has_logged_error_in(node, "reply"), failure)
-}
-
-/// A follower forwards two writes, and is cut off before it hears of their commit. The others go on without it.
-fn isolate_follower(run: &Run<'_>) -> Step {
-    let leader = start_cluster(run)?;
-    let follower = others(leader)[0];
-    expect_value(run, follower, "table1", "Ada")?;
-    let trap = run.trap(&[leader], follower, Fault::RejectRequest, "");
-    let name = node_name(follower);
-    run.say(text!("the leader's messages to {name} are lost", "les messages du leader à {name} se perdent"));
-    // In some designs, the result comes in the response to the forwarded request.
-    let faults = [("table5", Fault::LoseResponse), ("table7", Fault::HoldResponse)];
-    let responses = faults.map(|(key, fault)| run.trap(&[follower], leader, fault, key));
-    let keys = faults.map(|(key, _)| key);
-    let send = |key| Ok(run.http(follower, &put(key, "Dan"))?.status);
-    let (statuses, ()) = run.at_once(
-        || run.at_once(|| send(keys[0]), || send(keys[1])),
-        || {
-            run.wait_at_most(2 * LAB_TIMEOUT, || Ok(responses.iter().all(|it| it.hit_count() > 0)))?;
-            run.cut_off(&[follower]);
-            trap.release();
-            run.at_once(|| confirms_nothing(run, follower), || serve_without_peer(run, leader))?;
-            Ok(())
-        },
-    )?;
-    drop(responses);
-    run.heal();
-    for (key, status) in keys.into_iter().zip(<[u16; 2]>::from(statuses)) {
-        match status {
-            200 => expect_value(run, leader, key, "Dan")?,
-            503 => run.ensure(retry(run, leader, &get(key))?.status == 404, refused_in_vain(key))?,
-            _ => {}
-        }
-    }
-    expect_value(run, follower, "table1", "Ada")?;
-    require_no_error_in_reply(run, follower)
-}
-
-/// A node with a silent peer is as quick as before: it needs several quick writes in a row.
-fn serve_without_peer(run: &Run<'_>, node: usize) -> Step {
-    let failure = text!(
-        "While one node is silent, the other two are slow to confirm writes. `send` must return at once, and a \
-         message for one peer must not wait for those to another.",
-        "Pendant qu'un nœud se tait, les deux autres tardent à confirmer les écritures. `send` doit rendre la main \
-         aussitôt, et un message pour un pair ne doit pas attendre ceux destinés à un autre."
-    );
-    run.wait_until(TIMEOUT_S, failure, || {
-        let began = run.fair_time();
-        for _ in 0..5 {
-            if run.try_http(node, &put("table6", "Eve"), RESPONSE_TIMEOUT).is_none_or(|it| it.status != 200) {
-                return Ok(false);
-            }
-        }
-        Ok(run.fair_time() < began + RESPONSE_TIMEOUT)
-    })
-}
-
 fn restart(run: &Run<'_>) -> Step {
     let leader = start_cluster(run)?;
     let files = ALL.map(|node| run.text_files(node));
     write_odd_entries(run)?;
+    // The file becomes larger than a usual buffer.
+    for number in 0..6 {
+        run.briefly(|| write(run, leader, &format!("menu{number}"), &"pizza".repeat(4000)))?;
+    }
     write(run, leader, "table2", "Ben")?;
     run.kill(&ALL);
     let stored = text!(
         "Every record must be in the file before `after_flush` calls its action, and `load` must return them all, in \
-         order. A new client must not have the name of one from before the restart.",
+         order. If you cut the file, count in bytes. A new client must \
+         not have the name of one from before the restart.",
         "Chaque enregistrement doit être dans le fichier avant que `after_flush` appelle son action, et `load` doit \
-         tous les rendre, dans l'ordre. Un nouveau client ne doit pas porter le nom d'un client d'avant le redémarrage."
+         tous les rendre, dans l'ordre. Si vous coupez le fichier, comptez en octets. \
+         Un nouveau client ne doit pas porter le nom d'un client d'avant le redémarrage."
     );
     // The followers alone must have every confirmed write.
     run.restart(&others(leader))?;

@@ -1,0 +1,63 @@
+//! Restarts the server after each kind of change, and compares it with a model.
+
+use std::collections::BTreeSet;
+
+use self::Change::{Done, Expire, Put, Take};
+use super::{LEASE, RETURN_S, expect, reconnect, with_lease};
+use crate::stage::{Run, Step, Tcp};
+
+#[derive(Clone, Copy)]
+enum Change {
+    Put,
+    Take,
+    Done(usize),
+    /// All leases end.
+    Expire,
+}
+
+/// A restart follows each round. Tasks are finished in each state, and a log ends with the oldest or the newest one.
+const ROUNDS: [&[Change]; 4] = [
+    &[Put, Put, Put, Put, Take, Take, Expire, Done(2), Take, Done(1)],
+    &[Put, Put, Done(4), Done(2), Done(6)],
+    &[Put, Done(3), Take],
+    &[Done(5), Put, Done(7)],
+];
+
+pub(super) fn every_change_survives(run: &Run<'_>) -> Step {
+    run.start(&[with_lease(LEASE.as_secs())])?;
+    let (mut ada, mut count, mut done) = (run.tcp("Ada", 0)?, 0, BTreeSet::new());
+    let ids = text!(
+        "After a restart, every task keeps its id, and new ids go on after the greatest one.",
+        "Après un redémarrage, chaque tâche garde son identifiant, et les nouveaux reprennent après le plus grand."
+    );
+    for round in ROUNDS {
+        for change in round {
+            match *change {
+                Put => {
+                    count += 1;
+                    expect(&mut ada, &format!("PUT pizza {count}"), &format!("OK {count}"), &ids)?;
+                }
+                Take => drop(ada.ask("TAKE")?),
+                Done(id) => {
+                    done.insert(id);
+                    expect(&mut ada, &format!("DONE {id}"), "OK", &ids)?;
+                }
+                Expire => wait_for_stats(run, &mut ada, count, done.len())?,
+            }
+        }
+        ada = reconnect(run)?;
+        wait_for_stats(run, &mut ada, count, done.len())?;
+    }
+    expect(&mut ada, "TAKE", &format!("TASK {count} pizza {count}"), &ids)
+}
+
+fn wait_for_stats(run: &Run<'_>, ada: &mut Tcp<'_>, count: usize, done: usize) -> Step {
+    let stats = format!("waiting={} taken=0 done={done}", count - done);
+    let failure = text!(
+        "Once the leases are over, `STATS` should answer `{stats}`. Every `PUT` and `DONE` that got `OK` survives a \
+         restart, whatever the state of its task was.",
+        "Une fois les baux expirés, `STATS` devrait répondre `{stats}`. Tout `PUT` ou `DONE` qui a reçu `OK` survit à \
+         un redémarrage, quel qu'ait été l'état de sa tâche."
+    );
+    run.wait_until(RETURN_S, failure, || Ok(ada.ask("STATS")? == stats))
+}
