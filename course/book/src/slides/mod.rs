@@ -91,7 +91,7 @@ fn parse(source: &str) -> Result<Vec<Slide>, String> {
             (Some(("part", arguments)), None) => part = SessionPart::named(arguments),
             (Some(("answer", _)), Some(slide)) => slide.answer = Some(String::new()),
             (_, Some(slide)) => {
-                slide.answer.as_mut().unwrap_or(&mut slide.body).extend([line, "\n"])
+                slide.answer.as_mut().unwrap_or(&mut slide.body).extend([line, "\n"]);
             }
             (_, None) => slides[group..].iter_mut().for_each(|it| it.notes.extend([line, "\n"])),
         }
