@@ -14,7 +14,8 @@ export function ownPages() {
 
   /** @param {import("./controls.js").Process} node */
   function showFrame({ name, address, state }) {
-    const href = settings.page === "file" ? `/own/${name}` : `http://${address}/`;
+    // The language is in the fragment, because a learner's server need not accept a query.
+    const href = (settings.page === "file" ? `/own/${name}` : `http://${address}/`) + say("#en", "#fr");
     const frame = frames.get(name) ?? element("iframe", { title: name });
     if (!frames.has(name)) {
       const link = element("a", { href, target: "_blank" }, say("Open in a tab", "Ouvrir dans un onglet"));
