@@ -49,7 +49,7 @@ fn overtake<T: Send>(run: &Run<'_>, trap: Trap, act: impl FnOnce() -> Step<T> + 
         let acting = scope.spawn(act);
         let waited = wait_briefly(run, || Ok(acting.is_finished()));
         drop(trap);
-        waited.and(join(acting))
+        waited.and_then(|_| join(acting))
     })
 }
 
@@ -271,7 +271,7 @@ fn lose_repeatedly<'a>(
             trap = hold_writes(run, client.node);
         }
         drop(trap);
-        join(first).and(rivals.into_iter().try_for_each(join))
+        join(first).and_then(|()| rivals.into_iter().try_for_each(join))
     })?;
     Ok(count)
 }
