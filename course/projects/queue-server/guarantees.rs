@@ -77,7 +77,8 @@ pub(super) fn each_task_is_delivered_once(run: &Run<'_>) -> Step {
     super::expect_empty_queue(run, &mut ada)?;
     let confirmed = with_clients(run, |index, client| {
         let began = Instant::now();
-        let numbers = (0..TASKS_PER_CLIENT).take_while(|it| *it < BATCH || began.elapsed() < PUT_TIME);
+        let numbers =
+            (0..TASKS_PER_CLIENT).take_while(|it| *it < BATCH || began.elapsed() < PUT_TIME);
         numbers.map(|number| put(run, client, &format!("pizza {index}-{number}"))).collect()
     })?;
     add_confirmed(run, &mut tasks, confirmed)?;
@@ -95,7 +96,9 @@ pub(super) fn each_task_is_delivered_once(run: &Run<'_>) -> Step {
         "{CLIENTS} clients each send DONE for the tasks 1 to {done}",
         "{CLIENTS} clients envoient chacun DONE pour les tâches 1 à {done}"
     ));
-    with_clients(run, |_, it| (1..=done).try_for_each(|id| it.expect_answer(&format!("DONE {id}"), "OK")))?;
+    with_clients(run, |_, it| {
+        (1..=done).try_for_each(|id| it.expect_answer(&format!("DONE {id}"), "OK"))
+    })?;
     expect(&mut ada, "STATS", &format!("waiting=0 taken={} done={done}", count - done), &uncounted)
 }
 
@@ -208,7 +211,8 @@ fn take_all(run: &Run<'_>, tasks: &Tasks, count_max: usize) -> Step {
         run.ensure(delivered.insert(*id, task.clone()).is_none(), twice)?;
     }
     if let Some((id, task)) = tasks.iter().find(|(id, task)| delivered.get(id) != Some(task)) {
-        let found = delivered.get(id).map_or_else(|| "EMPTY".to_owned(), |it| format!("TASK {id} {it}"));
+        let found =
+            delivered.get(id).map_or_else(|| "EMPTY".to_owned(), |it| format!("TASK {id} {it}"));
         return Err(run.fail(text!(
             "`PUT {task}` got `OK {id}`, but in place of that task the workers got `{found}`. Choose the id, store \
              the task and write any file in one step, so that no other request comes in between.",
@@ -251,12 +255,17 @@ pub(super) fn each_task_has_its_own_lease(run: &Run<'_>) -> Step {
         run.sleep(3 * GAP);
         for _ in 0..=count {
             let (asked_at, now) = (Instant::now(), run.fair_time());
-            let Some((id, _)) = run.quietly(|| bo.send("TAKE\n").and_then(|()| receive_task(run, &mut bo)))? else {
+            let Some((id, _)) =
+                run.quietly(|| bo.send("TAKE\n").and_then(|()| receive_task(run, &mut bo)))?
+            else {
                 require_none_overdue(run, &leases, count, now)?;
                 break;
             };
             run.say(text!("Bo takes task {id}", "Bo prend la tâche {id}"));
-            let Some(old) = leases.insert(id, Lease { asked_at, answered_at: run.fair_time() }) else { continue };
+            let Some(old) = leases.insert(id, Lease { asked_at, answered_at: run.fair_time() })
+            else {
+                continue;
+            };
             let seconds = old.asked_at.elapsed().as_secs_f64();
             let early = text!(
                 "Task {id} was delivered again after {seconds:.1} seconds, although LEASE is 2. Each task has a \
@@ -272,8 +281,14 @@ pub(super) fn each_task_has_its_own_lease(run: &Run<'_>) -> Step {
 }
 
 /// `TAKE` got `EMPTY` at the fair time `now`, with so many unfinished tasks.
-fn require_none_overdue(run: &Run<'_>, leases: &BTreeMap<usize, Lease>, count: usize, now: Duration) -> Step {
-    let is_due = |id: &usize| leases.get(id).is_none_or(|it| it.answered_at + LEASE + LATENESS_MAX < now);
+fn require_none_overdue(
+    run: &Run<'_>,
+    leases: &BTreeMap<usize, Lease>,
+    count: usize,
+    now: Duration,
+) -> Step {
+    let is_due =
+        |id: &usize| leases.get(id).is_none_or(|it| it.answered_at + LEASE + LATENESS_MAX < now);
     let Some(id) = (1..=count).find(is_due) else { return Ok(()) };
     Err(run.fail(text!(
         "`TAKE` got `EMPTY`, although nobody has taken task {id} in the last 3 seconds, and LEASE is 2. Each task \

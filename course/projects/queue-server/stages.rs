@@ -245,7 +245,8 @@ fn leave_in_mid_request<'a>(run: &'a Run<'a>, leave: fn(Tcp<'a>)) -> Step {
     run.let_run(GAP)?;
     let executed = text!(
         "The server has executed a request without its newline. Drop it: `DONE 1` may be the beginning of `DONE 12`.",
-        "Le serveur a exécuté une requête sans son saut de ligne. Ignorez-la : `DONE 1` peut être le début de `DONE 12`."
+        "Le serveur a exécuté une requête sans son saut de ligne. Ignorez-la : `DONE 1` peut être le début \
+         de `DONE 12`."
     );
     expect(&mut run.tcp("Eve", 0)?, "STATS", &stats, &executed)
 }
@@ -326,7 +327,7 @@ fn restart(run: &Run<'_>) -> Step {
     unusual_log(run)?;
     guarantees::confirmed_tasks_survive(run)?;
     run.trial(&[with_lease(LEASE.as_secs())], Scenario::RestartAll, WORKLOAD)?;
-run.advise_on_power_cuts(&[with_lease(LEASE.as_secs())], WORKLOAD)
+    run.advise_on_power_cuts(&[with_lease(LEASE.as_secs())], WORKLOAD)
 }
 
 /// The log gets requests that fail or repeat, odd texts, and half a line.
@@ -339,7 +340,8 @@ fn unusual_log(run: &Run<'_>) -> Step {
         ada.ask(request)?;
     }
     let replay = text!(
-        "A restart keeps exactly the changes that got `OK`, each text as it came, and the ids go on where they stopped.",
+        "A restart keeps exactly the changes that got `OK`, each text as it came, and the ids go on \
+         where they stopped.",
         "Un redémarrage conserve exactement les changements qui ont reçu `OK`, chaque texte tel quel, et les \
          identifiants reprennent là où ils en étaient."
     );

@@ -23,7 +23,10 @@ pub(super) fn conditions(run: &Run<'_>) -> Step {
         "All nodes must give the same ETag for the same value, also after a restart.",
         "Tous les nœuds doivent donner le même ETag pour une même valeur, y compris après un redémarrage."
     );
-    run.ensure(tag(run, 1, "table1")? == first && tag(run, 2, "table1")? == first, differs.clone())?;
+    run.ensure(
+        tag(run, 1, "table1")? == first && tag(run, 2, "table1")? == first,
+        differs.clone(),
+    )?;
 
     run.step(2);
     let stale = text!(
@@ -82,7 +85,8 @@ fn race(run: &Run<'_>, key: &str, round: usize, (name, condition): (&str, &str))
     let value = |client| format!("guest{round}-{client}");
     let statuses = run.in_parallel(CLIENTS, |client| {
         let request = put(key, &value(client)).header(name, condition);
-        retry_with_certainty(run, client % ALL.len(), &request).map(|(it, is_certain)| (it.status, is_certain))
+        retry_with_certainty(run, client % ALL.len(), &request)
+            .map(|(it, is_certain)| (it.status, is_certain))
     })?;
     let is_certain = statuses.iter().all(|(_, is_certain)| *is_certain);
     let statuses = Vec::from_iter(statuses.into_iter().map(|(status, _)| status));

@@ -28,7 +28,8 @@ pub(super) fn load_causes_no_election(run: &Run<'_>) -> Step {
         ));
         run.in_parallel(CLIENTS, |client| {
             (0..WRITES_PER_CLIENT).try_for_each(|number| {
-                let [key, value] = ["seat", "guest"].map(|it| format!("{it}{attempt}-{client}-{number}"));
+                let [key, value] =
+                    ["seat", "guest"].map(|it| format!("{it}{attempt}-{client}-{number}"));
                 // All begin at one node, and then spread out.
                 write(run, client * number % ALL.len(), &key, &value)?;
                 expect_value(run, number % ALL.len(), &key, &value)
@@ -54,8 +55,11 @@ fn has_campaigned_despite_heartbeats(run: &Run<'_>, leader: usize, since: Durati
     let campaigns = sent.filter(|it| it.time > since && it.body.contains("request_vote"));
     campaigns.min_by_key(|it| it.time).is_some_and(|campaign| {
         let period = campaign.time.saturating_sub(STABLE_TIME)..campaign.time;
-        let heard = run.exchanges(leader, campaign.from).into_iter().filter_map(|it| it.answered_at);
-        let mut times = Vec::from_iter(heard.filter(|it| period.contains(it)).chain([period.start, period.end]));
+        let heard =
+            run.exchanges(leader, campaign.from).into_iter().filter_map(|it| it.answered_at);
+        let mut times = Vec::from_iter(
+            heard.filter(|it| period.contains(it)).chain([period.start, period.end]),
+        );
         times.sort();
         times.windows(2).all(|pair| pair[1] < pair[0] + HEARTBEAT_GAP_MAX)
     })

@@ -5,7 +5,10 @@ use std::time::Instant;
 use chaos::{Scenario, node_name};
 use tester::language::Translated;
 
-use super::{CLIENTS, LAB_TIMEOUT, RESPONSE_TIMEOUT, STABLE_TIME, expect_no_result, expect_value, retry, start_cluster, write};
+use super::{
+    CLIENTS, LAB_TIMEOUT, RESPONSE_TIMEOUT, STABLE_TIME, expect_no_result, expect_value, retry,
+    start_cluster, write,
+};
 use crate::{
     key_value::{ALL, TIMEOUT_S, get, others, put, three_nodes, wait_for_leader},
     stage::{Fault, Run, Step, Trap},
@@ -40,7 +43,8 @@ pub(super) fn partition(run: &Run<'_>) -> Step {
 /// Without a majority, a node cannot even tell that a key is missing, or that it has a value already.
 fn confirms_nothing(run: &Run<'_>, node: usize) -> Step {
     let requests = [get("table1"), get("table9"), put("table1", "Ada")];
-    run.in_parallel(requests.len(), |client| expect_no_result(run, node, &requests[client])).map(drop)
+    run.in_parallel(requests.len(), |client| expect_no_result(run, node, &requests[client]))
+        .map(drop)
 }
 
 fn refused_in_vain(key: &str) -> Translated {
@@ -57,7 +61,8 @@ fn refused_in_vain(key: &str) -> Translated {
 fn require_no_error_in_reply(run: &Run<'_>, node: usize) -> Step {
     let failure = text!(
         "`reply` has raised an error. Raft also calls it for clients that have left, and it must then do nothing.",
-        "`reply` a levé une erreur. Raft l'appelle aussi pour des clients déjà partis, et elle ne doit alors rien faire."
+        "`reply` a levé une erreur. Raft l'appelle aussi pour des clients déjà partis, et elle ne doit \
+         alors rien faire."
     );
     run.ensure(!run.has_logged_error_in(node, "reply"), failure)
 }
@@ -69,7 +74,10 @@ fn isolate_follower(run: &Run<'_>) -> Step {
     expect_value(run, follower, "table1", "Ada")?;
     let trap = run.trap(&[leader], follower, Fault::RejectRequest, "");
     let name = node_name(follower);
-    run.say(text!("the leader's messages to {name} are lost", "les messages du leader à {name} se perdent"));
+    run.say(text!(
+        "the leader's messages to {name} are lost",
+        "les messages du leader à {name} se perdent"
+    ));
     // In some designs, the result comes in the response to the forwarded request.
     let faults = [("table5", Fault::LoseResponse), ("table7", Fault::HoldResponse)];
     let responses = faults.map(|(key, fault)| run.trap(&[follower], leader, fault, key));
@@ -78,7 +86,9 @@ fn isolate_follower(run: &Run<'_>) -> Step {
     let (statuses, ()) = run.at_once(
         || run.at_once(|| send(keys[0]), || send(keys[1])),
         || {
-            run.wait_at_most(2 * LAB_TIMEOUT, || Ok(responses.iter().all(|it| it.hit_count() > 0)))?;
+            run.wait_at_most(2 * LAB_TIMEOUT, || {
+                Ok(responses.iter().all(|it| it.hit_count() > 0))
+            })?;
             run.cut_off(&[follower]);
             trap.release();
             run.at_once(|| confirms_nothing(run, follower), || serve_without_peer(run, leader))?;
@@ -110,9 +120,13 @@ fn depose_leader(run: &Run<'_>) -> Step {
         let (old, _) = wait_for_leader(run, &ALL)?;
         let (name, began) = (node_name(old), Instant::now());
         let [kept, replaced] = ["seat", "room"].map(|it| format!("{it}{attempt}"));
-        run.say(text!("the answers to {name} are lost", "les réponses destinées à {name} se perdent"));
+        run.say(text!(
+            "the answers to {name} are lost",
+            "les réponses destinées à {name} se perdent"
+        ));
         let answers = run.trap(&others(old), old, Fault::RejectRequest, "");
-        let copies = others(old).into_iter().map(|to| run.trap(&[old], to, Fault::LoseResponse, &kept));
+        let copies =
+            others(old).into_iter().map(|to| run.trap(&[old], to, Fault::LoseResponse, &kept));
         let copies = Vec::from_iter(copies);
         let send = |key| Ok(run.http(old, &put(key, "Dan"))?.status);
         let depose = || {
@@ -150,11 +164,13 @@ fn serve_without_peer(run: &Run<'_>, node: usize) -> Step {
     run.wait_until(TIMEOUT_S, failure, || {
         let began = run.fair_time();
         for _ in 0..5 {
-            if run.try_http(node, &put("table6", "Eve"), RESPONSE_TIMEOUT).is_none_or(|it| it.status != 200) {
+            if run
+                .try_http(node, &put("table6", "Eve"), RESPONSE_TIMEOUT)
+                .is_none_or(|it| it.status != 200)
+            {
                 return Ok(false);
             }
         }
         Ok(run.fair_time() < began + RESPONSE_TIMEOUT)
     })
 }
-

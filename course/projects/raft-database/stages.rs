@@ -13,7 +13,8 @@ use tester::{blame::quote, language::Translated};
 
 use crate::{
     key_value::{
-        ALL, TIMEOUT_S, get, odd_entries, others, put, read_status, status, three_nodes, wait_for_leader,
+        ALL, TIMEOUT_S, get, odd_entries, others, put, read_status, status, three_nodes,
+        wait_for_leader,
     },
     stage::{Node, Request, Response, Run, StageFn, Step},
 };
@@ -26,7 +27,7 @@ pub(crate) const STAGES: &[(&str, StageFn)] = &[
     ("failover", failover),
     ("partition", partition::partition),
     ("restart", restart),
-("conditions", conditions::conditions),
+    ("conditions", conditions::conditions),
 ];
 
 /// The rate is low, because each request becomes five more between the nodes.
@@ -147,7 +148,10 @@ fn operations(run: &Run<'_>) -> Step {
     overwrite(run, "table9")?;
     write_odd_entries(run)?;
     expect_odd_entries(run, 1)?;
-    run.say(text!("the next body arrives in two pieces", "le prochain corps arrive en deux morceaux"));
+    run.say(text!(
+        "the next body arrives in two pieces",
+        "le prochain corps arrive en deux morceaux"
+    ));
     let pieces = text!(
         "Wait for the whole body of a request before you decode it.",
         "Attendez tout le corps d'une requête avant de le décoder."
@@ -202,14 +206,19 @@ fn failover(run: &Run<'_>) -> Step {
          client."
     ));
     let forwarded = others(first)[0];
-    let (read, written) =
-        run.at_once(|| run.http(forwarded, &get("table1")), || run.http(forwarded, &put("table4", "Dan")))?;
+    let (read, written) = run.at_once(
+        || run.http(forwarded, &get("table1")),
+        || run.http(forwarded, &put("table4", "Dan")),
+    )?;
     let failure = text!(
         "When no reply comes from Raft, the status is 504.",
         "Quand Raft ne répond pas, le statut est 504."
     );
     let is_open = |it: &Response| matches!(it.status, 503 | 504);
-    run.ensure((is_open(&read) || read.body == "Ada") && (is_open(&written) || written.status == 200), failure)?;
+    run.ensure(
+        (is_open(&read) || read.body == "Ada") && (is_open(&written) || written.status == 200),
+        failure,
+    )?;
     if written.status == 200 {
         expect_value(run, forwarded, "table4", "Dan")?;
     }
@@ -278,7 +287,9 @@ fn restart(run: &Run<'_>) -> Step {
          aussi les enregistrements des mandats et des voix, et coupez une demi-ligne avant d'ajouter au fichier."
     );
     // The term may be 0 while the file is loading.
-    let after = run.wait_for(TIMEOUT_S, forgotten.clone(), || Ok(Some(term(run, leader)?).filter(|it| *it > 0)))?;
+    let after = run.wait_for(TIMEOUT_S, forgotten.clone(), || {
+        Ok(Some(term(run, leader)?).filter(|it| *it > 0))
+    })?;
     run.ensure(after >= before, forgotten)?;
     run.restart(&ALL)?;
     let torn = text!(
@@ -290,7 +301,7 @@ fn restart(run: &Run<'_>) -> Step {
     votes::a_vote_survives(run)?;
     run.trial(&three_nodes(), Scenario::Failover, CLIENTS)?;
     run.trial(&three_nodes(), Scenario::RestartAll, CLIENTS)?;
-run.advise_on_power_cuts(&three_nodes(), CLIENTS)
+    run.advise_on_power_cuts(&three_nodes(), CLIENTS)
 }
 
 /// Starts three nodes, writes Ada to table1, and returns the leader.

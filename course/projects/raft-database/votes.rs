@@ -25,11 +25,14 @@ pub(super) fn a_vote_survives(run: &Run<'_>) -> Step {
         });
         Ok(campaign.is_some())
     })?;
-    let Some((path, message)) = campaign.filter(|it| it.1.contains("\"n2\"")) else { return Ok(()) };
+    let Some((path, message)) = campaign.filter(|it| it.1.contains("\"n2\"")) else {
+        return Ok(());
+    };
     let is_granted = |candidate: usize, message: &str| {
         let response = run.try_http(VOTER, &Request::post(&path).body(message), RESPONSE_TIMEOUT);
         let is_sent = || Ok(run.exchanges(VOTER, candidate).iter().any(|it| is_vote(&it.body)));
-        Ok(response.is_some_and(|it| is_vote(&it.body)) || run.wait_at_most(LAB_TIMEOUT, is_sent)?)
+        Ok(response.is_some_and(|it| is_vote(&it.body))
+            || run.wait_at_most(LAB_TIMEOUT, is_sent)?)
     };
     // A pre-vote, which binds nobody, leaves the term as it is.
     if !is_granted(1, &message)? || super::term(run, VOTER)? < TERM {

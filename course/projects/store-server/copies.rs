@@ -42,7 +42,11 @@ pub(super) fn version(run: &Run<'_>, node: usize) -> Step<u64> {
 }
 
 /// Waits until all nodes give the same response for a key, and returns its value.
-pub(super) fn wait_for_agreement(run: &Run<'_>, key: &str, advice: &Translated) -> Step<Option<String>> {
+pub(super) fn wait_for_agreement(
+    run: &Run<'_>,
+    key: &str,
+    advice: &Translated,
+) -> Step<Option<String>> {
     let failure = text!(
         "The writes have stopped, but after {TIMEOUT_S} seconds the nodes still disagree about {key}.",
         "Les écritures ont cessé, mais après {TIMEOUT_S} secondes les nœuds restent en désaccord sur {key}."
@@ -85,28 +89,40 @@ pub(super) fn survive_gaps(run: &Run<'_>, leader: usize) -> Step {
         "Une copie a été perdue ou doublée. N'appliquez une copie que si sa version dépasse la vôtre d'exactement un. \
          Sinon, gardez votre version, pour qu'un instantané apporte ce qui manque."
     );
+    let replaced = text!(
+        "A write that replaces a value gets a new version too.",
+        "Une écriture qui remplace une valeur reçoit elle aussi une nouvelle version."
+    );
     for (round, follower) in others(leader).repeat(2).into_iter().enumerate() {
         let (name, key) = (node_name(follower), format!("seat{round}"));
         let trap = run.trap(&[leader], follower, Fault::HoldRequest, "");
-        run.say(text!("the next copy for {name} is held back", "la prochaine copie pour {name} est retenue"));
+        run.say(text!(
+            "the next copy for {name} is held back",
+            "la prochaine copie pour {name} est retenue"
+        ));
         write(run, leader, &key, "Ada")?;
         wait_for_hit(run, &trap)?;
         trap.disarm();
         write(run, leader, "last", &key)?;
         // A leader that sends its copies over one connection has to wait for the first.
-        if !run.wait_at_most(3 * HIT_TIME, || Ok(read(run, follower, "last")?.as_ref() == Some(&key)))? {
+        if !run.wait_at_most(3 * HIT_TIME, || {
+            Ok(read(run, follower, "last")?.as_ref() == Some(&key))
+        })? {
             trap.release();
         }
         wait_for_value(run, &[follower], &key, "Ada").map_err(|stop| stop.advise(&gap))?;
         write(run, leader, &key, "Ben")?;
-        wait_for_value(run, &[follower], &key, "Ben")?;
+        wait_for_value(run, &[follower], &key, "Ben").map_err(|stop| stop.advise(&replaced))?;
         run.say(text!("the old copy reaches {name}", "l'ancienne copie arrive à {name}"));
         trap.release();
         require_value_to_stay(run, follower, &key, "Ben").map_err(|stop| stop.advise(&gap))?;
     }
     // No later copy reveals this gap.
     let trap = run.trap(&[leader], others(leader)[0], Fault::RejectRequest, "");
-    run.say(text!("a copy of the next write is lost", "une copie de la prochaine écriture se perd"));
+    run.say(text!(
+        "a copy of the next write is lost",
+        "une copie de la prochaine écriture se perd"
+    ));
     write(run, leader, "last", "Cleo")?;
     wait_for_hit(run, &trap)?;
     trap.release();
@@ -118,7 +134,9 @@ pub(super) fn ignore_late_snapshot(run: &Run<'_>, leader: usize) -> Step {
     let follower = others(leader)[0];
     let copy = run.trap(&[leader], follower, Fault::HoldRequest, "POST /replicate");
     let snapshot = run.trap(&[follower], leader, Fault::HoldResponse, "GET /snapshot");
-    let has = |value| run.wait_at_most(HIT_TIME, || Ok(read(run, follower, "late")?.as_deref() == Some(value)));
+    let has = |value| {
+        run.wait_at_most(HIT_TIME, || Ok(read(run, follower, "late")?.as_deref() == Some(value)))
+    };
     write(run, leader, "late", "Ada")?;
     if !wait_for_hit(run, &snapshot)? {
         return Ok(());
@@ -162,7 +180,8 @@ pub(super) fn count_concurrent_writes(run: &Run<'_>, leader: usize) -> Step {
         "{CLIENTS} clients envoient {count} écritures en même temps ; certaines répètent une valeur"
     ));
     let writes = run.in_parallel(CLIENTS, |client| {
-        let keys = (0..BURST).flat_map(|it| [format!("own{client}-{it}"), format!("shared{}", it / 2)]);
+        let keys =
+            (0..BURST).flat_map(|it| [format!("own{client}-{it}"), format!("shared{}", it / 2)]);
         let send = |key: String| {
             let value = format!("{key}-by-{client}");
             write(run, leader, &key, &value).map(|()| Write { key, value, status: Some(200) })
@@ -184,7 +203,9 @@ pub(super) fn count_concurrent_writes(run: &Run<'_>, leader: usize) -> Step {
         "Les nœuds ont les mêmes valeurs, mais pas la même version. Un suiveur prend la version de chaque copie et de \
          chaque instantané qu'il applique."
     );
-    ALL.iter().try_for_each(|&it| run.wait_until(TIMEOUT_S, failure.clone(), || Ok(version(run, it)? == after)))
+    ALL.iter().try_for_each(|&it| {
+        run.wait_until(TIMEOUT_S, failure.clone(), || Ok(version(run, it)? == after))
+    })
 }
 
 /// Plays faults while a client writes at each node. The script leaves all nodes running and connected.
@@ -197,7 +218,8 @@ pub(super) fn agree_after(run: &Run<'_>, script: impl FnOnce() -> Step) -> Step 
         // The nodes share some of their keys.
         let key = format!("room{}", 4 * node + round % KEYS_PER_CLIENT);
         let value = format!("guest-{node}-{round}");
-        let status = run.try_http(node, &put(&key, &value), Duration::from_secs(2)).map(|it| it.status);
+        let status =
+            run.try_http(node, &put(&key, &value), Duration::from_secs(2)).map(|it| it.status);
         run.sleep(PACE);
         Ok(Write { key, value, status })
     };

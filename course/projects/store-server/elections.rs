@@ -41,7 +41,8 @@ pub(super) fn failover(run: &Run<'_>) -> Step {
 
     run.step(3);
     let empty = text!(
-        "A node that has just restarted is empty. It starts as a follower, and the greatest position wins the election.",
+        "A node that has just restarted is empty. It starts as a follower, and the greatest position wins \
+         the election.",
         "Un nœud qui vient de redémarrer est vide. Il démarre comme suiveur, et la plus grande position gagne \
          l'élection."
     );
@@ -104,7 +105,8 @@ fn require_stable_leader(run: &Run<'_>) -> Step {
     let mut was_slow = false;
     for _ in 0..ATTEMPTS {
         let (leader, epoch) = settle(run, &ALL)?;
-        let (name, stays) = (node_name(leader), || Ok(leaders(run, &ALL)? == [(leader, epoch.into())]));
+        let (name, stays) =
+            (node_name(leader), || Ok(leaders(run, &ALL)? == [(leader, epoch.into())]));
         let began = Instant::now();
         run.sleep(ELECTION);
         if stays()? {
@@ -142,7 +144,11 @@ fn does_isolated_follower_lead(run: &Run<'_>) -> Step<bool> {
     // This one would win against old statuses of its peers.
     let follower = others(settle(run, &ALL)?.0)[1];
     run.cut_off(&[follower]);
-    replicate(run, &others(follower), "table2", "Ben")?;
+    let silent = text!(
+        "One node is silent, which must not hold up the others. Does every request to a peer have a timeout?",
+        "Un nœud se tait, ce qui ne doit pas bloquer les autres. Chaque requête à un pair a-t-elle un délai limite ?"
+    );
+    replicate(run, &others(follower), "table2", "Ben").map_err(|stop| stop.advise(&silent))?;
     let leads = leads_within(run, &[follower], ISOLATION)?;
     run.heal();
     if !leads {
@@ -155,8 +161,13 @@ fn does_isolated_follower_lead(run: &Run<'_>) -> Step<bool> {
 fn write_on_both_sides(run: &Run<'_>) -> Step {
     let (old, _) = settle(run, &ALL)?;
     let polls = run.trap(&others(old), old, Fault::RejectRequest, "");
-    let copies = Vec::from_iter(others(old).into_iter().map(|to| run.trap(&[old], to, Fault::HoldRequest, "")));
-    run.say(text!("the leader's next copies are held back", "les prochaines copies du leader sont retenues"));
+    let copies = Vec::from_iter(
+        others(old).into_iter().map(|to| run.trap(&[old], to, Fault::HoldRequest, "")),
+    );
+    run.say(text!(
+        "the leader's next copies are held back",
+        "les prochaines copies du leader sont retenues"
+    ));
     // The old leader may accept or refuse these.
     run.http(old, &put("table7", "Dan"))?;
     run.http(old, &put("table8", "Dan"))?;
@@ -172,7 +183,8 @@ fn write_on_both_sides(run: &Run<'_>) -> Step {
         "Un nœud de la nouvelle époque a appliqué une copie tardive de l'ancien leader. N'appliquez une copie que si \
          elle porte votre époque et votre leader."
     );
-    let table8 = || others(old).into_iter().map(|it| read(run, it, "table8")).collect::<Step<Vec<_>>>();
+    let table8 =
+        || others(old).into_iter().map(|it| read(run, it, "table8")).collect::<Step<Vec<_>>>();
     let before = table8()?;
     run.say(text!("the old leader's copies arrive", "les copies de l'ancien leader arrivent"));
     drop(copies);
@@ -185,7 +197,8 @@ fn write_on_both_sides(run: &Run<'_>) -> Step {
         "L'époque la plus récente l'emporte, quelles que soient les versions. L'ancien leader remplace tout son état \
          par l'instantané du nouveau, sans garder aucune de ses propres clés."
     );
-    let rejoined = wait_for_leader(run, &ALL).and_then(|_| wait_for_value(run, &ALL, "table7", "Eve"));
+    let rejoined =
+        wait_for_leader(run, &ALL).and_then(|_| wait_for_value(run, &ALL, "table7", "Eve"));
     rejoined.map_err(|stop| stop.advise(&advice))?;
     ["table8", "table9"].iter().try_for_each(|key| wait_for_agreement(run, key, &advice).map(drop))
 }
@@ -199,10 +212,12 @@ fn kill_leader_ahead_of_follower(run: &Run<'_>) -> Step<(usize, String)> {
         }
         let ((leader, epoch), key) = (settle(run, &ALL)?, format!("seat{attempt}"));
         let (ahead, behind) = (others(leader)[0], others(leader)[1]);
-        let _traps = [(leader, behind), (behind, leader)].map(|(from, to)| run.trap(&[from], to, Fault::RejectRequest, ""));
+        let _traps = [(leader, behind), (behind, leader)]
+            .map(|(from, to)| run.trap(&[from], to, Fault::RejectRequest, ""));
         let name = node_name(behind);
         run.say(text!("{name} misses the next write", "{name} manque la prochaine écriture"));
-        let written = write(run, leader, &key, "Gus").and_then(|()| wait_for_value(run, &[ahead], &key, "Gus"));
+        let written = write(run, leader, &key, "Gus")
+            .and_then(|()| wait_for_value(run, &[ahead], &key, "Gus"));
         // On a slow machine, the follower may have taken over before the write.
         if run.quietly(|| leaders(run, &ALL))? == [(leader, epoch.into())] {
             written?;
@@ -221,7 +236,8 @@ fn elect_most_recent(run: &Run<'_>) -> Step {
         "Le suiveur de plus grande position doit gagner. Comparez aussi les versions, comme des nombres, et les noms \
          des nœuds seulement à égalité."
     );
-    let kept = settle(run, &others(leader)).and_then(|_| wait_for_value(run, &others(leader), &key, "Gus"));
+    let kept = settle(run, &others(leader))
+        .and_then(|_| wait_for_value(run, &others(leader), &key, "Gus"));
     kept.map_err(|stop| stop.advise(&advice))?;
     run.restart(&[leader])
 }

@@ -10,7 +10,10 @@ use chaos::node_name;
 use tester::blame::quote;
 
 use crate::{
-    key_value::{ALL, TIMEOUT_S, get, leaders, odd_entries, others, put, read_status, status, three_nodes, wait_for_leader},
+    key_value::{
+        ALL, TIMEOUT_S, get, leaders, odd_entries, others, put, read_status, status, three_nodes,
+        wait_for_leader,
+    },
     stage::{Fault, Node, Request, Run, StageFn, Step},
 };
 
@@ -46,7 +49,10 @@ fn values(run: &Run<'_>) -> Step {
     let entries = odd_entries();
     entries.iter().try_for_each(|(key, value)| write(run, 0, key, value))?;
     entries.iter().try_for_each(|(key, value)| expect_value(run, key, value))?;
-    run.say(text!("the next body arrives in two pieces", "le prochain corps arrive en deux morceaux"));
+    run.say(text!(
+        "the next body arrives in two pieces",
+        "le prochain corps arrive en deux morceaux"
+    ));
     run.http_in_pieces(0, &put("drink", "café"))?;
     expect_value(run, "drink", "café")?;
     // Many frameworks refuse a slash in a key. A program that accepts it must keep the whole key.
@@ -54,7 +60,9 @@ fn values(run: &Run<'_>) -> Step {
         run.http(0, &Request::put(path).body("Eve"))?;
     }
     expect_value(run, "table1", "Ben")?;
-    ["table9", "table9", "constructor"].iter().try_for_each(|key| run.expect_http(0, &get(key), 404).map(drop))
+    ["table9", "table9", "constructor"]
+        .iter()
+        .try_for_each(|key| run.expect_http(0, &get(key), 404).map(drop))
 }
 
 fn replicas(run: &Run<'_>) -> Step {
@@ -111,7 +119,8 @@ fn catch_up(run: &Run<'_>) -> Step {
     with_leader(run, &ALL, |leader| copies::ignore_late_snapshot(run, leader))?;
     with_leader(run, &ALL, |leader| copies::count_concurrent_writes(run, leader))?;
     let entries = odd_entries();
-    let has_entries = || entries.iter().try_for_each(|(key, value)| wait_for_value(run, &ALL, key, value));
+    let has_entries =
+        || entries.iter().try_for_each(|(key, value)| wait_for_value(run, &ALL, key, value));
     let leader = with_leader(run, &ALL, |leader| {
         entries.iter().try_for_each(|(key, value)| write(run, leader, key, value))?;
         has_entries()
@@ -121,7 +130,10 @@ fn catch_up(run: &Run<'_>) -> Step {
         let trap = run.trap(&[follower], leader, Fault::LoseResponse, "GET /snapshot");
         run.restart(&[follower])?;
         if copies::wait_for_hit(run, &trap)? {
-            run.say(text!("its first request for a snapshot fails", "sa première demande d'instantané échoue"));
+            run.say(text!(
+                "its first request for a snapshot fails",
+                "sa première demande d'instantané échoue"
+            ));
         }
         trap.release();
         has_entries()
@@ -131,7 +143,8 @@ fn catch_up(run: &Run<'_>) -> Step {
 
 /// Frameworks often limit a message to 1 MiB or less.
 fn large_snapshot(run: &Run<'_>, follower: usize) -> Step {
-    let (value, keys) = ("Pizza for everybody!".repeat(1000), (0..55).map(|it| format!("menu{it}")));
+    let (value, keys) =
+        ("Pizza for everybody!".repeat(1000), (0..55).map(|it| format!("menu{it}")));
     let advice = text!(
         "The store now holds 1.1 MB. Does something limit the size of a message between the nodes?",
         "La base contient maintenant 1,1 Mo. Quelque chose limite-t-il la taille d'un message entre les nœuds ?"
@@ -139,11 +152,14 @@ fn large_snapshot(run: &Run<'_>, follower: usize) -> Step {
     run.kill(&[follower]);
     with_leader(run, &others(follower), |leader| {
         run.briefly(|| keys.clone().try_for_each(|key| write(run, leader, &key, &value)))?;
-        wait_for_value(run, &others(follower), "menu54", &value).map_err(|stop| stop.advise(&advice))
+        wait_for_value(run, &others(follower), "menu54", &value)
+            .map_err(|stop| stop.advise(&advice))
     })?;
     run.restart(&[follower])?;
     let mut sample = keys.step_by(27);
-    sample.try_for_each(|key| wait_for_value(run, &[follower], &key, &value)).map_err(|stop| stop.advise(&advice))
+    sample
+        .try_for_each(|key| wait_for_value(run, &[follower], &key, &value))
+        .map_err(|stop| stop.advise(&advice))
 }
 
 /// Starts three nodes that all have Ada at table1, and returns their leader.

@@ -21,7 +21,7 @@ impl Run<'_> {
             let text = fs::read_to_string(entry.path()).ok()?;
             (text.ends_with('\n') && !text.contains('\0')).then(|| (entry.path(), text))
         };
-        let entries = folder_listing::read_dir(&self.data(node)).into_iter().flatten().flatten();
+        let entries = folder_listing::read_dir(self.data(node)).into_iter().flatten().flatten();
         TextFiles(entries.take(FILES_MAX).filter_map(read).collect())
     }
 
@@ -50,7 +50,7 @@ impl Run<'_> {
 
     /// Fails if the node has written nothing into its data folder.
     pub fn expect_files(&self, node: usize) -> Step {
-        let (name, entries) = (node_name(node), folder_listing::read_dir(&self.data(node)));
+        let (name, entries) = (node_name(node), folder_listing::read_dir(self.data(node)));
         let failure = text!(
             "A write was confirmed, but the folder that the environment variable DATA names for {name} is empty. \
              Keep your file there.",
