@@ -216,7 +216,7 @@ impl ProjectCheck {
                 // A closer look at an earlier stage does not change which one the learner is writing.
                 Some(_) if only.is_some() && regression.is_some() && reached < count => {}
                 Some((index, result)) => {
-                    progress.set_current_stage(project, Some(*index), result.step)
+                    progress.set_current_stage(project, Some(*index), result.step);
                 }
                 None if only.is_none() || progress.current_stage(project) == only => {
                     progress.set_current_stage(project, Some(index).filter(|it| *it < count), None);
