@@ -8,6 +8,7 @@ use command::{
     table::escape_line,
 };
 use folder::{CourseResult, LearnerFolder, compose::Cluster};
+use labs::System;
 use tester::{language::Language, translate};
 
 use super::{course::LanguageOption, terminal::command_error};
@@ -20,12 +21,16 @@ use super::{course::LanguageOption, terminal::command_error};
 #[command(after_help = "\
 Examples:
   archipel lab compose raft.py
-  archipel lab compose durable-queue --workers 3
+  archipel lab compose durable-queue --system
   docker compose up --build --detach --wait")]
 pub(crate) struct ComposeOptions {
     /// The program: a file of Python, JavaScript, TypeScript or Go, or the folder of a lab.
     #[arg(value_name = "FILE", default_value = ".")]
     file: PathBuf,
+
+    /// In the folder of a lab: run the same processes as `archipel lab up`, with its workers or its bank.
+    #[arg(long, conflicts_with_all = ["node_count", "workers"])]
+    system: bool,
 
     /// The number of nodes. Default: 3, or 1 with workers.
     #[arg(long, alias = "nodes", value_name = "COUNT", value_parser = value_parser!(u16).range(1..=100))]
@@ -72,10 +77,8 @@ pub(crate) fn run(options: &ComposeOptions) -> CommandResult {
         (LearnerFolder::at(&options.file), options.language.get(), options.port);
     folder.refuse_project(language).map_err(command_error)?;
     let written = folder.write_compose_files(Cluster {
-        node_count: options.node_count.unwrap_or(if options.workers > 0 { 1 } else { 3 }),
-        worker_count: options.workers,
+        system: &System { port, ..choose_system(options, &folder)? },
         language,
-        port,
         base_image: options.base_image.as_deref(),
         archipel_image: options.archipel_image.as_deref(),
         arguments: &options.arguments,
@@ -90,6 +93,16 @@ pub(crate) fn run(options: &ComposeOptions) -> CommandResult {
     );
     println!("{next_step}");
     Ok(Exit::Success)
+}
+
+/// The system in the lab's manifest, or the one that the options describe.
+fn choose_system(options: &ComposeOptions, folder: &LearnerFolder) -> CommandResult<System> {
+    if options.system {
+        return Ok(folder.lab(None, options.language.get()).map_err(command_error)?.system.clone());
+    }
+    let worker_count = options.workers;
+    let node_count = options.node_count.unwrap_or(if worker_count > 0 { 1 } else { 3 });
+    Ok(System { nodes: System::numbered_nodes(node_count), worker_count, ..System::default() })
 }
 
 /// Writes the files of the course's container, unless one of them exists.

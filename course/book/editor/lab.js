@@ -9,6 +9,7 @@ import { placeOfLab } from "./places.js";
 import { drawProgress, drawResult } from "./result.js";
 import { hasSandbox, openSandbox } from "./sandbox.js";
 import { durable } from "./stored.js";
+import { systemButton } from "./system.js";
 import { button, create, messageOf, texts, withCode } from "./texts.js";
 import { listTodos } from "./todos.js";
 import { showVersions } from "./versions.js";
@@ -20,7 +21,7 @@ const ARCHIVE_BYTES_MAX = 16 << 20;
 class Lab {
   /** @param {HTMLElement} section */
   constructor(section) {
-    const { lab = "", up = "", page = "", continues = "", short } = section.dataset;
+    const { lab = "", up = "", continues = "", short } = section.dataset;
     this.section = section;
     this.name = lab;
     this.up = up;
@@ -44,28 +45,27 @@ class Lab {
     this.result.append(create("small", {}, `${texts.keys} ${texts.leaveEditor}`));
     this.runButton = button(texts.check, "run main", () => this.check());
     this.stopButton = Object.assign(button(texts.stop, "stop", () => this.session?.stop()), { disabled: true });
+    const system = systemButton(() => this.save().then(() => this.program), this.result);
     this.todoButton = button(texts.nextTodo, "next-todo", () => this.goToTodo(1));
     this.host.addEventListener("keydown", (event) => {
       if (event.key !== "F8") return;
       event.preventDefault();
       this.goToTodo(event.shiftKey ? -1 : 1);
     });
-    this.dockButton = button(texts.dock, "dock", () => this.dock(!section.classList.contains("docked")));
+    /** @type {(sign: string, direction: "undo" | "redo") => HTMLElement} */
+    const arrow = (sign, direction) => Object.assign(button(sign, direction, () => this.draft?.editor.move(direction)),
+      { title: texts[direction], ariaLabel: texts[direction] });
     const chooser = /** @type {HTMLInputElement} */ (create("input", { type: "file", accept: ".py,.ts,.js,.zip" }));
     Object.assign(chooser, { hidden: true, onchange: () => this.report(this.load(chooser)) });
-    const tools = create("div", { className: "tools" },
+    const tools = create("div", { className: "tools" }, arrow("↶", "undo"), arrow("↷", "redo"),
       button(texts.reset, "reset", () => this.reset()),
       button(texts.versions, "show-versions", () => this.showVersions()),
       button(texts.download, "download", () => this.report(this.download())),
-      button(texts.load, "load", () => chooser.click()), chooser, this.dockButton);
+      button(texts.load, "load", () => chooser.click()), chooser);
     section.querySelector(".bench")?.append(tools, this.notice, this.host,
-      create("div", { className: "buttons" }, this.runButton, this.stopButton, this.todoButton, this.place),
+      create("div", { className: "buttons" }, this.runButton, this.stopButton, system, this.todoButton, this.place),
       this.result);
 
-    // Other pages may have several labs, and mdBook's have another layout.
-    const isOwnPage = location.pathname.replace(/\.html$/, "").endsWith(`/${page}`) && !!section.closest("article");
-    this.dockButton.hidden = !isOwnPage;
-    this.dock(isOwnPage);
     this.tabs.addEventListener("change", () => this.open());
     this.open();
   }
@@ -77,12 +77,6 @@ class Lab {
   /** @returns {import("./places.js").LabProgram} */
   get program() {
     return { lab: this.name, language: this.language, isShort: this.isShort };
-  }
-
-  /** On a wide screen, a docked lab stays beside the text. @param {boolean} isDocked */
-  dock(isDocked) {
-    this.section.classList.toggle("docked", isDocked);
-    this.dockButton.textContent = isDocked ? texts.undock : texts.dock;
   }
 
   /** @param {string} text */
@@ -177,24 +171,30 @@ class Lab {
     if (this.draft) showVersions(this.draft, create("h2", {}, texts.allWork), advice, download);
   }
 
+  /** Saves the program, and returns its draft. */
+  async save() {
+    await this.opening;
+    const { draft } = this;
+    await draft?.synchronize(true);
+    if (draft?.hasConflict) throw new Error(texts.conflict);
+    if (!draft || (machine && draft.isChanged)) throw new Error(`${this.place.textContent}`);
+    return draft;
+  }
+
   async check() {
     if (this.runButton.disabled) return;
     [this.runButton.disabled, this.result.ariaBusy] = [true, "true"];
     this.result.replaceChildren(create("p", {}, texts.loading));
     try {
-      await this.opening;
-      const { draft } = this;
-      await draft?.synchronize(true);
-      if (draft?.hasConflict) throw new Error(texts.conflict);
-      if (!draft || (machine && draft.isChanged)) throw new Error(`${this.place.textContent}`);
-      await this.runCheck(draft);
+      await this.runCheck(await this.save());
     } catch (error) {
       this.result.replaceChildren(create("p", { className: "verdict bad" }, ...withCode(messageOf(error))));
     }
     [this.runButton.disabled, this.stopButton.disabled, this.result.ariaBusy] = [false, true, "false"];
     // Below a tall editor, the result may begin outside the window.
     const { top, bottom } = this.host.getBoundingClientRect();
-    if (top < innerHeight / 2 && bottom > innerHeight * 0.6 && !this.section.matches(".docked")) {
+    const isInText = getComputedStyle(this.host.parentElement ?? this.host).position !== "fixed";
+    if (top < innerHeight / 2 && bottom > innerHeight * 0.6 && isInText) {
       scrollBy(0, bottom - innerHeight * 0.6);
     }
   }
@@ -222,7 +222,7 @@ class Lab {
     }
     if (result.error) throw new Error(result.error);
     const nextSession = this.section.closest(".step") ? this.section.dataset.nextSession : undefined;
-    drawResult(this.result, result, { up: this.up, session, nextSession, showLine: (line) => editor.showLine(line) });
+    drawResult(this.result, result, { up: this.up, session, nextSession, showLine: (line) => editor.goToLine(line) });
     if (result.line && editor.read() === request.program) {
       editor.markError(result.line);
       editor.showLine(result.line);

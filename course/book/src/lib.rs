@@ -5,6 +5,7 @@
 //!                                 │ └───▶ mdBook                 its preprocessor is bin/mdbook-archipel.rs
 //!   questions/ ─▶ questions ──────┘
 //!   sessions ─▶ load, navigation                  the ten sessions, whose pages take `excerpts` of the others
+//!   sessions ─▶ slides                            their slides, speaker's notes and lesson plans
 //!   questions ─▶ run                          reads the right answers from runs of the cluster
 //! ```
 //! `course/book/README.md` describes the files of the book.
@@ -23,6 +24,7 @@ mod lab_inserts;
 mod load;
 mod markdown;
 mod navigation;
+mod other_languages;
 mod pages;
 mod project_inserts;
 mod questions;
@@ -32,6 +34,7 @@ mod script_item;
 mod search;
 mod sessions;
 mod site;
+mod slides;
 mod starter_lines;
 mod walkthroughs;
 mod windows;
@@ -54,12 +57,14 @@ pub use exercises::{Exercise, Grade, Task, exercises};
 pub use glossary::{Term, terms};
 pub use inserts::expand;
 pub use load::Load;
+pub use other_languages::project_for_command;
 pub use pages::labs_of_chapter;
 pub use project_inserts::{project_as_markdown, project_page, projects_of_chapter, stage_tick};
 pub use questions::{Answers, Choice, Question, questions};
 pub use run::{Leader, RunReading, SimulatedRun};
 pub use sessions::{Session, SessionPart, sessions};
 pub use site::{SiteFile, site_file, site_files};
+pub use slides::{CommonMistake, Slide, common_mistakes};
 pub use tester::language::{Language, Translated};
 pub use windows::NATIVE as WINDOWS_COMMANDS;
 

@@ -2,37 +2,32 @@
 
 use std::collections::BTreeMap;
 
-use labs::{Comments, Lab, LabFolder};
-use serde::Deserialize;
-use tester::language::Translated;
+use labs::{Comments, Lab, LabFolder, MANIFEST, System};
+use serde::{Deserialize, de::IgnoredAny};
+use tester::language::{CodeLanguage, Translated};
 
-use crate::{Project, Stage, project::Needs, stage::StageFn};
-
-const PROGRAMS: [&str; 5] =
-    ["starter.py", "starter.ts", "starter.go", "solution.py", "solution.ts"];
+use crate::{Hint, Project, Stage, cases::Edit, project::Needs, stage::StageFn};
 
 #[derive(Deserialize)]
-#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[serde(rename_all = "kebab-case")]
 struct Manifest {
     title: Text,
     number: usize,
     chapter: String,
     library_of: Option<String>,
     #[serde(default)]
+    main_edits: Vec<Edit>,
+    #[serde(default)]
     partner: bool,
     #[serde(default)]
     files: Vec<String>,
-    #[serde(default)]
-    python_files: Vec<String>,
-    #[serde(default)]
-    typescript_files: Vec<String>,
-    #[serde(default)]
-    go_files: Vec<String>,
-    #[serde(default)]
-    python_packages: Vec<String>,
-    #[serde(default)]
-    typescript_packages: Vec<String>,
+    /// [`System::of_project`] reads it.
+    #[serde(rename = "system")]
+    _system: IgnoredAny,
     stages: Vec<StageEntry>,
+    /// `LANGUAGE-files` and `LANGUAGE-packages`.
+    #[serde(flatten)]
+    lists: BTreeMap<String, Vec<String>>,
 }
 
 #[derive(Deserialize)]
@@ -40,6 +35,10 @@ struct Manifest {
 struct StageEntry {
     name: String,
     title: Text,
+    #[serde(default)]
+    optional: bool,
+    #[serde(default)]
+    steps: Vec<Text>,
     hints: Vec<Text>,
 }
 
@@ -48,6 +47,8 @@ struct StageEntry {
 struct Text {
     en: String,
     fr: String,
+    /// Only for a hint.
+    step: Option<usize>,
 }
 
 impl Text {
@@ -89,41 +90,53 @@ pub(crate) fn read(
         *listed = file.to_owned();
         files.insert(listed.clone(), text);
     }
-    let needs = |own, packages| Needs { files: [manifest.files.clone(), own].concat(), packages };
-    let go = needs(manifest.go_files, Vec::new());
-    let python = needs(manifest.python_files, manifest.python_packages);
-    let typescript = needs(manifest.typescript_files, manifest.typescript_packages);
-    let listed = python.files.iter().chain(&typescript.files).chain(&go.files).map(String::as_str);
-    if let Some(file) = listed.chain(PROGRAMS).find(|file| !files.contains_key(*file)) {
-        return Err(format!("{name}/{file} is missing."));
+    let mut needs = BTreeMap::new();
+    for code in CodeLanguage::ALL {
+        let (tag, ending) = (code.tag(), code.extension());
+        let mut take = |key| manifest.lists.remove(&format!("{tag}-{key}")).unwrap_or_default();
+        let own = Needs {
+            files: [manifest.files.clone(), take("files")].concat(),
+            packages: take("packages"),
+        };
+        let solution = code.is_in_book().then(|| format!("solution.{ending}"));
+        let mut listed =
+            own.files.iter().cloned().chain([format!("starter.{ending}")]).chain(solution);
+        if let Some(file) = listed.find(|file| !files.contains_key(file)) {
+            return Err(format!("{name}/{file} is missing."));
+        }
+        needs.insert(tag, own);
+    }
+    if let Some(key) = manifest.lists.keys().next() {
+        return Err(format!("{path}: the key `{key}` is unknown."));
     }
     let stages = manifest.stages.into_iter().zip(functions).map(|(entry, (_, play))| Stage {
         name: entry.name,
         title: entry.title.translated(),
-        hints: entry.hints.iter().map(Text::translated).collect(),
+        hints: entry.hints.iter().map(|it| Hint { text: it.translated(), step: it.step }).collect(),
+        steps: entry.steps.iter().map(Text::translated).collect(),
+        is_optional: entry.optional,
         play: *play,
     });
+    let folder = as_lab_folder(name, &files);
     Ok(Project {
         name: name.to_owned(),
         number: manifest.number,
         title: manifest.title.translated(),
         chapter: manifest.chapter,
         library_of: manifest.library_of,
+        main_edits: manifest.main_edits,
         has_partner: manifest.partner,
         stages: stages.collect(),
-        comments: read_comments(name, &files)?,
-        python,
-        typescript,
-        go,
+        comments: Comments::read(&folder).map_err(|error| error.to_string())?,
+        system: System::of_project(&folder).map_err(|error| error.to_string())?,
+        needs,
         files,
     })
 }
 
-fn read_comments(name: &str, files: &BTreeMap<String, String>) -> Result<Comments, String> {
-    let file = files
-        .get(Comments::FILE)
-        .map(|text| (Comments::FILE.to_owned(), text.clone().into_bytes()));
-    let folder =
-        LabFolder { name: name.to_owned(), path: name.to_owned(), files: Vec::from_iter(file) };
-    Comments::read(&folder).map_err(|error| error.to_string())
+/// The files that are read like those of a lab.
+fn as_lab_folder(name: &str, files: &BTreeMap<String, String>) -> LabFolder {
+    let read = |file: &str| Some((file.to_owned(), files.get(file)?.clone().into_bytes()));
+    let files = [MANIFEST, Comments::FILE].into_iter().filter_map(read).collect();
+    LabFolder { name: name.to_owned(), path: name.to_owned(), files }
 }

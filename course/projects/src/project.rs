@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use labs::{Comments, Lab, Version};
+use labs::{Comments, Lab, System, Version};
 use tester::language::{CodeLanguage, Language, Translated};
 
-use crate::stage::StageFn;
+use crate::{cases::Edit, stage::StageFn};
 
 /// A server that a learner builds from a nearly empty file.
 #[derive(Debug)]
@@ -22,17 +22,20 @@ pub struct Project {
     pub library_of: Option<String>,
     /// True if a stage can use a classmate's program.
     pub has_partner: bool,
+    /// The processes that `archipel lab up` starts, and their page.
+    pub system: System,
     /// Its stages, in their order.
     pub stages: Vec<Stage>,
     /// The French text of the comments in its files.
     pub comments: Comments,
-    pub(crate) python: Needs,
-    pub(crate) typescript: Needs,
-    pub(crate) go: Needs,
+    /// What the solution changes in the program of its lab.
+    pub(crate) main_edits: Vec<Edit>,
+    /// By the tag of each language.
+    pub(crate) needs: BTreeMap<String, Needs>,
     pub(crate) files: BTreeMap<String, String>,
 }
 
-/// One step of a project, with a check of its own.
+/// One part of a project, with a check of its own.
 #[derive(Debug)]
 pub struct Stage {
     /// Its name in commands and files.
@@ -40,8 +43,21 @@ pub struct Stage {
     /// Its title.
     pub title: Translated,
     /// Its hints, the smallest first.
-    pub hints: Vec<Translated>,
+    pub hints: Vec<Hint>,
+    /// The titles of its steps, if it is divided.
+    pub steps: Vec<Translated>,
+    /// True if it is only checked on request, and gives no points. Such stages come last.
+    pub is_optional: bool,
     pub(crate) play: StageFn,
+}
+
+/// A hint for a stage.
+#[derive(Debug)]
+pub struct Hint {
+    /// What it says.
+    pub text: Translated,
+    /// The number of the only step that it is for.
+    pub step: Option<usize>,
 }
 
 /// What a program in one language needs beside it.
@@ -52,6 +68,12 @@ pub(crate) struct Needs {
 }
 
 impl Project {
+    /// The stages that a program must pass.
+    #[must_use]
+    pub fn required_stages(&self) -> &[Stage] {
+        &self.stages[..self.stages.iter().take_while(|stage| !stage.is_optional).count()]
+    }
+
     /// The text of a file in its folder.
     #[must_use]
     pub fn file(&self, name: &str) -> Option<&str> {
@@ -89,6 +111,9 @@ impl Project {
     pub fn solution_files(&self, code: CodeLanguage, language: Language) -> Vec<(String, String)> {
         let stem = if self.has_solution(code) { "solution" } else { "starter" };
         let mut files = self.files_around(stem, code, language);
+        for Edit { old, new } in &self.main_edits {
+            files[0].1 = files[0].1.replacen(old, new, 1);
+        }
         for name in ["Dockerfile", "compose.yaml"] {
             let own = self.translated_file(&format!("{}.{name}", code.tag()), language);
             let text = own.or_else(|| self.translated_file(name, language));
@@ -97,12 +122,8 @@ impl Project {
         files
     }
 
-    const fn needs(&self, code: CodeLanguage) -> &Needs {
-        match code {
-            CodeLanguage::Python => &self.python,
-            CodeLanguage::TypeScript => &self.typescript,
-            CodeLanguage::Go => &self.go,
-        }
+    fn needs(&self, code: CodeLanguage) -> &Needs {
+        &self.needs[&code.tag()]
     }
 
     fn translated_file(&self, name: &str, language: Language) -> Option<String> {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use book::{Answers, Contents, Language, exercises, file, questions, site_file, site_files, terms};
 
 /// What must be equal in both languages: the inserts, the levels of the headings, and the commands without comments.
-fn structure(text: &str) -> Vec<String> {
+pub(crate) fn structure(text: &str) -> Vec<String> {
     let mut structure = Vec::new();
     let mut is_code = false;
     for line in text.lines() {
@@ -70,6 +70,22 @@ fn every_link_on_the_site_leads_to_a_file() {
         }
     }
     assert!(links > 500, "{links}");
+}
+
+#[test]
+fn every_section_in_the_search_index_is_on_its_page() {
+    for language in Language::ALL.map(Language::tag) {
+        let script = site_file(&format!("{language}/search.js")).unwrap().text;
+        let pages = script.lines().next().unwrap().split_once(" = ").unwrap().1;
+        let pages: Vec<(String, String, Vec<[String; 3]>)> =
+            serde_json::from_str(pages.trim_end_matches(';')).unwrap();
+        for (path, _, sections) in pages {
+            let html = site_file(&format!("{language}/{path}")).unwrap().text;
+            for [id, ..] in &sections[1..] {
+                assert!(html.contains(&format!(" id=\"{id}\"")), "{language}/{path} lacks #{id}");
+            }
+        }
+    }
 }
 
 /// The path of a link on a page, from the root of the site.

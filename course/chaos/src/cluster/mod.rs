@@ -3,6 +3,7 @@
 mod logs;
 mod placeholders;
 mod ports;
+mod power;
 mod senders;
 mod task;
 
@@ -10,7 +11,6 @@ use std::{
     collections::BTreeSet,
     fs,
     io::{self, PipeWriter},
-    net::{Ipv4Addr, TcpStream},
     path::{Path, PathBuf},
     process::{Command, ExitStatus, Stdio},
     time::{Duration, Instant},
@@ -30,15 +30,17 @@ use self::{
     ports::{FOR_CLIENTS, FOR_PEERS, Ports},
     senders::Senders,
 };
-use crate::config::{ClusterConfig, Proxy, node_name};
-
-/// Windows takes two seconds to refuse a connection.
-const CONNECT_TIMEOUT: Duration = Duration::from_millis(100);
+use crate::{
+    config::{ClusterConfig, NodeConfig, Proxy, node_name},
+    disk::Disk,
+};
 
 struct Node {
     /// Its program, and then its sidecars. There are none while it is down.
     processes: Vec<Process>,
     log: Log,
+    /// Only in a cluster whose power can be cut.
+    disk: Option<Disk>,
 }
 
 /// Where clients reach the nodes.
@@ -90,7 +92,7 @@ impl Cluster {
     pub fn new(config: ClusterConfig, logs: &Path, began: Instant) -> io::Result<Self> {
         let (count, data, senders) =
             (config.nodes.len(), ScratchFolder::new()?, Senders::default());
-        let ports = Ports::reserve(config.ports.len())?;
+        let ports = Ports::reserve(config.ports.len(), &config.preferred_ports)?;
         let for_peers = |node| {
             ports.get(if config.has_peer_port(node) { FOR_PEERS } else { FOR_CLIENTS }, node)
         };
@@ -111,7 +113,11 @@ impl Cluster {
         let mut nodes = Vec::new();
         for name in (0..count).map(node_name) {
             fs::create_dir(data.path().join(&name))?;
-            nodes.push(Node { processes: Vec::new(), log: Log::create(logs, &name, began)? });
+            nodes.push(Node {
+                processes: Vec::new(),
+                log: Log::create(logs, &name, began)?,
+                disk: None,
+            });
         }
         Ok(Self { config, nodes, network, clock: FairClock::default(), senders, ports, data })
     }
@@ -132,6 +138,20 @@ impl Cluster {
     #[must_use]
     pub fn data_folder(&self, node: usize) -> PathBuf {
         self.data.path().join(node_name(node))
+    }
+
+    /// Empties the data folder of a node that is down.
+    ///
+    /// # Errors
+    /// If a file cannot be removed.
+    pub fn erase_data(&self, node: usize) -> io::Result<()> {
+        // Windows cannot remove the open files of a process that is still ending.
+        self.ports.wait_until_free(node);
+        let folder = self.data_folder(node);
+        if folder.exists() {
+            fs::remove_dir_all(&folder)?;
+        }
+        fs::create_dir(folder)
     }
 
     /// Sets a variable for the next starts of a node. The value may have placeholders.
@@ -158,9 +178,26 @@ impl Cluster {
     }
 
     /// True if something accepts connections on the node's port for clients.
-    pub(crate) fn is_listening(&self, node: usize) -> bool {
-        let address = (Ipv4Addr::LOCALHOST, self.ports.get(FOR_CLIENTS, node)).into();
-        TcpStream::connect_timeout(&address, CONNECT_TIMEOUT).is_ok()
+    #[must_use]
+    pub fn is_listening(&self, node: usize) -> bool {
+        ports::is_listening(self.ports.get(FOR_CLIENTS, node))
+    }
+
+    /// The id of a node's first process, while it is up.
+    #[must_use]
+    pub fn process_id(&self, node: usize) -> Option<u32> {
+        self.nodes[node].processes.first().map(Process::id)
+    }
+
+    /// The last lines that a node has printed since its last start. They are not escaped.
+    #[must_use]
+    pub fn recent_output(&self, node: usize) -> Vec<String> {
+        self.nodes[node].log.recent_output()
+    }
+
+    /// Replaces how a node is started from now on. It must use the same ports.
+    pub fn reconfigure(&mut self, node: usize, config: NodeConfig) {
+        self.config.nodes[node] = config;
     }
 
     /// True if something still listens on the port of a node that was killed.
@@ -223,12 +260,15 @@ impl Cluster {
         let commands =
             commands.map(|words| self.command(node, words)).collect::<Result<Vec<_>, _>>()?;
         for (mut command, line) in commands {
-            let (Node { processes, log }, program) =
+            let (Node { processes, log, disk }, program) =
                 (&mut self.nodes[node], command.get_program().to_owned());
             log.note(&format!("starts: {line}"));
             let spawn = |output: PipeWriter| {
                 command.stdout(output.try_clone()?).stderr(output);
-                Process::start_command(command)
+                match disk {
+                    Some(disk) => disk.start(command),
+                    None => Process::start_command(command),
+                }
             };
             let process = log.open_pipe().and_then(spawn);
             let process = process
@@ -248,7 +288,8 @@ impl Cluster {
         processes.iter_mut().for_each(Process::kill);
     }
 
-    pub(crate) fn set_paused(&mut self, node: usize, is_paused: bool) {
+    /// Stops or continues the processes of a node, if [`Process::CAN_PAUSE`].
+    pub fn set_paused(&mut self, node: usize, is_paused: bool) {
         self.nodes[node].processes.iter_mut().for_each(|process| process.set_paused(is_paused));
     }
 

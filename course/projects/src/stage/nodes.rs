@@ -2,16 +2,19 @@
 
 use std::{
     collections::BTreeMap,
+    fs,
     net::{IpAddr, Ipv4Addr, Ipv6Addr, TcpStream},
-    path::PathBuf,
+    path::{self, PathBuf},
     time::Duration,
 };
 
-use chaos::{Cluster, ClusterConfig, FaultKind, NodeConfig, node_name, sentences};
+use chaos::{Cluster, ClusterConfig, FaultKind, node_name, sentences};
+use fault_proxy::Link;
+use runner::Toolchain;
 use tester::language::{CodeLanguage, Language, Translated};
 
 use super::{Run, State, Step, broken};
-use crate::Server;
+use crate::{Partner, Server};
 
 /// How long a script may take to listen, and a command that may have to compile its program first.
 const START_S: u64 = 6;
@@ -24,7 +27,7 @@ const PROBE_TIMEOUT: Duration = Duration::from_millis(100);
 #[must_use]
 pub struct Node {
     supplied: Option<String>,
-    prefers_partner: bool,
+    is_partner: bool,
     env: BTreeMap<String, String>,
     is_down: bool,
 }
@@ -40,9 +43,9 @@ impl Node {
         Self { supplied: Some(stem.to_owned()), ..Self::default() }
     }
 
-    /// A classmate's program if the check has one, or else a supplied one.
-    pub fn partner_or(stem: &str) -> Self {
-        Self { prefers_partner: true, ..Self::supplied(stem) }
+    /// The classmate's program. The check must [have one](Run::has_partner).
+    pub fn partner() -> Self {
+        Self { is_partner: true, ..Self::default() }
     }
 
     /// Sets a variable. In its value, `{n2}` is the address at which this node reaches n2, through a proxy.
@@ -70,6 +73,8 @@ pub(super) struct Member {
     pub(super) server: Server,
     pub(super) author: Author,
     pub(super) has_listened: bool,
+    /// If it runs elsewhere, this leads there from its port.
+    pub(super) remote: Option<Link>,
 }
 
 impl Run<'_> {
@@ -78,14 +83,24 @@ impl Run<'_> {
         let config = self.prepare(nodes)?;
         let began = self.state().began;
         let cluster = Cluster::new(config, &self.folder, began).map_err(broken)?;
+        self.state().traffic.watch(&cluster.network, began);
         self.state().cluster = Some(cluster);
+        if let Some(Partner::Running(address)) = self.check.partner
+            && let Some(node) = nodes.iter().position(|node| node.is_partner)
+        {
+            let (name, link) = (node_name(node), Link::open_at(self.port(node), *address));
+            self.state().members[node].remote = Some(link.map_err(broken)?);
+            self.say(text!(
+                "{name} is the program at {address}",
+                "{name} est le programme à l'adresse {address}"
+            ));
+        }
         self.restart(&(0..nodes.len()).filter(|node| !nodes[*node].is_down).collect::<Vec<_>>())
     }
 
     /// Starts those of the nodes that are down, and waits until they listen.
     pub fn restart(&self, nodes: &[usize]) -> Step {
-        let down: Vec<usize> =
-            nodes.iter().copied().filter(|node| !self.state().cluster().is_up(*node)).collect();
+        let down: Vec<usize> = nodes.iter().copied().filter(|node| !self.is_up(*node)).collect();
         for &node in &down {
             let (name, port) = (node_name(node), self.port(node));
             let has_listened = self.state().members[node].has_listened;
@@ -100,9 +115,41 @@ impl Run<'_> {
         down.into_iter().try_for_each(|node| self.wait_for_port(node))
     }
 
+    pub(super) fn is_up(&self, node: usize) -> bool {
+        let mut state = self.state();
+        state.members[node].remote.is_some() || state.cluster().is_up(node)
+    }
+
+    /// Blames this node for a failure. If its program is not the learner's, the stage is then undecided.
+    pub fn blaming<T>(&self, node: usize, result: Step<T>) -> Step<T> {
+        result.map_err(
+            |stop| if stop.is_failure() { self.state().blame(node, stop.reason) } else { stop },
+        )
+    }
+
     /// True if the check has a classmate's program.
     pub const fn has_partner(&self) -> bool {
         self.check.partner.is_some()
+    }
+
+    /// Plays with a cluster whose failure or crash says nothing about the learner's program. It ends that cluster.
+    pub fn aside<T>(&self, play: impl FnOnce() -> Step<T>) -> Step<Option<T>> {
+        self.require_no_crash()?;
+        let result = play().ok();
+        let mut state = self.state();
+        (state.cluster, state.crash) = (None, None);
+        Ok(result)
+    }
+
+    /// The learner's folder, if its `main.py` imports the library `node.py` and leaves threads to that.
+    pub fn python_library(&self) -> Option<String> {
+        let server =
+            Some(self.check.server).filter(|it| it.code() == Some(CodeLanguage::Python))?;
+        let main = fs::read_to_string(server.folder.join("main.py")).ok()?;
+        let is_library = server.folder.join("node.py").is_file()
+            && main.contains("from node import")
+            && !main.contains("threading");
+        Some(path::absolute(&server.folder).ok().filter(|_| is_library)?.to_str()?.to_owned())
     }
 
     /// The port of a node at 127.0.0.1.
@@ -128,26 +175,9 @@ impl Run<'_> {
             let others = (0..nodes.len()).filter(|other| *other != index).map(node_name);
             let peers =
                 others.map(|name| format!("{name}={{{name}}}")).collect::<Vec<_>>().join(",");
-            let usual = [
-                ("PORT", "{port}"),
-                ("HOST", "127.0.0.1"),
-                ("NAME", "{name}"),
-                ("PEERS", &peers),
-                ("DATA", "{folder}"),
-                // Otherwise Python sends its requests for other nodes to the proxy of a school's network.
-                ("no_proxy", "*"),
-                ("PYTHONBREAKPOINT", "0"),
-                ("PYTHONDONTWRITEBYTECODE", "1"),
-            ];
-            let mut env =
-                BTreeMap::from(usual.map(|(name, value)| (name.to_owned(), value.to_owned())));
-            env.extend(nodes[index].env.clone());
-            NodeConfig {
-                command: server.words(),
-                env,
-                folder: server.folder.clone(),
-                ..NodeConfig::default()
-            }
+            let mut config = server.node_config("{name}", &peers);
+            config.env.extend(nodes[index].env.clone());
+            config
         };
         let config = ClusterConfig::new(members.iter().enumerate().map(configure).collect());
         let rejected = members.iter().enumerate().find_map(|(node, Member { server, .. })| {
@@ -161,11 +191,15 @@ impl Run<'_> {
 
     fn member(&self, node: &Node) -> Step<Member> {
         let (server, author) = match (self.check.partner, &node.supplied) {
-            (Some(partner), _) if node.prefers_partner => (partner.clone(), Author::Partner),
+            (Some(Partner::Program(it)), _) if node.is_partner => {
+                (Server::clone(it), Author::Partner)
+            }
+            // This program is never started.
+            _ if node.is_partner => (self.check.server.clone(), Author::Partner),
             (_, Some(stem)) => (self.supplied(stem).map_err(broken)?, Author::Course),
             (_, None) => (self.check.server.clone(), Author::Learner),
         };
-        Ok(Member { server, author, has_listened: false })
+        Ok(Member { server, author, has_listened: false, remote: None })
     }
 
     fn supplied(&self, stem: &str) -> Result<Server, String> {
@@ -176,7 +210,7 @@ impl Run<'_> {
             let text = self.project.file(&name).ok_or_else(|| format!("{name} is missing."))?;
             let mut files = vec![(name, text.to_owned())];
             files.extend(self.project.solution_files(code, self.check.language));
-            let interpreter = (learner.code() == Some(code) && code != CodeLanguage::Go)
+            let interpreter = (learner.code() == Some(code) && !Toolchain::of(code).is_compiled)
                 .then(|| PathBuf::from(&learner.words()[0]));
             Server::from_files(&files, interpreter.as_deref())
         };

@@ -2,7 +2,7 @@
 
 use std::{
     io::{self, ErrorKind, Read, Write},
-    net::{Ipv4Addr, SocketAddr, TcpStream},
+    net::{Ipv4Addr, Shutdown, SocketAddr, TcpStream},
     thread,
     time::{Duration, Instant},
 };
@@ -59,7 +59,7 @@ impl<'a> Stream<'a> {
     pub(super) fn open(run: &'a Run<'a>, client: &str, node: usize, limit: Limit) -> Step<Self> {
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, run.port(node)));
         // The port of a node that is down may be anybody's.
-        while run.state().cluster().is_up(node) {
+        while run.is_up(node) {
             let socket = Socket::new(Domain::IPV4, Type::STREAM, None).map_err(broken)?;
             socket.set_tcp_nodelay(true).map_err(broken)?;
             match socket.connect_timeout(&address.into(), CONNECT_TIMEOUT) {
@@ -117,6 +117,11 @@ impl<'a> Stream<'a> {
     pub(super) fn note_closing(&self) {
         let client = &self.client;
         self.run.note(&text!("{client} closes the connection", "{client} ferme la connexion"));
+    }
+
+    /// Lets the node read the end of the connection.
+    pub(super) fn finish_sending(&self) {
+        let _ = self.socket.shutdown(Shutdown::Write);
     }
 
     /// Lets the connection end with a reset when it is dropped, as that of a killed client can.

@@ -24,10 +24,8 @@ fn edited(code: CodeLanguage, old: &str, new: &str) -> Server {
 }
 
 fn check(server: &Server, stage: &str, language: Language) -> StageResult {
-    let only = queue().stages.iter().position(|it| it.name == stage);
-    queue()
-        .check(&Check { server, partner: None, language, only, logs: None }, &mut |_| {})
-        .remove(0)
+    let index = queue().stages.iter().position(|it| it.name == stage).expect("it is a stage");
+    queue().check(index, &Check { server, partner: None, language, gives_advice: true, logs: None })
 }
 
 #[track_caller]
@@ -48,6 +46,37 @@ fn a_missing_package_is_named_and_the_log_cannot_control_the_terminal() {
         &["Il importe `no_such_package`", "File \"main.py\", line 4", "\\u{1b}[2J"],
     );
     assert!(result.crash.unwrap().contains("ModuleNotFoundError"));
+}
+
+/// A server in Python prints the stack traces, so that the test needs no other runtime.
+#[test]
+fn an_early_error_is_shown_with_the_learners_line_and_without_library_frames() {
+    let java = "\tat java.base/java.lang.Thread.run(Thread.java:840)\n".repeat(30);
+    let go = "net/http.(*conn).serve()\n\t/usr/lib/go/src/net/http/server.go:1 +0xb9\n".repeat(15);
+    for (file, error, frames) in [
+        (
+            "Main.java",
+            "java.lang.NumberFormatException",
+            format!("{java}\tat Main.answer(Main.java:2)\n{java}"),
+        ),
+        (
+            "server.go",
+            "http: panic serving 127.0.0.1:5: assignment to entry in nil map",
+            format!("goroutine 6 [running]:\n{go}main.route()\n\t/app/server.go:2 +0x2c\n{go}"),
+        ),
+    ] {
+        let mut files = queue().solution_files(Python, English);
+        files[0].1 = format!("print(open('printed').read())\n{}", files[0].1.replace("PONG", "?"));
+        files.push((
+            "printed".to_owned(),
+            format!("{error}\n{frames}{}", "a request\n".repeat(500)),
+        ));
+        files.push((file.to_owned(), "right();\nwrong();\n".to_owned()));
+        let server = Server::from_files(&files, super::interpreter(Python).as_deref()).unwrap();
+        let result = check(&server, "listen", English);
+        assert_fails(&result, &[error, &format!("{file}:2"), "2 | wrong();"]);
+        assert!(!result.story.contains("java.base") && !result.story.contains("net/http"));
+    }
 }
 
 #[test]
@@ -121,4 +150,41 @@ fn a_failure_under_load_is_told_in_french() {
         );
         assert_fails(&check(&edited(Python, LISTEN, &new), "restart", French), &[told]);
     }
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+#[ignore = "runs trials with power cuts in real time: the full level runs it"]
+fn only_a_missing_fsync_gets_advice_on_power_cuts() {
+    for (name, stage) in
+        [("queue-server", "restart"), ("chat-server", "resume"), ("raft-database", "restart")]
+    {
+        let project = Project::named(name).unwrap();
+        let index = project.stages.iter().position(|it| it.name == stage).unwrap();
+        for (call, is_advised) in [("os.fsync", false), ("int", true)] {
+            let mut files = project.solution_files(Python, English);
+            for (_, text) in &mut files {
+                *text = text.replace("os.fsync", call);
+            }
+            let server =
+                &Server::from_files(&files, super::interpreter(Python).as_deref()).unwrap();
+            let check =
+                Check { server, partner: None, language: English, gives_advice: true, logs: None };
+            let result = project.check(index, &check);
+            assert_eq!(result.verdict, Verdict::Passed, "{name}: {}", result.story);
+            let advice = result.advice.unwrap_or_default();
+            println!("{advice}");
+            assert_eq!(advice.contains("power cut"), is_advised, "{name}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "runs many clients in real time: the full level runs it"]
+fn executing_the_last_line_without_its_newline_only_gets_advice() {
+    let server =
+        edited(Python, "    except Conn", "        answer(buffer.decode())\n    except Conn");
+    let result = check(&server, "tasks", English);
+    assert_eq!(result.verdict, Verdict::Passed, "{}", result.story);
+    assert!(result.advice.unwrap().contains("without its newline"));
 }
