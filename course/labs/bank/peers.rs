@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 use tester::{
     message::Message,
-    scenes::{Move, Peers, Play, Stop},
+    scenes::{Move, Peers, Play, SceneFault, Stop},
     tell,
 };
 
@@ -33,14 +33,9 @@ fn cancellation(payment: &Value) -> Value {
 }
 
 impl Merchants {
-    /// Sends a request, which the network sometimes duplicates with its `msg_id`.
     fn send(&mut self, play: &mut Play<'_, '_>, body: Value) {
         let src = play.pick(&[PEER, PEER, "c1"]);
         self.clients.send_from(play, src, body);
-        let copy = self.clients.open.last().filter(|_| src == PEER && play.rng.ratio(1, 8));
-        if let Some(body) = copy.map(|copy| copy.body.clone()) {
-            self.clients.send_from(play, src, body);
-        }
     }
 
     /// Begins an order with a payment or a cancellation. Either may follow during the flush.
@@ -114,6 +109,7 @@ impl Peers for Merchants {
         (2, Self::pause),
         (1, Self::crowd),
     ];
+    const FAULTS: &'static [(u64, SceneFault)] = &[(3, SceneFault::Copy)];
     const NODE_COUNTS: &'static [usize] = &[2];
     const SCENES: u64 = 5;
     const STEPS: u64 = 100;
@@ -123,7 +119,7 @@ impl Peers for Merchants {
         Self::default()
     }
 
-    fn is_promise(&self, message: &Message) -> bool {
+    fn is_promise(&self, _play: &Play<'_, '_>, message: &Message) -> bool {
         let order = self.clients.request_of(message).and_then(|request| request.get("order"));
         order.is_some_and(|order| !self.reported.contains(&order.to_string()))
     }

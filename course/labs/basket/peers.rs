@@ -1,19 +1,29 @@
 //! The generated scenes of the basket: random changes, and gossip in any order. As in the written scenes, the program
 //! plays the nodes one after the other.
 
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
 use tester::{
     message::Message,
-    scenes::{Move, Peers, Play, Stop},
+    scenes::{Move, Peers, Play, SceneFault, Stop},
     tell,
 };
 
 use super::{
     model::Baskets,
-    scenes::{Cluster, Recording, change, deliver, read, record},
+    scenes::{Cluster, Recording, change, deliver, read, record, send_change},
 };
 
-const ITEMS: [&str; 9] =
-    ["book", "Book", "book-1", "books", "lamp", "", "0", "n1:2, \"x\" | y", "thé vert"];
+/// Each scene has one of these lists. Their items look like each other, or like parts of a tag.
+const ITEMS: [[&str; 6]; 2] = [
+    ["book", "Book", "books", "", "n0", "n1:2, \"x\" | y"],
+    ["book", "book-1", "book ", "1", "n1", "thé vert"],
+];
+/// Each of these further items has a short history of its own, so one merge tries many combinations at once.
+const NUMBERED_ITEMS: usize = 40;
+/// After so many rounds, the program goes on as the next node.
+const ROUNDS_PER_NODE: usize = 4;
 /// A long wait ends after so many seconds, or when the node has sent so many bytes in it.
 const SLEEP_SECONDS: u64 = 65;
 const SLEEP_BYTES_MAX: usize = 500_000;
@@ -23,6 +33,12 @@ pub(super) struct Shoppers {
     /// The few items of this scene.
     items: Vec<&'static str>,
     recordings: Vec<Recording>,
+    /// For each sender, the index after the latest of its recordings that the node has received in order.
+    received: BTreeMap<String, usize>,
+    /// The numbered items that the node has added, and not removed since.
+    added: BTreeSet<usize>,
+    round_count: usize,
+    numbered_count: usize,
     /// The number of nodes that the program has played before this one.
     earlier_count: usize,
     has_added: bool,
@@ -31,20 +47,39 @@ pub(super) struct Shoppers {
 
 impl Peers for Shoppers {
     const MOVES: &'static [Move<Self>] = &[
-        (8, |shoppers, play| shoppers.change(play, "add")),
-        (6, |shoppers, play| shoppers.change(play, "remove")),
-        (5, Self::gossip),
-        (10, Self::receive),
-        (1, Self::change_node),
+        (6, Self::play_round),
+        (6, |shoppers, play| shoppers.change(play, "add")),
+        (5, |shoppers, play| shoppers.change(play, "remove")),
+        (1, Self::gossip),
+        (6, Self::receive_next),
+        (1, Self::receive),
         (1, Self::pause),
     ];
+    const FAULTS: &'static [(u64, SceneFault)] = &[(3, SceneFault::Copy), (1, SceneFault::Retry)];
     const NODE_COUNTS: &'static [usize] = &[3, 5];
     const IS_ANY_NODE: bool = true;
-    const SCENES: u64 = 4;
-    const STEPS: u64 = 150;
+    const SCENES: u64 = 6;
+    const STEPS: u64 = 100;
 
     fn new(play: &mut Play<'_, '_>) -> Self {
-        Self { items: (0..5).map(|_| play.pick(&ITEMS)).collect(), ..Self::default() }
+        // A large state would cut the long wait short, so the scenes that begin with n0 have few items.
+        let numbered_count = if play.stage.name() == "n0" { 0 } else { NUMBERED_ITEMS };
+        Self {
+            numbered_count,
+            items: ITEMS[usize::from(play.stage.names().len() > 3)].to_vec(),
+            ..Self::default()
+        }
+    }
+
+    fn retry(&mut self, play: &mut Play<'_, '_>, request: Value) -> Result<(), Stop> {
+        let [kind, item] =
+            ["type", "item"].map(|field| request[field].as_str().unwrap_or_default());
+        change(&mut Cluster::new(play.stage), kind, item)
+    }
+
+    /// The node gets all the gossip that it still lacks.
+    fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        (0..self.recordings.len()).try_for_each(|_| self.receive_next(play))
     }
 
     /// Gossip between two steps is lost.
@@ -58,6 +93,50 @@ impl Shoppers {
         let item = play.pick(&self.items);
         self.has_added |= kind == "add";
         change(&mut Cluster::new(play.stage), kind, item)
+    }
+
+    /// Changes many items, perhaps merges a peer's state, and then sends its own.
+    fn play_round(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        if self.round_count == ROUNDS_PER_NODE {
+            return self.change_node(play);
+        }
+        self.round_count += 1;
+        for number in 0..self.numbered_count {
+            let kind = match (self.added.contains(&number), play.rng.below(8)) {
+                (true, 0..6) | (false, 0) => "remove",
+                (true, 6) | (false, 1..3) => "add",
+                _ => continue,
+            };
+            if kind == "add" {
+                self.has_added |= self.added.insert(number);
+            } else {
+                self.added.remove(&number);
+            }
+            send_change(&mut Cluster::new(play.stage), kind, &format!("item-{number}"))?;
+        }
+        // The counters of one item gain a digit.
+        let busy = format!("gift for {}", play.stage.name());
+        for kind in ["add", "add", "remove", "add"].into_iter().filter(|_| self.numbered_count == 0)
+        {
+            send_change(&mut Cluster::new(play.stage), kind, &busy)?;
+        }
+        read(&mut Cluster::new(play.stage))?;
+        if play.rng.ratio(2, 3) {
+            self.receive_next(play)?;
+        }
+        self.gossip(play)
+    }
+
+    /// The gossip of each peer arrives in order, but at its own pace. Its last state would hide the earlier ones.
+    fn receive_next(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        let next_of = |peer: &String| {
+            (self.received.get(peer).copied().unwrap_or_default()..self.recordings.len())
+                .find(|index| self.recordings[*index].sender == *peer)
+        };
+        let next: Vec<usize> = play.stage.peers().iter().filter_map(next_of).collect();
+        let Some(&index) = play.rng.pick(&next) else { return play.skip() };
+        self.received.insert(self.recordings[index].sender.clone(), index + 1);
+        deliver(&mut Cluster::new(play.stage), &self.recordings[index])
     }
 
     fn gossip(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
@@ -87,6 +166,7 @@ impl Shoppers {
         let next = (position + 1) % names.len();
         self.gossip(play)?;
         (self.earlier_count, self.has_added) = (self.earlier_count + 1, false);
+        (self.received, self.added, self.round_count) = Default::default();
         Cluster::new(play.stage).become_node(next).map(drop)
     }
 
@@ -106,6 +186,12 @@ impl Shoppers {
             "For {seconds} seconds, nothing arrived.",
             "Pendant {seconds} secondes, rien n'est arrivé."
         );
-        read(&mut cluster)
+        read(&mut cluster)?;
+        let old = self
+            .recordings
+            .iter()
+            .enumerate()
+            .filter(|(index, it)| Some(index) < self.received.get(&it.sender));
+        old.rev().try_for_each(|(_, recording)| deliver(&mut cluster, recording))
     }
 }

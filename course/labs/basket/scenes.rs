@@ -59,6 +59,15 @@ pub(super) fn read(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 
 /// Adds or removes an item, and reads the basket.
 pub(super) fn change(cluster: &mut Cluster<'_, '_>, kind: &str, item: &str) -> Result<(), Stop> {
+    send_change(cluster, kind, item)?;
+    read(cluster)
+}
+
+pub(super) fn send_change(
+    cluster: &mut Cluster<'_, '_>,
+    kind: &str,
+    item: &str,
+) -> Result<(), Stop> {
     let (client, number, item) = (cluster.new_client(), count_changes(cluster) + 1, json!(item));
     let name = cluster.name();
     let sentence = translate!(
@@ -67,8 +76,7 @@ pub(super) fn change(cluster: &mut Cluster<'_, '_>, kind: &str, item: &str) -> R
         "Modification {number} : en tant que {name}, vous avez reçu `{kind}` pour {item}."
     );
     cluster.send_told(&client, json!({ "type": kind, "item": item, "msg_id": 1 }), sentence);
-    cluster.wait(&client)?;
-    read(cluster)
+    cluster.wait(&client).map(drop)
 }
 
 pub(super) fn record(cluster: &mut Cluster<'_, '_>) -> Result<Recording, Stop> {

@@ -3,13 +3,10 @@
 use serde_json::{Map, Value, json};
 use tester::{
     message::Message,
-    scenes::{Move, Peers, Play, Stop},
+    scenes::{Link, Move, Peers, Play, SceneFault, Stop},
 };
 
-use crate::shared::{
-    clients::{Clients, WithClients, other_nodes, pick_recent},
-    links::{Link, Links},
-};
+use crate::shared::clients::{Clients, WithClients, pick_recent};
 
 /// More values than a program is likely to put into one message, or to remember, if it has a limit.
 const CROWD: usize = 110;
@@ -19,7 +16,6 @@ const RETRY_MS: u64 = 5400;
 #[derive(Default)]
 pub(crate) struct Cluster {
     clients: Clients,
-    links: Links,
     neighbours: Vec<String>,
     values: Vec<i64>,
     sent_count: u64,
@@ -74,13 +70,13 @@ impl Cluster {
 
     /// Ends all faults, and waits until the node must have sent all that it owes.
     fn settle(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        self.links.repair(play);
+        play.stage.heal();
         self.sleep(play, RETRY_MS + 2500)
     }
 
     /// A value that all neighbours have confirmed comes again: from a client, alone, and together with a new one.
     fn revisit(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        self.links.repair(play);
+        play.stage.heal();
         let value = self.new_value(play);
         let request = json!({ "type": "broadcast", "message": value });
         self.ask(play, request.clone())?;
@@ -98,10 +94,14 @@ impl Peers for Cluster {
         (5, Self::broadcast),
         (5, Self::gossip),
         (2, Self::read),
-        (4, |cluster, play| cluster.links.change(play)),
-        (6, |cluster, play| cluster.links.release(play)),
         (5, Self::pause),
         (1, Self::settle),
+    ];
+    const FAULTS: &'static [(u64, SceneFault)] = &[
+        (4, SceneFault::Link),
+        (1, SceneFault::Burst),
+        (4, SceneFault::Late),
+        (3, SceneFault::Copy),
     ];
     const NODE_COUNTS: &'static [usize] = &[3, 5];
     const IS_ANY_NODE: bool = true;
@@ -109,7 +109,7 @@ impl Peers for Cluster {
     const STEPS: u64 = 80;
 
     fn new(play: &mut Play<'_, '_>) -> Self {
-        let (name, mut neighbours) = (play.stage.name().to_owned(), other_nodes(play));
+        let (name, mut neighbours) = (play.stage.name().to_owned(), play.stage.peers());
         // Every node but the first has one that only its last neighbour reaches.
         let far = if name == "n0" { None } else { Some(neighbours.remove(0)) };
         let mut topology: Map<String, Value> =
@@ -126,9 +126,9 @@ impl Peers for Cluster {
 
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {
         self.clients.hear(play, message);
-        if message.kind() == "gossip" && self.links.get(&message.dest) != Link::Cut {
+        if message.kind() == "gossip" && play.stage.passes(message) {
             let reply = json!({ "type": "gossip_ok", "messages": message.body["messages"] });
-            self.links.reply(play, message, reply);
+            play.transmit(message.reply(reply));
         }
         Ok(())
     }
@@ -137,7 +137,7 @@ impl Peers for Cluster {
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.revisit(play)?;
         let neighbour = play.pick(&self.neighbours);
-        self.links.set(play, &neighbour, Link::Cut);
+        play.stage.set_link(&neighbour, Link::Cut);
         let value = self.new_value(play);
         self.ask(play, json!({ "type": "broadcast", "message": value }))?;
         self.sleep_through_outage(play)?;

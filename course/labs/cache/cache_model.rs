@@ -44,6 +44,8 @@ pub(super) struct Cache {
     first_arrivals: BTreeMap<String, usize>,
     /// For each key, the last event of an invalidation. The limits on fetches count from there.
     invalidated: BTreeMap<String, usize>,
+    /// In a scene: the `msg_id` and the value of each reply before the last crash. Its copy answers no new fetch.
+    old_replies: Vec<(Option<u64>, String)>,
 }
 
 impl Fetch {
@@ -165,6 +167,10 @@ impl Model for Cache {
                 self.first_arrivals.entry(request.text("msg_id")).or_insert(at.event);
                 self.invalidated.insert(request.text("key"), at.event);
             }
+            "fetch_ok"
+                if self
+                    .old_replies
+                    .contains(&(message.in_reply_to(), text(&message.body["value"]))) => {}
             // If a fetch was repeated with the same `msg_id`, this may be the reply to the first attempt.
             "fetch_ok" => {
                 let msg_id = message.in_reply_to();
@@ -197,7 +203,10 @@ impl Model for Cache {
         Ok(())
     }
 
-    fn restart(&mut self, _at: &Moment) {
-        *self = Self::default();
+    fn restart(&mut self, at: &Moment) {
+        let fetches = self.fetches.iter().filter(|_| at.is_scene());
+        let replies =
+            fetches.flat_map(|it| it.replies.iter().map(|(_, value)| (it.msg_id, value.clone())));
+        *self = Self { old_replies: replies.collect(), ..Self::default() };
     }
 }

@@ -2,7 +2,7 @@
 
 mod cache_model;
 mod messages;
-mod network;
+mod parties;
 mod peers;
 mod scenes;
 mod store_model;

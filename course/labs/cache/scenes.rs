@@ -3,14 +3,14 @@
 use serde_json::json;
 use tester::{
     fail,
-    scenes::{Stage, Stop},
+    scenes::{Link, Stage, Stop},
     tell,
 };
 
 use super::{
     RETRY,
     messages::{KEYS, LEASE_MS, STORE, elapsed_ms, request},
-    network::{Link, Network, RECOVERY_MS, REPLY_MS},
+    parties::{Parties, RECOVERY_MS, REPLY_MS},
 };
 
 const KEY: &str = KEYS[0];
@@ -43,18 +43,18 @@ scenes! {
 
 struct Cluster<'s, 'a> {
     stage: &'s mut Stage<'a>,
-    network: Network,
+    parties: Parties,
 }
 
 impl<'s, 'a> Cluster<'s, 'a> {
     fn new(stage: &'s mut Stage<'a>) -> Self {
-        Self { stage, network: Network::default() }
+        Self { stage, parties: Parties::default() }
     }
 
     fn begin_as_cache(&mut self) -> Result<(), Stop> {
         self.stage.replace_node(1)?;
         tell!(self.stage, "You were the cache n1.", "Vous étiez le cache n1.");
-        self.network.set(self.stage, KEY, json!(500));
+        self.parties.set(self.stage, KEY, json!(500));
         Ok(())
     }
 
@@ -66,37 +66,38 @@ impl<'s, 'a> Cluster<'s, 'a> {
     }
 
     fn read(&mut self, key: &str) -> &mut Self {
-        self.network.read(self.stage, key);
+        self.parties.read(self.stage, key);
         self
     }
 
     fn write(&mut self, value: u64) -> &mut Self {
-        self.network.write(self.stage, KEY, json!(value));
+        self.parties.write(self.stage, KEY, json!(value));
         self
     }
 
     fn fetch(&mut self, cache: &str) -> &mut Self {
-        self.network.send(self.stage, cache, request("fetch", KEY));
+        self.parties.send(self.stage, cache, request("fetch", KEY));
         self
     }
 
     fn link(&mut self, peer: &str, link: Link) -> &mut Self {
-        self.network.links.insert(peer.to_owned(), link);
+        self.stage.set_link(peer, link);
         self
     }
 
     fn heal(&mut self) -> &mut Self {
-        self.network.heal(self.stage);
+        self.stage.heal();
+        self.stage.release_all();
         self
     }
 
-    fn wait_until(&mut self, milliseconds: u64, holds: fn(&Network) -> bool) -> Result<(), Stop> {
+    fn wait_until(&mut self, milliseconds: u64, holds: fn(&Self) -> bool) -> Result<(), Stop> {
         let deadline_ns = self.stage.after_ms(milliseconds);
         loop {
             // The rest of the turn is heard too, so that the story keeps its order.
-            let until_ns = if holds(&self.network) { self.stage.now_ns() } else { deadline_ns };
+            let until_ns = if holds(self) { self.stage.now_ns() } else { deadline_ns };
             let Some(message) = self.stage.receive(until_ns)? else { return Ok(()) };
-            self.network.hear(self.stage, &message);
+            self.parties.hear(self.stage, &message);
         }
     }
 
@@ -110,13 +111,13 @@ impl<'s, 'a> Cluster<'s, 'a> {
 
     /// Waits for a request of the node on a slow link.
     fn hold_reply(&mut self) -> Result<(), Stop> {
-        self.wait_until(REPLY_MS, |network| !network.held.is_empty())
+        self.wait_until(REPLY_MS, |cluster| !cluster.stage.held().is_empty())
     }
 
     /// Demands that the node answers all open requests within this time.
     fn finish(&mut self, milliseconds: u64) -> Result<(), Stop> {
-        self.wait_until(milliseconds + MOMENT_MS, |network| network.open.is_empty())?;
-        self.network.expect_replies(self.stage, milliseconds)
+        self.wait_until(milliseconds + MOMENT_MS, |cluster| cluster.parties.open.is_empty())?;
+        self.parties.expect_replies(self.stage, milliseconds)
     }
 }
 
@@ -140,7 +141,7 @@ fn stampede(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 fn lost_fetch(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.begin_as_cache()?;
     cluster.link(STORE, Link::Cut).read(KEY).read(KEY).read(KEY).wait(1800)?;
-    if cluster.network.lost_count == 1 {
+    if cluster.parties.lost_count == 1 {
         return Err(fail!(
             cluster.stage,
             RETRY,
@@ -161,7 +162,7 @@ fn new_price(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 fn late_fill(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.begin_as_cache()?;
     cluster.link(STORE, Link::Slow).read(KEY).hold_reply()?;
-    cluster.link(STORE, Link::Working).write(400).wait(MOMENT_MS)?;
+    cluster.link(STORE, Link::Works).write(400).wait(MOMENT_MS)?;
     cluster.read(KEY).wait(MOMENT_MS)?;
     cluster.heal().wait(MOMENT_MS)?;
     cluster.read(KEY).finish(RECOVERY_MS)
@@ -183,7 +184,7 @@ fn lease_ends(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 
 fn two_copies(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.begin_as_store()?;
-    cluster.network.send(cluster.stage, "n2", request("fetch", KEYS[1]));
+    cluster.parties.send(cluster.stage, "n2", request("fetch", KEYS[1]));
     cluster.fetch("n2").finish(REPLY_MS)?;
     cluster.write(400).finish(REPLY_MS)?;
     cluster.fetch("n1").read(KEY).read(KEYS[1]).finish(REPLY_MS)

@@ -3,7 +3,7 @@
 //! The version of a value is the event in which its write has arrived, and `None` for the initial `null`. A store may
 //! apply a write at any time between its arrival and its confirmation, and may hold fetches back meanwhile.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tester::{
     message::Message,
@@ -29,8 +29,8 @@ struct Write {
 /// It begins when a `fetch` arrives, which is after the cache has begun to count.
 struct Lease {
     fetch: Request,
-    /// The event of the `fetch_ok`, and the version in it.
-    reply: Option<(usize, Option<usize>)>,
+    /// The event of the `fetch_ok`, and the value in it.
+    reply: Option<(usize, String)>,
 }
 
 struct Invalidation {
@@ -46,6 +46,9 @@ pub(super) struct Store {
     writes: BTreeMap<String, Vec<Write>>,
     /// Those that have not ended.
     leases: Vec<Lease>,
+    /// The sender and the body of each `fetch` of a scene. A cache counts its lease from the original, so a copy needs
+    /// none. In a run, a cache may use a `msg_id` again after a crash.
+    fetches: BTreeSet<(String, String)>,
     /// By their receiver and `msg_id`. Of several with the same, a reply proves only that the first has arrived.
     invalidations: BTreeMap<(String, Option<u64>), Invalidation>,
 }
@@ -87,16 +90,22 @@ impl Store {
                 .citing(version));
         }
         if let Some(lease) = lease {
-            lease.reply = Some((at.event, version));
+            lease.reply = Some((at.event, value.to_owned()));
         }
         Ok(())
     }
 
     fn check_confirmation(&mut self, at: &Moment, write: &Request) -> Result<(), RuleViolation> {
         let key = write.text("key");
+        // A copy stays right if this write, or a later one, has the same value.
+        let writes = self.writes.get(&key).into_iter().flatten().rev();
+        let fresh: Vec<String> = writes
+            .take_while(|it| it.request.id >= write.id)
+            .map(|it| it.request.text("value"))
+            .collect();
         let is_older = |lease: &&Lease| {
             lease.fetch.text("key") == key
-                && lease.reply.is_some_and(|(_, version)| version < Some(write.id))
+                && lease.reply.as_ref().is_some_and(|(_, value)| !fresh.contains(value))
         };
         if let Some(lease) = self.leases.iter().rfind(is_older) {
             return Err(self.explain_running_lease(at, lease));
@@ -136,7 +145,7 @@ impl Store {
             "Or {cache} sert peut-être encore une valeur antérieure, demandée il y a {age_ms} ms. {reason}"
         )
         .citing([fetch.id])
-        .citing(reply.map(|(event, _)| event))
+        .citing(reply.as_ref().map(|(event, _)| *event))
         .citing(last.into_iter().flat_map(|it| [it.sent].into_iter().chain(it.acknowledged)))
     }
 
@@ -164,6 +173,9 @@ impl Model for Store {
             "read" => {
                 self.requests.receive(at, message);
             }
+            "fetch"
+                if at.is_scene()
+                    && !self.fetches.insert((message.src.clone(), text(&message.body))) => {}
             "fetch" => {
                 let fetch = self.requests.receive(at, message).clone();
                 self.leases.push(Lease { fetch, reply: None });

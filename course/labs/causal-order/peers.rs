@@ -4,7 +4,7 @@ use std::mem;
 
 use tester::{
     message::Message,
-    scenes::{Move, Peers, Play, Stop},
+    scenes::{Move, Peers, Play, SceneFault, Stop},
     tell,
 };
 
@@ -30,6 +30,7 @@ impl Peers for Thread {
         (2, Self::change_node),
         (2, Self::pause),
     ];
+    const FAULTS: &'static [(u64, SceneFault)] = &[(1, SceneFault::Copy)];
     const NODE_COUNTS: &'static [usize] = &[5, 3];
     const IS_ANY_NODE: bool = true;
     const SCENES: u64 = 4;

@@ -10,11 +10,16 @@
 use std::collections::BTreeSet;
 
 use serde_json::json;
-use tester::{fail, message::node_name, scenes::Stop, tell};
+use tester::{
+    fail,
+    message::node_name,
+    scenes::{Link, Stop},
+    tell,
+};
 
 use super::{
     FEW_CONTACTS, FEW_HOPS,
-    cluster::{CLIENT, REPLY_MS, Ring},
+    cluster::{CLIENT, Mishap, REPLY_MS, Ring},
     ring::{RING_SIZE, before},
     scenes::Cluster,
 };
@@ -55,12 +60,18 @@ pub(super) fn sixteen_nodes(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 pub(super) fn growing_ring(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.join(POSITION, &[])?;
     cluster.ask_for_keys("n1", position_of(1, cluster.stage.names().len()))?;
+    // The node must go on looking for contacts after lookups that have failed.
+    cluster.stage.set_links(Link::Cut);
+    cluster.run_for(SETTLING_MS)?;
+    cluster.stage.heal();
+    cluster.ring.mishaps.push(("find", Mishap::Refusal));
     cluster.run_for(SETTLING_MS)?;
     tell!(
         cluster.stage,
-        "For ten seconds, the ring had two nodes.",
-        "Pendant dix secondes, l'anneau a eu deux nœuds."
+        "For twenty seconds, the ring had two nodes.",
+        "Pendant vingt secondes, l'anneau a eu deux nœuds."
     );
+    cluster.ring.mishaps.clear();
     fill_ring(cluster);
     check_routes(cluster)
 }

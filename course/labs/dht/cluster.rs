@@ -30,14 +30,13 @@ const TOLD_ATTEMPTS_MAX: usize = 6;
 /// key of its own arc, but then answers when the request returns.
 const RETURNS_MAX: usize = 20;
 
-/// What happens to one request of the node.
+/// What one request of the node meets on the ring.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Mishap {
-    LostRequest,
-    LostReply,
-    LateReply,
-    /// It meets a node that is still joining.
+    /// A node that is still joining.
     Refusal,
+    /// The owner carries it out, but a node on the way gets no reply in time.
+    Timeout,
     /// Another node joins first, at this position.
     Rival(u64),
 }
@@ -57,9 +56,8 @@ pub(super) struct Ring {
     /// The names by position. The node under test is among them once its arc has been handed over.
     pub(super) members: BTreeMap<u64, String>,
     pub(super) values: Items,
-    /// Each strikes the next told request of this type.
+    /// Each strikes the next request of this type.
     pub(super) mishaps: Vec<(&'static str, Mishap)>,
-    pub(super) late_replies: Vec<Message>,
     /// The first `handover_ok` for the node.
     pub(super) grant: Option<Message>,
     /// To whom the node has forwarded the last read of each key.
@@ -73,10 +71,12 @@ pub(super) struct Ring {
     request_count: u64,
     name_count: usize,
     attempt_count: usize,
+    /// The time of the last fault before the last of these attempts.
+    disturbed_ns: Option<u64>,
 }
 
 /// Sends a message to the node.
-pub(super) fn deliver(stage: &mut Stage<'_>, message: Message, is_told: bool) {
+fn deliver(stage: &mut Stage<'_>, message: Message, is_told: bool) {
     let Message { src, body, .. } = message;
     if is_told {
         let text = format_body(&body);
@@ -182,18 +182,6 @@ impl Ring {
         self.open.insert(self.request_count, open);
     }
 
-    pub(super) fn release_late_replies(&mut self, stage: &mut Stage<'_>) {
-        for Message { src, body, .. } in self.late_replies.drain(..) {
-            let text = format_body(&body);
-            let sentence = translate!(
-                stage.language(),
-                "The delayed reply of {src} arrived: {text}.",
-                "La réponse retardée de {src} est arrivée : {text}."
-            );
-            stage.send_told(&src, body, sentence);
-        }
-    }
-
     /// Takes a message of the node, which the model has accepted.
     pub(super) fn hear(&mut self, stage: &mut Stage<'_>, message: &Message) -> Result<(), Stop> {
         if is_reply(message) {
@@ -253,12 +241,20 @@ impl Ring {
             let mut told = self.open.values().filter(|it| it.is_told).map(|it| &it.request);
             return told.any(|it| it.kind() == request.kind() && subject(&it.body) == Some(key));
         }
-        self.attempt_count += 1;
+        // Faults cause attempts that the story needs. A `find` after the handover is in vain, and one shows that.
+        let is_in_vain = self.grant.is_some() && request.kind() == "find";
+        let has_fault =
+            stage.disturbed_ns() != std::mem::replace(&mut self.disturbed_ns, stage.disturbed_ns());
+        self.attempt_count = match self.attempt_count + 1 {
+            count if is_in_vain => count.max(TOLD_ATTEMPTS_MAX),
+            _ if has_fault => 1,
+            count => count,
+        };
         if self.attempt_count == TOLD_ATTEMPTS_MAX + 1 {
             tell!(
                 stage,
-                "(Your further attempts to join are left out.)",
-                "(Vos tentatives suivantes sont omises.)"
+                "(Some further attempts to join are left out.)",
+                "(D'autres tentatives sont omises.)"
             );
         }
         self.attempt_count <= TOLD_ATTEMPTS_MAX
@@ -272,14 +268,13 @@ impl Ring {
         if request.kind() == "read" {
             self.next_hops.insert(key, dest.clone());
         }
-        let index = self.mishaps.iter().position(|(kind, _)| is_told && *kind == request.kind());
+        if !stage.passes(request) {
+            return;
+        }
+        let index = self.mishaps.iter().position(|(kind, _)| *kind == request.kind());
         let mishap = index.map(|index| self.mishaps.remove(index).1);
-        match mishap {
-            Some(Mishap::LostRequest) => {
-                return tell!(stage, "The network lost it.", "Le réseau l'a perdu.");
-            }
-            Some(Mishap::Rival(position)) => self.add_member(stage, position),
-            _ => {}
+        if let Some(Mishap::Rival(position)) = mishap {
+            self.add_member(stage, position);
         }
         let is_ready =
             mishap != Some(Mishap::Refusal) && self.members.values().any(|name| name == dest);
@@ -292,22 +287,13 @@ impl Ring {
             }
             Some(owner) => self.serve(request, key, &owner),
         };
-        let text = format_body(&reply.body);
-        match mishap {
-            Some(Mishap::LostReply) => tell!(
-                stage,
-                "{dest} answered {text}, but the network lost that reply.",
-                "{dest} a répondu {text}, mais le réseau a perdu cette réponse."
-            ),
-            Some(Mishap::LateReply) => {
-                tell!(
-                    stage,
-                    "{dest} answered {text}, but the network delayed that reply.",
-                    "{dest} a répondu {text}, mais le réseau a retardé cette réponse."
-                );
-                self.late_replies.push(reply);
-            }
-            _ => deliver(stage, reply, is_told),
+        let reply = if mishap == Some(Mishap::Timeout) {
+            request.error(code::TIMEOUT, "no reply came in time")
+        } else {
+            reply
+        };
+        if stage.passes(&reply) {
+            deliver(stage, reply, is_told);
         }
     }
 

@@ -1,33 +1,31 @@
-//! The random steps of a ring in generated scenes: requests at the ends of arcs, newcomers, and lost or late messages.
+//! The random steps of a ring in generated scenes: requests at the ends of arcs, and newcomers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 use tester::{
     message::Message,
-    scenes::{Move, Peers, Play, Stop},
-    tell,
+    scenes::{Move, Peers, Play, SceneFault, Stop},
 };
 
 use super::{
-    cluster::{CLIENT, JOIN_MS, Mishap, REPLY_MS, Ring, deliver},
+    cluster::{CLIENT, JOIN_MS, Mishap, REPLY_MS, Ring},
     ring::{RING_SIZE, before, distance},
 };
+
+/// More values than a program is likely to put into one message, if it has a limit.
+const CROWD: usize = 270;
+/// Newcomers ask again after so much time, unless the node has so many turns before.
+const LULL_MS: u64 = 400_000;
+const LULL_TURNS_MAX: usize = 2_500;
 
 pub(super) struct RandomRing {
     ring: Ring,
     /// The nodes that have sent a `handover`, by their positions.
     newcomers: BTreeMap<u64, String>,
     written_keys: BTreeSet<u64>,
-}
-
-/// Some values are those that a careless test takes for a missing one.
-fn draw_value(play: &mut Play<'_, '_>) -> Value {
-    if play.rng.ratio(1, 5) {
-        play.pick(&[json!(null), json!(0), json!(""), json!(false), json!([]), json!({ "a": [1] })])
-    } else {
-        json!(format!("v{}", play.rng.below(1000)))
-    }
+    /// How many more nodes join right after the node's position while it is joining.
+    rivals_left: u64,
 }
 
 impl RandomRing {
@@ -51,7 +49,7 @@ impl RandomRing {
         let kind = play.pick(&["find", "read", "read", "write", "write"]);
         let mut body = json!({ "type": kind, "key": key });
         if kind == "write" {
-            body["value"] = draw_value(play);
+            body["value"] = play.draw_value();
             self.written_keys.insert(key);
         }
         let is_forwarded = self.ring.has_joined && play.rng.ratio(1, 3);
@@ -66,7 +64,9 @@ impl RandomRing {
         for _ in 0..play.pick(&[1, 1, 2]) {
             self.send_request(play, key);
         }
-        self.wait(play, 1)
+        self.wait(play, 1)?;
+        // A join takes several timeouts, which must not use up the steps.
+        self.wait_until(play, REPLY_MS, |peers, _| peers.ring.has_joined).map(drop)
     }
 
     /// A newcomer asks for its keys, between two requests for one of them.
@@ -75,10 +75,12 @@ impl RandomRing {
         let positions = [self.draw_key(play), self.draw_key(play)];
         let position = positions
             [usize::from(positions.is_sorted_by_key(|it| distance(*it, self.ring.position)))];
-        if !self.ring.has_joined || !self.is_free(position) {
+        // The long scene saves its arc for the crowd.
+        if play.is_long || !self.ring.has_joined || !self.is_free(position) {
             return play.skip();
         }
         let Some(name) = self.ring.take_name(play.stage) else { return play.skip() };
+        self.ring.send(play.stage, &name, json!({ "type": "find", "key": position }));
         self.send_request(play, position);
         self.ring.send(play.stage, &name, json!({ "type": "handover", "position": position }));
         self.send_request(play, position);
@@ -102,34 +104,33 @@ impl RandomRing {
         Ok(())
     }
 
-    fn disturb(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let mishap = play.pick(&[
-            Mishap::LostRequest,
-            Mishap::LostReply,
-            Mishap::LateReply,
-            Mishap::Refusal,
-        ]);
-        self.ring.mishaps.push((play.pick(&["find", "read", "write"]), mishap));
+    fn fail_request(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        self.ring.mishaps.push((
+            play.pick(&["find", "read", "write"]),
+            play.pick(&[Mishap::Refusal, Mishap::Timeout]),
+        ));
         self.request(play)
     }
 
-    fn release(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        if self.ring.late_replies.is_empty() {
-            return play.skip();
+    /// A newcomer takes over many values at once.
+    fn crowd(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        let arc = self.ring.arc();
+        for steps in (1..arc.key_count()).take(CROWD) {
+            self.ring.send(
+                play.stage,
+                CLIENT,
+                json!({ "type": "write", "key": before(arc.end, steps), "value": steps }),
+            );
+            self.wait_until(play, 50, |peers, _| peers.ring.is_idle())?;
         }
-        self.ring.release_late_replies(play.stage);
+        let position = before(arc.end, 1);
+        if self.is_free(position)
+            && let Some(name) = self.ring.take_name(play.stage)
+        {
+            self.ring.send(play.stage, &name, json!({ "type": "handover", "position": position }));
+            self.newcomers.insert(position, name);
+        }
         Ok(())
-    }
-
-    fn copy_keys(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let Some(grant) = self.ring.grant.clone() else { return play.skip() };
-        tell!(
-            play,
-            "The network had made a copy of an earlier reply.",
-            "Le réseau avait dupliqué une ancienne réponse."
-        );
-        deliver(play.stage, grant, true);
-        self.wait(play, 1)
     }
 
     fn pause(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
@@ -144,15 +145,21 @@ impl Peers for RandomRing {
         (3, Self::newcomer),
         (2, Self::ask_again),
         (1, Self::join_elsewhere),
-        (3, Self::disturb),
-        (2, Self::release),
-        (1, Self::copy_keys),
+        (3, Self::fail_request),
         (3, Self::pause),
     ];
-    const NODE_COUNTS: &'static [usize] = &[12];
+    const FAULTS: &'static [(u64, SceneFault)] = &[
+        (1, SceneFault::Link),
+        (2, SceneFault::Burst),
+        (1, SceneFault::Outage),
+        (2, SceneFault::Late),
+        (3, SceneFault::Copy),
+        (2, SceneFault::Retry),
+    ];
+    const NODE_COUNTS: &'static [usize] = &[16];
     const IS_ANY_NODE: bool = true;
-    const SCENES: u64 = 6;
-    const STEPS: u64 = 120;
+    const SCENES: u64 = 20;
+    const STEPS: u64 = 80;
 
     fn new(play: &mut Play<'_, '_>) -> Self {
         // Each scene gives the node another name, so every check has each of these beginnings.
@@ -160,31 +167,59 @@ impl Peers for RandomRing {
             play.stage.names().iter().position(|it| it == play.stage.name()).unwrap_or_default();
         let (mut ring, any) = (Ring::default(), play.rng.below(RING_SIZE));
         ring.position = [any, 0, any / 8, RING_SIZE - 1, any][turn % 5];
-        for _ in 0..turn % 4 {
+        for _ in 0..[0, 1, 2, 3, 1, 2, 1, 3][turn % 8] {
             ring.add_member(play.stage, play.rng.below(RING_SIZE));
-            ring.values.extend((0..4).map(|_| (play.rng.below(RING_SIZE), draw_value(play))));
+            ring.values.extend((0..4).map(|_| (play.rng.below(RING_SIZE), play.draw_value())));
         }
-        ring.mishaps = match turn % 3 {
-            0 => vec![("handover", Mishap::LostRequest)],
-            1 => vec![("find", Mishap::Refusal)],
-            _ => vec![("handover", Mishap::LostReply); 2],
-        };
+        if play.rng.ratio(1, 4) {
+            ring.mishaps.push(("find", play.pick(&[Mishap::Refusal, Mishap::Timeout])));
+        }
         ring.begin_join(play.stage);
         Self {
             written_keys: ring.values.keys().copied().collect(),
             ring,
             newcomers: BTreeMap::new(),
+            rivals_left: play.pick(&[0, 1, 2, 3, 5]),
         }
     }
 
+    /// The protocol gives an owner no way to recognise the copy of a write. A client's retry is a new write.
+    fn may_repeat(message: &Message) -> bool {
+        (message.kind() == "write") == (message.src == CLIENT)
+    }
+
+    fn retry(&mut self, play: &mut Play<'_, '_>, request: Value) -> Result<(), Stop> {
+        self.ring.send(play.stage, CLIENT, request);
+        Ok(())
+    }
+
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {
-        self.ring.hear(play.stage, message)
+        self.ring.hear(play.stage, message)?;
+        if message.kind() == "find"
+            && !self.ring.has_joined
+            && self.rivals_left > 0
+            && let Some(owner) = self.ring.successor()
+        {
+            self.rivals_left -= 1;
+            let gap = distance(self.ring.position, owner.position);
+            self.ring.add_member(play.stage, before(owner.position, gap / 4));
+        }
+        Ok(())
     }
 
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        self.ring.mishaps.clear();
+        self.rivals_left = 0;
         self.wait_until(play, JOIN_MS, |peers, _| peers.ring.has_joined)?;
         self.ring.require_joined(play.stage)?;
-        self.ring.mishaps.clear();
+        play.stage.release_all();
+        if play.is_long {
+            self.crowd(play)?;
+            self.sleep_within(play, LULL_MS, LULL_TURNS_MAX)?;
+        }
+        for (position, name) in &self.newcomers {
+            self.ring.send(play.stage, name, json!({ "type": "handover", "position": position }));
+        }
         for key in std::mem::take(&mut self.written_keys) {
             self.ring.send(play.stage, CLIENT, json!({ "type": "read", "key": key }));
             self.wait(play, 3)?;

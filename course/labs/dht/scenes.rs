@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use tester::{
-    scenes::{Stage, Stop},
+    scenes::{Link, Stage, Stop},
     tell,
 };
 
@@ -140,7 +140,7 @@ fn asked_again(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 
 fn early_requests(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.ring.values = [(250, json!("jazz")), (300, json!("rock"))].into();
-    cluster.ring.mishaps.push(("handover", Mishap::LateReply));
+    cluster.stage.disturb_next("handover_ok", Link::Slow);
     cluster.begin_join(300, &[100, 500]);
     cluster.run_until(JOIN_MS, |ring| ring.grant.is_some())?;
     if cluster.ring.grant.is_some() {
@@ -152,17 +152,18 @@ fn early_requests(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         );
     }
     cluster.run_for(50)?;
-    cluster.ring.release_late_replies(cluster.stage);
+    cluster.stage.release_all();
     cluster.finish_join()?;
     cluster.read(&[250, 300])
 }
 
 fn late_keys(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.ring.values.insert(250, json!("jazz"));
-    cluster.ring.mishaps = vec![("find", Mishap::LostRequest), ("handover", Mishap::LateReply)];
+    cluster.stage.disturb_next("find", Link::Cut);
+    cluster.stage.disturb_next("handover_ok", Link::Slow);
     cluster.join(300, &[100, 500])?;
     cluster.write(250, "blues")?;
-    cluster.ring.release_late_replies(cluster.stage);
+    cluster.stage.release_all();
     cluster.run_for(50)?;
     cluster.read(&[250])
 }
@@ -176,7 +177,7 @@ fn two_at_once(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 
 fn unconfirmed_write(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     cluster.join(300, &[100, 500])?;
-    cluster.ring.mishaps.push(("write", Mishap::LostReply));
+    cluster.stage.disturb_next("write_ok", Link::Cut);
     cluster.write(80, "jazz")?;
     cluster.write(80, "blues")?;
     cluster.run_for(3_000)?;

@@ -34,6 +34,8 @@ struct Seen {
     state: State,
     event: Option<usize>,
     at_ns: u64,
+    /// The number of records that the node must at least flush in order to save it.
+    records: usize,
 }
 
 /// A write that the node has sent to a peer. Its reply is `null` until one comes.
@@ -55,13 +57,17 @@ pub(super) struct Replica {
     /// For the id of each open request: `reached` when it arrived.
     reached_at: BTreeMap<usize, usize>,
     forwards: Vec<Forward>,
+    /// The writes that it has received.
+    writes: Vec<Value>,
     timers: Timers,
+    /// True if the disk seems to lack the state that should be saved. Only a power cut can tell.
+    pub(super) seems_unsaved: bool,
 }
 
 impl Replica {
     pub(super) fn new(at: &Moment) -> Self {
         Self {
-            seen: vec![Seen { state: State::first(), event: None, at_ns: at.now_ns }],
+            seen: vec![Seen { state: State::first(), event: None, at_ns: at.now_ns, records: 0 }],
             saved: 0,
             reached: 0,
             highest: 0,
@@ -69,7 +75,9 @@ impl Replica {
             requests: Requests::default(),
             reached_at: BTreeMap::new(),
             forwards: Vec::new(),
+            writes: Vec::new(),
             timers: Timers::new(at),
+            seems_unsaved: false,
         }
     }
 
@@ -77,10 +85,16 @@ impl Replica {
         &self.seen[index].state
     }
 
-    /// The states that are not behind this one, the last seen first.
+    /// This state and those that can replace it, the last seen first. A leader that crashes may announce different
+    /// values with the same epoch and number, and then the later heartbeat counts.
     fn states_from(&self, bound: usize) -> impl Iterator<Item = &State> {
-        let states = self.seen.iter().rev().map(|seen| &seen.state);
-        states.filter(move |state| !state.is_behind(self.state(bound)))
+        let (first, states) =
+            (self.state(bound), self.seen.iter().map(|seen| &seen.state).enumerate().rev());
+        states
+            .filter(move |(index, state)| {
+                first.is_behind(state) || (*index >= bound && !state.is_behind(first))
+            })
+            .map(|(_, state)| state)
     }
 
     fn raise(&self, bound: usize, index: usize) -> usize {
@@ -90,7 +104,11 @@ impl Replica {
     fn note(&mut self, at: &Moment, state: State) {
         if state != *self.state(self.reached) {
             let index = self.seen.len();
-            self.seen.push(Seen { state, event: Some(at.event), at_ns: at.now_ns });
+            let is_new = state.leader != at.name
+                && !state.is_behind(self.state(self.highest))
+                && state != *self.state(self.highest);
+            let records = at.appended + usize::from(is_new);
+            self.seen.push(Seen { state, event: Some(at.event), at_ns: at.now_ns, records });
             self.reached = self.raise(self.reached, index);
             self.highest = self.raise(self.highest, index);
         }
@@ -98,7 +116,7 @@ impl Replica {
 
     /// The violation of a node that does not act on this state. `detail` ends the sentence.
     fn lacks(&self, at: &Moment, index: usize, detail: &str) -> RuleViolation {
-        let Seen { state, event, at_ns } = &self.seen[index];
+        let Seen { state, event, at_ns, .. } = &self.seen[index];
         let state = state.describe(at.language);
         // Without a heartbeat since the power cut, only the disk can have given it another state.
         let last_ns = self.seen.last().map_or(*at_ns, |seen| seen.at_ns);
@@ -187,6 +205,24 @@ impl Replica {
         self.timers.send(at, &message.dest, self.state(self.reached).leader == at.name);
         self.note(at, state);
         Ok(())
+    }
+
+    /// A write that a leader may have applied must not be forwarded again.
+    fn judge_forward(&self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
+        let is_same =
+            |body: &Value| ["key", "value"].iter().all(|name| body[name] == message.body[name]);
+        let earlier = self.forwards.iter().filter(|it| {
+            is_same(&it.message.body) && !error_code(&it.reply).is_some_and(code::is_definite)
+        });
+        let earlier: Vec<usize> = earlier.map(|it| it.event).collect();
+        if earlier.len() < self.writes.iter().filter(|it| is_same(it)).count().max(1) {
+            return Ok(());
+        }
+        Err(violation!(at, WRITE,
+            "But you had already forwarded it, and it had not been refused. A leader may apply both, and so undo a \
+             write in between.",
+            "Or vous l'aviez déjà transmise, et elle n'avait pas été refusée. Un leader peut appliquer les deux, et \
+             annuler ainsi une écriture faite entre-temps.").citing(earlier))
     }
 
     fn judge_write(
@@ -302,6 +338,7 @@ impl Model for Replica {
                 self.note(at, state);
             }
             "read" | "write" | "who_leads" => {
+                self.writes.extend((message.kind() == "write").then(|| message.body.clone()));
                 self.reached_at.insert(self.requests.receive(at, message).id, self.reached);
             }
             _ => {
@@ -325,6 +362,7 @@ impl Model for Replica {
                 self.send_heartbeat(at, message).map_err(|it| it.about_sent(at, message))
             }
             "write" => {
+                self.judge_forward(at, message).map_err(|it| it.about_sent(at, message))?;
                 self.forwards.push(Forward {
                     event: at.event,
                     message: message.clone(),
@@ -345,6 +383,7 @@ impl Model for Replica {
             self.saved = self.raise(self.saved, self.aged_count);
             self.aged_count += 1;
         }
+        self.seems_unsaved = at.durable < self.seen[self.saved].records;
         let Seen { state, event, .. } = &self.seen[self.reached];
         let is_surely_leader =
             state.leader == at.name && !state.is_behind(self.state(self.highest));
@@ -361,6 +400,8 @@ impl Model for Replica {
         self.requests.open.clear();
         self.reached_at.clear();
         self.forwards.clear();
+        self.writes.clear();
+        self.seen[self.saved].records = 0;
         self.timers = Timers::new(at);
     }
 }

@@ -3,17 +3,17 @@
 use serde_json::{Value, json};
 use tester::{
     message::{Message, code},
-    scenes::{Move, Peers, Play, Stop},
+    scenes::{Move, Peers, Play, SceneFault, Stop},
     tell,
-    workloads::replies::items,
 };
 
 use super::{
+    model::Replica,
     scenes::{HEARTBEAT_COUNT, HEARTBEAT_MS, tell_repetition, who_leads},
     state::State,
 };
 use crate::shared::{
-    clients::{Clients, WithClients, other_nodes, pick_recent},
+    clients::{Clients, WithClients, pick_recent},
     store::cluster::{read, write},
 };
 
@@ -23,13 +23,16 @@ pub(crate) struct Cluster {
     clients: Clients,
     /// The name and the state of each peer.
     peers: Vec<(String, State)>,
-    /// The states that peers have had as leaders. The network may still deliver a heartbeat with any of them.
+    /// The states that peers have had as leaders. One that crashes may return with an earlier one.
     announced: Vec<State>,
 }
 
 fn draw_write(play: &mut Play<'_, '_>) -> Value {
-    let fresh = format!("v{}", play.rng.below(1000));
-    write(play.pick(&KEYS), play.pick(items(&json!([fresh, fresh, fresh, 0, null]))))
+    write(play.pick(&KEYS), play.draw_value())
+}
+
+fn draw_query(play: &mut Play<'_, '_>) -> Value {
+    if play.rng.ratio(1, 3) { who_leads() } else { read(play.pick(&KEYS)) }
 }
 
 impl Cluster {
@@ -40,27 +43,63 @@ impl Cluster {
                 own.clone_from(&state);
             }
         }
-        if play.rng.ratio(3, 4) {
-            play.send_and_tell(&state.leader, state.heartbeat());
-        }
+        play.transmit(Message::new(&state.leader, play.stage.name(), state.heartbeat()));
         self.announced.push(state);
     }
 
-    /// A peer takes over, or applies a write if it leads already.
-    fn advance_peer(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let (name, state) = play.pick(&self.peers);
+    /// A peer takes over, or applies a write if it leads already. It sends its heartbeat before the flush.
+    fn advance(&mut self, play: &mut Play<'_, '_>, name: &str, state: &State) {
         let next = if state.leader == name {
             state.after(&draw_write(play))
         } else {
-            state.taken_over_by(&name)
+            state.taken_over_by(name)
         };
         self.announce(play, next);
+    }
+
+    fn advance_peer(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        let (name, state) = play.pick(&self.peers);
+        self.advance(play, &name, &state);
         self.query(play)
     }
 
-    fn deliver_late(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let Some(state) = pick_recent(play, &self.announced) else { return play.skip() };
-        play.send_and_tell(&state.leader, state.heartbeat());
+    /// Two peers take over from the same state, and then nothing changes for longer than a flush may be put off.
+    fn take_over_together(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        let states = self.peers.iter().map(|(_, state)| state);
+        let latest = states
+            .reduce(|one, other| if one.is_behind(other) { other } else { one })
+            .cloned()
+            .unwrap_or_else(State::first);
+        let mut keys = Vec::new();
+        let has_writes = play.rng.ratio(1, 2);
+        for name in play.stage.peers().iter().filter(|name| **name != latest.leader).take(2) {
+            self.advance(play, name, &latest);
+            if has_writes {
+                // Only the winner's key may remain.
+                let key = format!("{name}-{}", latest.epoch + 1);
+                self.announce(play, latest.taken_over_by(name).after(&write(&key, 1)));
+                keys.push(key);
+            }
+        }
+        self.sleep(play, 1050)?;
+        keys.iter().try_for_each(|key| self.begin(play, read(key)))?;
+        self.query(play)
+    }
+
+    fn state_of(&self, peer: &str) -> State {
+        self.peers
+            .iter()
+            .find(|(name, _)| name == peer)
+            .map_or_else(State::first, |(_, state)| state.clone())
+    }
+
+    /// A leader's state keeps changing for longer than a node may put off its flush.
+    fn keep_writing(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        let (name, _) = play.pick(&self.peers);
+        for _ in 0..16 {
+            self.advance(play, &name, &self.state_of(&name));
+            self.wait(play, 80)?;
+        }
         self.query(play)
     }
 
@@ -80,7 +119,7 @@ impl Cluster {
     }
 
     fn query(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let body = if play.rng.ratio(1, 2) { who_leads() } else { read(play.pick(&KEYS)) };
+        let body = draw_query(play);
         self.begin(play, body)
     }
 
@@ -90,39 +129,92 @@ impl Cluster {
             self.clients.send_from(play, &peer, body);
             return self.make_room(play);
         }
-        self.begin(play, body)
+        // The next write, or the end of the node's leadership, may come during the flush.
+        match play.rng.below(6) {
+            0 => {
+                self.clients.send(play, body);
+                self.advance_peer(play)
+            }
+            1 => self.begin_with_copy(play, body),
+            _ => self.begin(play, body),
+        }
     }
 
     fn pause(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let milliseconds = play.pick(&[700, HEARTBEAT_COUNT * HEARTBEAT_MS]);
-        self.sleep(play, milliseconds)
+        let milliseconds =
+            play.pick(&[700, 1100, HEARTBEAT_COUNT * HEARTBEAT_MS, HEARTBEAT_COUNT * HEARTBEAT_MS]);
+        self.sleep(play, milliseconds)?;
+        self.query(play)
     }
 }
 
 impl Peers for Cluster {
     const MOVES: &'static [Move<Self>] = &[
         (8, Self::advance_peer),
-        (6, Self::deliver_late),
-        (1, Self::repeat_heartbeat),
+        (1, Self::keep_writing),
+        (2, Self::take_over_together),
+        (2, Self::repeat_heartbeat),
         (4, Self::query),
         (6, Self::write),
         (3, Self::pause),
     ];
+    const FAULTS: &'static [(u64, SceneFault)] = &[
+        (3, SceneFault::Link),
+        (2, SceneFault::Burst),
+        (4, SceneFault::Late),
+        (3, SceneFault::Copy),
+        (2, SceneFault::Retry),
+        (2, SceneFault::Restart),
+    ];
     const NODE_COUNTS: &'static [usize] = &[3, 5];
     const IS_ANY_NODE: bool = true;
-    const SCENES: u64 = 4;
-    const STEPS: u64 = 100;
-    const POWER_CUTS: u64 = 1;
+    const SCENES: u64 = 6;
+    const STEPS: u64 = 160;
+    const POWER_CUTS: u64 = 2;
 
     fn new(play: &mut Play<'_, '_>) -> Self {
-        let peers = other_nodes(play).into_iter().map(|name| (name, State::first())).collect();
+        let peers = play.stage.peers().into_iter().map(|name| (name, State::first())).collect();
         Self { clients: Clients::default(), peers, announced: Vec::new() }
+    }
+
+    /// A leader could not tell the copy of a forwarded write from a new one. A client's retry is a new write.
+    fn may_repeat(message: &Message) -> bool {
+        (message.kind() == "write") == message.src.starts_with('c')
+    }
+
+    fn deliver_late(&mut self, play: &mut Play<'_, '_>, message: Message) {
+        play.stage.send_late(message);
+        let query = draw_query(play);
+        self.clients.send(play, query);
+    }
+
+    fn retry(&mut self, play: &mut Play<'_, '_>, request: Value) -> Result<(), Stop> {
+        self.begin(play, request)
+    }
+
+    /// A leader loses a change that it has announced. Its next one has the same epoch and number, but other values.
+    fn restart_peer(&mut self, play: &mut Play<'_, '_>, peer: &str) -> Result<(), Stop> {
+        let saved = self.state_of(peer);
+        self.advance(play, peer, &saved);
+        self.wait_until(play, 2, |_, _| false)?;
+        tell!(
+            play,
+            "{peer} crashed before its flush, and started again without its last change.",
+            "{peer} est tombé en panne avant son flush, et a redémarré sans son dernier changement."
+        );
+        let next = if saved.leader == peer {
+            saved.after(&write(play.pick(&KEYS), "after the crash"))
+        } else {
+            saved.taken_over_by(peer)
+        };
+        self.announce(play, next);
+        self.finish(play)
     }
 
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {
         self.clients.hear(play, message);
         let peer = self.peers.iter_mut().find(|(name, _)| *name == message.dest);
-        let Some((name, own)) = peer.filter(|_| play.rng.ratio(2, 3)) else { return Ok(()) };
+        let Some((name, own)) = peer.filter(|_| play.stage.passes(message)) else { return Ok(()) };
         let reply = match (message.kind(), State::parse(&message.body)) {
             ("heartbeat", Some(state)) if own.is_behind(&state) => {
                 *own = state;
@@ -136,12 +228,16 @@ impl Peers for Cluster {
             ("write", _) => json!({ "type": "error", "code": code::TEMPORARILY_UNAVAILABLE }),
             _ => return Ok(()),
         };
-        play.send_and_tell(&message.dest, message.reply(reply).body);
+        play.transmit(message.reply(reply));
         Ok(())
     }
 
-    fn is_promise(&self, message: &Message) -> bool {
-        message.kind() == "write_ok"
+    fn is_promise(&self, play: &Play<'_, '_>, message: &Message) -> bool {
+        message.kind() == "write_ok" || play.model::<Replica>().seems_unsaved
+    }
+
+    fn is_before_flush(&self, play: &Play<'_, '_>) -> bool {
+        play.model::<Replica>().seems_unsaved
     }
 
     fn recover(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use tester::{
     message::Message,
-    scenes::{Move, Peers, Play, Stop},
+    scenes::{Move, Peers, Play, SceneFault, Stop},
     tell,
     workloads::replies::items,
 };
@@ -123,6 +123,7 @@ impl Users {
 impl Peers for Users {
     const MOVES: &'static [Move<Self>] =
         &[(100, Self::request), (3, Self::pause), (1, Self::crowd)];
+    const FAULTS: &'static [(u64, SceneFault)] = &[(5, SceneFault::Retry)];
     const SCENES: u64 = 4;
     const STEPS: u64 = 250;
     const POWER_CUTS: u64 = 3;
@@ -131,8 +132,12 @@ impl Peers for Users {
         Self::default()
     }
 
-    fn is_promise(&self, message: &Message) -> bool {
+    fn is_promise(&self, _play: &Play<'_, '_>, message: &Message) -> bool {
         may_show_change(&self.clients, message)
+    }
+
+    fn retry(&mut self, play: &mut Play<'_, '_>, request: Value) -> Result<(), Stop> {
+        self.begin(play, request)
     }
 
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {

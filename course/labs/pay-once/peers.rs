@@ -3,12 +3,12 @@
 use serde_json::{Value, json};
 use tester::{
     message::Message,
-    scenes::{Move, Peers, Play, Stop},
+    scenes::{Move, Peers, Play, SceneFault, Stop},
     tell,
 };
 
 use super::INITIAL_BALANCE;
-use crate::shared::clients::{Clients, WithClients, new_name, pick_recent};
+use crate::shared::clients::{Clients, WithClients, new_name};
 
 /// More than a cache of a usual size holds.
 const CROWD: i64 = 1100;
@@ -35,11 +35,6 @@ impl Payers {
         self.begin_with_copy(play, payment(&name, amount))
     }
 
-    fn repeat(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let Some(copy) = pick_recent(play, &self.payments) else { return play.skip() };
-        self.begin(play, copy)
-    }
-
     fn pause(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let seconds = play.pick(&[2, 90, 4000, 100_000]);
         self.sleep(play, seconds * 1000)
@@ -60,14 +55,18 @@ impl Payers {
 }
 
 impl Peers for Payers {
-    const MOVES: &'static [Move<Self>] =
-        &[(12, Self::pay), (12, Self::repeat), (2, Self::pause), (1, Self::crowd)];
+    const MOVES: &'static [Move<Self>] = &[(12, Self::pay), (2, Self::pause), (1, Self::crowd)];
+    const FAULTS: &'static [(u64, SceneFault)] = &[(12, SceneFault::Retry)];
     const SCENES: u64 = 2;
     const STEPS: u64 = 150;
 
     fn new(_play: &mut Play<'_, '_>) -> Self {
         let (clients, payments) = Default::default();
         Self { clients, payments, balance: INITIAL_BALANCE, has_had_crowd: false }
+    }
+
+    fn retry(&mut self, play: &mut Play<'_, '_>, request: Value) -> Result<(), Stop> {
+        self.begin(play, request)
     }
 
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {

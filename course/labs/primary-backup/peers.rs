@@ -5,16 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 use tester::{
     message::Message,
-    scenes::{Move, Peers, Play, Stop},
+    scenes::{Link, Move, Peers, Play, SceneFault, Stop},
     tell,
     workloads::replies::items,
 };
 
 use super::model::Replica;
-use crate::shared::{
-    clients::{Clients, WithClients, other_nodes, pick_recent},
-    links::{Link, Links},
-};
+use crate::shared::clients::{Clients, WithClients, pick_recent};
 
 const PRIMARY: &str = "n0";
 /// The copies of a busy time. Their numbers pass 256, above which Python's `is` fails for equal numbers.
@@ -30,7 +27,6 @@ struct Backup {
 #[derive(Default)]
 pub(crate) struct Cluster {
     clients: Clients,
-    links: Links,
     backups: BTreeMap<String, Backup>,
     /// The writes of the primary that the lab plays, in order.
     copies: Vec<Value>,
@@ -47,10 +43,10 @@ fn is_primary(play: &Play<'_, '_>) -> bool {
 impl Cluster {
     fn draw_write(&mut self, play: &mut Play<'_, '_>) -> Value {
         let recent = pick_recent(play, &self.keys).filter(|_| play.rng.ratio(2, 3));
-        let key = recent.unwrap_or_else(|| play.pick(items(&json!(["a", "b", "", 0, 1, null]))));
+        let key = recent
+            .unwrap_or_else(|| play.pick(items(&json!(["a", "b", "", 0, 1, "1", null, "null"]))));
         self.keys.push(key.clone());
-        let odd = play.pick(items(&json!([0, "", null, "same", "same", "same"])));
-        let value = if play.rng.ratio(1, 3) { odd } else { json!(format!("v{}", self.keys.len())) };
+        let value = play.draw_value();
         json!({ "type": "write", "key": key, "value": value })
     }
 
@@ -94,11 +90,8 @@ impl Cluster {
         copies.map(|(_, copy)| copy.clone()).collect()
     }
 
-    /// Delivers a late acknowledgement to a primary, or a late copy to a backup.
-    fn deliver_late(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        if is_primary(play) {
-            return self.links.release(play);
-        }
+    /// The primary sends a copy that the backup has missed, or one whose acknowledgement was lost.
+    fn resend(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let missing = self.unacknowledged();
         let copy = match play.rng.below(3) {
             0 => missing.first().cloned(),
@@ -108,11 +101,6 @@ impl Cluster {
         let Some(copy) = copy.filter(|_| !self.is_promoted) else { return play.skip() };
         self.send_copy(play, copy);
         Ok(())
-    }
-
-    fn change_link(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        self.clients.tell_repetitions_once();
-        if is_primary(play) { self.links.change(play) } else { play.skip() }
     }
 
     fn crowd(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
@@ -145,7 +133,7 @@ impl Cluster {
 
     /// Ends all faults, and waits for each open write in turn, for longer than the model allows.
     fn wait_for_confirmations(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        self.links.repair(play);
+        play.stage.heal();
         self.wait(play, 2)?;
         let count_open = |play: &Play<'_, '_>| play.model::<Replica>().requests.open.len();
         for count in (0..count_open(play)).rev() {
@@ -156,8 +144,8 @@ impl Cluster {
 
     fn finish_as_primary(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.wait_for_confirmations(play)?;
-        let backup = play.pick(&other_nodes(play));
-        self.links.set(play, &backup, Link::Cut);
+        let backup = play.pick(&play.stage.peers());
+        play.stage.set_link(&backup, Link::Cut);
         self.write(play)?;
         self.sleep_through_outage(play)?;
         self.wait_for_confirmations(play)?;
@@ -187,18 +175,19 @@ impl Cluster {
 }
 
 impl Peers for Cluster {
-    const MOVES: &'static [Move<Self>] = &[
-        (8, Self::write),
-        (8, Self::read),
-        (10, Self::deliver_late),
-        (4, Self::change_link),
-        (1, Self::crowd),
-        (1, Self::pause),
+    const MOVES: &'static [Move<Self>] =
+        &[(8, Self::write), (8, Self::read), (8, Self::resend), (1, Self::crowd), (1, Self::pause)];
+    const FAULTS: &'static [(u64, SceneFault)] = &[
+        (4, SceneFault::Link),
+        (1, SceneFault::Burst),
+        (6, SceneFault::Late),
+        (3, SceneFault::Copy),
+        (2, SceneFault::Retry),
     ];
     const NODE_COUNTS: &'static [usize] = &[3, 5];
     const IS_ANY_NODE: bool = true;
     const SCENES: u64 = 7;
-    const STEPS: u64 = 150;
+    const STEPS: u64 = 200;
 
     fn new(play: &mut Play<'_, '_>) -> Self {
         if is_primary(play) {
@@ -209,6 +198,14 @@ impl Peers for Cluster {
         Self::default()
     }
 
+    fn may_repeat(message: &Message) -> bool {
+        message.kind() != "read"
+    }
+
+    fn retry(&mut self, play: &mut Play<'_, '_>, request: Value) -> Result<(), Stop> {
+        self.begin(play, request)
+    }
+
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {
         self.clients.hear(play, message);
         let number = message.body["number"].as_u64().unwrap_or(0);
@@ -216,10 +213,7 @@ impl Peers for Cluster {
             self.acknowledged.insert(number);
             // A backup need not say to which request it replies.
             self.clients.open.retain(|request| request.body["number"] != number);
-        } else if message.kind() == "copy"
-            && is_primary(play)
-            && self.links.get(&message.dest) != Link::Cut
-        {
+        } else if message.kind() == "copy" && is_primary(play) && play.stage.passes(message) {
             let backup = self.backups.entry(message.dest.clone()).or_default();
             backup.early.insert(number, message.clone());
             while let Some(entry) =
@@ -227,7 +221,7 @@ impl Peers for Cluster {
             {
                 let (number, copy) = entry.remove_entry();
                 backup.applied = backup.applied.max(number);
-                self.links.reply(play, &copy, json!({ "type": "copy_ok", "number": number }));
+                play.transmit(copy.reply(json!({ "type": "copy_ok", "number": number })));
             }
         }
         Ok(())

@@ -5,21 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 use tester::{
     message::Message,
-    scenes::{Move, Peers, Play, Stop},
+    scenes::{Link, Move, Peers, Play, SceneFault, Stop},
     tell,
     workloads::replies::items,
 };
 
 use super::replicas::{Item, require_result};
-use crate::shared::{
-    clients::{Clients, WithClients, other_nodes, pick_recent},
-    links::{Link, Links},
-};
+use crate::shared::clients::{Clients, WithClients, pick_recent};
 
 #[derive(Default)]
 pub(crate) struct Cluster {
     clients: Clients,
-    links: Links,
     /// The greatest number of peers that a majority can do without.
     minority: usize,
     /// What each peer stores for each key.
@@ -38,7 +34,7 @@ pub(crate) struct Cluster {
 impl Cluster {
     fn draw_key(&self, play: &mut Play<'_, '_>) -> Value {
         let recent = pick_recent(play, &self.written).filter(|_| play.rng.ratio(7, 8));
-        recent.map_or_else(|| play.pick(items(&json!(["a", "b", "", 0, null]))), |(key, _)| key)
+        recent.map_or_else(|| play.pick(items(&json!(["a", "0", "", 0, null]))), |(key, _)| key)
     }
 
     fn draw_write(&mut self, play: &mut Play<'_, '_>) -> (Value, Value) {
@@ -87,7 +83,8 @@ impl Cluster {
 
     /// Leaves the node a bare majority, and returns the peers in it.
     fn cut_off_minority(&mut self, play: &mut Play<'_, '_>) -> Vec<String> {
-        let mut peers = other_nodes(play);
+        let mut peers = play.stage.peers();
+        play.stage.end_bursts();
         let turn = play.pick(&[0, 1, 2, 3]) % peers.len();
         peers.rotate_left(turn);
         for (index, peer) in peers.iter().enumerate() {
@@ -96,7 +93,7 @@ impl Cluster {
             } else {
                 Link::Works
             };
-            self.links.set(play, peer, link);
+            play.stage.set_link(peer, link);
         }
         peers.split_off(self.minority)
     }
@@ -152,7 +149,7 @@ impl Cluster {
     fn write_elsewhere(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let (key, _) = self.draw_write(play);
         let number = self.number_above(&key, play.pick(&[0, 0, 0, 1, 1, 1, 1, 8, 90, 1 << 33]));
-        let mut reached = other_nodes(play);
+        let mut reached = play.stage.peers();
         let (coordinator, initial) = (play.pick(&reached), play.pick(&["0", "d", "z"]));
         reached.retain(|peer| *peer == coordinator || play.rng.ratio(1, 2));
         let set = self.store_elsewhere(play, (number, initial), &reached);
@@ -171,7 +168,7 @@ impl Cluster {
     fn read_unfinished_write(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let reached = self.cut_off_minority(play);
         let (holder, (key, older)) = (play.pick(&reached), self.draw_write(play));
-        let (number, peers) = (self.number_above(&key, 1), other_nodes(play));
+        let (number, peers) = (self.number_above(&key, 1), play.stage.peers());
         let set = self.store_elsewhere(play, (number, "d"), &peers);
         self.clients.send_from(play, &holder, set);
         self.wait(play, 12)?;
@@ -187,15 +184,26 @@ impl Cluster {
 
     fn set_late(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let Some((key, item)) = pick_recent(play, &self.history) else { return play.skip() };
-        let peer = play.pick(&other_nodes(play));
+        let peer = play.pick(&play.stage.peers());
         self.clients.send_from(play, &peer, item.to_set(&key));
         self.make_room(play)
     }
 
     fn get(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let (peer, key) = (play.pick(&other_nodes(play)), self.draw_key(play));
+        let (peer, key) = (play.pick(&play.stage.peers()), self.draw_key(play));
         self.clients.send_from(play, &peer, json!({ "type": "get", "key": key }));
         self.make_room(play)
+    }
+
+    fn get_all(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        let mut keys: Vec<Value> = self.written.iter().map(|(key, _)| key.clone()).collect();
+        keys.sort_by_key(Value::to_string);
+        keys.dedup();
+        let peer = play.pick(&play.stage.peers());
+        for key in keys {
+            self.clients.send_from(play, &peer, json!({ "type": "get", "key": key }));
+        }
+        self.wait_for_replies(play, 0)
     }
 
     fn pause(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
@@ -212,9 +220,13 @@ impl Peers for Cluster {
         (2, Self::read_unfinished_write),
         (3, Self::set_late),
         (3, Self::get),
-        (5, |cluster, play| cluster.links.change(play)),
-        (10, |cluster, play| cluster.links.release(play)),
         (1, Self::pause),
+    ];
+    const FAULTS: &'static [(u64, SceneFault)] = &[
+        (5, SceneFault::Link),
+        (2, SceneFault::Burst),
+        (6, SceneFault::Late),
+        (4, SceneFault::Copy),
     ];
     const NODE_COUNTS: &'static [usize] = &[3, 5];
     const IS_ANY_NODE: bool = true;
@@ -226,12 +238,19 @@ impl Peers for Cluster {
         Self { minority: play.stage.names().len() / 2, ..Self::default() }
     }
 
-    fn is_promise(&self, message: &Message) -> bool {
+    fn is_promise(&self, play: &Play<'_, '_>, message: &Message) -> bool {
         match (message.kind(), self.clients.request_of(message)) {
             ("set_ok", Some(set)) => {
                 !self.acknowledged.contains(&format!("{} {}", set["key"], set["version"]))
             }
-            ("read_ok" | "write_ok", _) => self.links.fault_count() == self.minority,
+            ("read_ok" | "write_ok", _) => {
+                play.stage
+                    .peers()
+                    .iter()
+                    .filter(|peer| play.stage.link(peer) != Link::Works)
+                    .count()
+                    == self.minority
+            }
             _ => false,
         }
     }
@@ -244,14 +263,14 @@ impl Peers for Cluster {
                 self.acknowledged.insert(format!("{} {}", set["key"], set["version"]));
             }
             (_, Some(_)) => self.last_reply = body.clone(),
-            _ if self.links.get(dest) == Link::Cut => {}
+            ("get" | "set", _) if !play.stage.passes(message) => {}
             ("get", _) => {
                 let item = self.replicas.entry((dest.clone(), key.to_string())).or_default();
-                self.links.reply(play, message, item.to_get_ok());
+                play.transmit(message.reply(item.to_get_ok()));
             }
             ("set", _) => {
                 self.store(dest, key, &Item::of(body));
-                self.links.reply(play, message, json!({ "type": "set_ok" }));
+                play.transmit(message.reply(json!({ "type": "set_ok" })));
             }
             _ => {}
         }
@@ -260,19 +279,12 @@ impl Peers for Cluster {
 
     fn recover(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.clients.open.clear();
-        self.links.drop_replies();
-        self.finish(play)
+        self.get_all(play)
     }
 
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let mut keys: Vec<Value> = self.written.iter().map(|(key, _)| key.clone()).collect();
-        keys.sort_by_key(Value::to_string);
-        keys.dedup();
-        let peer = play.pick(&other_nodes(play));
-        for key in keys {
-            self.clients.send_from(play, &peer, json!({ "type": "get", "key": key }));
-        }
-        self.wait_for_replies(play, 0)
+        self.get_all(play)?;
+        self.request_with_majority(play)
     }
 }
 

@@ -148,11 +148,6 @@ fn watch_disk(cluster: &mut Cluster<'_, '_>, holds: fn(&Disk) -> bool) -> Result
     Ok(false)
 }
 
-/// True if a power cut could leave nothing, because the node has deleted all its durable records.
-const fn has_deleted_all(disk: &Disk) -> bool {
-    disk.deleted() > 0 && disk.deleted() + disk.unflushed() == disk.record_count()
-}
-
 /// Cuts the power when the first `kept` of the records that are not flushed have reached the disk.
 fn interrupt_write(
     cluster: &mut Cluster<'_, '_>,
@@ -181,7 +176,7 @@ fn crash_in_compaction(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     while leader.log.len() < 2 * MISSED_WRITES {
         let previous = add_long_writes(&mut leader, 2 * BATCH);
         cluster.send_append("n1", &leader.append_after(previous));
-        if watch_disk(cluster, has_deleted_all)? {
+        if watch_disk(cluster, Disk::has_deleted_all)? {
             interrupt_write(cluster, &leader, 0)?;
         }
         leader.commit = leader.log.len() - 2;
@@ -281,13 +276,31 @@ fn only_snapshots(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         send_snapshot(cluster, &leader, leader.commit)?;
         cluster.wait(HEARTBEAT_MS + 20)?;
     }
+    // Until an acknowledgement gets through, the leader repeats its snapshot.
+    for _ in 0..6 {
+        send_snapshot(cluster, &leader, leader.commit)?;
+        cluster.wait(HEARTBEAT_MS + 20)?;
+    }
     let client = cluster.stage.request(read());
     tell!(
         cluster,
         "The client {client} sent you a read.",
         "Le client {client} vous a envoyé une lecture."
     );
-    cluster.wait(HEARTBEAT_MS)
+    cluster.wait(HEARTBEAT_MS)?;
+    tell!(
+        cluster,
+        "n1 went on to commit writes of 200 characters to three keys, and sent you a snapshot after every ten.",
+        "n1 a ensuite validé des écritures de 200 caractères dans trois clés, avec un instantané toutes les dix."
+    );
+    for _ in 0..MISSED_WRITES / BATCH {
+        add_long_writes(&mut leader, BATCH);
+        leader.commit = leader.log.len();
+        let body = snapshot(cluster.stage, &leader, leader.commit);
+        cluster.stage.send("n1", body);
+        cluster.wait(HEARTBEAT_MS)?;
+    }
+    await_small_disk(cluster, Some(&leader), MISSED_WRITES)
 }
 
 fn copy_after_snapshot(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {

@@ -5,19 +5,17 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 use tester::{
-    SECOND_NS,
-    explain::format_body,
-    fail,
+    SECOND_NS, fail,
     message::Message,
-    scenes::{Move, Peers, Play, Stage, Stop},
-    tell, translate,
+    scenes::{Link, Move, Peers, Play, SceneFault, Stage, Stop},
+    tell,
 };
 
 use super::{
     WITHHELD,
     invariants::{Room, SEQUENCER},
 };
-use crate::shared::{chat::cluster::REPLY_MS, clients::other_nodes};
+use crate::shared::chat::cluster::REPLY_MS;
 
 const USERS: [&str; 5] = ["Ada", "Ben", "ada", "Zoé B.", "0"];
 const TEXTS: [&str; 6] = ["hello", "hello", "", "0", "où ? \"ici\"", "bye"];
@@ -33,11 +31,8 @@ pub(super) struct Visitors {
     room: Vec<Value>,
     /// The posts so far, if the node is n0.
     posts: Vec<Value>,
-    is_cut_off: bool,
     /// Ten seconds after the last fault. Until then, a node may wait longer between its attempts.
     recovered_ns: u64,
-    /// Replies to `fetch` that may still arrive, perhaps for the second time.
-    late_replies: Vec<Value>,
     /// The requests without a reply, by their senders and `msg_id`s.
     open: BTreeMap<(String, u64), Value>,
     request_count: u64,
@@ -50,13 +45,20 @@ impl Peers for Visitors {
         (10, Self::write),
         (5, Self::repeat),
         (3, Self::fetch),
-        (2, Self::change_link),
         (5, Self::join),
         (2, Self::leave),
         (4, Self::report),
         (5, Self::who),
         (3, Self::pause),
         (2, Self::catch_up),
+    ];
+    const FAULTS: &'static [(u64, SceneFault)] = &[
+        (2, SceneFault::Link),
+        (3, SceneFault::Burst),
+        (1, SceneFault::Outage),
+        (2, SceneFault::Late),
+        (2, SceneFault::Copy),
+        (1, SceneFault::Restart),
     ];
     const NODE_COUNTS: &'static [usize] = &[3, 5];
     const IS_ANY_NODE: bool = true;
@@ -78,6 +80,21 @@ impl Peers for Visitors {
         visitors
     }
 
+    /// A node that crashes forgets its users and its copy of the room.
+    fn restart_peer(&mut self, play: &mut Play<'_, '_>, peer: &str) -> Result<(), Stop> {
+        tell!(
+            play,
+            "{peer} crashed, and started again.",
+            "{peer} est tombé en panne, puis a redémarré."
+        );
+        self.reports.remove(peer);
+        play.send_and_tell(peer, json!({ "type": "present", "users": [] }));
+        if is_sequencer(play) {
+            self.request(play, peer, json!({ "type": "fetch", "after": 0 }));
+        }
+        Ok(())
+    }
+
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {
         let request =
             self.open.remove(&(message.dest.clone(), message.in_reply_to().unwrap_or_default()));
@@ -89,14 +106,12 @@ impl Peers for Visitors {
         Ok(())
     }
 
-    fn is_promise(&self, message: &Message) -> bool {
+    fn is_promise(&self, _play: &Play<'_, '_>, message: &Message) -> bool {
         matches!(message.kind(), "post_ok" | "join_ok")
     }
 
     fn recover(&mut self, _play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.open.clear();
-        // A program without the library may use its `msg_id`s again.
-        self.late_replies.clear();
         Ok(())
     }
 
@@ -116,7 +131,7 @@ fn is_sequencer(play: &Play<'_, '_>) -> bool {
 }
 
 fn pick_peer(play: &mut Play<'_, '_>) -> String {
-    play.pick(&other_nodes(play))
+    play.pick(&play.stage.peers())
 }
 
 /// Ends the scene if a user lacks a message up to `last`, although n0 has been reachable for so many seconds. No model
@@ -170,12 +185,7 @@ impl Visitors {
         let first = self.room.len();
         (0..play.pick(&[1, 1, 1, 3])).for_each(|_| self.add_message(play));
         let body = json!({ "type": "publish", "messages": self.room[first..] });
-        if self.is_cut_off || play.rng.ratio(1, 4) {
-            let text = format_body(&body);
-            tell!(play, "n0 sent {text}, which was lost.", "n0 a envoyé {text}, qui s'est perdu.");
-        } else {
-            play.send_and_tell(SEQUENCER, body);
-        }
+        play.transmit(Message::new(SEQUENCER, play.stage.name(), body));
         Ok(())
     }
 
@@ -220,21 +230,12 @@ impl Visitors {
         Ok(())
     }
 
-    /// A `fetch` of a peer, or a late reply to one of the node.
     fn fetch(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        if is_sequencer(play) {
-            let (peer, after) = (pick_peer(play), self.pick_after(play));
-            self.request(play, &peer, json!({ "type": "fetch", "after": after }));
-            return Ok(());
+        if !is_sequencer(play) {
+            return play.skip();
         }
-        let Some(reply) = play.rng.pick(&self.late_replies).cloned() else { return play.skip() };
-        let text = format_body(&reply);
-        let sentence = translate!(
-            play.language(),
-            "An earlier reply of n0 arrived late, or again: {text}.",
-            "Une ancienne réponse de n0 est arrivée en retard, ou de nouveau : {text}."
-        );
-        play.stage.send_told(SEQUENCER, reply, sentence);
+        let (peer, after) = (pick_peer(play), self.pick_after(play));
+        self.request(play, &peer, json!({ "type": "fetch", "after": after }));
         Ok(())
     }
 
@@ -247,38 +248,15 @@ impl Visitors {
         let after = fetch.body["after"].as_u64().and_then(|after| usize::try_from(after).ok());
         let Some(after) = after else { return };
         let messages = self.room.get(after..).unwrap_or_default();
-        let reply = fetch.reply(json!({ "type": "fetch_ok", "messages": messages })).body;
-        if !messages.is_empty() {
-            self.late_replies.drain(..self.late_replies.len().saturating_sub(3));
-            self.late_replies.push(reply.clone());
-        }
-        if self.is_cut_off {
-            return;
-        }
-        if messages.is_empty() {
-            play.stage.send(SEQUENCER, reply);
+        let reply = fetch.reply(json!({ "type": "fetch_ok", "messages": messages }));
+        if !play.stage.passes(fetch) || !play.stage.passes(&reply) {
+            self.recovered_ns = play.stage.after_ms(10_000);
+        } else if messages.is_empty() {
+            play.stage.send(SEQUENCER, reply.body);
         } else {
             play.tell_sent(fetch);
-            play.send_and_tell(SEQUENCER, reply);
+            play.send_and_tell(SEQUENCER, reply.body);
         }
-    }
-
-    fn change_link(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        if is_sequencer(play) {
-            return play.skip();
-        }
-        self.is_cut_off = !self.is_cut_off;
-        self.recovered_ns = play.stage.after_ms(10_000);
-        if self.is_cut_off {
-            tell!(
-                play,
-                "From then on, the replies of n0 were late or lost.",
-                "À partir de là, les réponses de n0 ont été retardées ou perdues."
-            );
-        } else {
-            tell!(play, "n0 was reachable again.", "n0 était de nouveau joignable.");
-        }
-        Ok(())
     }
 
     /// A user who waits for no reply.
@@ -327,9 +305,10 @@ impl Visitors {
 
     /// With n0 reachable, all requests are answered and all users get all messages.
     fn catch_up(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        if self.is_cut_off {
-            self.change_link(play)?;
+        if !is_sequencer(play) && play.stage.link(SEQUENCER) != Link::Works {
+            self.recovered_ns = play.stage.after_ms(10_000);
         }
+        play.stage.heal();
         self.wait_until(play, REPLY_MS, |visitors, _| visitors.open.is_empty())?;
         let last = self.last_number(play);
         let seconds = if play.stage.now_ns() < self.recovered_ns { 10 } else { 3 };

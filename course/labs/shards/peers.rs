@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 use tester::{
-    explain::format_body,
     message::Message,
-    scenes::{Move, Peers, Play, Stop},
-    tell, translate,
+    scenes::{Move, Peers, Play, SceneFault, Stop},
+    tell,
     workloads::replies::items,
 };
 
@@ -18,7 +17,7 @@ use crate::{
         peers::{Changes, may_show_change},
     },
     shared::{
-        clients::{Clients, WithClients, other_nodes},
+        clients::{Clients, WithClients},
         interleavings::Sequential,
     },
 };
@@ -33,9 +32,6 @@ pub(crate) struct Cluster {
     changes: Changes,
     /// The keys of all other nodes.
     registers: BTreeMap<String, Register>,
-    is_slow: bool,
-    /// The replies of owners that are on their way.
-    held: Vec<Message>,
     /// The requests that a reply may still come for. No two are the same, so that the model can tell them apart.
     unanswered: Vec<Value>,
     questions: Vec<Value>,
@@ -70,7 +66,7 @@ impl Cluster {
     fn send(&mut self, play: &mut Play<'_, '_>, request: Value) -> Result<(), Stop> {
         let is_own = self.owner(play, &request["key"])?.as_deref() == Some(play.stage.name());
         if is_own && play.rng.ratio(1, 3) {
-            let peer = play.pick(&other_nodes(play));
+            let peer = play.pick(&play.stage.peers());
             self.clients.send_from(play, &peer, request);
         } else if is_own {
             self.clients.send(play, request);
@@ -117,46 +113,19 @@ impl Cluster {
         self.ask_quietly(play, "c4", (0..SAMPLE_COUNT).map(question))
     }
 
-    fn change_network(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        self.is_slow = !self.is_slow;
-        if self.is_slow {
-            tell!(
-                play,
-                "The network began to hold back the replies of the other nodes.",
-                "Le réseau s'est mis à retenir les réponses des autres nœuds."
-            );
-        } else {
-            tell!(play, "The network worked again.", "Le réseau a été rétabli.");
-        }
-        Ok(())
-    }
-
-    fn release(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let Some(reply) = play.rng.pick(&self.held).cloned() else { return play.skip() };
-        self.held.retain(|other| *other != reply);
-        let (src, text) = (&reply.src, format_body(&reply.body));
-        let sentence = translate!(
-            play.language(),
-            "Now {text} arrived from {src}.",
-            "{text} est alors arrivé de {src}."
-        );
-        play.stage.send_told(src, reply.body, sentence);
-        Ok(())
-    }
-
     fn pause(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.sleep(play, 3000)
     }
 }
 
 impl Peers for Cluster {
-    const MOVES: &'static [Move<Self>] = &[
-        (30, Self::request),
-        (3, Self::ask_owner),
-        (1, Self::place_many),
-        (2, Self::change_network),
-        (8, Self::release),
-        (1, Self::pause),
+    const MOVES: &'static [Move<Self>] =
+        &[(30, Self::request), (3, Self::ask_owner), (1, Self::place_many), (1, Self::pause)];
+    const FAULTS: &'static [(u64, SceneFault)] = &[
+        (2, SceneFault::Link),
+        (1, SceneFault::Burst),
+        (8, SceneFault::Late),
+        (2, SceneFault::Retry),
     ];
     const NODE_COUNTS: &'static [usize] = &[3, 3, 5];
     const IS_ANY_NODE: bool = true;
@@ -168,11 +137,19 @@ impl Peers for Cluster {
         Self::default()
     }
 
-    fn is_promise(&self, message: &Message) -> bool {
+    fn is_promise(&self, _play: &Play<'_, '_>, message: &Message) -> bool {
         let is_relayed = |request: &Value| self.registers.contains_key(&request["key"].to_string());
         may_show_change(&self.clients, message)
             && message.kind() != "owner_ok"
             && !self.clients.request_of(message).is_some_and(is_relayed)
+    }
+
+    fn may_repeat(message: &Message) -> bool {
+        Store::is_request(message)
+    }
+
+    fn retry(&mut self, play: &mut Play<'_, '_>, request: Value) -> Result<(), Stop> {
+        self.send(play, request)
     }
 
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {
@@ -180,21 +157,19 @@ impl Peers for Cluster {
         if let Some(Value::Object(mut request)) = self.clients.hear(play, message) {
             request.remove("msg_id");
             self.unanswered.retain(|other| other.as_object() != Some(&request));
-        } else if Store::is_request(message) && message.src == play.stage.name() {
+        } else if Store::is_request(message)
+            && message.src == play.stage.name()
+            && play.stage.passes(message)
+        {
             let register = self.registers.entry(message.body["key"].to_string()).or_default();
             let reply = message.reply(register.apply(&message.body).to_body(message.kind()));
-            if self.is_slow {
-                self.held.push(reply);
-            } else {
-                play.send_and_tell(&reply.src, reply.body);
-            }
+            play.transmit(reply);
         }
         Ok(())
     }
 
     fn recover(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.clients.open.clear();
-        self.held.clear();
         self.unanswered.clear();
         self.finish(play)
     }

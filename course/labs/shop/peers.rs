@@ -5,12 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 use tester::{
     message::Message,
-    scenes::{Move, Peers, Play, Stop},
+    scenes::{Link, Move, Peers, Play, SceneFault, Stop},
 };
 
 use crate::shared::{
     clients::{Clients, WithClients, new_name, pick_recent},
-    links::{Link, Links},
     workshop::PEER,
 };
 
@@ -21,7 +20,6 @@ const RETRY_MS: u64 = 5400;
 #[derive(Default)]
 pub(crate) struct World {
     clients: Clients,
-    links: Links,
     orders: Vec<Value>,
     /// The bank's decision about each order, whose number is JSON.
     decisions: BTreeMap<String, &'static str>,
@@ -63,11 +61,6 @@ impl World {
         self.place_order(play, &animals)
     }
 
-    fn repeat(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let Some(request) = pick_recent(play, &self.orders) else { return play.skip() };
-        self.begin(play, request)
-    }
-
     fn draw_number(&self, play: &mut Play<'_, '_>) -> Value {
         let known = pick_recent(play, &self.orders).filter(|_| play.rng.ratio(9, 10));
         known.map_or_else(|| json!("unknown"), |request| request["order"].clone())
@@ -94,7 +87,7 @@ impl World {
 
     /// Lets the shop reach the bank, until it must have finished all orders.
     fn settle(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        self.links.repair(play);
+        play.stage.heal();
         self.sleep(play, RETRY_MS)?;
         self.audit(play)
     }
@@ -103,13 +96,17 @@ impl World {
 impl Peers for World {
     const MOVES: &'static [Move<Self>] = &[
         (8, Self::order),
-        (4, Self::repeat),
         (6, Self::status),
         (4, Self::cancel),
         (1, Self::audit),
-        (5, |world, play| world.links.change(play)),
-        (4, |world, play| world.links.release(play)),
         (4, Self::pause),
+    ];
+    const FAULTS: &'static [(u64, SceneFault)] = &[
+        (5, SceneFault::Link),
+        (1, SceneFault::Burst),
+        (3, SceneFault::Late),
+        (2, SceneFault::Copy),
+        (4, SceneFault::Retry),
     ];
     const NODE_COUNTS: &'static [usize] = &[2];
     const SCENES: u64 = 5;
@@ -120,16 +117,24 @@ impl Peers for World {
         Self::default()
     }
 
-    fn is_promise(&self, message: &Message) -> bool {
+    fn is_promise(&self, _play: &Play<'_, '_>, message: &Message) -> bool {
         promise(message, self.clients.request_of(message))
             .is_some_and(|it| !self.promises.contains(&it))
+    }
+
+    fn may_repeat(message: &Message) -> bool {
+        message.src == PEER || message.kind() == "order"
+    }
+
+    fn retry(&mut self, play: &mut Play<'_, '_>, request: Value) -> Result<(), Stop> {
+        self.begin(play, request)
     }
 
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {
         let request = self.clients.hear(play, message);
         self.promises.extend(promise(message, request.as_ref()));
         let (kind, body) = (message.kind(), &message.body);
-        if message.dest == PEER && kind != "audit" && self.links.get(PEER) != Link::Cut {
+        if message.dest == PEER && kind != "audit" && play.stage.passes(message) {
             let status = *self.decisions.entry(body["order"].to_string()).or_insert_with(|| {
                 match body["card"].as_str() {
                     _ if kind == "cancel" => "cancelled",
@@ -137,16 +142,9 @@ impl Peers for World {
                     _ => "declined",
                 }
             });
-            self.links.reply(
-                play,
-                message,
-                json!({ "type": format!("{kind}_ok"), "status": status }),
-            );
+            let reply = message.reply(json!({ "type": format!("{kind}_ok"), "status": status }));
             // A customer asks while the decision is being flushed.
-            if self.links.get(PEER) == Link::Works
-                && self.clients.open.is_empty()
-                && play.rng.ratio(1, 3)
-            {
+            if play.transmit(reply) && self.clients.open.is_empty() && play.rng.ratio(1, 3) {
                 let kind = play.pick(&["status", "status", "cancel"]);
                 self.clients.send(play, json!({ "type": kind, "order": body["order"] }));
             }
@@ -158,8 +156,7 @@ impl Peers for World {
     fn recover(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.clients.open.clear();
         self.clients.tell_repetitions_once();
-        self.links.drop_replies();
-        self.links.set(play, PEER, Link::Cut);
+        play.stage.set_link(PEER, Link::Cut);
         self.audit(play)?;
         if play.rng.ratio(1, 2) { self.settle(play) } else { self.sleep(play, RETRY_MS) }
     }
@@ -167,7 +164,7 @@ impl Peers for World {
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.settle(play)?;
         let link = play.pick(&[Link::Slow, Link::Cut]);
-        self.links.set(play, PEER, link);
+        play.stage.set_link(PEER, link);
         self.place_order(play, &["emu".to_owned()].into())?;
         self.sleep_through_outage(play)?;
         // The bank is still silent, so the order stays open while a cancellation and a late copy arrive.

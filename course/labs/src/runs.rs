@@ -84,6 +84,9 @@ impl Runs {
                 }
             }
         }
+        // The first run of each kind has all its nemeses, and gives the cost. A teacher's runs have what they ask for.
+        let first_swarm_seed = is_of_course.then_some(runs.options.len() as u64 + 1);
+        runs.options.iter_mut().for_each(|run| run.first_swarm_seed = first_swarm_seed);
         Ok(runs)
     }
 

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use tester::{
     MILLISECOND_NS, SECOND_NS,
     message::Message,
-    scenes::{Move, Peers, Play, Stop},
+    scenes::{Move, Peers, Play, SceneFault, Stop},
     tell,
     workloads::replies::integer,
 };
@@ -49,11 +49,6 @@ impl<const IS_DURABLE: bool> Users<IS_DURABLE> {
         let task = new_name(play, "t", self.tasks.len(), is_used);
         self.tasks.push(task.clone());
         self.begin_with_copy(play, json!({ "type": "put", "task": task }))
-    }
-
-    fn put_again(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let Some(task) = pick_recent(play, &self.tasks) else { return play.skip() };
-        self.begin(play, json!({ "type": "put", "task": task }))
     }
 
     fn take(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
@@ -166,7 +161,6 @@ impl<const IS_DURABLE: bool> Users<IS_DURABLE> {
 impl<const IS_DURABLE: bool> Peers for Users<IS_DURABLE> {
     const MOVES: &'static [Move<Self>] = &[
         (5, Self::put),
-        (4, Self::put_again),
         (5, Self::take),
         (4, Self::complete),
         (4, Self::forge),
@@ -175,6 +169,7 @@ impl<const IS_DURABLE: bool> Peers for Users<IS_DURABLE> {
         (3, Self::pass_lease_end),
         (1, Self::pause),
     ];
+    const FAULTS: &'static [(u64, SceneFault)] = &[(4, SceneFault::Retry)];
     const SCENES: u64 = if IS_DURABLE { 5 } else { 3 };
     const STEPS: u64 = 150;
     const POWER_CUTS: u64 = if IS_DURABLE { 3 } else { 0 };
@@ -184,12 +179,20 @@ impl<const IS_DURABLE: bool> Peers for Users<IS_DURABLE> {
         Self::default()
     }
 
-    fn is_promise(&self, message: &Message) -> bool {
+    fn is_promise(&self, _play: &Play<'_, '_>, message: &Message) -> bool {
         match (message.kind(), self.clients.request_of(message)) {
             ("take_ok", _) => !message.body["task"].is_null(),
             ("put_ok" | "complete_ok", Some(request)) => !self.promises.contains(&promise(request)),
             _ => false,
         }
+    }
+
+    fn may_repeat(message: &Message) -> bool {
+        message.kind() == "put"
+    }
+
+    fn retry(&mut self, play: &mut Play<'_, '_>, request: Value) -> Result<(), Stop> {
+        self.begin(play, request)
     }
 
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {

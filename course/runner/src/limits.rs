@@ -11,7 +11,7 @@ pub struct Limits {
     /// How long it may compute or be blocked without progress; twice as long while it starts. The time in which it
     /// waits for a processor does not count, so a busy machine does not cause a false alarm.
     pub stall: Duration,
-    /// In virtual time: how long it may compute for each turn, apart from a reserve as long as `stall`. Without this
+    /// In virtual time: how long it may compute for each turn, apart from a reserve of 40 % of `stall`. Without this
     /// limit, a node whose turns become ever longer can keep a test busy for hours.
     pub turn_average: Option<Duration>,
     /// The memory of all its processes.

@@ -327,10 +327,12 @@ impl Node {
         let limits = self.connection.limits;
         let Some(average) = limits.turn_average else { return Ok(()) };
         self.overrun.extend(usage.cpu, self.turn_count, average);
-        if self.overrun.time < limits.stall {
+        // If each turn takes twice as long as the last, twice the reserve may pass before this is checked.
+        let reserve = limits.stall * 2 / 5;
+        if self.overrun.time < reserve {
             return Ok(());
         }
-        let (ms, seconds) = (average.as_millis(), limits.stall.as_secs());
+        let (ms, seconds) = (average.as_millis(), reserve.as_secs_f32());
         let text = translate!(
             self.connection.language,
             "is too slow: it has computed for {seconds} s more than the {ms} ms that each turn allows. Do its timers \

@@ -105,6 +105,12 @@ impl Disk {
         self.deleted
     }
 
+    /// True if a power cut could leave nothing, because the node has deleted all its durable records.
+    #[must_use]
+    pub const fn has_deleted_all(&self) -> bool {
+        self.deleted() > 0 && self.deleted() + self.unflushed() == self.record_count()
+    }
+
     /// The size of the remaining records, as JSON without spaces.
     #[must_use]
     pub fn bytes(&self) -> usize {

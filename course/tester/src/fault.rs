@@ -2,6 +2,9 @@
 //!
 //! Each nemesis alternates between a fault and a quiet time, as Maelstrom's does. The plan is drawn before the run, so
 //! a fault that shrinking leaves out changes no other.
+//!
+//! A swarm run (Groce and others, 2012) leaves some nemeses out, so that the others strike more often. It also loses
+//! all messages of one type or on one link, and delivers copies much later.
 
 use kernel::Rng;
 
@@ -26,6 +29,11 @@ pub enum Fault {
     Loss(u64),
     /// This percentage arrives twice.
     Duplicate(u64),
+    /// All messages of this type between nodes are lost. In a plan the type is empty, because it is chosen among those
+    /// that the nodes have sent.
+    TypeLoss(String),
+    /// A third of the messages arrives again, up to this many milliseconds later.
+    LateCopies(u64),
     /// A third of them is delayed by up to this many milliseconds.
     Reorder(u64),
     /// A node does not run.
@@ -58,14 +66,20 @@ pub(crate) struct PlannedFault {
 }
 
 /// The selected faults that begin before the time limit, in the order of their starts.
-pub(crate) fn plan(options: &Options, seed: u64) -> Vec<PlannedFault> {
+pub(crate) fn plan(options: &Options, seed: u64, is_swarm: bool) -> Vec<PlannedFault> {
+    let mut nemeses = Vec::from_iter(options.nemeses.iter().copied());
+    if is_swarm {
+        let rng = &mut Rng::new(!seed).fork();
+        let kept = rng.pick(&nemeses).copied();
+        nemeses.retain(|nemesis| Some(*nemesis) == kept || rng.ratio(1, 2));
+    }
     let mut faults = Vec::new();
     // With many nemeses the quiet times are longer, or the cluster would never work, and nothing could go wrong.
-    let quiet_factor = options.nemeses.len().div_ceil(2) as u64;
+    let quiet_factor = nemeses.len().div_ceil(2) as u64;
     let is_timed = |nemesis: &&Nemesis| {
         options.races == 0 || matches!(nemesis, Nemesis::Pause | Nemesis::Clock)
     };
-    for nemesis in options.nemeses.iter().filter(is_timed) {
+    for nemesis in nemeses.iter().filter(is_timed) {
         let rng = &mut Rng::new(seed.wrapping_add(*nemesis as u64)).fork();
         let wait_ns = |rng: &mut Rng| {
             rng.between(MILLISECOND_NS, (2 * options.nemesis_interval_ns).max(MILLISECOND_NS))
@@ -76,6 +90,7 @@ pub(crate) fn plan(options: &Options, seed: u64) -> Vec<PlannedFault> {
         while start_ns < options.time_limit_ns {
             let end_ns = start_ns + wait_ns(rng);
             if let Some(fault) = draw(*nemesis, options.node_count, rng) {
+                let fault = if is_swarm { vary(fault, options, rng) } else { fault };
                 faults.push(PlannedFault { number: 0, start_ns, end_ns, fault });
             }
             start_ns = end_ns + quiet_factor * wait_ns(rng);
@@ -119,6 +134,23 @@ fn draw(nemesis: Nemesis, node_count: usize, rng: &mut Rng) -> Option<Fault> {
         (Nemesis::Duplicate, step) => Fault::Duplicate(5 << step),
         (Nemesis::Reorder, step) => Fault::Reorder(10 << (2 * step)),
     })
+}
+
+/// The same fault, or a rarer one that its nemesis allows.
+fn vary(fault: Fault, options: &Options, rng: &mut Rng) -> Fault {
+    let count = options.node_count as u64;
+    match fault {
+        Fault::Loss(_) if rng.ratio(1, 2) => Fault::TypeLoss(String::new()),
+        Fault::Loss(_) if rng.ratio(1, 2) => {
+            let from = rng.below(count);
+            let to = (from + rng.between(1, count - 1)) % count;
+            Fault::OneWay(vec![from as usize], vec![to as usize])
+        }
+        Fault::Duplicate(_) if rng.ratio(2, 3) => {
+            Fault::LateCopies(options.nemesis_interval_ns / MILLISECOND_NS * 4)
+        }
+        fault => fault,
+    }
 }
 
 impl Fault {
@@ -178,6 +210,16 @@ impl Fault {
                 "The network begins to deliver {percent} % of the messages twice.",
                 "Le réseau se met à livrer deux fois {percent} % des messages."
             ),
+            Self::TypeLoss(kind) => translate!(
+                language,
+                "The network begins to lose every `{kind:.40}` between nodes.",
+                "Le réseau se met à perdre tous les `{kind:.40}` entre nœuds."
+            ),
+            Self::LateCopies(ms) => translate!(
+                language,
+                "The network begins to make copies of messages, which arrive up to {ms} ms later.",
+                "Le réseau se met à faire des copies de messages, qui arrivent jusqu'à {ms} ms plus tard."
+            ),
             Self::Reorder(ms) => translate!(
                 language,
                 "The network begins to delay some messages by up to {ms} ms.",
@@ -222,12 +264,12 @@ impl Fault {
             Self::OneWay(..) => {
                 translate!(language, "The one-way cut ends.", "La coupure à sens unique prend fin.")
             }
-            Self::Loss(_) => translate!(
+            Self::Loss(_) | Self::TypeLoss(_) => translate!(
                 language,
                 "The network stops losing messages.",
                 "Le réseau cesse de perdre des messages."
             ),
-            Self::Duplicate(_) => translate!(
+            Self::Duplicate(_) | Self::LateCopies(_) => translate!(
                 language,
                 "The network stops duplicating messages.",
                 "Le réseau cesse de dupliquer des messages."

@@ -22,6 +22,7 @@ pub mod cost;
 pub mod disk;
 pub mod explain;
 pub mod fault;
+mod flood;
 pub mod history;
 pub mod language;
 pub mod listing;

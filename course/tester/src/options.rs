@@ -67,6 +67,8 @@ pub struct Options {
     pub nemeses: BTreeSet<Nemesis>,
     /// The mean time between the start and the end of a fault, and until the next.
     pub nemesis_interval_ns: u64,
+    /// From this seed on, a run has only a random subset of the nemeses, and these also make their rarer faults.
+    pub first_swarm_seed: Option<u64>,
     /// The most races. With any, the scheduler chooses the moments of all faults but pauses and wrong clocks.
     pub races: u64,
     /// The services that nodes may call, beside the disk.
@@ -112,6 +114,7 @@ impl Options {
             latency_distribution: LatencyDistribution::Constant,
             nemeses: BTreeSet::new(),
             nemesis_interval_ns: 10 * SECOND_NS,
+            first_swarm_seed: None,
             races: 0,
             services: services::NAMES.into(),
             topology: Topology::Grid,

@@ -19,9 +19,6 @@ const OPEN_MAX: usize = 4;
 const TIMEOUT_MS: u64 = 1100;
 /// A long wait ends after so many turns, so that a program with a fast timer is checked as quickly as others.
 const SLEEP_TURNS_MAX: usize = 250;
-/// An outage is long enough for most limits on attempts, and for minutes to pass if the node has no fast timer.
-const OUTAGE_MS: u64 = 400_000;
-const OUTAGE_TURNS_MAX: usize = 1000;
 
 #[derive(Default)]
 pub(crate) struct Clients {
@@ -151,50 +148,13 @@ pub(crate) trait WithClients: Peers {
         self.sleep_within(play, milliseconds, SLEEP_TURNS_MAX)
     }
 
-    /// Lets so much time pass that a node which gives up its retries at all has done so.
-    fn sleep_through_outage(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        self.sleep_within(play, OUTAGE_MS, OUTAGE_TURNS_MAX)
-    }
-
-    fn sleep_within(
-        &mut self,
-        play: &mut Play<'_, '_>,
-        milliseconds: u64,
-        turns: usize,
-    ) -> Result<(), Stop> {
-        let (began_ns, turns_max) = (play.stage.now_ns(), play.stage.turn_count() + turns);
-        let mut slept_ms = 0;
-        while slept_ms < milliseconds && play.stage.turn_count() < turns_max {
-            let pause_ms = (milliseconds - slept_ms).min(200 + slept_ms / 4);
-            self.wait(play, pause_ms)?;
-            slept_ms += pause_ms;
-        }
-        tell_time_since(play, began_ns);
-        Ok(())
-    }
-
     /// Lets time pass until this moment, however busy the node is.
     fn sleep_until(&mut self, play: &mut Play<'_, '_>, until_ns: u64) -> Result<(), Stop> {
         let began_ns = play.stage.now_ns();
         self.wait(play, until_ns.saturating_sub(began_ns).div_ceil(MILLISECOND_NS))?;
-        tell_time_since(play, began_ns);
+        play.tell_time_since(began_ns);
         Ok(())
     }
-}
-
-fn tell_time_since(play: &mut Play<'_, '_>, began_ns: u64) {
-    let tenths = (play.stage.now_ns() - began_ns + 50 * MILLISECOND_NS) / (100 * MILLISECOND_NS);
-    let (seconds, tenth, minutes) = (tenths / 10, tenths % 10, tenths / 600);
-    if minutes >= 2 {
-        tell!(play, "{minutes} minutes passed.", "{minutes} minutes ont passé.");
-    } else if tenths > 0 {
-        tell!(play, "{seconds}.{tenth} s passed.", "Il s'est écoulé {seconds},{tenth} s.");
-    }
-}
-
-/// The names of the nodes that the lab plays.
-pub(crate) fn other_nodes(play: &Play<'_, '_>) -> Vec<String> {
-    play.stage.names().iter().filter(|name| *name != play.stage.name()).cloned().collect()
 }
 
 /// One of the last items of a list, or sometimes any; `None` if it is empty.

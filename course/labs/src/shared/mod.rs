@@ -4,7 +4,6 @@ pub(crate) mod chat;
 pub(crate) mod clients;
 pub(crate) mod facts;
 pub(crate) mod interleavings;
-pub(crate) mod links;
 pub(crate) mod raft;
 pub(crate) mod requests;
 pub(crate) mod store;

@@ -93,7 +93,9 @@ impl Run {
         let is_of_client = matches!((from, to), (Party::Client(_), _) | (_, Party::Client(_)));
         self.server_messages += u64::from(!is_of_client);
         let is_link = matches!((from, to), (Party::Node(_), Party::Node(_))) && from != to;
-        match self.network.send(from, to) {
+        let ns_left =
+            (self.clients.began_ns + self.options.time_limit_ns).saturating_sub(self.now_ns);
+        match self.network.send((from, to), message.kind(), ns_left) {
             Ok((latency_ns, _)) if is_link && self.scheduler.is_in_charge() => {
                 self.schedule((from, to), message, cause, latency_ns);
             }

@@ -7,6 +7,7 @@ use kernel::checksum::crc32c;
 use super::{Phase, Run};
 use crate::{
     MILLISECOND_NS, SECOND_NS,
+    flood::FloodGauge,
     options::{Options, REQUESTS_PER_RACE},
     trace::Party,
     translate,
@@ -23,6 +24,9 @@ const IN_FLIGHT_BYTES_MAX: usize = 64 << 20;
 const SAMPLE: usize = 10_000;
 /// How often nodes may answer a message with the same one, or with the one that it answers, in virtual time.
 const REPETITIONS_MAX: u32 = 1_000;
+/// In a lab, so many messages may each end a chain of at least `CHAIN_LENGTH`, in which one has caused the next.
+const CHAINED_MAX: u64 = 20_000;
+const CHAIN_LENGTH: u32 = 50;
 /// After a node has broken a rule, a run may have so many more turns and messages, and some for each request.
 const WORK_AFTER_VIOLATION: u64 = 10_000;
 const WORK_AFTER_VIOLATION_PER_REQUEST: u64 = 30;
@@ -95,12 +99,18 @@ pub(super) struct Usage {
     /// By the number of a message between nodes: a hash of its content, and the length of the chain of repetitions
     /// that ends with it.
     repetitions: Vec<(u32, u32)>,
+    /// Only the runs of the course have one, and a limit on chains. Others may be load tests.
+    gauge: Option<FloodGauge>,
+    /// By the number of a message: the length of its chain of causes.
+    chains: Vec<u32>,
+    chained: u64,
 }
 
 impl Usage {
     pub(super) fn new(options: &Options) -> Self {
         let seconds = options.time_limit_ns / SECOND_NS + 15;
         let for_each_node = 1_500 * seconds + 100 * requests(options) as u64;
+        let is_of_course = options.first_swarm_seed.is_some();
         Self {
             turns: 0,
             budget: 200_000 + options.node_count as u64 * for_each_node,
@@ -109,6 +119,10 @@ impl Usage {
             in_flight: 0,
             in_flight_bytes: 0,
             repetitions: Vec::new(),
+            gauge: (is_of_course && !options.is_real_time)
+                .then(|| FloodGauge::new(options.node_count)),
+            chains: Vec::new(),
+            chained: 0,
         }
     }
 
@@ -147,12 +161,31 @@ impl Run {
         }
     }
 
+    const fn is_busy_with_timers(&self) -> bool {
+        self.usage.turns / 2 > self.trace.messages.len() as u64
+    }
+
+    fn is_flooded(&self) -> bool {
+        self.usage.gauge.as_ref().is_some_and(|gauge| gauge.overflows(self.now_ns))
+    }
+
+    /// Counts what a node sends in the turn for this message, or for a timer.
+    pub(super) fn count_output(&mut self, input: Option<usize>, messages: usize) {
+        let Usage { gauge: Some(gauge), chains, chained, .. } = &mut self.usage else { return };
+        gauge.add_turn(self.now_ns, input.is_none(), messages);
+        for sent in &self.trace.messages[chains.len()..] {
+            let length = sent.cause.map_or(1, |cause| chains[cause] + 1);
+            *chained += u64::from(length >= CHAIN_LENGTH);
+            chains.push(length);
+        }
+    }
+
     pub(super) fn count_turn(&mut self, node: usize) {
         self.usage.turns += 1;
         self.limit_work_after_violation();
-        let is_by_timers = self.usage.turns / 2 > self.trace.messages.len() as u64;
-        if self.usage.turns > self.usage.budget && is_by_timers {
-            let turns = self.usage.budget;
+        if self.is_busy_with_timers() && (self.usage.turns > self.usage.budget || self.is_flooded())
+        {
+            let turns = self.usage.turns - 1;
             let sentence = translate!(
                 self.options.language,
                 "The timers of n{node} fire so often that the nodes have had {turns} turns. Let it sleep for at least \
@@ -206,6 +239,19 @@ impl Run {
             )
         } else if self.trace.messages.len() as u64 > budget {
             translate!(language, "{budget} messages were sent", "{budget} messages ont été envoyés")
+        } else if self.usage.chained > CHAINED_MAX {
+            translate!(
+                language,
+                "{CHAINED_MAX} messages were sent in chains of {CHAIN_LENGTH} or more, each caused by the one before",
+                "{CHAINED_MAX} messages se sont enchaînés par suites d'au moins {CHAIN_LENGTH}, chacun causant le suivant"
+            )
+        } else if self.is_flooded() && !self.is_busy_with_timers() {
+            let (count, ms) = (self.trace.messages.len(), self.now_ns / MILLISECOND_NS);
+            translate!(
+                language,
+                "{count} messages were sent in {ms} ms",
+                "{count} messages ont été envoyés en {ms} ms"
+            )
         } else {
             return;
         };

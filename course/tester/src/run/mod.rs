@@ -147,7 +147,11 @@ impl Run {
             workload: workloads::create(options)?,
             network: Network::new(options, rng.next()),
             services: Services::new(rng.next()),
-            faults: fault::plan(options, rng.next()),
+            faults: fault::plan(
+                options,
+                rng.next(),
+                options.first_swarm_seed.is_some_and(|first| seed >= first),
+            ),
             nodes: (0..options.node_count).map(|_| Node::new(rng.fork())).collect(),
             scheduler: Scheduler::new(rng.next()),
             armed_kill: None,

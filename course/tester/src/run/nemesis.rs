@@ -1,11 +1,15 @@
 //! Carries out the planned faults, and the actions of a reader.
 
+use std::collections::BTreeSet;
+
+use kernel::Rng;
+
 use super::{Phase, Planned, Run};
 use crate::{
     SECOND_NS,
     action::{ActionKind, NodeAction},
     fault::Fault,
-    trace::{Event, Fate},
+    trace::{Event, Fate, Party},
 };
 
 /// How long a power cut waits for the worst moment.
@@ -20,8 +24,9 @@ impl Run {
     }
 
     pub(super) fn start_fault(&mut self, index: usize) {
-        let planned = self.faults[index].clone();
+        let mut planned = self.faults[index].clone();
         match planned.fault {
+            Fault::TypeLoss(_) => planned.fault = self.choose_type_loss(planned.end_ns),
             // A missing flush shows only if the power fails in the few milliseconds after a reply.
             Fault::Kill(_) => {
                 self.armed_kill = Some(index);
@@ -34,6 +39,17 @@ impl Run {
         }
         self.trace.add_step(self.now_ns, Event::FaultStart(planned.fault.clone()));
         self.network.begin(planned.number, planned.fault);
+    }
+
+    /// A rare type is chosen as often as a frequent one. Before the first message, the losses are random.
+    fn choose_type_loss(&self, seed: u64) -> Fault {
+        let on_links = self.trace.messages.iter().filter(
+            |it| matches!((it.from, it.to), (Party::Node(from), Party::Node(to)) if from != to),
+        );
+        let kinds: BTreeSet<&str> = on_links.map(|it| &*it.kind).collect();
+        Rng::new(seed)
+            .pick(&Vec::from_iter(kinds))
+            .map_or(Fault::Loss(40), |kind| Fault::TypeLoss((*kind).to_owned()))
     }
 
     /// Lets an armed power cut happen now, if it concerns this node.

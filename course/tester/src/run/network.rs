@@ -53,11 +53,17 @@ impl Network {
         self.rngs.clear();
     }
 
-    /// Draws how long a message takes, and how long its copy takes if there is one.
+    /// Draws how long a message takes, and how long its copy takes if there is one. A late copy arrives within
+    /// `ns_left`, after which there are no faults.
     ///
     /// # Errors
     /// The [`Fate`] of a message that never arrives.
-    pub(crate) fn send(&mut self, from: Party, to: Party) -> Result<(u64, Option<u64>), Fate> {
+    pub(crate) fn send(
+        &mut self,
+        (from, to): (Party, Party),
+        kind: &str,
+        ns_left: u64,
+    ) -> Result<(u64, Option<u64>), Fate> {
         let link = match (from, to) {
             (Party::Client(_), _) | (_, Party::Client(_)) => return Ok((0, None)),
             (Party::Node(from), Party::Node(to)) if from != to => Some((from, to)),
@@ -85,6 +91,10 @@ impl Network {
         for fault in self.faults.values().filter(|_| link.is_some()) {
             match *fault {
                 Fault::Loss(percent) if rng.ratio(percent, 100) => return Err(Fate::Lost),
+                Fault::TypeLoss(ref lost) if lost == kind => return Err(Fate::Lost),
+                Fault::LateCopies(ms) if rng.ratio(1, 3) => {
+                    copy_after_ns = Some(rng.between(0, ms * MILLISECOND_NS).min(ns_left));
+                }
                 Fault::Reorder(ms) if rng.ratio(1, 3) => {
                     latency_ns += rng.between(0, ms * MILLISECOND_NS);
                 }

@@ -305,6 +305,7 @@ impl Run {
             output.wake_ns.map(|wake_ns| wake_ns.max(self.now_ns + TIMER_NS_MIN)),
         );
         let wake_ns = output.wake_ns;
+        self.count_output(self.nodes[index].input, output.messages.len());
         if output.messages.is_empty() && output.log.is_empty() && output.shown.is_none() {
             return self.judge_end_of_turn(index, wake_ns);
         }

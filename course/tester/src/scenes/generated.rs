@@ -15,8 +15,12 @@ use std::fmt;
 use kernel::Rng;
 use serde_json::Value;
 
-use super::{Event, Scene, Stage, Stop};
+use super::{
+    Event, Scene, Stage, Stop,
+    faults::{self, SceneFault, Swarm},
+};
 use crate::{
+    MILLISECOND_NS,
     language::Language,
     message::Message,
     rulebook::{Model, Rule, Rulebook},
@@ -38,6 +42,8 @@ pub type Move<P> = (u64, fn(&mut P, &mut Play<'_, '_>) -> Result<(), Stop>);
 pub trait Peers: Sized + 'static {
     /// What they can do. A move sends only what correct peers could send, and tells it. Each scene favours other moves.
     const MOVES: &'static [Move<Self>];
+    /// The faults that the lab's page allows, with weights like those of the moves.
+    const FAULTS: &'static [(u64, SceneFault)] = &[];
     /// The sizes of the cluster, with which the scenes take turns.
     const NODE_COUNTS: &'static [usize] = &[1];
     /// True if the node under test has each name in turn. Otherwise it is `n0`.
@@ -61,8 +67,35 @@ pub trait Peers: Sized + 'static {
     /// If the message breaks a rule all the same.
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop>;
 
+    /// False if neither the network nor a client may repeat this message to the node.
+    #[must_use]
+    fn may_repeat(_message: &Message) -> bool {
+        true
+    }
+
+    /// Delivers a message that was held back, or a copy of an earlier one.
+    fn deliver_late(&mut self, play: &mut Play<'_, '_>, message: Message) {
+        play.stage.send_late(message);
+    }
+
+    /// Sends an earlier request of a client again, with a new `msg_id`.
+    ///
+    /// # Errors
+    /// If the node breaks a rule.
+    fn retry(&mut self, play: &mut Play<'_, '_>, _request: Value) -> Result<(), Stop> {
+        play.skip()
+    }
+
+    /// Lets a peer start again, with no more than a correct program must have kept.
+    ///
+    /// # Errors
+    /// If the node breaks a rule.
+    fn restart_peer(&mut self, play: &mut Play<'_, '_>, _peer: &str) -> Result<(), Stop> {
+        play.skip()
+    }
+
     /// True if this message says something that must survive a power cut. It is asked before [`Self::hear`].
-    fn is_promise(&self, _message: &Message) -> bool {
+    fn is_promise(&self, _play: &Play<'_, '_>, _message: &Message) -> bool {
         false
     }
 
@@ -80,7 +113,7 @@ pub trait Peers: Sized + 'static {
         Ok(())
     }
 
-    /// After the last step: ends all faults, and makes the node show its state.
+    /// After the last step, when the faults have ended: demands progress, and makes the node show its state.
     ///
     /// # Errors
     /// If the node breaks a rule.
@@ -95,11 +128,42 @@ pub trait Peers: Sized + 'static {
     fn wait(&mut self, play: &mut Play<'_, '_>, milliseconds: u64) -> Result<(), Stop> {
         let deadline_ns = play.stage.after_ms(milliseconds);
         while let Some(has_promised) = hear_turn(self, play, deadline_ns)? {
-            if has_promised && play.should_cut_power(self.is_before_flush(play)) {
+            if (has_promised && play.should_cut_power(self.is_before_flush(play)))
+                || play.should_cut_bare_disk()
+            {
                 cut_power(self, play)?;
             }
         }
+        if play.should_cut_bare_disk() { cut_power(self, play) } else { Ok(()) }
+    }
+
+    /// Lets so much time pass, or less if the node has so many turns before, and tells how much.
+    ///
+    /// # Errors
+    /// If the node breaks a rule.
+    fn sleep_within(
+        &mut self,
+        play: &mut Play<'_, '_>,
+        milliseconds: u64,
+        turns: usize,
+    ) -> Result<(), Stop> {
+        let (began_ns, turns_max) = (play.stage.now_ns(), play.stage.turn_count() + turns);
+        let mut slept_ms = 0;
+        while slept_ms < milliseconds && play.stage.turn_count() < turns_max {
+            let pause_ms = (milliseconds - slept_ms).min(200 + slept_ms / 4);
+            self.wait(play, pause_ms)?;
+            slept_ms += pause_ms;
+        }
+        play.tell_time_since(began_ns);
         Ok(())
+    }
+
+    /// Keeps the current faults for so long that a node which gives up its retries at all has done so.
+    ///
+    /// # Errors
+    /// If the node breaks a rule.
+    fn sleep_through_outage(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        faults::sit_out(self, play)
     }
 
     /// Lets time pass without a power cut until the condition holds. Returns false if it does not in time.
@@ -132,11 +196,13 @@ pub struct Play<'s, 'n> {
     pub power_cuts: u64,
     /// True in one scene of each check. That one also has the steps that take minutes, or very many requests.
     pub is_long: bool,
+    pub(super) swarm: Swarm,
     is_skipped: bool,
     may_cut_power: bool,
     planned_cut: Option<PlannedCut>,
     unplanned_cuts_left: u64,
     tears_left: u64,
+    bare_cuts_left: u64,
 }
 
 #[derive(Clone, Copy)]
@@ -202,6 +268,26 @@ impl Play<'_, '_> {
         self.tell(Event::Sent(message.clone()).describe(self.language()).unwrap_or_default());
     }
 
+    /// Tells how much time has passed since this moment.
+    pub fn tell_time_since(&mut self, began_ns: u64) {
+        let tenths =
+            (self.stage.now_ns() - began_ns + 50 * MILLISECOND_NS) / (100 * MILLISECOND_NS);
+        let (seconds, tenth, minutes) = (tenths / 10, tenths % 10, tenths / 600);
+        if minutes >= 2 {
+            tell!(self, "{minutes} minutes passed.", "{minutes} minutes ont passé.");
+        } else if tenths > 0 {
+            tell!(self, "{seconds}.{tenth} s passed.", "Il s'est écoulé {seconds},{tenth} s.");
+        }
+    }
+
+    /// Whether the power fails because the node has deleted its durable records, and not flushed what replaces them.
+    const fn should_cut_bare_disk(&mut self) -> bool {
+        let is_due =
+            self.may_cut_power && self.bare_cuts_left > 0 && self.stage.disk().has_deleted_all();
+        self.bare_cuts_left -= is_due as u64;
+        is_due
+    }
+
     /// Whether the power fails after the promise that the node has just made.
     fn should_cut_power(&mut self, is_before_flush: bool) -> bool {
         if !self.may_cut_power {
@@ -228,11 +314,12 @@ fn hear_turn<P: Peers>(
     let Some(messages) = play.stage.receive_turn(deadline_ns)? else { return Ok(None) };
     let mut has_promised = false;
     for (position, message) in messages {
-        has_promised |= peers.is_promise(&message);
+        has_promised |= peers.is_promise(play, &message);
         play.stage.subject = Some(position);
         peers.hear(play, &message)?;
         play.stage.subject = None;
     }
+    faults::follow_loss(peers, play);
     Ok(Some(has_promised))
 }
 
@@ -270,25 +357,37 @@ fn cut_power_keeping<P: Peers>(
 /// The script of all generated scenes with these peers.
 fn play_steps<P: Peers>(stage: &mut Stage<'_>) -> Result<(), Stop> {
     let Selection { number, steps } = stage.selection();
+    let is_long = number % P::SCENES == 1;
+    stage.network.may_repeat = Some(P::may_repeat);
     let mut play = Play {
         stage,
         rng: Rng::new(number << 32),
         power_cuts: 0,
-        is_long: number % P::SCENES == 1,
+        is_long,
+        swarm: Swarm::draw(P::FAULTS, is_long, Rng::new(number).fork()),
         is_skipped: false,
         may_cut_power: true,
         planned_cut: None,
         unplanned_cuts_left: 2 * P::POWER_CUTS,
+        bare_cuts_left: P::POWER_CUTS,
         tears_left: P::POWER_CUTS.div_ceil(2),
     };
-    let weights: Vec<u64> =
-        P::MOVES.iter().map(|(weight, _)| weight * play.pick(&[1, 2, 2, 5])).collect();
+    let of_faults = play.swarm.faults.iter().map(|(weight, _)| *weight);
+    let mut weights: Vec<u64> =
+        P::MOVES.iter().map(|(weight, _)| *weight).chain(of_faults).collect();
+    for weight in &mut weights {
+        *weight *= play.pick(&[1, 2, 2, 5]);
+    }
+    // Some types of messages are only sent at the beginning.
+    play.begin_bursts();
     let mut peers = P::new(&mut play);
     for step in steps.unwrap_or_else(|| (1..=P::STEPS).collect()) {
         if play.stage.turn_count() > TURNS_MAX || play.stage.is_nearly_full() {
             break;
         }
         play.rng = Rng::new(number << 32 | step);
+        play.stage.network.twin_rng =
+            play.swarm.has(SceneFault::Copy).then(|| Rng::new(step << 32 | number).fork());
         play.stage.steps.push(step);
         if step == P::STEPS && P::POWER_CUTS > 0 {
             // It shows what the node has promised since the last one, and has never written.
@@ -301,6 +400,8 @@ fn play_steps<P: Peers>(stage: &mut Stage<'_>) -> Result<(), Stop> {
         }
     }
     (play.rng, play.may_cut_power) = (Rng::new(!(number << 32)), false);
+    play.stage.network.twin_rng = None;
+    play.stage.heal();
     peers.finish(&mut play)
 }
 
@@ -316,12 +417,14 @@ fn take_step<P: Peers>(
     }
     let (mut ticket, pause_ms) = (play.rng.below(weights.iter().sum()), play.pick(&PAUSES_MS));
     let began_ns = play.stage.now_ns();
-    for (weight, (_, make_move)) in weights.iter().zip(P::MOVES) {
-        if ticket < *weight {
-            make_move(peers, play)?;
-            break;
-        }
-        ticket -= weight;
+    let mut index = 0;
+    while ticket >= weights[index] {
+        ticket -= weights[index];
+        index += 1;
+    }
+    match P::MOVES.get(index) {
+        Some((_, make_move)) => make_move(peers, play)?,
+        None => play.swarm.faults[index - P::MOVES.len()].1.strike(peers, play)?,
     }
     // A move may call another one that is skipped.
     play.is_skipped &= play.stage.now_ns() == began_ns;

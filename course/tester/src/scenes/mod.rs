@@ -29,14 +29,18 @@ macro_rules! fail {
 }
 
 mod clues;
+mod faults;
 mod generated;
+mod network;
 mod report;
 pub mod request;
 mod search;
 mod stage;
 mod story;
 
+pub use faults::SceneFault;
 pub use generated::{Generator, Move, Peers, Play};
+pub use network::Link;
 pub use search::Search;
 pub(crate) use stage::RULES;
 pub use stage::Stage;

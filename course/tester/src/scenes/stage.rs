@@ -12,10 +12,14 @@ use std::{
 use kernel::Rng;
 use serde_json::{Value, json};
 
-use super::{Event, Outcome, Scene, Stop, clues::Ending, generated::Selection, story::Story};
+use super::{
+    Event, Outcome, Scene, Stop, clues::Ending, generated::Selection, network::Network,
+    story::Story,
+};
 use crate::{
     MILLISECOND_NS, SECOND_NS, advice,
     disk::{self, Disk, DiskReply},
+    flood::FloodGauge,
     language::Language,
     message::{Message, abbreviate, init_body, node_name},
     rulebook::{Citations, FIRST_CLIENT, Model, Moment, Referee, Rule, Rulebook, Setting, Turn},
@@ -89,6 +93,7 @@ pub struct Stage<'a> {
     /// True if a model has found that something is overdue.
     is_overdue: bool,
     disk: Disk,
+    pub(super) network: Network,
     /// By the time of arrival, then in the order of sending.
     deliveries: BTreeMap<(u64, u64), Delivery>,
     delivery_count: u64,
@@ -98,6 +103,7 @@ pub struct Stage<'a> {
     client_count: u64,
     turn_count: usize,
     written_bytes: usize,
+    gauge: FloodGauge,
     transcript: Vec<(u64, Event)>,
     rulebook: Option<&'static Rulebook>,
     referee: Referee,
@@ -142,12 +148,14 @@ impl<'a> Stage<'a> {
             has_timed_out: false,
             is_overdue: false,
             disk: Disk::default(),
+            network: Network::default(),
             deliveries: BTreeMap::new(),
             delivery_count: 0,
             sent: VecDeque::new(),
             client_count: 0,
             turn_count: 0,
             written_bytes: 0,
+            gauge: FloodGauge::new(1),
             transcript: Vec::new(),
             rulebook: scene.rulebook,
             subjects: BTreeMap::new(),
@@ -275,8 +283,18 @@ impl<'a> Stage<'a> {
     /// Like [`Self::send`], with a sentence that is told when the message arrives. So the story has the events in the
     /// order in which the node saw them, and none that the node has not seen.
     pub fn send_told(&mut self, src: &str, body: Value, sentence: String) {
-        let delivery = Delivery::of(Message::new(src, self.name(), body));
-        self.deliver(LATENCY_NS, Delivery { sentence: Some(sentence), ..delivery });
+        let message = Message::new(src, self.name(), body);
+        let twin = self.network.remember(&message).then(|| message.clone());
+        self.deliver(LATENCY_NS, Delivery { sentence: Some(sentence), ..Delivery::of(message) });
+        if let Some(twin) = twin {
+            let kind = twin.kind();
+            let sentence = translate!(
+                self.language,
+                "A copy of that `{kind:.40}` of {src} arrived right behind it.",
+                "Une copie de ce `{kind:.40}` de {src} est arrivée juste derrière."
+            );
+            self.deliver(LATENCY_NS, Delivery { sentence: Some(sentence), ..Delivery::of(twin) });
+        }
     }
 
     /// The name of a client that has not been used yet.
@@ -390,6 +408,7 @@ impl<'a> Stage<'a> {
         self.deliveries.clear();
         self.sent.clear();
         self.writes.clear();
+        self.network.restart(&self.names[self.position]);
         self.wake_ns = None;
         self.start()
     }
@@ -518,6 +537,7 @@ impl<'a> Stage<'a> {
         if self.turn_count >= TURNS_MAX * if self.selection.is_some() { 3 } else { 1 }
             || self.written_bytes > WRITTEN_BYTES_MAX
             || self.deliveries.len() > IN_FLIGHT_MAX
+            || self.gauge.overflows(self.now_ns)
             || !(self.goes_on)(self.work())
         {
             return Err(self.blame_endless());
@@ -544,6 +564,7 @@ impl<'a> Stage<'a> {
             self.wake_set_ns = self.now_ns;
         }
         self.wake_ns = output.wake_ns;
+        self.gauge.add_turn(self.now_ns, message.is_none(), output.messages.len());
         for line in output.log {
             self.written_bytes += line.len() + 1;
             self.transcript.push((self.now_ns, Event::Logged(line)));

@@ -62,7 +62,8 @@ impl PowerCuts {
         self.since(event).next().is_some()
     }
 
-    /// Cites the promise that a violation breaks. If the power has failed since, the broken rule is `durable`.
+    /// Cites the promise that a violation breaks. The broken rule is `durable` only if the disk shows why: a power
+    /// cut has erased a record that the promise may need, or the node had written none.
     pub(super) fn explain(
         &self,
         (promise, durable): (Promise, Rule),
@@ -72,7 +73,14 @@ impl PowerCuts {
         let violation = violation.citing([promise.event]);
         let Some(loss) = self.describe_loss(promise, durable, language) else { return violation };
         let sentence = format!("{} {loss}", violation.sentence);
-        RuleViolation { rule: durable, sentence, ..violation }
+        let has_lost =
+            |cut: &PowerCut| cut.records < promise.records || (cut.has_deleted && cut.has_erased);
+        let is_of_disk = promise.records == 0 || self.since(promise.event).any(has_lost);
+        RuleViolation {
+            rule: if is_of_disk { durable } else { violation.rule },
+            sentence,
+            ..violation
+        }
     }
 
     /// What the disk has lost since a promise, if the power has failed. It asks about a flush only if a record was

@@ -3,14 +3,14 @@
 use serde_json::json;
 use tester::{
     SECOND_NS,
-    scenes::{Peers, Play, Stop},
+    scenes::{Peers, Play, SceneFault, Stop},
     tell,
 };
 
 use super::{
     Link, NAMES, World,
     moves::{MANY_ENTRIES, Moved},
-    pick_late, view,
+    pick_late, snapshots, view,
 };
 use crate::shared::raft::{
     messages::{LogEnd, Op, appended},
@@ -22,38 +22,39 @@ const SILENT_PEER_MS: u64 = 12_000;
 const ISOLATION_MS: u64 = 130_000;
 /// An outage ends after so many turns, so that a program that polls is checked as fast as others.
 const OUTAGE_TURNS_MAX: usize = 1_500;
+/// More clients than a program is likely to remember, if it has a limit.
+const CROWD: usize = 110;
 
 impl<const POWER_CUTS: u64> World<POWER_CUTS> {
     /// A leader must go on writing to a silent peer, and a node that is alone must go on campaigning.
     pub(super) fn endure_outages(&mut self, play: &mut Play<'_, '_>) -> Moved {
         if view(play).is_leader {
-            self.members.iter_mut().for_each(|member| member.link = Link::Prompt);
+            play.stage.set_links(Link::Works);
             let silent = self.shuffled_peers(play)[0];
             if self.level > Level::Vote {
                 self.reject_far_back(play, silent)?;
             }
-            self.members[silent].link = Link::Cut;
+            play.stage.set_link(NAMES[silent], Link::Cut);
             if self.level > Level::Vote {
                 let request = self.new_request(play);
                 self.call(play, request);
             }
-            let peer = NAMES[silent];
+            if snapshots::are_used(play.stage) {
+                let other = self.peers().find(|peer| *peer != silent).unwrap_or_default();
+                self.forward_crowd(play, other)?;
+            }
+
+            let (peer, seconds) = (NAMES[silent], self.sit_out(play, SILENT_PEER_MS)?);
             tell!(
                 play,
-                "From then on, your messages to {peer} were lost.",
-                "Dès lors, vos messages pour {peer} se perdaient."
+                "After {seconds} seconds, the link to {peer} came back.",
+                "Au bout de {seconds} secondes, la liaison avec {peer} est revenue."
             );
-            let seconds = self.sit_out(play, SILENT_PEER_MS)?;
-            tell!(
-                play,
-                "After {seconds} seconds, they reached it again.",
-                "Au bout de {seconds} secondes, ils lui sont de nouveau parvenus."
-            );
-            self.members[silent].link = Link::Prompt;
+            play.stage.set_link(NAMES[silent], Link::Works);
             self.await_progress(play, view(play).term)?;
         }
         self.lead_node(play)?;
-        self.members.iter_mut().for_each(|member| member.link = Link::Cut);
+        play.stage.set_links(Link::Cut);
         tell!(play, "From then on, you were cut off.", "Dès lors, vous étiez isolé.");
         let seconds = self.sit_out(play, ISOLATION_MS)?;
         tell!(
@@ -63,8 +64,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         );
         self.lead_node(play)?;
         for _ in 0..10 {
-            self.deliver_delayed(play)?;
-            self.deliver_copy(play)?;
+            SceneFault::Late.strike(self, play)?;
+            SceneFault::Copy.strike(self, play)?;
             self.wait(play, 5)?;
         }
         self.lead_node(play)
@@ -83,6 +84,17 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         self.deliver(play, peer, appended(term, false, 0));
         self.call(play, write);
         self.await_progress(play, term)
+    }
+
+    /// Many clients write a key each, so the silent peer will need a snapshot with all their sessions.
+    fn forward_crowd(&mut self, play: &mut Play<'_, '_>, peer: usize) -> Moved {
+        for number in 0..CROWD {
+            let request = json!({ "type": "write", "key": number + 2, "value": 0, "msg_id": 1 });
+            let op = Op::new(request, format!("c{}", 1000 + number), NAMES[peer]);
+            self.deliver(play, peer, json!({ "type": "forward", "op": op.to_json() }));
+            self.wait(play, 3)?;
+        }
+        Ok(())
     }
 
     /// Returns the seconds that have passed.

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 use tester::{
     message::Message,
-    scenes::{Move, Peers, Play, Stop},
+    scenes::{Link, Move, Peers, Play, SceneFault, Stop},
 };
 
 pub(super) use self::story::describe_received;
@@ -33,23 +33,11 @@ const NAMES: [&str; 5] = ["n0", "n1", "n2", "n3", "n4"];
 pub(crate) type WithoutDisk = World<0>;
 pub(crate) type WithDisk = World<2>;
 
-/// What becomes of the node's messages to a peer.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Link {
-    /// The peer answers at once.
-    Prompt,
-    /// Its answers stay in the network until a move delivers them.
-    Slow,
-    /// They are lost.
-    Cut,
-}
-
 struct Member {
     /// Its term and its log.
     peer: Peer,
     /// The last term in which it has voted, and for whom.
     vote: (u64, usize),
-    link: Link,
     /// True if it rejects a heartbeat with a hint that does not lead back.
     misleads: bool,
     /// The `prev_index` and the number of entries of the last `append` that it got, and whether that fitted.
@@ -82,9 +70,9 @@ pub(crate) struct World<const POWER_CUTS: u64> {
     committed: usize,
     /// The latest term in which the node has campaigned.
     campaign_term: u64,
-    /// Messages that are still in the network, and those that have arrived. Each has its sender.
-    delayed: Vec<(usize, Value)>,
-    delivered: Vec<(usize, Value)>,
+    /// The number of messages that peers have delivered, and the last one with its sender.
+    delivered_count: usize,
+    last_delivered: Option<(usize, Value)>,
     keys: [Value; 2],
     /// The last `msg_id` of each client.
     clients: [(&'static str, u64); 4],
@@ -107,11 +95,8 @@ impl<const POWER_CUTS: u64> Peers for World<POWER_CUTS> {
         (2, Self::change_leader),
         (5, Self::ask_for_vote),
         (1, Self::show_later_term),
-        (12, Self::deliver_delayed),
-        (5, Self::deliver_copy),
         (12, Self::send_request),
         (4, Self::send_forward),
-        (3, Self::change_links),
         (4, Self::pass_time),
         (3, Self::answer_campaign),
         (1, Self::interrupt_campaign),
@@ -125,6 +110,12 @@ impl<const POWER_CUTS: u64> Peers for World<POWER_CUTS> {
         (1, Self::bring_back_old_entries),
         (2, Self::calm_down),
     ];
+    const FAULTS: &'static [(u64, SceneFault)] = &[
+        (3, SceneFault::Link),
+        (1, SceneFault::Burst),
+        (12, SceneFault::Late),
+        (5, SceneFault::Copy),
+    ];
     const NODE_COUNTS: &'static [usize] = &[3, 5, 5];
     const IS_ANY_NODE: bool = true;
     const SCENES: u64 = if POWER_CUTS == 0 { 18 } else { 9 };
@@ -137,12 +128,12 @@ impl<const POWER_CUTS: u64> Peers for World<POWER_CUTS> {
         let member = |_| Member {
             peer: Peer::default(),
             vote: (0, 0),
-            link: Link::Slow,
             misleads: play.rng.ratio(1, 2),
             last_append: (0, 0, false),
         };
         let members = names.iter().map(member).collect();
         story::tell_beginning(play);
+        play.stage.set_links(Link::Slow);
         Self {
             level: snapshots::model(play).level(),
             own,
@@ -153,10 +144,11 @@ impl<const POWER_CUTS: u64> Peers for World<POWER_CUTS> {
             on_majority: LogEnd::default(),
             committed: 0,
             campaign_term: 0,
-            delayed: Vec::new(),
-            delivered: Vec::new(),
+            delivered_count: 0,
+            last_delivered: None,
+            // Only the page about snapshots says that keys keep their types.
             keys: play.pick(&[
-                [json!(0), json!(1)],
+                [json!(0), if snapshots::are_used(play.stage) { json!("0") } else { json!(1) }],
                 [json!("a"), json!("")],
                 [json!(1_u64 << 40), json!("a")],
                 [Value::Null, json!(0)],
@@ -172,6 +164,12 @@ impl<const POWER_CUTS: u64> Peers for World<POWER_CUTS> {
         }
     }
 
+    fn deliver_late(&mut self, play: &mut Play<'_, '_>, message: Message) {
+        let from = NAMES.iter().position(|name| *name == message.src).unwrap_or_default();
+        self.told.retain(|(subject, _), _| !matches!(*subject, "received" | "answer"));
+        self.deliver(play, from, message.body);
+    }
+
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {
         let Ok(sent) = snapshots::parse(play.stage, message) else { return Ok(()) };
         let to = NAMES.iter().position(|name| *name == message.dest).unwrap_or_default();
@@ -180,8 +178,18 @@ impl<const POWER_CUTS: u64> Peers for World<POWER_CUTS> {
             None => self.tell_sent(play, to, message, &sent),
         }
         match sent {
-            Sent::RequestVote { term, end } => self.answer_request_vote(play, to, term, end),
-            Sent::Append(append) => self.answer_append(play, to, &append),
+            Sent::RequestVote { term, end } => {
+                self.campaign_term = self.campaign_term.max(term);
+                if to != self.own && play.stage.passes(message) {
+                    self.answer_request_vote(play, to, term, end);
+                }
+            }
+            Sent::Append(append) => {
+                self.attempts.insert((to, append.previous.index, append.last_index()));
+                if to != self.own && play.stage.passes(message) {
+                    self.answer_append(play, to, &append);
+                }
+            }
             Sent::Vote { term, is_granted } if self.candidate == Some((to, term, false)) => {
                 self.candidate = Some((to, term, is_granted));
             }
@@ -206,7 +214,7 @@ impl<const POWER_CUTS: u64> Peers for World<POWER_CUTS> {
         Ok(())
     }
 
-    fn is_promise(&self, message: &Message) -> bool {
+    fn is_promise(&self, _play: &Play<'_, '_>, message: &Message) -> bool {
         matches!(message.kind(), "vote" | "appended" | "append" | "write_ok" | "cas_ok")
     }
 
@@ -274,25 +282,14 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
             Some(sentence) => play.stage.send_told(NAMES[from], body.clone(), sentence),
             None => play.stage.send(NAMES[from], body.clone()),
         }
-        self.delivered.push((from, body.clone()));
-        // The copy of a request finds the state that the original has changed, and which is not flushed yet.
-        let period = match body["type"].as_str() {
-            Some("request_vote" | "snapshot") => 3,
-            Some("append") => 10,
-            _ => 0,
-        };
-        if period > 0 && self.level >= Level::Disk && play.rng.ratio(1, period) {
-            let sentence = story::describe_copy(NAMES[from], play.language());
-            play.stage.send_told(NAMES[from], body, sentence);
-        }
+        self.delivered_count += 1;
+        self.last_delivered = Some((from, body));
     }
 
     fn answer(&mut self, play: &mut Play<'_, '_>, from: usize, body: Value) {
-        if self.members[from].link == Link::Prompt {
-            self.deliver(play, from, body);
-        } else if !self.delayed.iter().any(|(sender, delayed)| *sender == from && *delayed == body)
-        {
-            self.delayed.push((from, body));
+        let message = Message::new(NAMES[from], NAMES[self.own], body);
+        if play.stage.passes(&message) {
+            self.deliver(play, from, message.body);
         }
     }
 }
@@ -313,13 +310,12 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         term: u64,
         end: LogEnd,
     ) {
-        self.campaign_term = self.campaign_term.max(term);
-        if voter == self.own || self.members[voter].link == Link::Cut {
-            return;
-        }
         // The voter may have had its own timeout at the same moment.
         let member = &mut self.members[voter];
-        if member.peer.term < term && member.link == Link::Slow && play.rng.ratio(1, 3) {
+        if member.peer.term < term
+            && play.stage.link(NAMES[voter]) == Link::Slow
+            && play.rng.ratio(1, 3)
+        {
             (member.peer.term, member.vote) = (term, (term, voter));
         }
         let is_granted = self.may_vote(voter, self.own, term, end);
@@ -334,11 +330,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
 
     fn answer_append(&mut self, play: &mut Play<'_, '_>, follower: usize, append: &Append) {
         let (previous, node_count) = (append.previous.index, self.members.len());
-        self.attempts.insert((follower, previous, append.last_index()));
-        let Member { peer, link, misleads, last_append, .. } = &mut self.members[follower];
-        if follower == self.own || *link == Link::Cut {
-            return;
-        }
+        let Member { peer, misleads, last_append, .. } = &mut self.members[follower];
         let (success, mut index) = peer.append(append);
         *last_append = (previous, append.entries.len(), success);
         if success {

@@ -26,8 +26,17 @@ const PROGRESS_MS: u64 = 1000;
 const PROGRESS_MESSAGES: usize = 500;
 /// More than the solution sends in one `append`.
 pub(super) const MANY_ENTRIES: usize = 70;
+const ANY_LINK: [Link; 4] = [Link::Works, Link::Slow, Link::Slow, Link::Cut];
 
 pub(super) type Moved = Result<(), Stop>;
+
+/// Gives each link one of these states.
+fn scatter_links(play: &mut Play<'_, '_>, links: &[Link]) {
+    for peer in play.stage.peers() {
+        let link = play.pick(links);
+        play.stage.set_link(&peer, link);
+    }
+}
 
 /// A leader mostly keeps its role, or it would never get far.
 fn spares_leader(play: &mut Play<'_, '_>) -> bool {
@@ -140,7 +149,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
             return play.skip();
         }
         let links = play.pick(&[[Link::Slow; 2], [Link::Cut; 2], [Link::Slow, Link::Cut]]);
-        self.members.iter_mut().for_each(|member| member.link = play.pick(&links));
+        scatter_links(play, &links);
         for _ in 0..play.rng.between(1, 4) {
             let request = self.new_request(play);
             self.call(play, request);
@@ -157,7 +166,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         if !is_leader || self.level == Level::Vote {
             return play.skip();
         }
-        self.members.iter_mut().for_each(|member| member.link = Link::Slow);
+        play.stage.set_links(Link::Slow);
         let request = self.new_request(play);
         self.call(play, request);
         self.wait_until(play, HEARTBEAT_MS + 10, |_, _| false)?;
@@ -237,27 +246,6 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
 
 /// The network, the clients, and time.
 impl<const POWER_CUTS: u64> World<POWER_CUTS> {
-    pub(super) fn deliver_delayed(&mut self, play: &mut Play<'_, '_>) -> Moved {
-        if self.delayed.is_empty() {
-            return play.skip();
-        }
-        for _ in 0..play.pick(&[1, 1, 2, 3]).min(self.delayed.len()) {
-            let (from, body) = self.delayed.remove(pick_late(play, &self.delayed));
-            self.deliver(play, from, body);
-        }
-        Ok(())
-    }
-
-    pub(super) fn deliver_copy(&mut self, play: &mut Play<'_, '_>) -> Moved {
-        if self.delivered.is_empty() {
-            return play.skip();
-        }
-        let (from, body) = self.delivered[pick_late(play, &self.delivered)].clone();
-        self.told.retain(|(subject, _), _| !matches!(*subject, "received" | "answer"));
-        self.deliver(play, from, body);
-        Ok(())
-    }
-
     pub(super) fn send_request(&mut self, play: &mut Play<'_, '_>) -> Moved {
         let is_useful =
             view(play).is_leader || self.level == Level::Clients || play.rng.ratio(1, 4);
@@ -286,20 +274,13 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         Ok(())
     }
 
-    #[expect(clippy::unnecessary_wraps, reason = "all moves have the same type")]
-    pub(super) fn change_links(&mut self, play: &mut Play<'_, '_>) -> Moved {
-        for member in &mut self.members {
-            member.link = play.pick(&[Link::Prompt, Link::Slow, Link::Slow, Link::Cut]);
-        }
-        Ok(())
-    }
-
     /// A bare majority, or more, answers at once.
-    fn connect_majority(&mut self, play: &mut Play<'_, '_>) {
+    fn connect_majority(&self, play: &mut Play<'_, '_>) {
+        play.stage.end_bursts();
         let count = play.pick(&[self.members.len() / 2, self.members.len()]);
         for (rank, peer) in self.shuffled_peers(play).into_iter().enumerate() {
             let other = play.pick(&[Link::Slow, Link::Cut]);
-            self.members[peer].link = if rank < count { Link::Prompt } else { other };
+            play.stage.set_link(NAMES[peer], if rank < count { Link::Works } else { other });
         }
     }
 
@@ -320,16 +301,16 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         if is_leader {
             return play.skip();
         }
-        self.members.iter_mut().for_each(|member| member.link = Link::Slow);
+        play.stage.set_links(Link::Slow);
         self.wait_until(play, CAMPAIGN_MS, |world, _| world.campaign_term > term)?;
-        let votes = self.delayed.iter().filter(|(_, body)| body["type"] == "vote");
+        let votes = play.stage.held().iter().filter(|message| message.kind() == "vote");
         let votes: Vec<_> = votes.rev().take(2 * self.members.len()).cloned().collect();
         for _ in 0..play.rng.below(5).min(votes.len() as u64) {
-            let (from, body) = play.pick(&votes);
-            self.told.remove(&("received", from));
-            self.deliver(play, from, body);
+            let vote = play.pick(&votes);
+            self.deliver_late(play, vote);
         }
-        self.change_links(play)
+        scatter_links(play, &ANY_LINK);
+        Ok(())
     }
 
     /// Another term begins while the node flushes the vote for itself.
@@ -359,7 +340,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         if is_leader {
             return play.skip();
         }
-        self.members.iter_mut().for_each(|member| member.link = Link::Cut);
+        play.stage.set_links(Link::Cut);
         self.wait_until(play, CAMPAIGN_MS, |world, _| world.campaign_term > term)?;
         let term = self.campaign_term;
         if let Some(reign) = self.new_reign(play, term) {
@@ -374,7 +355,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
                 self.wait_until(play, CAMPAIGN_MS, |world, _| world.campaign_term > term)?;
             }
         }
-        self.change_links(play)
+        scatter_links(play, &ANY_LINK);
+        Ok(())
     }
 
     /// One message comes again and again. That shows whether it restarts the election timer.
@@ -386,13 +368,13 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         if ms > 0 {
             self.tell_and_wait(play, ms)?;
         }
-        let count = self.delivered.len();
+        self.last_delivered = None;
         match play.rng.below(6) {
             0..3 => self.ask_for_vote(play)?,
             3 => self.show_later_term(play)?,
             _ => self.send_any_entries(play)?,
         }
-        let Some((from, body)) = self.delivered[count..].last().cloned() else { return Ok(()) };
+        let Some((from, body)) = self.last_delivered.take() else { return Ok(()) };
         let campaign_term = self.campaign_term;
         for _ in 0..5 {
             if self.wait_until(play, 90, |world, _| world.campaign_term > campaign_term)? {
@@ -427,7 +409,10 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         self.wait_until(play, 2 * CAMPAIGN_MS, |_, play| view(play).is_leader)?;
         // The model takes the node for the leader as soon as the votes arrive, and its first `append` is a promise.
         self.wait(play, 2)?;
-        if play.rng.ratio(1, 2) { self.change_links(play) } else { Ok(()) }
+        if play.rng.ratio(1, 2) {
+            scatter_links(play, &ANY_LINK);
+        }
+        Ok(())
     }
 
     pub(super) fn calm_down(&mut self, play: &mut Play<'_, '_>) -> Moved {
@@ -473,10 +458,11 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
     }
 
     /// A peer that answers at once, and lacks a part of the log that the node has shown.
-    fn lagging_peer(&self, end: LogEnd) -> Option<usize> {
+    fn lagging_peer(&self, play: &Play<'_, '_>) -> Option<usize> {
+        let end = view(play).end;
         self.peers().find(|peer| {
             let member = &self.members[*peer];
-            member.link == Link::Prompt
+            play.stage.link(NAMES[*peer]) == Link::Works
                 && member.peer.log.get(..end.index).map(LogEnd::of) != Some(end)
         })
     }
@@ -525,21 +511,26 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
             let now = view(play);
             !now.is_leader
                 || now.term != term
-                || (world.lagging_peer(now.end).is_none() && world.unserved(term).is_none())
+                || (world.lagging_peer(play).is_none() && world.unserved(term).is_none())
         };
+        // Whatever a peer needs in order to catch up may be lost at first.
+        if self.lagging_peer(play).is_some() && play.begin_bursts() {
+            self.wait_until(play, 6 * HEARTBEAT_MS, is_done)?;
+        }
+        play.stage.end_bursts();
         self.attempts.clear();
         let mut counts = Vec::new();
         while counts.len() < 3 || counts[counts.len() - 3] != counts[counts.len() - 1] {
-            let limit = self.delivered.len() + PROGRESS_MESSAGES;
+            let limit = self.delivered_count + PROGRESS_MESSAGES;
             self.wait_until(play, PROGRESS_MS, |world, play| {
-                world.delivered.len() > limit || is_done(world, play)
+                world.delivered_count > limit || is_done(world, play)
             })?;
             if is_done(self, play) || counts.len() == 4 {
                 return Ok(());
             }
             counts.push((self.attempts.len(), self.open.len()));
         }
-        if let Some(peer) = self.lagging_peer(view(play).end) {
+        if let Some(peer) = self.lagging_peer(play) {
             return Err(self.fail_to_replicate(play, peer));
         }
         match self.unserved(term) {

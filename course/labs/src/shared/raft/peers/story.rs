@@ -34,14 +34,6 @@ pub(super) fn describe_request(op: &Op, language: Language) -> String {
     )
 }
 
-pub(super) fn describe_copy(peer: &str, language: Language) -> String {
-    translate!(
-        language,
-        "A copy of the last message of {peer} arrived.",
-        "Une copie du dernier message de {peer} est arrivée."
-    )
-}
-
 fn tell_reply(play: &mut Play<'_, '_>, client: &str, reply: &Value) {
     let reply = format_body(reply);
     tell!(play, "You answered {client} with {reply}.", "Vous avez répondu à {client} par {reply}.");

@@ -1,0 +1,209 @@
+//! [`SceneFault`]: the faults of generated scenes. A lab lists those that its page allows.
+//!
+//! Each scene has a random subset of them, as in swarm testing (Groce and others, 2012), because one fault can hide
+//! another: a late copy makes up for a lost message. The long scene of a check has all.
+
+use kernel::Rng;
+use serde_json::{Value, json};
+
+use super::{Link, Peers, Play, Stop, network::pick_recent};
+use crate::{SECOND_NS, message::Message};
+
+/// An outage is long enough for most limits on attempts, and for minutes to pass if the node has no fast timer.
+const OUTAGE_MS: u64 = 400_000;
+const OUTAGE_TURNS_MAX: usize = 1_000;
+/// The same for one that comes at a random step.
+const SHORT_OUTAGE_MS: u64 = 70_000;
+const SHORT_OUTAGE_TURNS_MAX: usize = 150;
+const SHORT_OUTAGES_MAX: u64 = 2;
+
+/// A step of a generated scene that the tester takes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SceneFault {
+    /// Links are cut, become slow, or work again.
+    Link,
+    /// The next few messages of some types are lost or held back, on every link.
+    Burst,
+    /// The current losses go on for up to a minute.
+    Outage,
+    /// A message that was held back arrives. No scene leaves this out.
+    Late,
+    /// A message of a peer arrives again, at once or much later.
+    Copy,
+    /// A client sends a request again: see [`Peers::retry`].
+    Retry,
+    /// A peer crashes and starts again: see [`Peers::restart_peer`].
+    Restart,
+}
+
+/// The faults of one scene.
+pub(super) struct Swarm {
+    pub(super) faults: Vec<(u64, SceneFault)>,
+    has_repeated_values: bool,
+    has_empty_values: bool,
+    /// All values that were drawn.
+    values: Vec<Value>,
+    outage_count: u64,
+}
+
+impl Swarm {
+    pub(super) fn draw(allowed: &[(u64, SceneFault)], has_all: bool, mut rng: Rng) -> Self {
+        let mut is_on = || has_all || rng.ratio(3, 4);
+        Self {
+            has_repeated_values: is_on(),
+            has_empty_values: is_on(),
+            faults: allowed
+                .iter()
+                .copied()
+                .filter(|it| it.1 == SceneFault::Late || is_on())
+                .collect(),
+            values: Vec::new(),
+            outage_count: 0,
+        }
+    }
+
+    pub(super) fn has(&self, fault: SceneFault) -> bool {
+        self.faults.iter().any(|(_, other)| *other == fault)
+    }
+}
+
+impl Play<'_, '_> {
+    /// A value to write: a new one, a recent one, or one that a careless test takes for none or for the last.
+    pub fn draw_value(&mut self) -> Value {
+        let Swarm { has_repeated_values, has_empty_values, values, .. } = &self.swarm;
+        let value = match self.rng.below(4) {
+            2 if values.last().is_some_and(|last| *last == 0) => json!(false),
+            2 if values.last().is_some_and(|last| *last == false) => json!(0),
+            0 if *has_repeated_values && !values.is_empty() => {
+                values[pick_recent(&mut self.rng, values.len())].clone()
+            }
+            1 if *has_empty_values => {
+                let odd = json!([null, null, 0, 0, "", false, [], {}, { "a": [1] }]);
+                self.pick(odd.as_array().map_or(&[], Vec::as_slice))
+            }
+            _ => json!(format!("v{}", self.rng.below(1000))),
+        };
+        self.swarm.values.push(value.clone());
+        value
+    }
+
+    /// Sends a peer's message through the network. Returns false if it is lost or held back.
+    pub fn transmit(&mut self, message: Message) -> bool {
+        let passes = self.stage.passes(&message);
+        if passes {
+            self.send_and_tell(&message.src, message.body);
+        }
+        passes
+    }
+
+    /// Begins a [`SceneFault::Burst`], and returns false if this scene has none.
+    pub fn begin_bursts(&mut self) -> bool {
+        let has_bursts = self.swarm.has(SceneFault::Burst);
+        if has_bursts {
+            self.stage.network.begin_bursts(self.rng.next());
+        }
+        has_bursts
+    }
+
+    fn change_links(&mut self) {
+        let peers = self.stage.peers();
+        let changed = match self.rng.below(6) {
+            0 => return self.stage.heal(),
+            1 | 2 => peers,
+            _ => vec![self.pick(&peers)],
+        };
+        for peer in changed {
+            let link = self.pick(&[Link::Works, Link::Works, Link::Slow, Link::Slow, Link::Cut]);
+            self.stage.set_link(&peer, link);
+        }
+    }
+}
+
+impl SceneFault {
+    /// Takes this step, or skips it if it does not suit the situation.
+    ///
+    /// # Errors
+    /// If the node breaks a rule.
+    pub fn strike<P: Peers>(self, peers: &mut P, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        match self {
+            Self::Link => play.change_links(),
+            Self::Burst => _ = play.begin_bursts(),
+            Self::Late | Self::Copy => {
+                if !deliver_old_message(self, peers, play) {
+                    return play.skip();
+                }
+                for _ in 0..play.pick(&[0, 0, 0, 1, 2]) {
+                    deliver_old_message(self, peers, play);
+                }
+            }
+            Self::Outage => {
+                let is_recent = |ns| play.stage.now_ns() < ns + SECOND_NS / 2;
+                if !play.stage.disturbed_ns().is_some_and(is_recent)
+                    || play.swarm.outage_count == SHORT_OUTAGES_MAX
+                {
+                    return play.skip();
+                }
+                play.swarm.outage_count += 1;
+                return prolong_faults(peers, play, SHORT_OUTAGE_MS, SHORT_OUTAGE_TURNS_MAX);
+            }
+            Self::Retry => {
+                let request = play.stage.network.of_clients.pick(&mut play.rng);
+                let Some(Message { body: Value::Object(mut body), .. }) = request else {
+                    return play.skip();
+                };
+                body.retain(|name, _| name != "msg_id");
+                return peers.retry(play, body.into());
+            }
+            Self::Restart => {
+                let peer = play.pick(&play.stage.peers());
+                return peers.restart_peer(play, &peer);
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Delivers a message that was held back, or a copy. Returns false if there is none.
+fn deliver_old_message<P: Peers>(
+    fault: SceneFault,
+    peers: &mut P,
+    play: &mut Play<'_, '_>,
+) -> bool {
+    let (now_ns, network) = (play.stage.now_ns(), &mut play.stage.network);
+    let message = match network.held.len() {
+        _ if fault == SceneFault::Copy => network.of_peers.pick(&mut play.rng),
+        0 => None,
+        count => Some(network.held.remove(pick_recent(&mut play.rng, count))),
+    };
+    let Some(message) = message else { return false };
+    network.disturbed_ns = Some(now_ns);
+    peers.deliver_late(play, message);
+    true
+}
+
+/// An old message misleads a node most easily while it waits for one that was lost.
+pub(super) fn follow_loss<P: Peers>(peers: &mut P, play: &mut Play<'_, '_>) {
+    let network = &mut play.stage.network;
+    if std::mem::take(&mut network.has_burst_lost) && !network.is_in_outage {
+        let fault = play.pick(&[SceneFault::Late, SceneFault::Late, SceneFault::Copy]);
+        if play.swarm.has(fault) {
+            deliver_old_message(fault, peers, play);
+        }
+    }
+}
+
+pub(super) fn sit_out<P: Peers>(peers: &mut P, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+    prolong_faults(peers, play, OUTAGE_MS, OUTAGE_TURNS_MAX)
+}
+
+fn prolong_faults<P: Peers>(
+    peers: &mut P,
+    play: &mut Play<'_, '_>,
+    milliseconds: u64,
+    turns: usize,
+) -> Result<(), Stop> {
+    play.stage.network.is_in_outage = true;
+    peers.sleep_within(play, milliseconds, turns)?;
+    play.stage.network.is_in_outage = false;
+    Ok(())
+}
