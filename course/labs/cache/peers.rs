@@ -25,6 +25,10 @@ pub(super) struct Cluster {
     restart_count: u64,
 }
 
+fn has_faulty_link(play: &Play<'_, '_>) -> bool {
+    play.stage.peers().iter().any(|peer| play.stage.link(peer) != Link::Works)
+}
+
 impl Cluster {
     fn pick_key(&self, play: &mut Play<'_, '_>) -> &'static str {
         self.keys[play.pick(&[0, 0, 1])]
@@ -37,7 +41,7 @@ impl Cluster {
             play.stage.disturbed_ns().map_or(0, |ns| ns + RECOVERY_MS * MILLISECOND_NS);
         let (now_ns, due_ns) =
             (play.stage.now_ns(), recovered_ns.max(sent_ns + REPLY_MS * MILLISECOND_NS));
-        if now_ns <= due_ns + SLACK_NS {
+        if now_ns <= due_ns + SLACK_NS || has_faulty_link(play) {
             return Ok(());
         }
         self.parties.expect_replies(play.stage, elapsed_ms(*sent_ns, now_ns))
@@ -49,9 +53,13 @@ impl Cluster {
 
     /// Ends the faults, and demands all replies. What is held back may arrive now, or only later.
     fn settle(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        let had_faults = has_faulty_link(play);
         play.stage.heal();
         if play.rng.ratio(1, 2) {
             play.stage.release_all();
+        }
+        if had_faults {
+            self.wait_until(play, RECOVERY_MS, |cluster, _| cluster.parties.open.is_empty())?;
         }
         while !self.wait_until(play, 100, |cluster, _| cluster.parties.open.is_empty())? {
             self.check_delay(play)?;

@@ -157,6 +157,23 @@ impl Replica {
         if self.seen.iter().any(|seen| seen.state == *state) {
             return Err(self.lacks(at, self.reached, ""));
         }
+        let is_first_since_cut =
+            self.seen.last().is_some_and(|last| at.power_cut_since(last.at_ns).is_some());
+        let has_same_rank =
+            |seen: &Seen| !seen.state.is_behind(state) && !state.is_behind(&seen.state);
+        if let Some(index) = self
+            .seen
+            .iter()
+            .rposition(has_same_rank)
+            .filter(|index| is_first_since_cut && *index >= self.saved)
+        {
+            let values = show(&self.state(index).values.clone().into());
+            return Err(self.lacks(
+                at,
+                index,
+                &translate!(at.language, " with the values {values}", " avec les valeurs {values}"),
+            ));
+        }
         Err(self.explain_change(at, state))
     }
 

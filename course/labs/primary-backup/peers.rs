@@ -103,6 +103,21 @@ impl Cluster {
         Ok(())
     }
 
+    /// A key gets another value and then the first one again, and the last copy overtakes the second.
+    fn change_back(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        if is_primary(play) {
+            return play.skip();
+        }
+        let write = self.draw_write(play);
+        let other = json!({ "key": write["key"], "value": play.draw_value() });
+        let [first, second, third] = [&write, &other, &write].map(|it| self.add_copy(it));
+        for copy in [first, third, second] {
+            self.send_copy(play, copy);
+        }
+        self.wait(play, 20)?;
+        self.begin(play, json!({ "type": "read", "key": write["key"] }))
+    }
+
     fn crowd(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         if is_primary(play) || self.copies.len() >= CROWD || !self.unacknowledged().is_empty() {
             return play.skip();
@@ -161,6 +176,8 @@ impl Cluster {
         for _ in 0..4 {
             self.write(play)?;
         }
+        // The last copy that a backup has seen need not be the latest.
+        self.send_copy(play, self.copies[0].clone());
         self.sleep(play, 1100)?;
         self.read_all(play)?;
         self.ask(play, json!({ "type": "promote" }))?;
@@ -175,8 +192,14 @@ impl Cluster {
 }
 
 impl Peers for Cluster {
-    const MOVES: &'static [Move<Self>] =
-        &[(8, Self::write), (8, Self::read), (8, Self::resend), (1, Self::crowd), (1, Self::pause)];
+    const MOVES: &'static [Move<Self>] = &[
+        (8, Self::write),
+        (8, Self::read),
+        (8, Self::resend),
+        (1, Self::change_back),
+        (1, Self::crowd),
+        (1, Self::pause),
+    ];
     const FAULTS: &'static [(u64, SceneFault)] = &[
         (4, SceneFault::Link),
         (1, SceneFault::Burst),

@@ -308,10 +308,10 @@ impl Grade {
     /// the learner is waiting for its story.
     #[must_use]
     pub fn scene_work_max(&self) -> usize {
-        if self.search().is_some_and(Search::has_failed) || self.limits_written_scenes() {
+        if self.limits_written_scenes() {
             WORK_AFTER_FAILURE_MAX.saturating_sub(self.work_after_failure)
         } else {
-            usize::MAX
+            self.search().map_or(usize::MAX, Search::work_max)
         }
     }
 

@@ -183,6 +183,11 @@ impl Node {
         let message = message.map(|message| message.to_line(self.message_count));
         self.message_count += u64::from(message.is_some());
         self.turn_count += 1;
+        // Timers must also keep up with the clock. Otherwise, those that multiply would get a thousand turns a second.
+        let average = self.connection.limits.turn_average.unwrap_or_default();
+        let elapsed =
+            Duration::from_nanos(monotonic_ns.saturating_sub(self.now_ns).max(MILLISECOND_NS));
+        self.overrun.allowed += if message.is_some() { average } else { average.min(elapsed) };
         self.now_ns = monotonic_ns;
         let line = if self.shim.is_some() {
             let messages = mem::take(&mut self.held) + message.as_deref().unwrap_or_default();
@@ -326,7 +331,7 @@ impl Node {
     fn check_overrun(&mut self, usage: &Usage) -> Result<(), Misbehaviour> {
         let limits = self.connection.limits;
         let Some(average) = limits.turn_average else { return Ok(()) };
-        self.overrun.extend(usage.cpu, self.turn_count, average);
+        self.overrun.extend(usage.cpu);
         // If each turn takes twice as long as the last, twice the reserve may pass before this is checked.
         let reserve = limits.stall * 2 / 5;
         if self.overrun.time < reserve {
@@ -335,10 +340,10 @@ impl Node {
         let (ms, seconds) = (average.as_millis(), reserve.as_secs_f32());
         let text = translate!(
             self.connection.language,
-            "is too slow: it has computed for {seconds} s more than the {ms} ms that each turn allows. Do its timers \
-             multiply, or does a list grow forever?",
-            "est trop lent : il a calculé {seconds} s de plus que les {ms} ms accordées à chaque tour. Ses minuteurs \
-             se multiplient-ils, ou une liste grandit-elle sans fin ?"
+            "is too slow: it has computed for {seconds} s more than its turns allow, at most {ms} ms each. Do its \
+             timers multiply, or does a list grow forever?",
+            "est trop lent : il a calculé {seconds} s de plus que permis, soit au plus {ms} ms par tour. Ses \
+             minuteurs se multiplient-ils, ou une liste grandit-elle sans fin ?"
         );
         Err(self.connection.blame("hang", &text))
     }

@@ -90,20 +90,19 @@ impl Stall {
 /// The processor time that a node has used beyond what its turns allow. Quick turns reduce it, but not below zero.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Overrun {
-    /// Its processor time and its number of turns when it was last measured.
-    measured: Option<(Duration, u64)>,
+    /// Its processor time when it was last measured, and what its turns since then may take.
+    measured: Option<Duration>,
+    pub(crate) allowed: Duration,
     pub(crate) time: Duration,
 }
 
 impl Overrun {
     /// Adds the interval since the last check.
-    pub(crate) fn extend(&mut self, cpu: Duration, turn_count: u64, turn_average: Duration) {
-        let Some((cpu_before, turns_before)) = self.measured.replace((cpu, turn_count)) else {
-            return;
-        };
-        let turns = u32::try_from(turn_count - turns_before).unwrap_or(u32::MAX);
-        self.time = (self.time + cpu.saturating_sub(cpu_before))
-            .saturating_sub(turn_average.saturating_mul(turns));
+    pub(crate) fn extend(&mut self, cpu: Duration) {
+        let allowed = std::mem::take(&mut self.allowed);
+        if let Some(before) = self.measured.replace(cpu) {
+            self.time = (self.time + cpu.saturating_sub(before)).saturating_sub(allowed);
+        }
     }
 }
 
@@ -131,8 +130,9 @@ mod tests {
     fn quick_turns_make_up_for_earlier_slow_ones_but_not_for_later_ones() {
         let (mut overrun, ms) = (Overrun::default(), Duration::from_millis);
         let times =
-            [(9000, 1), (9500, 2), (9600, 22), (9700, 1000), (10_000, 1001)].map(|(cpu, turns)| {
-                overrun.extend(ms(cpu), turns, ms(10));
+            [(9000, 1), (9500, 1), (9600, 20), (9700, 978), (10_000, 1)].map(|(cpu, turns)| {
+                overrun.allowed += ms(10) * turns;
+                overrun.extend(ms(cpu));
                 overrun.time
             });
         assert_eq!(times, [0, 490, 390, 0, 290].map(ms));

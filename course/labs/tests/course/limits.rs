@@ -55,3 +55,31 @@ node.run()
     assert!(failure.rule == "endless" && failure.story.contains("in a circle"), "{failure:?}");
     assert!(grade.report.unwrap().work < 50_000);
 }
+
+/// The rule that the solution of `causal-order` breaks in its runs with this code added, and the work until then.
+fn flood_runs(code: &str) -> (&'static str, u64) {
+    let program = judge::edited("causal-order", &[("node.run()", &format!("{code}\nnode.run()"))]);
+    let grade = check(judge::only_runs("causal-order"), &program);
+    (grade.first_failure().unwrap().rule, grade.report.unwrap().work)
+}
+
+#[test]
+#[ignore = "takes long: `cargo xtask ci --only real` runs it"]
+fn messages_and_timers_that_multiply_end_a_run_soon() {
+    let messages = r#"
+@node.on("noise")
+def noise(message):
+    for peer in node.peers:
+        node.send(peer, {"type": "noise", "hop": message["body"]["hop"] + 1})
+node.on_init(lambda: noise({"body": {"hop": 0}}))"#;
+    let timers = r"
+import random
+@node.on_init
+def double():
+    for _ in range(2):
+        node.after(random.uniform(0.1, 0.3), double)";
+    for code in [messages, timers] {
+        let (rule, work) = flood_runs(code);
+        assert!(rule == "flood" && work < 40_000, "{rule} after {work}: {code}");
+    }
+}

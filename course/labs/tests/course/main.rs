@@ -10,6 +10,7 @@ mod comments;
 mod correct;
 mod cost;
 mod each_lab;
+mod faults;
 mod folders;
 mod judge;
 mod limits;

@@ -24,8 +24,8 @@ const IN_FLIGHT_BYTES_MAX: usize = 64 << 20;
 const SAMPLE: usize = 10_000;
 /// How often nodes may answer a message with the same one, or with the one that it answers, in virtual time.
 const REPETITIONS_MAX: u32 = 1_000;
-/// In a lab, so many messages may each end a chain of at least `CHAIN_LENGTH`, in which one has caused the next.
-const CHAINED_MAX: u64 = 20_000;
+/// So many messages for each node may end a chain of at least `CHAIN_LENGTH`, in which each has caused the next.
+const CHAINED_MAX: u64 = 4_000;
 const CHAIN_LENGTH: u32 = 50;
 /// After a node has broken a rule, a run may have so many more turns and messages, and some for each request.
 const WORK_AFTER_VIOLATION: u64 = 10_000;
@@ -227,7 +227,7 @@ impl Run {
     }
 
     pub(super) fn check_messages(&mut self) {
-        let Usage { budget, in_flight, in_flight_bytes, .. } = self.usage;
+        let Usage { budget, in_flight, in_flight_bytes, chained, .. } = self.usage;
         let (language, megabytes) = (self.options.language, in_flight_bytes >> 20);
         let excess = if self.phase == Phase::Ended {
             return;
@@ -239,11 +239,11 @@ impl Run {
             )
         } else if self.trace.messages.len() as u64 > budget {
             translate!(language, "{budget} messages were sent", "{budget} messages ont été envoyés")
-        } else if self.usage.chained > CHAINED_MAX {
+        } else if chained > CHAINED_MAX * self.nodes.len() as u64 {
             translate!(
                 language,
-                "{CHAINED_MAX} messages were sent in chains of {CHAIN_LENGTH} or more, each caused by the one before",
-                "{CHAINED_MAX} messages se sont enchaînés par suites d'au moins {CHAIN_LENGTH}, chacun causant le suivant"
+                "{chained} messages were sent in chains of {CHAIN_LENGTH} or more, each caused by the one before",
+                "{chained} messages se sont enchaînés par suites d'au moins {CHAIN_LENGTH}, chacun causant le suivant"
             )
         } else if self.is_flooded() && !self.is_busy_with_timers() {
             let (count, ms) = (self.trace.messages.len(), self.now_ns / MILLISECOND_NS);

@@ -11,7 +11,7 @@ use crate::rulebook::Rulebook;
 /// Shrinking ends when it has started the program so often.
 const STARTS_MAX: usize = 80;
 /// So much [`Outcome::work`] takes about as long as a start, and counts as one.
-const WORK_PER_START: usize = 2000;
+const WORK_PER_START: usize = 1000;
 const UPCOMING_MAX: usize = 64;
 
 /// The search for a generated scene that a program fails.
@@ -79,6 +79,18 @@ impl Search {
         self.shown.as_ref().is_some_and(|(_, outcome)| outcome.stop.is_some())
     }
 
+    /// The [`Outcome::work`] beyond which the next scene can be given up. An attempt that outlasts the failed scene is
+    /// unlikely to fail, and would make no shorter story.
+    #[must_use]
+    pub fn work_max(&self) -> usize {
+        match &self.shown {
+            Some((_, failed)) if self.has_failed() => {
+                (failed.work * 5 / 4 + 100).min(WORK_AFTER_FAILURE_MAX)
+            }
+            _ => usize::MAX,
+        }
+    }
+
     /// How much is done, and of how much: of the scenes, or after a failure of the shrinking.
     #[must_use]
     pub fn progress(&self) -> (u64, u64) {
@@ -116,14 +128,17 @@ impl Search {
     }
 
     fn shrink(&mut self, outcome: Outcome) -> Option<Selection> {
-        if has_hit_limit(&outcome) || outcome.work > WORK_AFTER_FAILURE_MAX {
+        let is_given_up = outcome.work > self.work_max();
+        if has_hit_limit(&outcome) && !is_given_up {
             return None;
         }
+        // The count must not depend on whether the caller has stopped the attempt.
+        let counted = if is_given_up { &self.shown.as_ref()?.1 } else { &outcome };
         let is_start = |(_, event): &&(u64, Event)| matches!(event, Event::Started(_));
-        self.starts += outcome.transcript.iter().filter(is_start).count().max(1);
-        self.starts += outcome.work / WORK_PER_START;
+        self.starts += counted.transcript.iter().filter(is_start).count().max(1);
+        self.starts += counted.work / WORK_PER_START;
         let rule = |outcome: &Outcome| outcome.stop.as_ref().map(Stop::name);
-        if rule(&outcome) == rule(&self.shown.as_ref()?.1) {
+        if !is_given_up && rule(&outcome) == rule(&self.shown.as_ref()?.1) {
             let steps = Some(outcome.steps.clone());
             let name = Selection { number: self.number, steps }.to_string();
             self.length = self.length.min(outcome.steps.len().div_ceil(2));
