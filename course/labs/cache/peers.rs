@@ -1,6 +1,6 @@
 //! The random steps of generated scenes, in which the node is the store or a cache.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use tester::{
     MILLISECOND_NS,
     message::Message,
@@ -118,6 +118,30 @@ impl Cluster {
         Ok(())
     }
 
+    /// Replies take longer than a lease, so several leases on one key overlap.
+    fn outlast_lease(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        self.settle(play)?;
+        play.stage.set_links(Link::Slow);
+        let (key, is_store) = (self.keys[0], play.stage.name() == STORE);
+        for round in 0..4 {
+            if round == 0 || (is_store && play.rng.ratio(2, 3)) {
+                let value = play.draw_value();
+                self.parties.write(play.stage, key, value);
+            }
+            if is_store {
+                self.parties.send(play.stage, "n1", request("fetch", key));
+            } else {
+                self.parties.read(play.stage, key);
+            }
+            let milliseconds = play.pick(&[750, 1050]);
+            let began_ns = play.stage.now_ns();
+            self.wait(play, milliseconds)?;
+            play.tell_time_since(began_ns);
+        }
+        play.stage.release_all();
+        Ok(())
+    }
+
     /// A cache crashes, and the reply to its first fetch comes again while the new process waits for its own.
     fn crash_cache(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let mut old_reply = None;
@@ -169,6 +193,7 @@ impl Peers for Cluster {
         (6, Self::sleep),
         (1, Self::keep_reading),
         (1, Self::settle),
+        (1, Self::outlast_lease),
         (1, Self::overtake_fetch),
     ];
     const FAULTS: &'static [(u64, SceneFault)] = &[
@@ -183,7 +208,7 @@ impl Peers for Cluster {
     const NODE_COUNTS: &'static [usize] = &[3, 2];
     const IS_ANY_NODE: bool = true;
     const SCENES: u64 = 8;
-    const STEPS: u64 = 500;
+    const STEPS: u64 = 400;
 
     fn new(play: &mut Play<'_, '_>) -> Self {
         let name = play.stage.name().to_owned();
@@ -234,12 +259,22 @@ impl Peers for Cluster {
 
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.settle(play)?;
-        self.keys.iter().for_each(|key| self.parties.read(play.stage, key));
-        self.settle(play)?;
+        for value in [json!(0), json!(false), json!({ "on": 1 }), json!({ "on": true })] {
+            self.parties.write(play.stage, self.keys[0], value);
+            self.settle(play)?;
+            self.keys.iter().for_each(|key| self.parties.read(play.stage, key));
+            self.settle(play)?;
+        }
         match play.stage.name() {
             STORE if play.is_long => self.crowd(play),
+            STORE => Ok(()),
             "n2" => self.crash_cache(play),
-            _ => Ok(()),
+            _ => {
+                play.stage.set_links(Link::Cut);
+                self.parties.read(play.stage, "last");
+                self.sleep_through_outage(play)?;
+                self.settle(play)
+            }
         }
     }
 }

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use tester::{
     message::{Message, code},
-    scenes::{Move, Peers, Play, SceneFault, Stop},
+    scenes::{Link, Move, Peers, Play, SceneFault, Stop},
     tell,
 };
 
@@ -130,14 +130,29 @@ impl Cluster {
             return self.make_room(play);
         }
         // The next write, or the end of the node's leadership, may come during the flush.
-        match play.rng.below(6) {
+        match play.rng.below(8) {
             0 => {
                 self.clients.send(play, body);
                 self.advance_peer(play)
             }
             1 => self.begin_with_copy(play, body),
+            2 => [json!(0), json!(false)]
+                .into_iter()
+                .try_for_each(|value| self.begin(play, write(KEYS[1], value))),
             _ => self.begin(play, body),
         }
+    }
+
+    /// Forwarded writes are waiting for their replies when the node takes over.
+    fn write_while_cut_off(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        play.stage.set_links(Link::Cut);
+        for _ in 0..HEARTBEAT_COUNT {
+            let body = draw_write(play);
+            self.clients.send(play, body);
+            self.sleep(play, HEARTBEAT_MS)?;
+        }
+        play.stage.heal();
+        Ok(())
     }
 
     fn pause(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
@@ -152,6 +167,7 @@ impl Peers for Cluster {
     const MOVES: &'static [Move<Self>] = &[
         (8, Self::advance_peer),
         (1, Self::keep_writing),
+        (1, Self::write_while_cut_off),
         (2, Self::take_over_together),
         (2, Self::repeat_heartbeat),
         (4, Self::query),
@@ -195,19 +211,20 @@ impl Peers for Cluster {
     /// A leader loses a change that it has announced. Its next one has the same epoch and number, but other values.
     fn restart_peer(&mut self, play: &mut Play<'_, '_>, peer: &str) -> Result<(), Stop> {
         let saved = self.state_of(peer);
-        self.advance(play, peer, &saved);
+        let saved = if saved.leader == peer { saved } else { saved.taken_over_by(peer) };
+        let lost_key = format!("lost-{}", saved.number);
+        self.announce(play, saved.after(&write(&lost_key, 1)));
         self.wait_until(play, 2, |_, _| false)?;
         tell!(
             play,
             "{peer} crashed before its flush, and started again without its last change.",
             "{peer} est tombé en panne avant son flush, et a redémarré sans son dernier changement."
         );
-        let next = if saved.leader == peer {
-            saved.after(&write(play.pick(&KEYS), "after the crash"))
-        } else {
-            saved.taken_over_by(peer)
-        };
-        self.announce(play, next);
+        self.announce(play, saved.after(&write(KEYS[0], "after the crash")));
+        if play.rng.ratio(1, 2) {
+            self.sleep(play, 1050)?;
+        }
+        self.ask(play, read(&lost_key))?;
         self.finish(play)
     }
 

@@ -16,6 +16,8 @@ use crate::shared::clients::{Clients, WithClients, pick_recent};
 const PRIMARY: &str = "n0";
 /// The copies of a busy time. Their numbers pass 256, above which Python's `is` fails for equal numbers.
 const CROWD: usize = 270;
+/// The writes that pile up while a backup is cut off.
+const BACKLOG: usize = 70;
 
 /// A backup that holds early copies, and acknowledges in order.
 #[derive(Default)]
@@ -163,6 +165,10 @@ impl Cluster {
         play.stage.set_link(&backup, Link::Cut);
         self.write(play)?;
         self.sleep_through_outage(play)?;
+        for value in 0..if play.is_long { BACKLOG } else { 0 } {
+            self.clients.send(play, json!({ "type": "write", "key": "busy", "value": value }));
+            self.wait(play, 1)?;
+        }
         self.wait_for_confirmations(play)?;
         self.sleep(play, 1100)?;
         self.read_all(play)

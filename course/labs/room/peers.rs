@@ -122,7 +122,14 @@ impl Peers for Visitors {
             }
             self.request(play, "n1", json!({ "type": "fetch", "after": 0 }));
         }
-        self.catch_up(play)
+        self.catch_up(play)?;
+        // A user may also join again over the same connection.
+        let (client, after) = (play.stage.new_client(), self.last_number(play).saturating_sub(2));
+        for _ in 0..2 {
+            self.request(play, &client, json!({ "type": "join", "user": "Lou", "after": after }));
+            self.catch_up(play)?;
+        }
+        Ok(())
     }
 }
 

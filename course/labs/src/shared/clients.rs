@@ -41,8 +41,12 @@ impl Clients {
     /// Sends a request. If it has a `msg_id` already, it keeps that.
     pub(crate) fn send_from(&mut self, play: &mut Play<'_, '_>, src: &str, mut body: Value) {
         if body.get("msg_id").is_none() {
+            // A client skips ahead to the number of another, so that open requests often share one.
+            let of_clients =
+                self.open.iter().filter(|it| it.src.starts_with('c') && src.starts_with('c'));
+            let highest = of_clients.filter_map(|it| it.body["msg_id"].as_u64()).max();
             let last_id = self.last_ids.entry(src.to_owned()).or_default();
-            *last_id += 1;
+            *last_id = highest.unwrap_or_default().max(*last_id + 1);
             body["msg_id"] = json!(*last_id);
         }
         self.open.push(Message::new(src, play.stage.name(), body.clone()));

@@ -16,8 +16,9 @@ fn a_basket_without_tombstones_may_not_keep_the_old_dots_of_an_item_that_both_si
 }
 
 #[test]
-fn a_variant_gets_only_the_faults_in_its_manifest() {
-    let files = vec![("manifest.toml".to_owned(), b"variant-of = 'cache'".to_vec())];
+fn a_variant_that_changes_the_runs_gets_no_further_faults() {
+    let files =
+        vec![("manifest.toml".to_owned(), b"variant-of = 'cache'\n[all-runs]\nrate = 9".to_vec())];
     let folder = LabFolder { name: "variant".to_owned(), path: "variant".to_owned(), files };
     assert_eq!(Lab::read(&folder).unwrap().runs()[0].first_swarm_seed, None);
     assert_eq!(judge::lab("cache").runs()[0].first_swarm_seed, Some(4));

@@ -89,7 +89,7 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
     /// Many clients write a key each, so the silent peer will need a snapshot with all their sessions.
     fn forward_crowd(&mut self, play: &mut Play<'_, '_>, peer: usize) -> Moved {
         for number in 0..CROWD {
-            let request = json!({ "type": "write", "key": number + 2, "value": 0, "msg_id": 1 });
+            let request = json!({ "type": "write", "key": format!("\"é{number}\""), "value": 0, "msg_id": 1 });
             let op = Op::new(request, format!("c{}", 1000 + number), NAMES[peer]);
             self.deliver(play, peer, json!({ "type": "forward", "op": op.to_json() }));
             self.wait(play, 3)?;
