@@ -59,7 +59,14 @@ node.run()
 /// The rule that the solution of `causal-order` breaks in its runs with this code added, and the work until then.
 fn flood_runs(code: &str) -> (&'static str, u64) {
     let program = judge::edited("causal-order", &[("node.run()", &format!("{code}\nnode.run()"))]);
-    let grade = check(judge::only_runs("causal-order"), &program);
+    let grade = judge::grade_with(
+        judge::only_runs("causal-order"),
+        CodeLanguage::Python,
+        &program,
+        |own, _| {
+            own.limits.turn_average = Some(std::time::Duration::from_millis(10));
+        },
+    );
     (grade.first_failure().unwrap().rule, grade.report.unwrap().work)
 }
 
@@ -78,8 +85,9 @@ import random
 def double():
     for _ in range(2):
         node.after(random.uniform(0.1, 0.3), double)";
-    for code in [messages, timers] {
+    // Timers that are due in the same millisecond share a turn, so the limit on processor time ends them.
+    for (code, expected) in [(messages, "flood"), (timers, "hang")] {
         let (rule, work) = flood_runs(code);
-        assert!(rule == "flood" && work < 40_000, "{rule} after {work}: {code}");
+        assert!(rule == expected && work < 40_000, "{rule} after {work}: {code}");
     }
 }
