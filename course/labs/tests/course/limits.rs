@@ -55,3 +55,39 @@ node.run()
     assert!(failure.rule == "endless" && failure.story.contains("in a circle"), "{failure:?}");
     assert!(grade.report.unwrap().work < 50_000);
 }
+
+/// The rule that the solution of `causal-order` breaks in its runs with this code added, and the work until then.
+fn flood_runs(code: &str) -> (&'static str, u64) {
+    let program = judge::edited("causal-order", &[("node.run()", &format!("{code}\nnode.run()"))]);
+    let grade = judge::grade_with(
+        judge::only_runs("causal-order"),
+        CodeLanguage::Python,
+        &program,
+        |own, _| {
+            own.limits.turn_average = Some(std::time::Duration::from_millis(10));
+        },
+    );
+    (grade.first_failure().unwrap().rule, grade.report.unwrap().work)
+}
+
+#[test]
+#[ignore = "takes long: `cargo xtask ci --only real` runs it"]
+fn messages_and_timers_that_multiply_end_a_run_soon() {
+    let messages = r#"
+@node.on("noise")
+def noise(message):
+    for peer in node.peers:
+        node.send(peer, {"type": "noise", "hop": message["body"]["hop"] + 1})
+node.on_init(lambda: noise({"body": {"hop": 0}}))"#;
+    let timers = r"
+import random
+@node.on_init
+def double():
+    for _ in range(2):
+        node.after(random.uniform(0.1, 0.3), double)";
+    // Timers that are due in the same millisecond share a turn, so the limit on processor time ends them.
+    for (code, expected) in [(messages, "flood"), (timers, "hang")] {
+        let (rule, work) = flood_runs(code);
+        assert!(rule == expected && work < 40_000, "{rule} after {work}: {code}");
+    }
+}
