@@ -170,7 +170,9 @@ fn clients(run: &Run<'_>) -> Step {
          octet, sortez de la boucle et fermez la connexion."
     ))?;
     guarantees::answers_stay_apart(run)?;
-    deaf_client(run)
+    // Earlier versions of the page allowed sending inside the lock.
+    let deaf = text!("A client can also stop reading.", "Un client peut aussi cesser de lire.");
+    run.as_advice(&deaf, || deaf_client(run))
 }
 
 fn deaf_client(run: &Run<'_>) -> Step {

@@ -188,3 +188,12 @@ fn executing_the_last_line_without_its_newline_only_gets_advice() {
     assert_eq!(result.verdict, Verdict::Passed, "{}", result.story);
     assert!(result.advice.unwrap().contains("without its newline"));
 }
+
+#[test]
+#[ignore = "runs many clients in real time: the full level runs it"]
+fn sending_inside_the_lock_only_gets_advice() {
+    let server = edited(Python, "connection.sendall(", "    connection.sendall(");
+    let result = check(&server, "clients", English);
+    assert_eq!(result.verdict, Verdict::Passed, "{}", result.story);
+    assert!(result.advice.unwrap().contains("outside the lock"));
+}
