@@ -26,8 +26,8 @@ use crate::{
 
 /// Some runs of the course last minutes of virtual time. By the wall clock, nobody would wait for them.
 const REAL_TIME_LIMIT_NS: u64 = 25 * tester::SECOND_NS;
-/// A turn of our solutions takes a fortieth of this. See [`runner::Limits::turn_average`].
-const TURN_AVERAGE: Duration = Duration::from_millis(10);
+/// A turn of our solutions takes a hundredth of this. See [`runner::Limits::turn_average`].
+const TURN_AVERAGE: Duration = Duration::from_millis(25);
 
 /// What is checked, and with which programs.
 #[derive(Clone, Debug)]

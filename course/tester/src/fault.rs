@@ -228,15 +228,7 @@ impl Fault {
             Self::Pause(node) => {
                 translate!(language, "n{node} is paused.", "n{node} est suspendu.")
             }
-            Self::Skew(node, ms) => {
-                let directions = if *ms > 0 { ["forward", "avance"] } else { ["back", "recule"] };
-                let (direction, ms) = (language.choose(directions), ms.unsigned_abs());
-                translate!(
-                    language,
-                    "The wall clock of n{node} jumps {direction} by {ms} ms.",
-                    "L'horloge de n{node} {direction} de {ms} ms."
-                )
-            }
+            Self::Skew(node, ms) => describe_skew(*node, *ms, language),
             Self::Kill(_) => translate!(
                 language,
                 "The power of {nodes} fails.",
@@ -308,6 +300,16 @@ impl Fault {
             _ => String::new(),
         }
     }
+}
+
+fn describe_skew(node: usize, ms: i64, language: Language) -> String {
+    let directions = if ms > 0 { ["forward", "avance"] } else { ["back", "recule"] };
+    let (direction, ms) = (language.choose(directions), ms.unsigned_abs());
+    translate!(
+        language,
+        "The wall clock of n{node} jumps {direction} by {ms} ms.",
+        "L'horloge de n{node} {direction} de {ms} ms."
+    )
 }
 
 fn describe_interruption(node: usize, kind: &str, is_after: bool, language: Language) -> String {

@@ -64,7 +64,7 @@ fn flood_runs(code: &str) -> (&'static str, u64) {
         CodeLanguage::Python,
         &program,
         |own, _| {
-            own.limits.turn_average = Some(std::time::Duration::from_millis(10));
+            own.limits.turn_average = Some(std::time::Duration::from_millis(25));
         },
     );
     (grade.first_failure().unwrap().rule, grade.report.unwrap().work)
