@@ -46,7 +46,7 @@ fn sections(page: &str, language: Language) -> Vec<[String; 3]> {
                 // The second programming language adds only the lines that differ.
                 match sections.iter_mut().find(|[known, ..]| *known == id) {
                     Some([.., known]) => {
-                        *known += &lines.filter(|line| !known.contains(line)).collect::<String>()
+                        *known += &lines.filter(|line| !known.contains(line)).collect::<String>();
                     }
                     None => sections.push([id, heading, lines.collect()]),
                 }

@@ -34,6 +34,10 @@ fn each_command_that_starts_servers_has_its_compose_command() {
     let mut count = 0;
     for (name, page) in pages() {
         for (command, note) in notes(&page, &["archipel up", "archipel shop", "archipel dht up"]) {
+            // Other machines must reach the class's store, which they cannot in the course's container.
+            if name.ends_with("/class.md") && command.contains("--dir class-store") {
+                continue;
+            }
             let start = command.split(" -- ").next().unwrap_or_default();
             let expected = format!("\ndocker compose run --rm --service-ports course {start}");
             assert!(note.contains(&expected), "{name}: {command}");
