@@ -72,10 +72,10 @@ impl Cluster {
         let (key, peer) = (self.pick_key(play), play.pick(&play.stage.peers()));
         match play.rng.below(4) {
             1 if play.stage.name() == STORE => {
-                self.parties.transmit(play.stage, &peer, request("fetch", key))
+                self.parties.transmit(play.stage, &peer, request("fetch", key));
             }
             2.. if play.stage.name() == STORE => {
-                self.parties.send(play.stage, &peer, request("fetch", key))
+                self.parties.send(play.stage, &peer, request("fetch", key));
             }
             _ => self.parties.read(play.stage, key),
         }
