@@ -52,7 +52,7 @@ node.run()
 "#;
     let grade = check(judge::only_runs("quorums"), program);
     let failure = grade.first_failure().unwrap();
-    assert!(failure.rule == "endless" && failure.story.contains("in a circle"), "{failure:?}");
+    assert!(failure.rule == "flood" && failure.story.contains("sending `write`"), "{failure:?}");
     assert!(grade.report.unwrap().work < 50_000);
 }
 
