@@ -41,10 +41,14 @@ impl Clients {
     /// Sends a request. If it has a `msg_id` already, it keeps that.
     pub(crate) fn send_from(&mut self, play: &mut Play<'_, '_>, src: &str, mut body: Value) {
         if body.get("msg_id").is_none() {
-            // A client skips ahead to the number of another, so that open requests often share one.
+            // A client skips ahead to the number of another, so that open requests often share one. A number that
+            // a lab has chosen itself does not count: the client could then use it for two open requests.
+            let counted = |it: &Message| {
+                it.body["msg_id"].as_u64().filter(|id| Some(id) <= self.last_ids.get(&it.src))
+            };
             let of_clients =
                 self.open.iter().filter(|it| it.src.starts_with('c') && src.starts_with('c'));
-            let highest = of_clients.filter_map(|it| it.body["msg_id"].as_u64()).max();
+            let highest = of_clients.filter_map(counted).max();
             let last_id = self.last_ids.entry(src.to_owned()).or_default();
             *last_id = highest.unwrap_or_default().max(*last_id + 1);
             body["msg_id"] = json!(*last_id);
