@@ -23,7 +23,7 @@ pub(crate) const TARGET: &str = "wasm32-unknown-unknown";
 const RUST_FROM_CONDA_FORGE: [&str; 2] = ["rust=1.96.0", "rust-std-wasm32-unknown-unknown=1.96.0"];
 
 /// A package outside the workspace, with its own lock file.
-pub(crate) const PACKAGE: &str = "simulator/player/module";
+pub(crate) const PACKAGE: &str = "course/browser-module";
 
 /// The folder from which `cli/build.rs` reads, unless `ARCHIPEL_PLAY_MODULES` names another.
 const BUILT: &str = "simulator/player/built";
@@ -71,7 +71,7 @@ fn build_modules(root: &Path, target: &Path) -> Result<(), String> {
         let mut cargo = cargo_with_target(root)?;
         cargo.args(["build", "--locked", "--release", "--target", TARGET]).args(features);
         succeed(cargo.current_dir(root.join(PACKAGE)).env("CARGO_TARGET_DIR", target))?;
-        let packed = pack(&target.join(TARGET).join("release/archipel_player_module.wasm"))?;
+        let packed = pack(&target.join(TARGET).join("release/archipel_browser_module.wasm"))?;
         println!("{:>6} KiB  {name}", packed.len() / 1024);
         if packed.len() > bytes_max {
             return Err(format!("{name} should not have more than {bytes_max} bytes"));

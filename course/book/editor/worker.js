@@ -10,7 +10,7 @@
  * @property {Record<string, ArrayBuffer>} files
  * @property {boolean} isAsync Whether a turn must wait for promises.
  * @property {Record<number, number>} hangs How often each turn has hung in earlier workers.
- * @typedef {object} Tester The exports of `simulator/player/module`.
+ * @typedef {object} Tester The exports of `course/browser-module`.
  * @property {WebAssembly.Memory} memory
  * @property {(size: number) => number} request_buffer
  * @property {() => number | Promise<number>} handle_request

@@ -4,6 +4,8 @@ use std::path::Path;
 
 use serde_json::Value;
 
+use super::Repository;
+
 /// The crates of the workspace.
 #[derive(Debug, Default)]
 pub(crate) struct Workspace {
@@ -18,6 +20,8 @@ pub(crate) struct Crate {
     pub(crate) package: String,
     /// Its folder, from the root of the repository.
     pub(crate) folder: String,
+    /// Whether the workspace excludes it, so that it has its own lock file and lints.
+    pub(crate) is_excluded: bool,
     /// Its dependencies.
     pub(crate) dependencies: Vec<Dependency>,
 }
@@ -39,10 +43,31 @@ impl Workspace {
     /// # Errors
     /// If Cargo fails, or a manifest is invalid.
     pub(crate) fn read(root: &Path) -> Result<Self, String> {
+        Self::read_in(root, root)
+    }
+
+    /// Also reads the packages that the workspace excludes. Each is a workspace of its own.
+    ///
+    /// # Errors
+    /// As for [`Self::read`].
+    pub(crate) fn read_with_excluded(repository: &Repository) -> Result<Self, String> {
+        let root = Path::new(&repository.root);
+        let mut workspace = Self::read(root)?;
+        let manifests = repository.files.iter().map(|file| &file.path);
+        for folder in manifests.filter_map(|path| path.strip_suffix("/Cargo.toml")) {
+            if workspace.crates.iter().all(|member| member.folder != folder) {
+                let excluded = Self::read_in(&root.join(folder), root)?.crates.into_iter();
+                workspace.crates.extend(excluded.map(|it| Crate { is_excluded: true, ..it }));
+            }
+        }
+        Ok(workspace)
+    }
+
+    fn read_in(folder: &Path, root: &Path) -> Result<Self, String> {
         let mut cargo = crate::cargo();
         cargo
             .args(["metadata", "--format-version", "1", "--no-deps", "--offline"])
-            .current_dir(root);
+            .current_dir(folder);
         Self::of_metadata(crate::output_of(&mut cargo)?.as_bytes(), &root.to_string_lossy())
             .ok_or_else(|| "the output of `cargo metadata` has an unknown format".to_owned())
     }
@@ -64,7 +89,7 @@ fn read_crate(package: &Value, root: &str) -> Option<Crate> {
     let dependencies = package["dependencies"].as_array()?;
     let dependencies =
         dependencies.iter().map(|line| read_dependency(line, root)).collect::<Option<_>>()?;
-    Some(Crate { package: name, folder, dependencies })
+    Some(Crate { package: name, folder, is_excluded: false, dependencies })
 }
 
 fn read_dependency(line: &Value, root: &str) -> Option<Dependency> {

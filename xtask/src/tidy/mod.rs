@@ -25,7 +25,7 @@ pub(crate) use source::{has_word, is_word};
 /// The number of violations, or why the repository could not be read.
 pub(crate) fn check(root: &Path) -> Result<(), String> {
     let repository = Repository::read(root)?;
-    let workspace = Workspace::read(root)?;
+    let workspace = Workspace::read_with_excluded(&repository)?;
     let mut findings = rules::all(&repository, &workspace);
     findings
         .extend(crate::zoo::check(root, repository.text("simulator/mutants/patches/README.md")));

@@ -80,6 +80,7 @@ fn layer(folder: &str) -> u8 {
         "course/labs" | "course/chaos" | "cli/session-thread" => 2,
         "simulator/player" | "course/book" | "cli/supervisor" => 4,
         "course/folder" | "cli/shop-demo" => 5,
+        "course/browser-module" | "tests/fuzz/libfuzzer" => 5,
         "course/checking" => 6,
         "course/grading" | "course/editor-server" | "cli" => 7,
         _ => 3,
@@ -164,11 +165,11 @@ fn may_use(folder: &str, package: &str) -> bool {
     CORE_PACKAGES.contains(&package) || CORE_PACKAGES_OF_ONE.contains(&(folder, package))
 }
 
-/// The workspace's lints, including `unsafe_code`, apply only to crates that enable them.
+/// The workspace's lints, including `unsafe_code`, apply only to crates that enable them. An excluded one cannot.
 fn lints(repository: &Repository, member: &Crate) -> Option<Finding> {
     let manifest = repository.text(&manifest_of(member))?;
     let message = "the workspace's lints are off here: add `[lints]` with `workspace = true`";
-    (!manifest.contains("[lints]\nworkspace = true"))
+    (!member.is_excluded && !manifest.contains("[lints]\nworkspace = true"))
         .then(|| Finding::new(&manifest_of(member), 1, message))
 }
 
@@ -237,6 +238,7 @@ core < systems < services < host < client < servers < simulator < course < bench
         Crate {
             package: format!("archipel-{folder}"),
             folder: folder.to_owned(),
+            is_excluded: false,
             dependencies: lines.iter().map(read).collect(),
         }
     }

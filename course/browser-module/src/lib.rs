@@ -1,6 +1,6 @@
 //! The cluster of the page as WebAssembly. The page writes a request into [`request_buffer`], calls [`handle_request`],
-//! and reads the response from [`response`]; `page/cluster.js` is the other side. With the feature `course`, the
-//! module checks the labs of the book instead, for `course/book/editor/worker.js`.
+//! and reads the response from [`response`]; `simulator/player/page/cluster.js` is the other side. With the feature
+//! `course`, the module checks the labs of the book instead, for `course/book/editor/worker.js`.
 //!
 //! This is the only package of the repository with `unsafe` attributes: a function that the page calls by its name must
 //! keep that name, and the compiler cannot check that no other crate uses it. There is no unsafe block.
