@@ -51,7 +51,7 @@ pub(crate) fn real(root: &Path) -> Result<Command, String> {
     Ok(tests)
 }
 
-/// Installs what [`models`] needs: the tests of the supervisor and of the harness also read `ps`.
+/// Installs what [`models`] needs: the tests of the harness also read `ps`.
 ///
 /// # Errors
 /// If something cannot be installed.

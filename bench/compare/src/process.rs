@@ -2,40 +2,24 @@
 
 use std::{fs, os::unix::fs::MetadataExt as _, path::Path, time::Duration};
 
-/// The length of a clock tick in `/proc`. It is a hundredth of a second on all common systems.
-const TICK: Duration = Duration::from_millis(10);
+use process_table::proc_fs;
 
 /// The index of the flushes in a disk's counters (Linux, `Documentation/block/stat.rst`).
 const FLUSHES: usize = 15;
 
 /// The CPU time of a process, in user and kernel mode.
 pub(crate) fn cpu_time(pid: u32) -> Duration {
-    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
-    TICK * ticks(&stat)
-}
-
-/// Adds fields 14 and 15. The second field is a name in brackets, which may contain spaces.
-fn ticks(stat: &str) -> u32 {
-    let fields = stat.rsplit_once(')').map_or("", |(_, rest)| rest);
-    let times = fields.split_whitespace().skip(11).take(2);
-    times.filter_map(|field| field.parse::<u32>().ok()).sum()
+    proc_fs::find(pid).unwrap_or_default().cpu_time
 }
 
 /// The resident memory of a process, in bytes.
 pub(crate) fn resident_bytes(pid: u32) -> u64 {
-    counter(pid, "status", "VmRSS:") * 1024
+    proc_fs::resident_bytes(pid).unwrap_or(0)
 }
 
 /// The bytes that a process has written to disks, with those of its children that have ended.
 pub(crate) fn written_bytes(pid: u32) -> u64 {
-    counter(pid, "io", "write_bytes:")
-}
-
-/// The number after `name` in a file about a process; 0 if there is none.
-fn counter(pid: u32, file: &str, name: &str) -> u64 {
-    let text = fs::read_to_string(format!("/proc/{pid}/{file}")).unwrap_or_default();
-    let line = text.lines().find_map(|line| line.strip_prefix(name));
-    line.and_then(|line| line.split_whitespace().next()?.parse().ok()).unwrap_or_default()
+    proc_fs::size_bytes(&format!("{pid}/io"), "write_bytes").unwrap_or(0)
 }
 
 /// The space that a file takes on its disk, or a folder with everything in it.
@@ -56,13 +40,7 @@ pub(crate) fn flushes(folder: &Path) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use super::{cpu_time, resident_bytes, ticks};
-
-    #[test]
-    fn a_name_may_have_spaces_and_brackets() {
-        let stat = "7 (a ) b) S 1 7 7 0 -1 4194560 100 0 0 0 30 12 0 0 20 0 1 0 100 1000 200";
-        assert_eq!(ticks(stat), 42);
-    }
+    use super::{cpu_time, resident_bytes};
 
     #[test]
     fn a_process_has_memory_and_a_missing_one_has_nothing() {

@@ -3,7 +3,6 @@
 use std::net::SocketAddr;
 
 use serde_json::Value;
-use supervisor::process_table;
 
 /// The nodes' processes on this machine.
 #[derive(Debug, Default)]

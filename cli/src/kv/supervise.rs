@@ -24,7 +24,7 @@ use rustix::{
     process::{Pid, Signal, getpgrp, getpid, kill_process},
     termios::tcgetpgrp,
 };
-use supervisor::{descendants::Descendants, parent, process_table};
+use supervisor::{descendants::Descendants, parent};
 use tokio::{
     process::{Child, Command},
     signal::unix::{SignalKind, signal},

@@ -7,10 +7,9 @@ use std::{
     collections::BTreeMap, convert::Infallible, future::pending, io, thread, time::Duration,
 };
 
+use process_table::{RunningProcess, with_descendants};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::time::sleep;
-
-use crate::process_table::{self, RunningProcess};
 
 /// True if this process becomes the parent of its descendants whose own parent has ended.
 const ADOPTS_ORPHANS: bool = cfg!(target_os = "linux");
@@ -86,22 +85,17 @@ impl Descendants {
     }
 
     fn update(&mut self, root: u32, table: &[RunningProcess]) {
-        let is_known = |process: &&RunningProcess| {
+        let is_known = |process: &RunningProcess| {
             process.parent == root || self.known.get(&process.id) == Some(&process.started)
         };
-        let mut unvisited: Vec<&RunningProcess> = table.iter().filter(is_known).collect();
-        self.known.clear();
-        while let Some(process) = unvisited.pop() {
-            if self.known.insert(process.id, process.started.clone()).is_none() {
-                unvisited.extend(table.iter().filter(|child| child.parent == process.id));
-            }
-        }
+        let found = with_descendants(table, is_known).into_iter();
+        self.known = found.map(|process| (process.id, process.started.clone())).collect();
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::{collections::BTreeMap, time::Duration};
+    use std::collections::BTreeMap;
 
     use super::{Descendants, RunningProcess};
 
@@ -111,7 +105,7 @@ mod tests {
             id,
             parent,
             started: started.to_owned(),
-            cpu_time: Duration::ZERO,
+            ..RunningProcess::default()
         };
         descendants.update(10, &table.iter().map(process).collect::<Vec<_>>());
         descendants.known.keys().copied().collect()

@@ -12,7 +12,7 @@
 //!   supervisor    all processes, and the status of each node
 //!   view          a live table on a terminal, otherwise a line for each change
 //! ```
-//! [`descendants`], [`parent`] and [`process_table`] are for other commands that supervise processes.
+//! [`descendants`] and [`parent`] are for other commands that supervise processes.
 
 mod certificates;
 mod controls;
@@ -27,7 +27,6 @@ pub mod own_nodes;
 pub mod parent;
 mod ports;
 mod process;
-pub mod process_table;
 mod supervisor;
 mod view;
 

@@ -200,10 +200,7 @@ fn watching_checks_each_save_and_an_interrupt_leaves_no_server() {
     });
     run(command("kill").args(["-INT", &watch.id().to_string()])).success();
     watch.wait();
-    wait_until("the server has ended", || {
-        let state = run(command("ps").args(["-o", "stat=", "-p", &pid])).stdout;
-        state.trim().is_empty() || state.contains('Z')
-    });
+    wait_until("the server has ended", || !harness::is_running(pid.parse().unwrap()));
 }
 
 #[test]

@@ -220,12 +220,7 @@ fn a_thousand_idle_connections_do_not_disturb_other_clients() {
 
 /// The memory that the node's process uses.
 fn memory_kib(port: u16) -> u64 {
-    let process = process_id(port);
-    let status = std::fs::read_to_string(format!("/proc/{process}/status"))
-        .expect("a node that answers is a process");
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
-    let number = line.and_then(|line| line.split_whitespace().next());
-    number.and_then(|number| number.parse().ok()).expect("the system says how much memory it has")
+    process_table::proc_fs::resident_bytes(process_id(port)).expect("the node runs") >> 10
 }
 
 #[test]

@@ -252,9 +252,7 @@ impl Node {
 
 #[cfg(all(test, target_os = "linux"))]
 mod tests {
-    use std::fs;
-
-    use harness::wait_until;
+    use harness::{is_paused, wait_until};
     use tester::{options::Options, workloads::WorkloadKind};
 
     use super::{Cluster, Command, Connection, Instant, Node, Program, Run};
@@ -263,8 +261,8 @@ mod tests {
     fn a_paused_node_does_not_run_until_it_is_resumed() {
         let program = Program::new(vec!["cat".into()]).unwrap();
         let connection = Connection::open(0, &program, program.command_in_real_time()).unwrap();
-        let stat = format!("/proc/{}/stat", connection.process.id());
-        let is_stopped = || fs::read_to_string(&stat).unwrap().contains(") T ");
+        let id = connection.process.id();
+        let is_stopped = || is_paused(id);
         let mut cluster = Cluster {
             run: Run::new(&Options::new(WorkloadKind::Echo, 1), 1).unwrap(),
             programs: &[],

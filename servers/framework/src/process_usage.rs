@@ -21,45 +21,31 @@ pub(crate) fn open_files() -> Option<u64> {
 
 #[cfg(not(target_os = "macos"))]
 mod system {
-    use std::{fs, time::Duration};
+    use process_table::proc_fs;
 
     use super::CpuTime;
 
     pub(super) const OPEN_FILES: &str = "/proc/self/fd";
 
-    /// The unit of times in `/proc`.
-    const TICK_MS: u64 = 10;
-
     /// The resident memory of this process.
     pub fn resident_bytes() -> Option<u64> {
-        read_size("/proc/self/status", "VmRSS:")
+        proc_fs::resident_bytes("self")
     }
 
     /// The most memory that was resident.
     pub fn peak_bytes() -> Option<u64> {
-        read_size("/proc/self/status", "VmHWM:")
+        proc_fs::peak_bytes("self")
     }
 
     /// The memory of the machine.
     pub fn machine_bytes() -> Option<u64> {
-        read_size("/proc/meminfo", "MemTotal:")
+        proc_fs::size_bytes("meminfo", "MemTotal")
     }
 
     /// The processor time since the start.
     pub fn cpu_time() -> Option<CpuTime> {
-        let stat = fs::read_to_string("/proc/self/stat").ok()?;
-        // The name of the program is in parentheses, and may contain spaces.
-        let mut fields = stat.rsplit_once(')')?.1.split_whitespace().skip(11);
-        let mut time =
-            || Some(Duration::from_millis(fields.next()?.parse::<u64>().ok()? * TICK_MS));
-        Some(CpuTime { user: time()?, system: time()? })
-    }
-
-    /// Reads a line such as `VmRSS:  1234 kB`.
-    fn read_size(path: &str, name: &str) -> Option<u64> {
-        let text = fs::read_to_string(path).ok()?;
-        let line = text.lines().find_map(|line| line.strip_prefix(name))?;
-        Some(line.split_whitespace().next()?.parse::<u64>().ok()? << 10)
+        let process = proc_fs::find("self")?;
+        Some(CpuTime { user: process.cpu_time - process.system_time, system: process.system_time })
     }
 }
 

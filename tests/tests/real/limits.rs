@@ -207,22 +207,17 @@ fn start(name: &str, system: &str, option: Option<&str>, options: &[&str]) -> (C
     (cluster, port)
 }
 
-/// The CPU time of the node, in hundredths of a second.
-fn cpu_ticks(cluster: &Cluster) -> u64 {
-    let process = cluster.nodes[0].process().id();
-    let text = fs::read_to_string(format!("/proc/{process}/stat")).expect("it runs");
-    let (_, fields) = text.rsplit_once(") ").expect("its name is in brackets");
-    let fields: Vec<&str> = fields.split(' ').collect();
-    let number = |index: usize| fields[index].parse::<u64>().expect("it is a number");
-    number(11) + number(12)
+/// The CPU time of the node.
+fn cpu_time(cluster: &Cluster) -> Duration {
+    process_table::find(cluster.nodes[0].process().id()).expect("it runs").cpu_time
 }
 
 /// Waits for a second in which the node uses hardly any CPU time.
 fn wait_until_idle(cluster: &Cluster) {
-    let (mut since, mut ticks) = (Instant::now(), cpu_ticks(cluster));
+    let (mut since, mut used) = (Instant::now(), cpu_time(cluster));
     wait_until("the node uses no CPU time without requests", || {
-        if cpu_ticks(cluster) - ticks >= 20 {
-            (since, ticks) = (Instant::now(), cpu_ticks(cluster));
+        if cpu_time(cluster) - used >= Duration::from_millis(200) {
+            (since, used) = (Instant::now(), cpu_time(cluster));
         }
         since.elapsed() >= Duration::from_secs(1)
     });

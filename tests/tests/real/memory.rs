@@ -206,10 +206,7 @@ fn load(cluster: &Cluster, number: usize, tally: &Tally) {
 /// times larger than a release.
 pub(crate) fn peak_kib(cluster: &Cluster) -> u64 {
     let process = cluster.nodes[0].process().id();
-    let text = fs::read_to_string(format!("/proc/{process}/status")).expect("it runs");
-    let kib = |name: &str| -> u64 {
-        let line = text.lines().find_map(|line| line.strip_prefix(name)).expect("Linux says it");
-        line.trim().trim_end_matches(" kB").parse().expect("it is a number")
-    };
-    kib("VmHWM:").saturating_sub(kib("RssFile:"))
+    let status = format!("{process}/status");
+    let bytes = |name| process_table::proc_fs::size_bytes(&status, name).expect("it runs");
+    bytes("VmHWM").saturating_sub(bytes("RssFile")) >> 10
 }

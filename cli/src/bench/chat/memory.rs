@@ -1,23 +1,14 @@
 //! Memory use of the process that listens at an address, from Linux' `/proc`.
 
-use std::{fs, net::SocketAddr, path::Path};
+use std::{fs, net::SocketAddr};
 
-use rustix::param::page_size;
+use process_table::proc_fs;
 
 /// Returns the bytes in use; `None` if the process runs on another machine or belongs to another user.
 pub(super) fn of_listener(address: SocketAddr) -> Option<u64> {
     let table = fs::read_to_string("/proc/net/tcp").ok().filter(|_| address.ip().is_loopback())?;
-    let socket = format!("socket:[{}]", find_listening_socket(&table, address.port())?);
-    let process = fs::read_dir("/proc").ok()?.flatten().map(|entry| entry.path());
-    let process = process.into_iter().find(|process| has_open_file(process, &socket))?;
-    let sizes = fs::read_to_string(process.join("statm")).ok()?;
-    let pages: u64 = sizes.split_whitespace().nth(1)?.parse().ok()?;
-    Some(pages * page_size() as u64)
-}
-
-fn has_open_file(process: &Path, file: &str) -> bool {
-    let files = fs::read_dir(process.join("fd")).into_iter().flatten().flatten();
-    files.into_iter().any(|it| fs::read_link(it.path()).is_ok_and(|it| it == Path::new(file)))
+    let socket: u32 = find_listening_socket(&table, address.port())?.parse().ok()?;
+    proc_fs::resident_bytes(proc_fs::ids().find(|id| proc_fs::sockets(*id).any(|it| it == socket))?)
 }
 
 /// Finds the inode of the socket that listens at a port: `0: 0100007F:1A0B 00000000:0000 0A ... inode`.

@@ -87,11 +87,7 @@ fn measure(what: &str, args: &[&str]) {
 
 /// The most resident memory of a process so far; 0 if it has ended.
 fn peak_mb(process: &Process) -> u64 {
-    let status = fs::read_to_string(format!("/proc/{}/status", process.id())).unwrap_or_default();
-    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
-    line.map_or(0, |line| {
-        line.trim_end_matches("kB").trim().parse::<u64>().unwrap() * 1024 / 1_000_000
-    })
+    process_table::proc_fs::peak_bytes(process.id()).unwrap_or(0) / 1_000_000
 }
 
 fn report(what: &str, start: Instant, peak_mb: u64) {

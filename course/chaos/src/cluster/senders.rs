@@ -8,6 +8,8 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
+use process_table::proc_fs;
+
 /// True if this system tells whose a connection is.
 pub(crate) fn can_find_senders() -> bool {
     let find_own = || {
@@ -39,12 +41,12 @@ impl Senders {
     pub(super) fn find(&self, accepted: &TcpStream) -> Option<usize> {
         let inode = inode_of_sender(accepted)?;
         let mut processes = self.processes().into_iter();
-        processes.find(|(id, _)| sockets_of(*id).any(|it| it == inode)).map(|(_, node)| node)
+        processes.find(|(id, _)| proc_fs::sockets(*id).any(|it| it == inode)).map(|(_, node)| node)
     }
 
     /// The open connections that lead from one node straight to another.
     pub(super) fn direct_connections(&self) -> BTreeSet<DirectConnection> {
-        let owners = |(id, node)| sockets_of(id).map(move |inode| (inode, node));
+        let owners = |(id, node)| proc_fs::sockets(id).map(move |inode| (inode, node));
         let owners: BTreeMap<u32, usize> = self.processes().into_iter().flat_map(owners).collect();
         let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(fs::read_to_string);
         let mut sockets = BTreeMap::new();
@@ -70,30 +72,20 @@ impl Senders {
     /// The processes of the nodes: those in their groups, and the descendants of these.
     fn processes(&self) -> BTreeMap<u32, usize> {
         let groups = self.0.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
-        let ids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-        let all: Vec<_> = ids.filter_map(|id| Some((id, parent_and_group(id)?))).collect();
+        let all = proc_fs::all();
         let mut processes = BTreeMap::new();
         loop {
             let count = processes.len();
-            for (id, (parent, group)) in &all {
-                let node = groups.get(group).or_else(|| processes.get(parent)).copied();
-                processes.extend(node.map(|node| (*id, node)));
+            for process in &all {
+                let node =
+                    groups.get(&process.group).or_else(|| processes.get(&process.parent)).copied();
+                processes.extend(node.map(|node| (process.id, node)));
             }
             if processes.len() == count {
                 return processes;
             }
         }
     }
-}
-
-/// The inodes of the sockets that a process has open.
-fn sockets_of(process: u32) -> impl Iterator<Item = u32> {
-    let files = fs::read_dir(format!("/proc/{process}/fd")).into_iter().flatten().flatten();
-    files.filter_map(|file| {
-        let target = fs::read_link(file.path()).ok()?;
-        target.to_str()?.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok()
-    })
 }
 
 /// Asks for the socket at the other end, as sock_diag(7) describes. `/proc/net/tcp` has it too, but takes tens of
@@ -148,15 +140,9 @@ const fn inode_of_sender(_: &TcpStream) -> Option<u32> {
     None
 }
 
-fn parent_and_group(process: u32) -> Option<(u32, u32)> {
-    let stat = fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
-    let mut numbers = stat.rsplit_once(") ")?.1.split(' ').skip(1).map(|it| it.parse().ok());
-    numbers.next()?.zip(numbers.next()?)
-}
-
 #[cfg(all(test, target_os = "linux"))]
 mod tests {
-    use super::{Senders, TcpListener, TcpStream, parent_and_group};
+    use super::{Senders, TcpListener, TcpStream, proc_fs};
 
     #[test]
     fn a_connection_belongs_to_the_node_whose_process_has_its_socket() {
@@ -164,7 +150,7 @@ mod tests {
         let _sender = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
         let (accepted, _) = listener.accept().unwrap();
         assert_eq!(senders.find(&accepted), None);
-        senders.add(parent_and_group(std::process::id()).unwrap().1, 2);
+        senders.add(proc_fs::find("self").unwrap().group, 2);
         assert_eq!(senders.find(&accepted), Some(2));
     }
 }

@@ -17,7 +17,7 @@ use std::{
 
 use rustix::process::{Pid, Signal, kill_process_group};
 
-use super::{is_running, process_table::descendants, signal};
+use super::{is_running, process_state::descendants, signal};
 use crate::wait::{TIMEOUT, poll};
 
 /// It survives the signals that a process may send to its own group.

@@ -7,7 +7,7 @@ use std::{
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use super::{process_table::is_paused, without_starts};
+use super::{process_state::is_paused, without_starts};
 use crate::{Process, wait_until};
 
 const GNU_ENV: &[&str] = &["env", "--default-signal"];

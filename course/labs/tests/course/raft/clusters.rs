@@ -97,13 +97,11 @@ fn soak_both_rafts_pass_200_seeds_alone_and_together() {
     assert_random_runs_are_valid(&mixed, 1..=200);
 }
 
-/// The processor time of this process and of the children that have ended, from proc_pid_stat(5).
+/// The processor time of this process and of the children that have ended.
 #[cfg(target_os = "linux")]
 fn cpu_seconds() -> f64 {
-    let stat = std::fs::read_to_string("/proc/self/stat").unwrap();
-    let fields = stat.rsplit_once(") ").unwrap().1.split(' ').skip(11).take(4);
-    let ticks: f64 = fields.map(|field| field.parse::<f64>().unwrap()).sum();
-    ticks / rustix::param::clock_ticks_per_second() as f64
+    let process = process_table::proc_fs::find("self").unwrap();
+    (process.cpu_time + process.children_time).as_secs_f64()
 }
 
 #[test]

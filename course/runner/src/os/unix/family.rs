@@ -2,23 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use super::{proc_fs, ps};
-
-/// A process with its parent and its process group.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Relative {
-    pub(super) id: u32,
-    pub(super) parent: u32,
-    pub(super) group: u32,
-}
+use process_table::{RunningProcess, proc_fs, ps};
 
 /// The other process groups that descendants of this group have founded. `known` has those that were found earlier.
 pub(super) fn find_groups(group: u32, known: &BTreeSet<u32>) -> BTreeSet<u32> {
-    let processes = if proc_fs::exists() { proc_fs::relatives(group) } else { ps::relatives() };
+    let processes = if proc_fs::exists() { proc_fs::started_since(&[group]) } else { ps::all() };
     groups_below(&processes, group, known)
 }
 
-fn groups_below(processes: &[Relative], group: u32, known: &BTreeSet<u32>) -> BTreeSet<u32> {
+fn groups_below(processes: &[RunningProcess], group: u32, known: &BTreeSet<u32>) -> BTreeSet<u32> {
     let mut groups = known.clone();
     loop {
         let members = processes.iter().filter(|it| it.group == group || groups.contains(&it.group));
@@ -35,14 +27,19 @@ fn groups_below(processes: &[Relative], group: u32, known: &BTreeSet<u32>) -> BT
 
 #[cfg(test)]
 mod tests {
-    use super::{BTreeSet, Relative, groups_below};
+    use super::{BTreeSet, RunningProcess, groups_below};
 
     #[test]
     fn only_the_groups_of_descendants_are_found() {
         // 14 has joined the group of the lab, and 15 is another node.
         let rows =
             [(13, 12, 13), (10, 2, 10), (11, 10, 10), (12, 11, 12), (14, 10, 2), (15, 2, 15)];
-        let processes = rows.map(|(id, parent, group)| Relative { id, parent, group });
+        let processes = rows.map(|(id, parent, group)| RunningProcess {
+            id,
+            parent,
+            group,
+            ..Default::default()
+        });
         assert_eq!(groups_below(&processes, 10, &BTreeSet::new()), [12, 13].into());
     }
 }

@@ -10,9 +10,10 @@ use std::{
     time::Duration,
 };
 
+use process_table::proc_fs;
 use rustix::process::{self, Pid, kill_process, kill_process_group};
 
-use super::{cleaner::Cleaner, family, proc_fs};
+use super::{cleaner::Cleaner, family, measure::measure_in_proc};
 use crate::os::Signal;
 
 /// True if [`Group::set_paused`] has an effect.
@@ -81,7 +82,7 @@ impl Group {
     /// They may hold what the next start of the program needs, such as shared memory.
     fn wait_for_subgroups(&self) {
         let is_running = || {
-            let processes = proc_fs::relatives(self.child.id());
+            let processes = proc_fs::started_since(&[self.child.id()]);
             processes.iter().any(|it| self.subgroups.contains(&it.group))
         };
         for _ in (0..END_WAIT_MS_MAX).take_while(|_| !self.subgroups.is_empty() && is_running()) {
@@ -98,7 +99,7 @@ impl Group {
         self.wait_for_subgroups();
         self.forget_subgroups(cleaner);
         for _ in 0..KILL_ROUNDS_MAX {
-            let survivors = proc_fs::measure(&[(self.child.id(), folder)]).remove(0).processes;
+            let survivors = measure_in_proc(&[(self.child.id(), folder)]).remove(0).processes;
             if survivors.is_empty() {
                 break;
             }

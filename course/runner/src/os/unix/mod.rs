@@ -6,5 +6,3 @@ mod family;
 pub(crate) mod group;
 pub(crate) mod measure;
 pub(crate) mod pipes;
-mod proc_fs;
-mod ps;
