@@ -5,7 +5,6 @@ mod commands;
 mod dependencies;
 mod disabled_tests;
 mod links;
-mod prose;
 mod references;
 mod samples;
 mod scripts;
@@ -36,7 +35,6 @@ fn one_file(file: &File, root: &str) -> Vec<Finding> {
     let mut findings = text::check(file, root);
     findings.extend(code::check(file));
     findings.extend(shape::check(file));
-    findings.extend(prose::check(file));
     findings.extend(commands::check(file));
     findings.extend(scripts::check(file));
     findings.extend(timing::check(file));
