@@ -3,7 +3,6 @@
 
 use std::{
     collections::BTreeSet,
-    fs,
     io::{ErrorKind, Read, Write},
     net::TcpStream,
     thread,

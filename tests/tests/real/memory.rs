@@ -1,7 +1,6 @@
 //! A node stays within its memory limit, even if twice as many clients connect as allowed.
 
 use std::{
-    fs,
     sync::atomic::{AtomicU64, Ordering},
     thread,
     time::{Duration, Instant},
