@@ -16,6 +16,7 @@ mod promises;
 mod real;
 mod redis;
 mod seeds;
+mod shrink;
 
 /// The simulator makes many small allocations, for which this allocator is faster than the system's.
 #[global_allocator]

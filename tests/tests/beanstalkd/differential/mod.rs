@@ -13,7 +13,6 @@ mod endpoint;
 mod reply;
 mod run;
 mod scenarios;
-mod shrink;
 mod tests;
 
 /// The number of connections to each server.

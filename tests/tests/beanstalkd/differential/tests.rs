@@ -7,9 +7,8 @@ use super::{
     run::{compare, run, run_in_time},
     scenarios::scenarios,
     send,
-    shrink::shrink,
 };
-use crate::beanstalkd::servers::Server;
+use crate::{beanstalkd::servers::Server, shrink::shrink};
 
 /// The number of steps in a script.
 const STEPS: usize = 400;
@@ -27,7 +26,10 @@ fn random_requests_get_the_replies_of_beanstalkd() {
         let node = usize::try_from(seed % 3).expect("below 3");
         let script = draw::script(seed, STEPS);
         if let Err(found) = run(&script, node) {
-            panic!("Seed {seed}:\n{}", shrink(found, node));
+            // Without a put, later steps refer to other jobs or to none, which is still a valid script.
+            let run = |fewer: &[_]| run(fewer, node).err();
+            let smallest = shrink(&found.script.clone(), found, |it| it.script.len(), run);
+            panic!("Seed {seed}:\n{smallest}");
         }
     }
 }

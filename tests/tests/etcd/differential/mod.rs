@@ -17,7 +17,6 @@ mod report;
 mod response;
 mod run;
 mod scenarios;
-mod shrink;
 mod stream;
 mod tests;
 mod text;

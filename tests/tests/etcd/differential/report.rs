@@ -19,9 +19,11 @@ use super::{
     known_differences,
     operation::Operation,
     run::{Difference, Pair},
+};
+use crate::{
+    etcd::servers::{Cluster, Program},
     shrink::shrink,
 };
-use crate::etcd::servers::{Cluster, Program};
 
 /// The number of server pairs that run in parallel.
 const PAIRS_AT_ONCE: usize = 3;
@@ -77,8 +79,11 @@ pub(crate) fn find(
     count: usize,
 ) -> Result<BTreeSet<String>, Box<Difference>> {
     let operations = draw::operations(seed, count);
-    run(plan, &operations)
-        .map_err(|found| shrink(&operations, found, |fewer| run(plan, fewer).err()))
+    run(plan, &operations).map_err(|found| {
+        let what = found.what.clone();
+        let run = |fewer: &[_]| run(plan, fewer).err().filter(|other| other.what == what);
+        shrink(&operations, found, |found| found.index + 1, run)
+    })
 }
 
 /// Runs operations on new servers.

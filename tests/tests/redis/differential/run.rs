@@ -8,10 +8,10 @@ use super::{
     Request,
     normalize::{are_equal, comparable},
 };
-use crate::redis::resp::{Connection, Reply};
-
-/// The maximum number of runs for shrinking.
-const RUNS_MAX: usize = 120;
+use crate::{
+    redis::resp::{Connection, Reply},
+    shrink::shrink,
+};
 
 /// The ports of two servers.
 #[derive(Clone, Copy, Debug)]
@@ -90,23 +90,10 @@ impl Pair {
         Ok(())
     }
 
-    /// Returns fewer requests that still show a difference, as few as this many runs allow.
-    pub(super) fn shrink(self, mut found: Difference) -> Difference {
-        let (mut runs, mut chunk) = (0, found.requests.len() / 2);
-        while chunk > 0 && runs < RUNS_MAX {
-            let mut start = 0;
-            while start < found.requests.len() && runs < RUNS_MAX {
-                let end = (start + chunk).min(found.requests.len());
-                let smaller = [&found.requests[..start], &found.requests[end..]].concat();
-                runs += 1;
-                match self.run(&smaller) {
-                    Err(smaller) => found = smaller,
-                    Ok(()) => start += chunk,
-                }
-            }
-            chunk /= 2;
-        }
-        found
+    /// Returns fewer requests that still show a difference.
+    pub(super) fn shrink(self, found: Difference) -> Difference {
+        let requests = found.requests.clone();
+        shrink(&requests, found, |found| found.requests.len(), |fewer| self.run(fewer).err())
     }
 }
 
