@@ -80,7 +80,7 @@ pub(crate) struct LearnOptions {
 /// Runs the command.
 pub(crate) fn run(options: &LearnOptions) -> CommandResult {
     if options.session {
-        editor_server::session::run(&progress_file());
+        editor_server::worker::run(&progress_file());
         return Ok(Exit::Success);
     }
     if let Some(folder) = &options.compose {

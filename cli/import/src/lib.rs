@@ -20,6 +20,7 @@ mod connection;
 mod content;
 mod feed;
 mod file;
+mod job;
 mod large_value;
 mod ledger;
 mod libraries;
@@ -30,7 +31,6 @@ mod replica;
 mod report;
 mod scan;
 mod server;
-mod session;
 mod shards;
 mod snapshot;
 mod source;
@@ -49,10 +49,10 @@ pub use self::{
     server::Server,
 };
 use self::{
+    job::{ImportJob, with_state},
     live::{LiveCopy, LiveSource},
     records::Snapshot,
     report::Report,
-    session::{Session, with_state},
     snapshot::SnapshotCopy,
     source::SourceInfo,
     stale::StaleKeys,
@@ -97,22 +97,21 @@ async fn import_servers(
         writer.is_one_shard = options.one_shard || source.shard.is_some();
         writer
     });
-    let session = &Session::new(options, report, writers.collect());
+    let job = &ImportJob::new(options, report, writers.collect());
     let copy_all = async {
         let positions =
-            try_join_all(session.writers.iter().map(|writer| session.inspect_store(writer)))
-                .await?;
+            try_join_all(job.writers.iter().map(|writer| job.inspect_store(writer))).await?;
         if positions.iter().any(Option::is_some) && positions.contains(&None) {
-            return Err(session.cannot_resume("not every shard has a position").await);
+            return Err(job.cannot_resume("not every shard has a position").await);
         }
-        let copies = sources.iter().zip(&session.writers).zip(positions).map(
+        let copies = sources.iter().zip(&job.writers).zip(positions).map(
             async |((source, writer), position)| {
-                session.between_writes(LiveCopy { session, source, writer }.run(position)).await
+                job.between_writes(LiveCopy { job, source, writer }.run(position)).await
             },
         );
         try_join_all(copies).await.map(drop)
     };
-    session.run(copy_all).await
+    job.run(copy_all).await
 }
 
 /// The server itself, or the masters of its cluster in the order of their slots.
@@ -147,8 +146,8 @@ async fn import_files(
     let files = options.rdb.iter().map(|path| file::open(path, &options.buffer_dir(), report));
     let (files, stale) = (files.collect::<CommandResult<Vec<_>>>()?, StaleKeys::default());
     let writer = Writer::new(Target::new(store), &format!("file:{}", files[0].0), report, &stale);
-    let session = Session::new(options, report, vec![writer]);
-    let (writer, expired_before_ms) = (&session.writers[0], host_io::wall_ms());
+    let job = ImportJob::new(options, report, vec![writer]);
+    let (writer, expired_before_ms) = (&job.writers[0], host_io::wall_ms());
     let copies = files.iter().map(|(name, feed)| SnapshotCopy {
         snapshot: Snapshot { feed, bytes: feed.waiting(), name, is_file: true },
         options,
@@ -161,13 +160,13 @@ async fn import_files(
         for copy in copies.clone() {
             copy.check().await?;
         }
-        session.inspect_store(writer).await?;
-        if session.begin(writer).await? {
+        job.inspect_store(writer).await?;
+        if job.begin(writer).await? {
             for copy in copies {
                 copy.copy().await?;
             }
         }
         Ok(())
     };
-    session.run(copy_all).await
+    job.run(copy_all).await
 }

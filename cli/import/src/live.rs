@@ -17,12 +17,12 @@ use crate::{
     changes::ChangeCopy,
     comparison::Comparison,
     feed::Feed,
+    job::{IDLE_CHECK_INTERVAL, ImportJob},
     options::Method,
     records::Snapshot,
     replica::{Position, Replica, Start},
     scan::ScanCopy,
     server::Server,
-    session::{IDLE_CHECK_INTERVAL, Session},
     shards::Shard,
     snapshot::SnapshotCopy,
     source::{self, SourceInfo},
@@ -41,7 +41,7 @@ pub(crate) struct LiveSource {
 }
 
 pub(crate) struct LiveCopy<'i, 'w> {
-    pub(crate) session: &'i Session<'w>,
+    pub(crate) job: &'i ImportJob<'w>,
     pub(crate) source: &'i LiveSource,
     pub(crate) writer: &'i Mutex<Writer<'w>>,
 }
@@ -49,7 +49,7 @@ pub(crate) struct LiveCopy<'i, 'w> {
 impl LiveCopy<'_, '_> {
     /// Copies from the beginning, or from the position of an interrupted import.
     pub(crate) async fn run(&self, resumed: Option<Position>) -> CommandResult<()> {
-        let (options, info) = (self.session.options, self.read_info().await?);
+        let (options, info) = (self.job.options, self.read_info().await?);
         let is_scan = options.method == Method::Scan;
         if is_scan || !options.dry_run && !options.no_check {
             let database = self.source.only_database.or_else(|| info.databases.first().copied());
@@ -58,7 +58,7 @@ impl LiveCopy<'_, '_> {
         }
         match resumed {
             Some(_) if is_scan => {
-                Err(self.session.cannot_resume("--method scan cannot continue it").await)
+                Err(self.job.cannot_resume("--method scan cannot continue it").await)
             }
             None if is_scan => self.scan().await,
             resumed => self.replicate(&info, resumed).await,
@@ -75,13 +75,13 @@ impl LiveCopy<'_, '_> {
 
     /// Copies the source as its replica.
     async fn replicate(&self, info: &SourceInfo, resumed: Option<Position>) -> CommandResult<()> {
-        let (session, address) = (self.session, &self.source.server.address);
-        let feed = Feed::new(&session.options.buffer_dir());
-        let replica = Replica::new(self.source.server.clone(), &feed, session.report);
+        let (job, address) = (self.job, &self.source.server.address);
+        let feed = Feed::new(&job.options.buffer_dir());
+        let replica = Replica::new(self.source.server.clone(), &feed, job.report);
         let subscription = replica.subscribe(resumed.as_ref()).await?;
         let position = match &subscription.start {
             Start::Snapshot(_) if resumed.is_some() => {
-                return Err(session
+                return Err(job
                     .cannot_resume("the source no longer has the changes since then")
                     .await);
             }
@@ -90,9 +90,8 @@ impl LiveCopy<'_, '_> {
         let copy = async {
             let mut expired_before = 0;
             if resumed.is_some() {
-                session.complete().await;
-                session
-                    .report
+                job.complete().await;
+                job.report
                     .say(&format!("The import of {address} continues where it was interrupted."));
                 let has_expired = self.writer.lock().await.resume(position.to_text()).await?;
                 // Another shard may just have made the store keep expired keys again.
@@ -100,28 +99,28 @@ impl LiveCopy<'_, '_> {
                     expired_before = self.read_info().await?.offset;
                 }
             } else {
-                session.report.say(&format!("Copying {address} ({}).", info.version));
+                job.report.say(&format!("Copying {address} ({}).", info.version));
                 let bytes = replica.wait_for_snapshot().await;
                 let copy = SnapshotCopy {
                     snapshot: Snapshot { feed: &feed, bytes, name: address, is_file: false },
-                    options: session.options,
-                    report: session.report,
+                    options: job.options,
+                    report: job.report,
                     writer: self.writer,
                     only_database: self.source.only_database,
                     expired_before_ms: 0,
                 };
                 copy.check().await?;
-                if !session.begin(self.writer).await? {
+                if !job.begin(self.writer).await? {
                     return Ok(());
                 }
                 copy.copy().await?;
                 feed.discard(bytes);
-                session.complete().await;
+                job.complete().await;
             }
             self.copy_changes(&feed, info, position, expired_before).await
         };
         tokio::select! {
-            result = session.between_writes(replica.receive(subscription)) => result,
+            result = job.between_writes(replica.receive(subscription)) => result,
             result = self.keep_expired_keys(&replica.is_connected) => result,
             result = copy => result,
         }
@@ -137,11 +136,11 @@ impl LiveCopy<'_, '_> {
     ) -> CommandResult<()> {
         let changes = ChangeCopy {
             feed,
-            report: self.session.report,
+            report: self.job.report,
             stale: &self.source.stale,
             only_database: self.source.only_database,
             position: RefCell::new(start),
-            last_change: &self.session.last_change,
+            last_change: &self.job.last_change,
             copied: Notify::new(),
             has_read_counters: info.sends_read_counters(),
             has_other_shards: self.source.shard.is_some(),
@@ -153,32 +152,30 @@ impl LiveCopy<'_, '_> {
             Ok(info)
         };
         let mut source = self.connect_to_source();
-        self.session.last_change.set(Instant::now());
+        self.job.last_change.set(Instant::now());
         tokio::select! {
             result = changes.run((&mut source, self.writer), expired_before) => result,
-            result = self.session.between_writes(self.finish(catch_up)) => result,
+            result = self.job.between_writes(self.finish(catch_up)) => result,
         }
     }
 
     /// Copies a source that accepts no replica.
     async fn scan(&self) -> CommandResult<()> {
-        let session = self.session;
+        let job = self.job;
         let copy = ScanCopy {
             source: self.source.server.clone(),
             writer: self.writer,
-            report: session.report,
+            report: job.report,
             only_database: self.source.only_database,
             stale: &self.source.stale,
-            last_change: &session.last_change,
+            last_change: &job.last_change,
             libraries: Mutex::default(),
             uncopied: RefCell::default(),
         };
         let events = copy.subscribe().await?;
         // A database that gets its first key from now on is known by the event.
         let info = self.read_info().await?;
-        session
-            .report
-            .say(&format!("Copying {} ({}) key by key.", copy.source.address, info.version));
+        job.report.say(&format!("Copying {} ({}) key by key.", copy.source.address, info.version));
         let catch_up = async || {
             let info = self.read_info().await?;
             copy.copy_libraries(&mut self.connect_to_source()).await?;
@@ -190,20 +187,20 @@ impl LiveCopy<'_, '_> {
         let copy_all = async {
             let mut source = self.connect_to_source();
             copy.check(&mut source, &info.databases).await?;
-            if !session.begin(self.writer).await? {
+            if !job.begin(self.writer).await? {
                 return Ok(());
             }
             copy.copy_all(&mut source, &info.databases).await?;
-            session.complete().await;
+            job.complete().await;
             tokio::select! {
                 result = copy.copy_changes(&mut source) => result,
-                result = session.between_writes(copy.poll()) => result,
-                result = session.between_writes(self.finish(catch_up)) => result,
+                result = job.between_writes(copy.poll()) => result,
+                result = job.between_writes(self.finish(catch_up)) => result,
             }
         };
         let is_connected = Cell::new(true);
         tokio::select! {
-            result = session.between_writes(copy.collect(events)) => result,
+            result = job.between_writes(copy.collect(events)) => result,
             result = self.keep_expired_keys(&is_connected) => result,
             result = copy_all => result,
         }
@@ -225,9 +222,9 @@ impl LiveCopy<'_, '_> {
         &self,
         catch_up: impl AsyncFn() -> CommandResult<SourceInfo>,
     ) -> CommandResult<()> {
-        let (options, mut info) = (self.session.options, catch_up().await?);
+        let (options, mut info) = (self.job.options, catch_up().await?);
         if !options.once {
-            self.session.wait_for_switch().await;
+            self.job.wait_for_switch().await;
             info = catch_up().await?;
         }
         if options.no_check {
@@ -238,7 +235,7 @@ impl LiveCopy<'_, '_> {
             target: Target::new(options.target()?),
             writer: self.writer,
             stale: &self.source.stale,
-            report: self.session.report,
+            report: self.job.report,
             only_database: self.source.only_database,
             is_one_shard: options.one_shard,
             shard: self.source.shard.as_ref(),

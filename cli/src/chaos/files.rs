@@ -6,7 +6,7 @@ use std::{
     path::Path,
 };
 
-use ::chaos::{Scenario, ScenarioReport, Verdict};
+use ::chaos::{Scenario, ScenarioReport, ScenarioVerdict};
 use ::checker::{Consistency, History};
 
 use super::{json, page};
@@ -29,7 +29,7 @@ pub(super) fn remove_earlier(folder: &Path, scenarios: &[Scenario]) {
 
 /// The page of `archipel check` for the violation of the story: for its model, or else for its key.
 fn history_page(report: &ScenarioReport, history: History) -> Option<String> {
-    let Verdict::Violated(violation) = &report.verdict else { return None };
+    let ScenarioVerdict::Violated(violation) = &report.verdict else { return None };
     if let Some(model) = Consistency::ALL.into_iter().find(|model| model.name() == violation.rule) {
         return check::page_of_model(HISTORY, history, model);
     }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ::chaos::{
-    Effect, LeaderFault, Loss, NodeOutcomes, Operation, Outcome, ScenarioReport, Verdict,
+    Effect, LeaderFault, Loss, NodeOutcomes, Operation, Outcome, ScenarioReport, ScenarioVerdict,
 };
 use serde_json::{Value, json};
 
@@ -85,11 +85,11 @@ pub(super) fn of_scenario(report: &ScenarioReport) -> Value {
         "notes": report.notes,
     });
     match &report.verdict {
-        Verdict::Passed => {}
-        Verdict::Undecided(reason) | Verdict::Skipped(reason) => {
+        ScenarioVerdict::Passed => {}
+        ScenarioVerdict::Undecided(reason) | ScenarioVerdict::Skipped(reason) => {
             all["reason"] = reason.as_str().into();
         }
-        Verdict::Violated(violation) => {
+        ScenarioVerdict::Violated(violation) => {
             let evidence = violation
                 .evidence
                 .iter()

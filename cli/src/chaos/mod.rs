@@ -13,7 +13,9 @@ use std::{
     time::Duration,
 };
 
-use ::chaos::{Config, ConfigError, EXAMPLE, Observer, Options, Scenario, ScenarioReport, Verdict};
+use ::chaos::{
+    Config, ConfigError, EXAMPLE, Observer, Options, Scenario, ScenarioReport, ScenarioVerdict,
+};
 use clap::{ArgMatches, Args, FromArgMatches, builder::PossibleValuesParser, parser::ValueSource};
 use command::{
     duration::{self, HOUR, SECOND},
@@ -113,7 +115,7 @@ impl Args for IsTimeGiven {
 struct Printer<'a> {
     options: &'a ChaosOptions,
     progress: Progress,
-    verdicts: Vec<(Scenario, Verdict)>,
+    verdicts: Vec<(Scenario, ScenarioVerdict)>,
     /// What is printed after the table of all scenarios.
     details: Vec<String>,
     json: Vec<Value>,
@@ -156,8 +158,9 @@ impl Observer for Printer<'_> {
         }
         self.details.extend(text::details(&report));
         let counts = report.scenario != Scenario::Random || self.verdicts.is_empty();
-        self.caveats
-            .extend(report.caveat().filter(|_| counts && report.verdict == Verdict::Passed));
+        self.caveats.extend(
+            report.caveat().filter(|_| counts && report.verdict == ScenarioVerdict::Passed),
+        );
         self.json.push(json::of_scenario(&report));
         self.verdicts.push((report.scenario, report.verdict));
     }
@@ -230,9 +233,11 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
 }
 
 /// The verdict on the whole run: its name, the exit code, and a sentence.
-fn conclude(verdicts: &[(Scenario, Verdict)], file: &Path) -> (&'static str, Exit, String) {
-    let has = |is_kind: fn(&Verdict) -> bool| verdicts.iter().find(|(_, verdict)| is_kind(verdict));
-    if let Some((scenario, _)) = has(|it| matches!(it, Verdict::Violated(_))) {
+fn conclude(verdicts: &[(Scenario, ScenarioVerdict)], file: &Path) -> (&'static str, Exit, String) {
+    let has = |is_kind: fn(&ScenarioVerdict) -> bool| {
+        verdicts.iter().find(|(_, verdict)| is_kind(verdict))
+    };
+    if let Some((scenario, _)) = has(|it| matches!(it, ScenarioVerdict::Violated(_))) {
         let command = format!(
             "archipel chaos {} --scenario {}",
             quote(&file.to_string_lossy()),
@@ -242,8 +247,8 @@ fn conclude(verdicts: &[(Scenario, Verdict)], file: &Path) -> (&'static str, Exi
             format!("The server has failed. To try one scenario again: {}", adapt(&command));
         return ("violated", Exit::CHECK_FAILED, sentence);
     }
-    if has(|it| matches!(it, Verdict::Undecided(_))).is_some()
-        || has(|it| *it == Verdict::Passed).is_none()
+    if has(|it| matches!(it, ScenarioVerdict::Undecided(_))).is_some()
+        || has(|it| *it == ScenarioVerdict::Passed).is_none()
     {
         return (
             "undecided",

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use ::chaos::{NodeOutcomes, ScenarioReport, Verdict, Violation};
+use ::chaos::{NodeOutcomes, ScenarioReport, ScenarioVerdict, Violation};
 use clusters::page::BASE_STYLE;
 
 use super::{files::HISTORY_PAGE, text, timeline::Timeline};
@@ -13,9 +13,11 @@ const STYLE: &str = include_str!("page.css");
 pub(super) fn draw(report: &ScenarioReport, has_history_page: bool) -> String {
     let title = format!("{}: {}", report.scenario.name(), text::verdict_name(&report.verdict));
     let (violation, summary) = match &report.verdict {
-        Verdict::Violated(violation) => (Some(violation), violation.summary.as_str()),
-        Verdict::Undecided(reason) | Verdict::Skipped(reason) => (None, reason.as_str()),
-        Verdict::Passed => (None, "No violation was found."),
+        ScenarioVerdict::Violated(violation) => (Some(violation), violation.summary.as_str()),
+        ScenarioVerdict::Undecided(reason) | ScenarioVerdict::Skipped(reason) => {
+            (None, reason.as_str())
+        }
+        ScenarioVerdict::Passed => (None, "No violation was found."),
     };
     let mut page = format!(
         "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\

@@ -2,7 +2,7 @@
 
 use std::{fmt::Write, time::Duration};
 
-use ::chaos::{ScenarioReport, Verdict, Violation, log_excerpt};
+use ::chaos::{ScenarioReport, ScenarioVerdict, Violation, log_excerpt};
 use command::table::{escape_line, truncate};
 
 use super::files::TIMELINE;
@@ -12,22 +12,22 @@ const LOG_LINES: usize = 5;
 const CRASH_LOG_LINES: usize = 20;
 const LINE_CHARACTERS_MAX: usize = 160;
 
-pub(super) const fn verdict_name(verdict: &Verdict) -> &'static str {
+pub(super) const fn verdict_name(verdict: &ScenarioVerdict) -> &'static str {
     match verdict {
-        Verdict::Passed => "passed",
-        Verdict::Violated(_) => "violated",
-        Verdict::Undecided(_) => "undecided",
-        Verdict::Skipped(_) => "skipped",
+        ScenarioVerdict::Passed => "passed",
+        ScenarioVerdict::Violated(_) => "violated",
+        ScenarioVerdict::Undecided(_) => "undecided",
+        ScenarioVerdict::Skipped(_) => "skipped",
     }
 }
 
 pub(super) fn row(report: &ScenarioReport) -> String {
     let name = report.scenario.name();
     let (mark, verdict) = match &report.verdict {
-        Verdict::Passed => ('✓', "passed"),
-        Verdict::Violated(violation) => ('✗', violation.rule),
-        Verdict::Undecided(_) => ('?', "undecided"),
-        Verdict::Skipped(reason) => return format!("– {name:<15} skipped, {reason}"),
+        ScenarioVerdict::Passed => ('✓', "passed"),
+        ScenarioVerdict::Violated(violation) => ('✗', violation.rule),
+        ScenarioVerdict::Undecided(_) => ('?', "undecided"),
+        ScenarioVerdict::Skipped(reason) => return format!("– {name:<15} skipped, {reason}"),
     };
     let mut row = format!(
         "{mark} {name:<15} {verdict:<11} {:4.1} s   {}",
@@ -49,9 +49,9 @@ pub(super) fn counts(report: &ScenarioReport) -> String {
 pub(super) fn details(report: &ScenarioReport) -> Option<String> {
     let name = report.scenario.name();
     let mut text = match &report.verdict {
-        Verdict::Passed | Verdict::Skipped(_) => return None,
-        Verdict::Undecided(reason) => format!("{name}: {reason}\n"),
-        Verdict::Violated(violation) => {
+        ScenarioVerdict::Passed | ScenarioVerdict::Skipped(_) => return None,
+        ScenarioVerdict::Undecided(reason) => format!("{name}: {reason}\n"),
+        ScenarioVerdict::Violated(violation) => {
             format!("{name}: {}\n\n{}", violation.summary, story(report, violation))
         }
     };
@@ -68,10 +68,10 @@ pub(super) fn details(report: &ScenarioReport) -> Option<String> {
 /// The last lines of the nodes that matter, `factor` times as many as a terminal gets.
 pub(super) fn logs(report: &ScenarioReport, factor: usize) -> Vec<(&str, Vec<String>)> {
     let (nodes, until, count) = match &report.verdict {
-        Verdict::Violated(violation) if violation.crash.is_some() => {
+        ScenarioVerdict::Violated(violation) if violation.crash.is_some() => {
             (report.involved_nodes(violation), Duration::MAX, CRASH_LOG_LINES)
         }
-        Verdict::Violated(violation) => {
+        ScenarioVerdict::Violated(violation) => {
             (report.involved_nodes(violation), report.span(violation).1, LOG_LINES)
         }
         _ => ((0..report.nodes.len()).collect(), Duration::MAX, LOG_LINES),

@@ -6,9 +6,9 @@ use checking::{Runner, Setup};
 use clap::Args;
 use command::{exit::CommandResult, invocation::adapt, progress::Progress};
 use player::address_hash;
-use session_thread::Session;
+use responder_thread::Responder;
 use tester::{
-    language::Language, options::Options, playback::LabSession, report::Report, translate,
+    language::Language, options::Options, playback::LabResponder, report::Report, translate,
 };
 
 use super::{run_options::RunOptions, terminal::command_error};
@@ -61,10 +61,10 @@ impl Watched {
     }
 }
 
-/// The session of a page that shows a learner's program.
-struct ProgramSession(LabSession);
+/// The responder of a page that shows a learner's program.
+struct ProgramResponder(LabResponder);
 
-impl Session for ProgramSession {
+impl Responder for ProgramResponder {
     fn respond(&mut self, request: &str) -> String {
         self.0.respond(request)
     }
@@ -94,16 +94,16 @@ pub(super) fn serve_run(
     command: impl Fn(&Options, u64) -> String + Clone + Send + Sync + 'static,
     options: &PageOptions,
 ) -> CommandResult {
-    let scenario = LabSession::scenario(&setup.options, setup.seed);
+    let scenario = LabResponder::scenario(&setup.options, setup.seed);
     let language = setup.options.language;
     let command = move |options: &Options, seed| adapt(&command(options, seed));
-    let runs = Runs::of_sessions(move || {
+    let runs = Runs::of_responders(move || {
         let (mut runner, watched) = (Runner::new(setup.programs.clone()), watched.clone());
         let run = move |options: &Options, seed| match &watched {
             Some(Watched(report)) => Ok(report(options.language)),
             None => runner.run(options, seed).map(Arc::new).map_err(|error| error.message),
         };
-        Box::new(ProgramSession(LabSession::new(
+        Box::new(ProgramResponder(LabResponder::new(
             setup.options.clone(),
             setup.seed,
             Box::new(run),

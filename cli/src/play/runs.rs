@@ -2,7 +2,7 @@
 //! own.
 //!
 //! ```text
-//!   tab ── POST /run/ID ──▶ Runs ──▶ the tab's thread: player::PlaySession ──▶ response
+//!   tab ── POST /run/ID ──▶ Runs ──▶ the tab's thread: player::PlayResponder ──▶ response
 //! ```
 
 use std::{
@@ -12,8 +12,8 @@ use std::{
     time::Duration,
 };
 
-use player::PlaySession;
-use session_thread::{Session, SessionThread, store_panic_location};
+use player::PlayResponder;
+use responder_thread::{Responder, ResponderThread, store_panic_location};
 
 /// The most tabs with a run. Another one closes the run that was used least recently.
 const RUNS_MAX: usize = 16;
@@ -21,13 +21,16 @@ const RUNS_MAX: usize = 16;
 /// The runs of all tabs, ordered by their last use.
 pub(crate) struct Runs {
     runs: Mutex<Vec<Run>>,
-    /// Creates the session of a tab, in its thread.
-    make_session: Arc<dyn Fn() -> Box<dyn Session> + Send + Sync>,
+    /// Creates the responder of a tab, in its thread.
+    make_responder: Arc<dyn Fn() -> Box<dyn Responder> + Send + Sync>,
 }
 
 impl Default for Runs {
     fn default() -> Self {
-        Self { runs: Mutex::default(), make_session: Arc::new(|| Box::new(PlaySession::default())) }
+        Self {
+            runs: Mutex::default(),
+            make_responder: Arc::new(|| Box::new(PlayResponder::default())),
+        }
     }
 }
 
@@ -41,7 +44,7 @@ impl fmt::Debug for Runs {
 #[derive(Debug)]
 struct Run {
     tab: String,
-    session: SessionThread,
+    responder: ResponderThread,
 }
 
 impl Runs {
@@ -51,16 +54,16 @@ impl Runs {
         Self::default()
     }
 
-    /// The same, for pages with other sessions.
-    pub(crate) fn of_sessions(
-        make_session: impl Fn() -> Box<dyn Session> + Send + Sync + 'static,
+    /// The same, for pages with other responders.
+    pub(crate) fn of_responders(
+        make_responder: impl Fn() -> Box<dyn Responder> + Send + Sync + 'static,
     ) -> Self {
-        Self { make_session: Arc::new(make_session), ..Self::new() }
+        Self { make_responder: Arc::new(make_responder), ..Self::new() }
     }
 
     /// Handles a request of a tab, in the run that it started with `open`.
     pub(super) async fn respond(&self, tab: &str, text: String) -> String {
-        self.session(tab).respond(text).await
+        self.responder(tab).respond(text).await
     }
 
     /// Ends the run of a closed tab.
@@ -68,7 +71,7 @@ impl Runs {
         self.lock().retain(|run| run.tab != tab);
     }
 
-    fn session(&self, tab: &str) -> SessionThread {
+    fn responder(&self, tab: &str) -> ResponderThread {
         let mut runs = self.lock();
         let run = match runs.iter().position(|run| run.tab == tab) {
             Some(position) => runs.remove(position),
@@ -76,14 +79,14 @@ impl Runs {
                 if runs.len() == RUNS_MAX {
                     runs.remove(0);
                 }
-                let make_session = Arc::clone(&self.make_session);
-                let session = SessionThread::start(move || make_session(), Duration::MAX);
-                Run { tab: tab.to_owned(), session }
+                let make_responder = Arc::clone(&self.make_responder);
+                let responder = ResponderThread::start(move || make_responder(), Duration::MAX);
+                Run { tab: tab.to_owned(), responder }
             }
         };
-        let session = run.session.clone();
+        let responder = run.responder.clone();
         runs.push(run);
-        session
+        responder
     }
 
     fn lock(&self) -> std::sync::MutexGuard<'_, Vec<Run>> {

@@ -3,7 +3,7 @@
 use client::Cluster;
 use command::{exit::CommandResult, invocation::adapt, table::escape_line};
 use node::recording::{self, CollectedRecordings};
-use player::PlaySession;
+use player::PlayResponder;
 
 use crate::play::{RecordingOptions, Runs};
 
@@ -35,7 +35,9 @@ pub(crate) fn load_recording(options: &RecordingOptions) -> CommandResult<Option
         }
         collected.decode()?
     };
-    Ok(Some(Runs::of_sessions(move || Box::new(PlaySession::with_recording(recording.clone())))))
+    Ok(Some(Runs::of_responders(move || {
+        Box::new(PlayResponder::with_recording(recording.clone()))
+    })))
 }
 
 async fn collect(options: &RecordingOptions) -> CommandResult<CollectedRecordings> {

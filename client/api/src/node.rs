@@ -86,7 +86,7 @@ requests! {
         to?: String | null,
     }
 
-    /// The fields of all requests that `simulator/player/src/session.rs` lists for recordings.
+    /// The fields of all requests that `simulator/player/src/responder.rs` lists for recordings.
     struct ReplayRequest {
         /// `recording`, which is the first one, `moment`, `next`, `told` or `code`.
         ask: String,

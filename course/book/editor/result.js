@@ -1,4 +1,4 @@
-// The progress and the result of a check. `course/labs/src/session.rs` provides both.
+// The progress and the result of a check. `course/labs/src/responder.rs` provides both.
 
 import { button, create, texts, withCode } from "./texts.js";
 

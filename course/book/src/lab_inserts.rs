@@ -3,7 +3,9 @@
 use labs::{CodeLanguage, Lab, SolutionLine, Version};
 use tester::translate;
 
-use crate::{Language, Session, Translated, code::tabs, markdown::escape, starter_lines::indent};
+use crate::{
+    CourseSession, Language, Translated, code::tabs, markdown::escape, starter_lines::indent,
+};
 
 /// The editor, and the commands for a terminal.
 pub(crate) fn start(lab: &Lab, version: Version, language: Language, up: &str) -> String {
@@ -57,7 +59,7 @@ fn editor(lab: &Lab, version: Version, language: Language, up: &str) -> String {
         ))
     };
     let short = if version == Version::ShortStarter { " data-short" } else { "" };
-    let next = Session::using(lab, version).and_then(Session::following);
+    let next = CourseSession::using(lab, version).and_then(CourseSession::following);
     let next = next.map(|next| format!(" data-next-session=\"{}\"", next.page().location()));
     let next = next.unwrap_or_default();
     let starters: String = lab.book_languages().filter_map(panel).collect();

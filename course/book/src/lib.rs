@@ -62,7 +62,7 @@ pub use pages::labs_of_chapter;
 pub use project_inserts::{project_as_markdown, project_page, projects_of_chapter, stage_tick};
 pub use questions::{Answers, Choice, Question, questions};
 pub use run::{Leader, RunReading, SimulatedRun};
-pub use sessions::{Session, SessionPart, sessions};
+pub use sessions::{CourseSession, SessionPart, sessions};
 pub use site::{SiteFile, site_file, site_files};
 pub use slides::{CommonMistake, Slide, common_mistakes};
 pub use tester::language::{Language, Translated};

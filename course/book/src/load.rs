@@ -6,7 +6,7 @@ use labs::{CodeLanguage, Lab, Version, choice::choose};
 use tester::translate;
 
 use crate::{
-    Answers, Language, Session, SessionPart, Task, Translated, code,
+    Answers, CourseSession, Language, SessionPart, Task, Translated, code,
     excerpts::FOLDED_RULES,
     exercises,
     markdown::{insert_of, plain_text},
@@ -220,7 +220,7 @@ fn count_new_lines(starter: &str, solution: &str) -> usize {
     lines.filter(is_new).count()
 }
 
-impl Session {
+impl CourseSession {
     /// The load of each part, in the order of the page.
     #[must_use]
     pub fn loads(&self, language: Language) -> Vec<(SessionPart, Load)> {

@@ -10,7 +10,7 @@ use std::{
 use tester::translate;
 
 use crate::{
-    Chapter, Contents, Language, Part, Session, SessionPart,
+    Chapter, Contents, CourseSession, Language, Part, SessionPart,
     markdown::{escape, insert_of},
     pages::PAGES,
     project_inserts, sessions,
@@ -69,9 +69,10 @@ fn tasks(name: &str) -> &'static str {
     TASKS.get(name).map_or("", String::as_str)
 }
 
-fn parts_of(session: &Session) -> &'static [SessionPart] {
+fn parts_of(session: &CourseSession) -> &'static [SessionPart] {
     static PARTS: LazyLock<Vec<Vec<SessionPart>>> = LazyLock::new(|| {
-        let parts = |it: &Session| it.parts(Language::English).iter().map(|it| it.0).collect();
+        let parts =
+            |it: &CourseSession| it.parts(Language::English).iter().map(|it| it.0).collect();
         sessions().iter().map(parts).collect()
     });
     &PARTS[session.number - 1]
@@ -90,13 +91,15 @@ impl Navigation<'_> {
 
     fn part_of_book(&self, part: &Part) -> String {
         let is_unlisted = |chapter: &&Chapter| {
-            Session::at(&chapter.path).or_else(|| Session::listing(&chapter.path)).is_none()
+            CourseSession::at(&chapter.path)
+                .or_else(|| CourseSession::listing(&chapter.path))
+                .is_none()
         };
         let chapters = part.chapters.iter().filter(is_unlisted).map(|it| self.chapter(it));
         let pages = part.chapters.iter().flat_map(|chapter| &chapter.pages);
         let projects =
             pages.filter(|page| project_inserts::is_page(&page.path)).map(|page| self.item(page));
-        let items: String = Session::of(part)
+        let items: String = CourseSession::of(part)
             .map(|session| self.session(session))
             .chain(chapters)
             .chain(projects)
@@ -130,7 +133,7 @@ impl Navigation<'_> {
         )
     }
 
-    fn session(&self, session: &Session) -> String {
+    fn session(&self, session: &CourseSession) -> String {
         let Some(page) = self.contents.page(&session.path) else { return String::new() };
         let list = |title, paths: &[String]| {
             let pages = paths.iter().filter_map(|path| self.contents.page(path));
@@ -144,7 +147,7 @@ impl Navigation<'_> {
             list(["Going further", "Pour aller plus loin"], &session.further),
         ];
         let path = &self.current.path;
-        let open = Session::at(path).or_else(|| Session::listing(path));
+        let open = CourseSession::at(path).or_else(|| CourseSession::listing(path));
         let is_open = open.is_some_and(|open| open.number == session.number);
         let title =
             format!("<span>{}</span><small class=\"progress\"></small>", escape(&page.title));
@@ -152,7 +155,7 @@ impl Navigation<'_> {
     }
 
     /// The links to the parts of a session, whose page is at `link`.
-    fn parts(&self, session: &Session, link: &str) -> String {
+    fn parts(&self, session: &CourseSession, link: &str) -> String {
         let item = |part: &SessionPart| {
             let (id, title, minutes) = (part.id, part.title(self.language), part.minutes);
             let tasks = tasks(&format!("{}#{id}", session.path));
@@ -168,7 +171,7 @@ impl Navigation<'_> {
 
     /// Adds to the rendered page what places it among the sessions.
     pub(crate) fn frame(&self, html: &str) -> String {
-        match Session::at(&self.current.path) {
+        match CourseSession::at(&self.current.path) {
             Some(session) => self.cut_into_parts(session, html),
             None => format!("{}{html}", self.place().unwrap_or_default()),
         }
@@ -176,7 +179,7 @@ impl Navigation<'_> {
 
     /// Tells the reader of a lesson or a lab whether a session needs it.
     fn place(&self) -> Option<String> {
-        let session = Session::listing(&self.current.path)?;
+        let session = CourseSession::listing(&self.current.path)?;
         let page = self.contents.page(&session.path)?;
         let label = self.language.choose(if session.core.contains(&self.current.path) {
             ["Core", "Essentiel"]
@@ -188,7 +191,7 @@ impl Navigation<'_> {
     }
 
     /// Puts each part into a section that ends with a link to the next. `page/session.js` shows one at a time.
-    fn cut_into_parts(&self, session: &Session, html: &str) -> String {
+    fn cut_into_parts(&self, session: &CourseSession, html: &str) -> String {
         const HEADING: &str = "<h2 class=\"part\"";
         let (language, parts) = (self.language, parts_of(session));
         let mut pieces = html.split(HEADING);

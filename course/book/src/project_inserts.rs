@@ -1,7 +1,7 @@
 //! The page of a project: its address, and the inserts that begin it, show its files and fold our solution.
 
 use labs::{CodeLanguage, Page, choice::choose};
-use projects::{Project, Stage, projects};
+use projects::{Project, ProjectStage, projects};
 use tester::translate;
 
 use crate::{
@@ -23,7 +23,7 @@ pub fn project_page(project: &Project) -> Page {
 
 /// The name under which a browser stores that a stage has passed.
 #[must_use]
-pub fn stage_tick(project: &Project, stage: &Stage) -> String {
+pub fn stage_tick(project: &Project, stage: &ProjectStage) -> String {
     format!("{}/{}", project.name, stage.name)
 }
 
@@ -173,7 +173,7 @@ fn start(project: &Project, language: Language) -> String {
     let spaced = |text: &str| {
         if language == Language::French { keep_punctuation(text) } else { text.to_owned() }
     };
-    let item = |(number, stage): (usize, &Stage)| {
+    let item = |(number, stage): (usize, &ProjectStage)| {
         let (tick, title) =
             (stage_tick(project, stage), render_inline(&spaced(stage.title.get(language))));
         format!("<li data-tasks=\"{tick}\"><a href=\"#stage-{number}\">{title}</a></li>")

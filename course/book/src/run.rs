@@ -2,7 +2,7 @@
 
 use std::sync::OnceLock;
 
-use player::{PlaySession, address_hash};
+use player::{PlayResponder, address_hash};
 use serde_json::{Value, json};
 
 use crate::questions::{TomlError, text};
@@ -67,7 +67,7 @@ impl RunReading {
 
 /// A simulated cluster that the book asks for its answers.
 #[derive(Debug)]
-pub struct SimulatedRun(PlaySession);
+pub struct SimulatedRun(PlayResponder);
 
 /// A running leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -84,7 +84,7 @@ impl SimulatedRun {
     /// # Errors
     /// If the scenario is not valid.
     pub fn open(scenario: &str) -> Result<Self, String> {
-        let mut run = Self(PlaySession::default());
+        let mut run = Self(PlayResponder::default());
         run.ask(&json!({ "ask": "open", "scenario": scenario }))?;
         Ok(run)
     }

@@ -4,7 +4,7 @@ use labs::{CodeLanguage, choice::choose, fill_numbers};
 use serde_json::{Value, json};
 
 use crate::{
-    Contents, Language, Session, SessionPart, Term, file, files,
+    Contents, CourseSession, Language, SessionPart, Term, file, files,
     markdown::{self, plain_text, slug},
     slides, terms,
 };
@@ -16,7 +16,7 @@ pub(crate) fn index(language: Language) -> String {
         let name = format!("{}/{}", language.tag(), page.path);
         // What a session takes from a lesson is found in that lesson.
         let text = fill_numbers(
-            Session::at(&page.path).map_or_else(|| file(&name), |_| files::find(&name))?,
+            CourseSession::at(&page.path).map_or_else(|| file(&name), |_| files::find(&name))?,
         );
         Some(json!([page.html_path(), page.heading(), sections(&slides::without(&text), language)]))
     });

@@ -49,7 +49,7 @@ impl SessionPart {
 
 /// A session of 90 minutes. All paths are in the folder of a language, such as `queue/accepted.md`.
 #[derive(Clone, Debug)]
-pub struct Session {
+pub struct CourseSession {
     /// Its number, from 1.
     pub number: usize,
     /// Its page.
@@ -60,7 +60,7 @@ pub struct Session {
     pub further: Vec<String>,
 }
 
-impl Session {
+impl CourseSession {
     /// The session whose page this is.
     pub(crate) fn at(path: &str) -> Option<&'static Self> {
         sessions().iter().find(|session| session.path == path)
@@ -121,33 +121,31 @@ impl Session {
 
 /// All sessions, in order.
 #[must_use]
-pub fn sessions() -> &'static [Session] {
-    static SESSIONS: LazyLock<Vec<Session>> = LazyLock::new(|| {
-        let source = |number: usize| {
-            let path = format!("sessions/{number:02}.md");
-            Some((number, files::find(&format!("en/{path}"))?, path))
-        };
-        let sources: Vec<_> = (1..).map_while(source).collect();
-        let mut listed: Vec<String> = Vec::new();
-        let mut list = |paths: Vec<String>| {
-            let first = listed.len();
-            for path in paths {
-                if !listed.contains(&path) {
-                    listed.push(path);
+pub fn sessions() -> &'static [CourseSession] {
+    static SESSIONS: LazyLock<Vec<CourseSession>> =
+        LazyLock::new(|| {
+            let source = |number: usize| {
+                let path = format!("sessions/{number:02}.md");
+                Some((number, files::find(&format!("en/{path}"))?, path))
+            };
+            let sources: Vec<_> = (1..).map_while(source).collect();
+            let mut listed: Vec<String> = Vec::new();
+            let mut list = |paths: Vec<String>| {
+                let first = listed.len();
+                for path in paths {
+                    if !listed.contains(&path) {
+                        listed.push(path);
+                    }
                 }
-            }
-            listed[first..].to_vec()
-        };
-        // A page that is core in a later session is not for going further in an earlier one.
-        let cores: Vec<_> = sources.iter().map(|(_, text, _)| list(core_of(text))).collect();
-        let session = |((number, text, path), core): ((usize, &str, String), _)| Session {
-            number,
-            path,
-            core,
-            further: list(further_of(text)),
-        };
-        sources.into_iter().zip(cores).map(session).collect()
-    });
+                listed[first..].to_vec()
+            };
+            // A page that is core in a later session is not for going further in an earlier one.
+            let cores: Vec<_> = sources.iter().map(|(_, text, _)| list(core_of(text))).collect();
+            let session = |((number, text, path), core): ((usize, &str, String), _)| {
+                CourseSession { number, path, core, further: list(further_of(text)) }
+            };
+            sources.into_iter().zip(cores).map(session).collect()
+        });
     &SESSIONS
 }
 
@@ -191,12 +189,12 @@ pub(crate) fn lab_and_version(arguments: &str) -> Option<(&'static Lab, Version)
 /// All sessions below the parts of the book, for a page from which `up` leads to the top of the site.
 pub(crate) fn list(language: Language, up: &str) -> String {
     let (contents, home) = (Contents::of(language), up.strip_prefix("../").unwrap_or(up));
-    let link = |session: &Session| {
+    let link = |session: &CourseSession| {
         let page = contents.page(&session.path)?;
         Some(format!("  - [{}]({home}{})\n", page.title, page.path))
     };
     let group = |part: &Part| {
-        let links: String = Session::of(part).filter_map(link).collect();
+        let links: String = CourseSession::of(part).filter_map(link).collect();
         (!links.is_empty()).then(|| format!("- **{}**\n{links}", part.title))
     };
     contents.parts.iter().filter_map(group).collect()
@@ -213,7 +211,7 @@ pub(crate) fn part_heading(arguments: &str, language: Language) -> Result<String
 pub(crate) fn further_links(arguments: &str, language: Language) -> Result<String, String> {
     let line = format!("{{{{#further {arguments}}}}}");
     let has_line =
-        |it: &&Session| file(&format!("en/{}", it.path)).is_some_and(|it| it.contains(&line));
+        |it: &&CourseSession| file(&format!("en/{}", it.path)).is_some_and(|it| it.contains(&line));
     let session = sessions().iter().find(has_line).ok_or("this insert belongs in a session")?;
     let contents = Contents::of(language);
     let links = |paths: &[String]| {

@@ -10,7 +10,7 @@
 use std::borrow::Cow;
 
 use crate::{
-    Contents, Language, Session,
+    Contents, CourseSession, Language,
     contents::Chapter,
     expand, file, files,
     markdown::{escape, render},
@@ -57,7 +57,7 @@ pub fn site_files() -> Vec<String> {
     names
 }
 
-fn views() -> impl Iterator<Item = (&'static Session, View)> {
+fn views() -> impl Iterator<Item = (&'static CourseSession, View)> {
     sessions().iter().flat_map(|session| View::ALL.map(|view| (session, view)))
 }
 
@@ -126,7 +126,7 @@ fn article(links: &Navigation<'_>, position: usize) -> Result<String, String> {
 }
 
 /// A complete page around `main`.
-fn page(links: &Navigation<'_>, view: Option<(&Session, View)>, main: &str) -> String {
+fn page(links: &Navigation<'_>, view: Option<(&CourseSession, View)>, main: &str) -> String {
     let Navigation { current, home, language, .. } = *links;
     let (path, title) = match view {
         Some((session, view)) => {
@@ -169,7 +169,7 @@ fn page(links: &Navigation<'_>, view: Option<(&Session, View)>, main: &str) -> S
 
 /// False for the last session, which the chapters follow only in `SUMMARY.md`.
 fn leads_on(page: &Chapter, next: &Chapter) -> bool {
-    Session::at(&page.path).is_none() || Session::at(&next.path).is_some()
+    CourseSession::at(&page.path).is_none() || CourseSession::at(&next.path).is_some()
 }
 
 /// The styles and scripts of a page. By their names, widgets come after `book.js`, in which they register.

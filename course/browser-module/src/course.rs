@@ -2,7 +2,7 @@
 
 use std::panic::PanicHookInfo;
 
-use archipel_labs::CheckSession;
+use archipel_labs::CheckResponder;
 use serde_json::json;
 
 #[expect(unsafe_code, reason = "the page provides it by this name")]
@@ -12,18 +12,18 @@ unsafe extern "C" {
     safe fn call_page(request: *const u8, bytes_len: usize);
 }
 
-pub(crate) struct Session(CheckSession);
+pub(crate) struct Responder(CheckResponder);
 
-impl Default for Session {
+impl Default for Responder {
     fn default() -> Self {
-        Self(CheckSession::new(|request| {
+        Self(CheckResponder::new(|request| {
             call_page(request.as_ptr(), request.len());
             crate::take_request()
         }))
     }
 }
 
-impl Session {
+impl Responder {
     pub(crate) fn respond(&mut self, request: &str) -> String {
         self.0.respond(request)
     }

@@ -8,15 +8,15 @@
 use std::{cell::RefCell, panic, sync::Once};
 
 #[cfg(not(feature = "course"))]
-use archipel_player::{PlaySession as Session, panic_response};
+use archipel_player::{PlayResponder as Responder, panic_response};
 #[cfg(feature = "course")]
-use course::{Session, panic_response};
+use course::{Responder, panic_response};
 
 #[cfg(feature = "course")]
 mod course;
 
 thread_local! {
-    static SESSION: RefCell<Session> = RefCell::default();
+    static RESPONDER: RefCell<Responder> = RefCell::default();
     static REQUEST: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
     static RESPONSE: RefCell<String> = const { RefCell::new(String::new()) };
 }
@@ -55,7 +55,7 @@ pub extern "C" fn request_buffer(bytes_len: usize) -> *mut u8 {
 #[unsafe(no_mangle)]
 pub extern "C" fn handle_request() -> usize {
     let request = take_request();
-    let response = SESSION.with_borrow_mut(|session| session.respond(&request));
+    let response = RESPONDER.with_borrow_mut(|responder| responder.respond(&request));
     RESPONSE.set(response);
     response_len()
 }

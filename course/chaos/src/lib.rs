@@ -39,7 +39,7 @@ pub use config::{ClusterConfig, Config, ConfigError, EXAMPLE, NodeConfig, node_n
 pub use coverage::{Effect, LeaderFault, NodeOutcomes};
 pub use disk::{Loss, PowerCut, power_cut_obstacle};
 pub use recorder::{Operation, Outcome};
-pub use report::{Fault, FaultKind, ScenarioReport, StoryLine, Verdict, Violation};
+pub use report::{Fault, FaultKind, ScenarioReport, ScenarioVerdict, StoryLine, Violation};
 pub use scenarios::Scenario;
 pub use template::split_words;
 pub use workloads::CHECKER_LIMITS;
@@ -109,8 +109,9 @@ pub fn run(
             }
         };
         report.notes.extend(note);
-        let is_undecided = matches!(report.verdict, Verdict::Undecided(_));
-        have_all_passed &= matches!(report.verdict, Verdict::Passed | Verdict::Skipped(_));
+        let is_undecided = matches!(report.verdict, ScenarioVerdict::Undecided(_));
+        have_all_passed &=
+            matches!(report.verdict, ScenarioVerdict::Passed | ScenarioVerdict::Skipped(_));
         observer.on_report(report);
         let is_time_up = deadline.is_some_and(|deadline| Instant::now() >= deadline);
         // What does not work without faults will not work with them, and time that is up stays so.

@@ -88,7 +88,7 @@ pub struct Violation {
 
 /// The result of a scenario.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum ScenarioVerdict {
     /// The faults have taken effect, the cluster has served requests after each, and the responses agree.
     Passed,
     /// They do not, or a node has crashed.
@@ -105,7 +105,7 @@ pub struct ScenarioReport {
     /// Which one.
     pub scenario: Scenario,
     /// Its result.
-    pub verdict: Verdict,
+    pub verdict: ScenarioVerdict,
     /// How long it took.
     pub time: Duration,
     /// The names of the nodes.

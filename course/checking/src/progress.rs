@@ -12,7 +12,7 @@ use std::{
 
 use folder::definition::progress_key;
 use labs::{Grade, Lab};
-use projects::{Project, Stage};
+use projects::{Project, ProjectStage};
 use serde_json::{Map, Value, json};
 use tester::scenes::Scene;
 
@@ -151,7 +151,7 @@ impl CourseProgress {
     pub fn project_ticks(&self) -> Vec<String> {
         let of_project = |project: &'static Project| {
             let stages = project.stages[..self.stages_passed(project)].iter();
-            let is_ticked = |it: &&Stage| self.is_solved(&book::stage_tick(project, it));
+            let is_ticked = |it: &&ProjectStage| self.is_solved(&book::stage_tick(project, it));
             let stages = stages.chain(project.stages.iter().filter(is_ticked));
             let solved = self.is_solved(&project.name).then(|| project.name.clone());
             stages.map(move |stage| book::stage_tick(project, stage)).chain(solved)

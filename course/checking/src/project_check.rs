@@ -10,7 +10,7 @@ use std::{
 
 use folder::{CourseResult, LearnerFolder};
 use labs::CodeLanguage;
-use projects::{Partner, Project, Server, StageResult, Verdict};
+use projects::{Partner, Project, Server, StageResult, StageVerdict};
 use runner::{FILE_TOO_LARGE, OWN_FOLDER, Toolchain};
 use tester::{language::Language, translate};
 
@@ -184,7 +184,7 @@ impl ProjectCheck {
         let (mut results, mut stop) = (BTreeMap::new(), None);
         for index in first.into_iter().chain(rest) {
             let result = results.entry(index).or_insert_with(|| self.play(index, on_status));
-            if stop.is_none() && result.verdict == Verdict::Passed {
+            if stop.is_none() && result.verdict == StageVerdict::Passed {
                 on_passed(index);
                 continue;
             }
@@ -195,7 +195,7 @@ impl ProjectCheck {
         }
         let result = self.result(results.values().cloned().collect());
         let index = stop.as_ref().map_or_else(|| only.map_or(count, |only| only + 1), |it| it.0);
-        let is_plain_failure = stop.as_ref().is_some_and(|it| it.1.verdict == Verdict::Failed)
+        let is_plain_failure = stop.as_ref().is_some_and(|it| it.1.verdict == StageVerdict::Failed)
             && result.environment_error.is_none()
             && self.partner.is_none();
         let regression = (is_plain_failure && index < reached).then(|| {
@@ -203,7 +203,7 @@ impl ProjectCheck {
             let play = || results.remove(&reached).unwrap_or_else(|| self.play(reached, on_status));
             let current = (only.is_none() && reached < count && !is_unchanged).then(play);
             let current =
-                current.filter(|it| it.verdict == Verdict::Failed).map(|it| (reached, it));
+                current.filter(|it| it.verdict == StageVerdict::Failed).map(|it| (reached, it));
             Regression { is_unchanged, current }
         });
         let mut is_new = false;
@@ -270,18 +270,18 @@ impl ProjectCheck {
 
     fn result(&self, results: Vec<StageResult>) -> CheckResult {
         let with = |verdict| results.iter().filter(move |it| it.verdict == verdict);
-        let (name, failed) = (&self.project.name, with(Verdict::Failed).next());
+        let (name, failed) = (&self.project.name, with(StageVerdict::Failed).next());
         let total = if self.only.is_some() { 1 } else { self.project.required_stages().len() };
-        let passed = with(Verdict::Passed).count();
+        let passed = with(StageVerdict::Passed).count();
         CheckResult {
             lab: name.clone(),
             passed: passed == total,
             stages: Some(SceneCounts {
                 passed,
                 total,
-                failed: with(Verdict::Failed).map(|it| it.stage.clone()).collect(),
+                failed: with(StageVerdict::Failed).map(|it| it.stage.clone()).collect(),
             }),
-            undecided: with(Verdict::Undecided).next().map(|it| it.summary.clone()),
+            undecided: with(StageVerdict::Undecided).next().map(|it| it.summary.clone()),
             failure: failed.map(|failed| FirstFailure {
                 rule: failed.stage.clone(),
                 command: format!("archipel lab check --lab {name} --stage {}", failed.stage),

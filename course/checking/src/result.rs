@@ -1,6 +1,6 @@
 //! [`CheckResult`]: what `archipel lab check --json` prints, and a grader reads.
 
-use labs::{Grade, Verdict};
+use labs::{Grade, LabVerdict};
 use runner::{FILE_TOO_LARGE, Program};
 use serde::{Deserialize, Serialize};
 use tester::{
@@ -93,7 +93,7 @@ impl CheckResult {
         let failed = grade.failed_scenes().map(|(scene, _)| scene.name.to_owned()).collect();
         Self {
             lab: plan.lab.name.clone(),
-            passed: grade.verdict() == Verdict::Passed,
+            passed: grade.verdict() == LabVerdict::Passed,
             scenes: SceneCounts { passed: grade.scenes_passed(), total: plan.scenes.len(), failed },
             runs: RunCounts { passed: grade.seeds_passed, total: plan.seed_count() },
             stages: None,

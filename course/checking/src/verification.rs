@@ -5,7 +5,7 @@ use std::{num::NonZero, path::Path};
 
 use folder::{CourseResult, Sources, definition};
 use labs::{
-    CodeLanguage, Failure, Grade, Lab, MANIFEST, Mistake, Page, Plan, StarterFailure, Verdict,
+    CodeLanguage, Failure, Grade, Lab, LabVerdict, MANIFEST, Mistake, Page, Plan, StarterFailure,
     Version,
 };
 use projects::{Case, Project};
@@ -208,7 +208,7 @@ impl Expected {
                 "Ce programme doit réussir. Si ce TP change les règles de celui dont il part, écrivez `model = false` \
                  en tête de son manifeste."
             )),
-            Self::Passes => (grade.verdict() != Verdict::Passed)
+            Self::Passes => (grade.verdict() != LabVerdict::Passed)
                 .then(|| translate!(language, "It must pass.", "Ce programme doit réussir.")),
             Self::FailsAsStarter(None) => failure.is_none().then(|| {
                 let name = &grade.plan.lab.name;

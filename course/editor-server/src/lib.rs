@@ -8,7 +8,7 @@
 //! | `read` | `lab`, `language`, `lang`, and perhaps `short` | the program's `text`, `version` and `place` |
 //! | `modules` | the same | the text of each other file, by its path |
 //! | `write` | the same, `text`, the `version` that it replaces, and perhaps `modules` | what is stored afterwards |
-//! | `start` | a new `id`, and a `request` | the first line that a new [`session`] writes |
+//! | `start` | a new `id`, and a `request` | the first line that a new [`worker`] writes |
 //! | `continue` | `id`, and perhaps a `request` | its next line, or `{hasEnded}` |
 //! | `stop` | `id` | |
 //! | `up` | those of `read` | the `address` of the page of `archipel lab up`, or its `error` |
@@ -18,8 +18,8 @@
 
 mod folders;
 mod modules;
-pub mod session;
 mod system;
+pub mod worker;
 
 use std::{
     env,
@@ -41,8 +41,8 @@ use tokio::{
 
 use self::{folders::Folders, system::SystemProcess};
 
-/// The most sessions. Another one ends the oldest.
-const SESSIONS_MAX: usize = 8;
+/// The most workers. Another one ends the oldest.
+const WORKERS_MAX: usize = 8;
 
 /// The folders and processes of one `archipel learn`.
 #[derive(Debug)]
@@ -52,13 +52,13 @@ pub struct Machine {
     progress: ProgressFile,
     /// This program. It is looked up early, because an upgrade may replace its file.
     program: OsString,
-    sessions: Mutex<Vec<Session>>,
+    workers: Mutex<Vec<Worker>>,
     system: tokio::sync::Mutex<SystemProcess>,
 }
 
-/// A process that runs [`session::run`]. It is killed when this is dropped, and its programs end with it.
+/// A process that runs [`worker::run`]. It is killed when this is dropped, and its programs end with it.
 #[derive(Debug)]
-struct Session {
+struct Worker {
     id: String,
     _process: Child,
     pipes: Pipes,
@@ -84,7 +84,7 @@ impl Machine {
             folders,
             progress,
             program,
-            sessions: Mutex::default(),
+            workers: Mutex::default(),
             system: SystemProcess::default().into(),
         }
     }
@@ -126,7 +126,7 @@ impl Machine {
             "write" => self.folders.write(fields)?,
             "start" => {
                 let mut request = fields["request"].clone();
-                if request["ask"].as_str().ok_or("a session begins with a request")? == "check" {
+                if request["ask"].as_str().ok_or("a worker begins with a request")? == "check" {
                     let folder = self.folders.find(&request)?;
                     request["file"] =
                         folder.given().to_str().ok_or("the folder's name must be Unicode")?.into();
@@ -152,7 +152,7 @@ impl Machine {
             }
             "stop" => {
                 let id = text("id")?;
-                self.lock().retain(|session| session.id != id);
+                self.lock().retain(|worker| worker.id != id);
                 json!({})
             }
             _ => return Err("there is no such action".to_owned()),
@@ -167,16 +167,16 @@ impl Machine {
         let (stdin, stdout) =
             process.stdin.take().zip(process.stdout.take()).expect("both are piped");
         let pipes = Pipes::new((stdin, BufReader::new(stdout)).into());
-        let mut sessions = self.lock();
-        if sessions.len() == SESSIONS_MAX {
-            sessions.remove(0);
+        let mut workers = self.lock();
+        if workers.len() == WORKERS_MAX {
+            workers.remove(0);
         }
-        sessions.push(Session { id: id.to_owned(), _process: process, pipes: Arc::clone(&pipes) });
+        workers.push(Worker { id: id.to_owned(), _process: process, pipes: Arc::clone(&pipes) });
         Ok(pipes)
     }
 
-    fn lock(&self) -> MutexGuard<'_, Vec<Session>> {
-        self.sessions.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, Vec<Worker>> {
+        self.workers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -1,7 +1,7 @@
 //! Writes the results of checks as a gradebook (`--csv`) and as a JUnit report (`--junit`).
 
 use checking::CheckResult;
-use projects::{Project, Verdict};
+use projects::{Project, StageVerdict};
 
 use crate::{Row, Rubric, TextRules, csv, row::Outcome};
 
@@ -154,9 +154,11 @@ fn stage_cases<'a>(
             |first| first.command.clone(),
         );
         match played.verdict {
-            Verdict::Passed => None,
-            Verdict::Failed => Some(("failure", name, format!("{}\n\n{command}", played.story))),
-            Verdict::Undecided => Some(("error", played.summary.as_str(), String::new())),
+            StageVerdict::Passed => None,
+            StageVerdict::Failed => {
+                Some(("failure", name, format!("{}\n\n{command}", played.story)))
+            }
+            StageVerdict::Undecided => Some(("error", played.summary.as_str(), String::new())),
         }
     };
     project.required_stages().iter().map(|it| (it.name.as_str(), ending(&it.name))).collect()

@@ -155,7 +155,7 @@ pub struct Seeds {
 
 /// What a check says about a program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum LabVerdict {
     /// No scene and no run has found a mistake.
     Passed,
     /// The program has broken a rule.
@@ -237,14 +237,14 @@ impl Grade {
             let has_ended = stop.is_some_and(|stop| self.plan.ends_at(stop))
                 || self.work_after_failure > WORK_AFTER_FAILURE_MAX;
             return match self.search() {
-                Some(_) if self.verdict() != Verdict::Passed => None,
+                Some(_) if self.verdict() != LabVerdict::Passed => None,
                 Some(search) => search.next_scene().map(Step::Scene),
                 None => (!has_ended).then_some(Step::Scene(scene)),
             };
         }
         self.upcoming_seeds()
             .next()
-            .filter(|_| self.verdict() == Verdict::Passed)
+            .filter(|_| self.verdict() == LabVerdict::Passed)
             .map(Box::new)
             .map(Step::Runs)
     }
@@ -317,7 +317,9 @@ impl Grade {
 
     fn limits_written_scenes(&self) -> bool {
         // In real time, the work is that of polling the program every millisecond.
-        self.verdict() == Verdict::Failed && !self.plan.plays_every_scene && !self.plan.is_real_time
+        self.verdict() == LabVerdict::Failed
+            && !self.plan.plays_every_scene
+            && !self.plan.is_real_time
     }
 
     /// Takes the result of [`Step::Scene`].
@@ -367,12 +369,12 @@ impl Grade {
 
     /// What the steps so far say about the program.
     #[must_use]
-    pub fn verdict(&self) -> Verdict {
+    pub fn verdict(&self) -> LabVerdict {
         match &self.report {
-            _ if self.failed_scenes().next().is_some() => Verdict::Failed,
-            Some(report) if report.failure.is_some() => Verdict::Failed,
-            Some(report) if report.undecided.is_some() => Verdict::Undecided,
-            _ => Verdict::Passed,
+            _ if self.failed_scenes().next().is_some() => LabVerdict::Failed,
+            Some(report) if report.failure.is_some() => LabVerdict::Failed,
+            Some(report) if report.undecided.is_some() => LabVerdict::Undecided,
+            _ => LabVerdict::Passed,
         }
     }
 
@@ -383,7 +385,7 @@ impl Grade {
         let is_due = |scene: &&&Scene| !(self.plan.is_real_time && scene.is_generated());
         let scene_count = lab.scenes.iter().filter(is_due).count();
         let is_whole = self.scenes.len() == scene_count && self.seeds_passed >= lab.seeds;
-        is_whole && self.verdict() == Verdict::Passed
+        is_whole && self.verdict() == LabVerdict::Passed
     }
 
     /// The scenes that have failed, in the lab's order. So the story does not depend on which was played first.
@@ -472,7 +474,7 @@ mod tests {
         scenes::{Outcome, Stop},
     };
 
-    use super::{Grade, Lab, Plan, Step, Verdict, WORK_AFTER_FAILURE_MAX};
+    use super::{Grade, Lab, LabVerdict, Plan, Step, WORK_AFTER_FAILURE_MAX};
 
     const BROKEN: Stop = Stop::Broken(Rule { name: "rule", text: [""; 2] });
 
@@ -523,7 +525,10 @@ mod tests {
         let (whole, seeds) = grade(plan().with_seeds(7), "", 0);
         assert_eq!((seeds, whole.is_solved()), (vec![1, 4, 7, 2, 5, 3, 6], true));
         let (part, seeds) = grade(plan().with_seeds(2), "", 0);
-        assert_eq!((seeds, part.verdict(), part.is_solved()), (vec![1, 2], Verdict::Passed, false));
+        assert_eq!(
+            (seeds, part.verdict(), part.is_solved()),
+            (vec![1, 2], LabVerdict::Passed, false)
+        );
     }
 
     #[test]
@@ -535,8 +540,8 @@ mod tests {
             assert_eq!(failed.scenes[0].0.name, name);
             assert_eq!(failed.plan.scenes.len(), plan().scenes.len());
             assert_eq!(failed.first_failure().unwrap().place.scene(), Some(earliest));
-            assert_eq!(grade(plan(), name, 0).0.verdict(), Verdict::Failed);
-            assert_eq!(grade(plan(), "random-2", 0).0.verdict(), Verdict::Failed);
+            assert_eq!(grade(plan(), name, 0).0.verdict(), LabVerdict::Failed);
+            assert_eq!(grade(plan(), "random-2", 0).0.verdict(), LabVerdict::Failed);
             assert!(grade(plan(), "", 0).0.is_solved());
         }
     }
@@ -568,12 +573,12 @@ mod tests {
         let (failed, seeds) = grade(plan(), first, 0);
         assert_eq!(
             (failed.verdict(), failed.scenes.len(), seeds),
-            (Verdict::Failed, count, vec![])
+            (LabVerdict::Failed, count, vec![])
         );
         let (stopped, _) = grade(Plan { stops_at_first_failure: true, ..plan() }, first, 0);
         assert_eq!(stopped.scenes.len(), 1);
         let (undecided, seeds) = grade(plan(), "", 2);
-        assert_eq!((undecided.verdict(), seeds), (Verdict::Undecided, vec![1, 4, 2]));
+        assert_eq!((undecided.verdict(), seeds), (LabVerdict::Undecided, vec![1, 4, 2]));
         assert_eq!(undecided.seeds_passed, 2);
     }
 }

@@ -12,7 +12,7 @@
 //!   Lab ─▶ Plan ─▶ Grade                                         the loop over scenes and seeds
 //!   NAME/cost.toml, Grade ─▶ cost                                what a program costs, beside our solution
 //!   witness                                                      judges the peers of a served node
-//!   session ─▶ page_nodes                                        a check in the book's page
+//!   responder ─▶ page_nodes                                      a check in the book's page
 //! ```
 
 #[macro_use]
@@ -35,8 +35,8 @@ mod outline;
 mod page_nodes;
 mod patch;
 mod registry;
+mod responder;
 mod runs;
-mod session;
 mod shared;
 mod source;
 mod story;
@@ -49,14 +49,14 @@ pub use comments::Comments;
 pub use cost::{CostFigures, CostTable, SolutionCosts};
 pub use document::{FolderError, LabFolder};
 pub use gaps::SolutionLine;
-pub use grade::{Failure, Grade, Place, Plan, SCENE_SEED, Seeds, Step, Verdict};
+pub use grade::{Failure, Grade, LabVerdict, Place, Plan, SCENE_SEED, Seeds, Step};
 pub use lab::{Lab, Listing, Page, StarterFailure};
 pub use manifest::MANIFEST;
 pub use page_nodes::CallPage;
 pub use patch::{Mistake, Patch};
 pub use registry::{SUITES, Suite, rulebook_of, workload_named, workloads};
+pub use responder::{CheckResponder, PageLab};
 pub use runs::{parse_availability, parse_concurrency, parse_nemeses};
-pub use session::{CheckSession, PageLab};
 pub use source::Version;
 pub use system::{System, SystemNode, SystemPage};
 pub use tester::language::CodeLanguage;

@@ -3,13 +3,13 @@
 use std::time::{Duration, Instant};
 
 use super::{ROOM, history::Chat, user::User};
-use crate::stage::{Node, Run, Step};
+use crate::stage::{Node, StageRun, Step};
 
 /// The time that a server gets to close a connection, after the ping and the wait for its pong.
 const CLOSING_S: u64 = 4;
 
 /// The users who go silent are on the last server.
-pub(super) fn check(run: &Run<'_>, node_count: usize) -> Step {
+pub(super) fn check(run: &StageRun<'_>, node_count: usize) -> Step {
     // On a busy machine a pong may come too late for a short interval. The fair clock then lags behind.
     for interval_s in [1, 4] {
         let server = Node::new().env("PING_INTERVAL", interval_s.to_string());
@@ -84,7 +84,7 @@ fn play<'a>(chat: &'a Chat<'a>, node: usize, interval_s: u64) -> Step<Option<&'s
     users[0].wait_for_message("Cyd", "Bob?").map(|_| None)
 }
 
-fn answer_pings(run: &Run<'_>, users: &mut [User<'_>]) -> Step {
+fn answer_pings(run: &StageRun<'_>, users: &mut [User<'_>]) -> Step {
     users.iter_mut().try_for_each(|user| {
         let name = user.name;
         user.drain()?;

@@ -7,7 +7,7 @@ use std::{
 
 use tester::blame::shorten;
 
-use crate::stage::{Node, Run, Step};
+use crate::stage::{Node, StageRun, Step};
 
 /// The author and the text of a message.
 pub(super) type Message = (String, String);
@@ -23,7 +23,7 @@ struct Room {
 
 /// The history of one cluster.
 pub(super) struct Chat<'a> {
-    pub(super) run: &'a Run<'a>,
+    pub(super) run: &'a StageRun<'a>,
     /// The number of the stage. The rules of later stages do not apply yet.
     stage: usize,
     rooms: RefCell<BTreeMap<String, Room>>,
@@ -37,7 +37,7 @@ pub(super) fn beginning(text: &str) -> String {
 }
 
 impl<'a> Chat<'a> {
-    pub(super) fn start(run: &'a Run<'a>, stage: usize, nodes: &[Node]) -> Step<Self> {
+    pub(super) fn start(run: &'a StageRun<'a>, stage: usize, nodes: &[Node]) -> Step<Self> {
         run.start(nodes)?;
         Ok(Self { run, stage, rooms: RefCell::default(), refused: RefCell::default() })
     }

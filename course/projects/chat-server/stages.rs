@@ -24,7 +24,7 @@ use self::{
     history::Chat,
     user::{User, WINDOW},
 };
-use crate::stage::{Node, Run, StageFn, Step};
+use crate::stage::{Node, StageFn, StageRun, Step};
 
 pub(crate) const STAGES: &[(&str, StageFn)] = &[
     ("websocket", websocket),
@@ -48,14 +48,14 @@ fn server() -> Node {
     Node::new().env("PING_INTERVAL", "3600")
 }
 
-fn websocket(run: &Run<'_>) -> Step {
+fn websocket(run: &StageRun<'_>) -> Step {
     let chat = Chat::start(run, 1, &[server()])?;
     let mut ada = chat.connect("Ada", 0)?;
     let _zoe = chat.connect("Zoé", 0)?;
     ada.expect_no_reply(&json!({"type": "dance"}))
 }
 
-fn rooms(run: &Run<'_>) -> Step {
+fn rooms(run: &StageRun<'_>) -> Step {
     let chat = Chat::start(run, 2, &[server()])?;
     let mut undecided = chat.connect("Max", 0)?;
     let mut bob = chat.enter("Bob", 0, ROOM)?;
@@ -84,7 +84,7 @@ fn rooms(run: &Run<'_>) -> Step {
     Crowd::gather(&chat, 1)?.talk(3)
 }
 
-fn presence(run: &Run<'_>) -> Step {
+fn presence(run: &StageRun<'_>) -> Step {
     let chat = Chat::start(run, 3, &[server()])?;
     let mut undecided = chat.connect("Max", 0)?;
     let mut ada = chat.enter("Ada", 0, ROOM)?;
@@ -138,7 +138,7 @@ fn switch_windows<'a>(
     window.expect_users_at_rest(&["Ada", "Bob"]).map(|()| window)
 }
 
-fn resume(run: &Run<'_>) -> Step {
+fn resume(run: &StageRun<'_>) -> Step {
     let chat = Chat::start(run, 4, &[server()])?;
     let files = file_stamps(&run.data(0));
     let mut ada = chat.enter("Ada", 0, ROOM)?;
@@ -186,7 +186,7 @@ fn resume(run: &Run<'_>) -> Step {
 }
 
 /// The second message is only received if the server sends it before its flush has returned.
-fn survive_power_cut(run: &Run<'_>) -> Step {
+fn survive_power_cut(run: &StageRun<'_>) -> Step {
     let chat = Chat::start(run, 4, &[server().down()])?;
     run.observe_disks()?;
     run.restart(&[0])?;
@@ -216,7 +216,7 @@ fn file_stamps(path: &Path) -> FileStamps {
 }
 
 /// A server that has sent messages must have changed its files.
-fn expect_saved(run: &Run<'_>, node: usize, before: &FileStamps) -> Step {
+fn expect_saved(run: &StageRun<'_>, node: usize, before: &FileStamps) -> Step {
     let name = node_name(node);
     run.ensure(
         file_stamps(&run.data(node)) != *before,
@@ -229,7 +229,7 @@ fn expect_saved(run: &Run<'_>, node: usize, before: &FileStamps) -> Step {
     )
 }
 
-fn slow_reader(run: &Run<'_>) -> Step {
+fn slow_reader(run: &StageRun<'_>) -> Step {
     let chat = Chat::start(run, 5, &[server()])?;
     let (mut ada, mut bob) = fill_window(&chat, 0)?;
     run.say(text!(

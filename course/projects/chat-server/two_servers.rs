@@ -14,7 +14,7 @@ use super::{
     ODD_TEXT, OTHER_ROOM, ROOM, crowd::Crowd, expect_saved, file_stamps, fill_window, heartbeat,
     history::Chat, server, switch_windows, user::User,
 };
-use crate::stage::{Run, Step};
+use crate::stage::{StageRun, Step};
 
 /// With it, messages between the servers cross each other.
 const DELAY: Duration = Duration::from_millis(25);
@@ -29,11 +29,11 @@ fn meet(ada: &mut User<'_>, bob: &mut User<'_>) -> Step {
     bob.expect_users(&["Ada", "Bob"])
 }
 
-fn traffic(run: &Run<'_>) -> u64 {
+fn traffic(run: &StageRun<'_>) -> u64 {
     run.with_network(|network| network.passed_bytes(0))
 }
 
-pub(super) fn second_server(run: &Run<'_>) -> Step {
+pub(super) fn second_server(run: &StageRun<'_>) -> Step {
     run.step(1);
     // n1 listens first, so n2 need not retry yet.
     let chat = Chat::start(run, 6, &[server(), server().down()])?;
@@ -112,7 +112,7 @@ fn overtake<'a>(chat: &'a Chat<'a>, ada: &mut User<'_>) -> Step {
     moved.wait_for_message("Ada", "A4").map(drop)
 }
 
-pub(super) fn crashes(run: &Run<'_>) -> Step {
+pub(super) fn crashes(run: &StageRun<'_>) -> Step {
     let chat = Chat::start(run, 7, &[server(), server().down()])?;
     run.restart(&[1])?;
     let mut bob = lose_follower(&chat)?;
@@ -197,7 +197,7 @@ fn lose_sequencer<'a>(chat: &'a Chat<'a>, bob: &mut User<'_>) -> Step {
 }
 
 /// A server that sleeps between its attempts to connect makes most requests wait.
-fn expect_prompt_replies(run: &Run<'_>, user: &mut User<'_>) -> Step {
+fn expect_prompt_replies(run: &StageRun<'_>, user: &mut User<'_>) -> Step {
     let began = run.fair_time();
     for number in 2..=60 {
         user.expect_unavailable(&format!("Z{number}"))?;
@@ -215,7 +215,7 @@ fn expect_prompt_replies(run: &Run<'_>, user: &mut User<'_>) -> Step {
 }
 
 /// Listens on the port of n1, which is down, to count the attempts of n2. One of them succeeds, and ends as at Ctrl-C.
-fn stand_in_for_sequencer(run: &Run<'_>) -> Step {
+fn stand_in_for_sequencer(run: &StageRun<'_>) -> Step {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, run.port(0)));
     let listener =
         listener.and_then(|it| it.set_nonblocking(true).map(|()| it)).map_err(|error| {

@@ -3,7 +3,7 @@
 use chaos::node_name;
 use serde_json::{Value, json};
 
-use crate::stage::{Request, Response, Run, Step};
+use crate::stage::{Request, Response, StageRun, Step};
 
 /// The card with which a client pays, unless it chooses another.
 const CARD: &str = "7001";
@@ -11,7 +11,7 @@ const CARD: &str = "7001";
 /// A shop or a bank, as seen by one client.
 #[derive(Clone)]
 pub(super) struct Client<'a> {
-    pub(super) run: &'a Run<'a>,
+    pub(super) run: &'a StageRun<'a>,
     pub(super) node: usize,
     pub(super) card: String,
     pub(super) token: Option<String>,
@@ -35,7 +35,7 @@ pub(super) fn payment_request(payment: &Value) -> Request {
 }
 
 impl<'a> Client<'a> {
-    pub(super) fn new(run: &'a Run<'a>, node: usize) -> Self {
+    pub(super) fn new(run: &'a StageRun<'a>, node: usize) -> Self {
         Self { run, node, card: CARD.to_owned(), token: None }
     }
 

@@ -4,7 +4,7 @@ use super::{
     BANK,
     clients::{Client, animal_request, is_success},
 };
-use crate::stage::{Response, Run, Step};
+use crate::stage::{Response, StageRun, Step};
 
 /// More would overflow the backlog of Python's `http.server`, and macOS then resets connections.
 const NAMES: [&str; 4] = ["Ali", "Bea", "Cyd", "Dan"];
@@ -12,13 +12,13 @@ const COUNT: usize = NAMES.len();
 const CARDS: [&str; 2] = ["7010", "7011"];
 const BALANCE: u64 = 100_000;
 
-fn client<'a>(run: &'a Run<'a>, nodes: &[usize], index: usize) -> Client<'a> {
+fn client<'a>(run: &'a StageRun<'a>, nodes: &[usize], index: usize) -> Client<'a> {
     Client::new(run, nodes[index % nodes.len()])
 }
 
 /// The index of the only request about this animal that has succeeded. All others must have got 409.
 pub(super) fn winner(
-    run: &Run<'_>,
+    run: &StageRun<'_>,
     route: &str,
     animal: &str,
     responses: &[Response],
@@ -38,7 +38,7 @@ pub(super) fn winner(
 }
 
 /// No login, animal or choice is lost or doubled.
-pub(super) fn fill_baskets(run: &Run<'_>, shops: &[usize], rounds: usize) -> Step {
+pub(super) fn fill_baskets(run: &StageRun<'_>, shops: &[usize], rounds: usize) -> Step {
     run.say(text!(
         "Four clients at a time log in, add animals, and put them into Joe's basket. No change may be lost or doubled.",
         "Quatre clients à la fois se connectent, ajoutent des animaux et les mettent dans le panier de Joe. Aucune \
@@ -66,7 +66,7 @@ pub(super) fn fill_baskets(run: &Run<'_>, shops: &[usize], rounds: usize) -> Ste
 }
 
 /// A card pays as much as it holds, and no more.
-pub(super) fn share_card(run: &Run<'_>, banks: &[usize], rounds: usize) -> Step {
+pub(super) fn share_card(run: &StageRun<'_>, banks: &[usize], rounds: usize) -> Step {
     let bank = |index| client(run, banks, index).with_card("7020");
     for round in 0..rounds {
         let covered = round % COUNT + 1;
@@ -92,7 +92,7 @@ pub(super) fn share_card(run: &Run<'_>, banks: &[usize], rounds: usize) -> Step 
 }
 
 /// Copies of a payment count once, even if they overlap.
-pub(super) fn repeat_payments(run: &Run<'_>, banks: &[usize], rounds: u64) -> Step {
+pub(super) fn repeat_payments(run: &StageRun<'_>, banks: &[usize], rounds: u64) -> Step {
     run.say(text!(
         "Each payment of 10 cents now arrives four times at once, with the same id. It must count once.",
         "Chaque paiement de 10 centimes arrive maintenant en quatre exemplaires simultanés, avec le même id. Il ne \
@@ -117,12 +117,12 @@ struct Purchase<'a> {
 
 /// What the customers have been told.
 pub(super) struct Books<'a> {
-    run: &'a Run<'a>,
+    run: &'a StageRun<'a>,
     purchases: Vec<Purchase<'a>>,
 }
 
 /// Customers compete for animals, click several times, and overspend. The purchases may still be pending afterwards.
-pub(super) fn go_shopping<'a>(run: &'a Run<'a>, shops: &[usize]) -> Step<Books<'a>> {
+pub(super) fn go_shopping<'a>(run: &'a StageRun<'a>, shops: &[usize]) -> Step<Books<'a>> {
     run.say(text!(
         "Four customers shop at the same time: they compete for animals, and send some purchases several times.",
         "Quatre clients font leurs achats en même temps : ils se disputent des animaux, et envoient certains achats \

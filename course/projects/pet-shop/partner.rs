@@ -8,9 +8,9 @@ use tester::{blame::shorten, language::Translated};
 use super::{
     BANK, PAYMENT, SHOP, clients::Client, protocol::check_bank, start_pair, without_store,
 };
-use crate::stage::{Exchange, Fault, Node, Run, Step, Stop};
+use crate::stage::{Exchange, Fault, Node, StageRun, Step, Stop};
 
-pub(super) fn check(run: &Run<'_>) -> Step {
+pub(super) fn check(run: &StageRun<'_>) -> Step {
     let (ada, bank) = start_pair(run, without_store(Node::partner().env("ROLE", "bank")))?;
     run.say(text!("This bank is your classmate's.", "Cette banque est celle de votre camarade."));
     // A running bank has seen earlier checks, and may serve others right now.

@@ -6,9 +6,9 @@ use super::{
     clients::{Client, payment_request},
     partner, role, start_pair,
 };
-use crate::stage::{Node, Run, Step};
+use crate::stage::{Node, StageRun, Step};
 
-pub(super) fn other_bank(run: &Run<'_>) -> Step {
+pub(super) fn other_bank(run: &StageRun<'_>) -> Step {
     run.start(&[role("bank")])?;
     run.say(text!(
         "n1 is your bank, and the check plays somebody else's shop.",
@@ -24,7 +24,7 @@ pub(super) fn other_bank(run: &Run<'_>) -> Step {
 }
 
 /// Our bank answers the four payments in different ways, and waits for an unknown card to be created.
-fn check_shop(run: &Run<'_>) -> Step {
+fn check_shop(run: &StageRun<'_>) -> Step {
     let (ada, bank) = start_pair(run, Node::supplied("other_bank"))?;
     run.say(text!(
         "This bank is ours, and uses all the freedoms of the protocol. Only a status from 200 to 299 with \"paid\" or \

@@ -14,7 +14,7 @@ use super::{
     clients::{Client, animal_request},
     crowd::winner,
 };
-use crate::stage::{Fault, Request, Run, Step, Trap};
+use crate::stage::{Fault, Request, StageRun, Step, Trap};
 
 const WRITE: &str = "PUT ";
 /// A held write is released after this time, since it may be the one that frees a lock in the store.
@@ -23,7 +23,7 @@ const HOLD_TIME_MAX: Duration = Duration::from_millis(1500);
 const CONFLICT_COUNT: usize = 12;
 
 /// Waits for something that a correct program need not do.
-pub(super) fn wait_briefly(run: &Run<'_>, holds: impl FnMut() -> Step<bool>) -> Step<bool> {
+pub(super) fn wait_briefly(run: &StageRun<'_>, holds: impl FnMut() -> Step<bool>) -> Step<bool> {
     run.wait_at_most(HOLD_TIME_MAX, holds)
 }
 
@@ -31,12 +31,12 @@ fn join<T>(thread: ScopedJoinHandle<'_, T>) -> T {
     thread.join().unwrap_or_else(|cause| panic::resume_unwind(cause))
 }
 
-fn hold_writes(run: &Run<'_>, node: usize) -> Trap {
+fn hold_writes(run: &StageRun<'_>, node: usize) -> Trap {
     run.trap(&[node], STORE, Fault::HoldRequest, WRITE)
 }
 
 /// False if the request has ended without falling into the trap.
-fn is_caught<T>(run: &Run<'_>, trap: &Trap, request: &ScopedJoinHandle<'_, T>) -> bool {
+fn is_caught<T>(run: &StageRun<'_>, trap: &Trap, request: &ScopedJoinHandle<'_, T>) -> bool {
     while trap.hit_count() == 0 && !request.is_finished() {
         run.sleep(Duration::from_millis(5));
     }
@@ -44,7 +44,11 @@ fn is_caught<T>(run: &Run<'_>, trap: &Trap, request: &ScopedJoinHandle<'_, T>) -
 }
 
 /// Acts while a trap holds a write, and then releases it.
-fn overtake<T: Send>(run: &Run<'_>, trap: Trap, act: impl FnOnce() -> Step<T> + Send) -> Step<T> {
+fn overtake<T: Send>(
+    run: &StageRun<'_>,
+    trap: Trap,
+    act: impl FnOnce() -> Step<T> + Send,
+) -> Step<T> {
     thread::scope(|scope| {
         let acting = scope.spawn(act);
         let waited = wait_briefly(run, || Ok(acting.is_finished()));
@@ -100,7 +104,7 @@ pub(super) fn crash_after_write(
 }
 
 /// Lets each kind of write lose a race. The store is empty at first.
-pub(super) fn compare_and_set(run: &Run<'_>) -> Step {
+pub(super) fn compare_and_set(run: &StageRun<'_>) -> Step {
     let [bank, shop] = [BANK, SHOP].map(|node| Client::new(run, node));
     let advice = text!(
         "Two processes have created the same key at once. After 404, write with `If-None-Match: *`. After 412, \

@@ -9,7 +9,7 @@ use super::{
     clients::{Client, choice_request},
     crowd, role, shop,
 };
-use crate::stage::{Fault, Run, Step};
+use crate::stage::{Fault, StageRun, Step};
 
 /// So many responses to one payment are lost in a row.
 const LOST_COUNT: usize = 12;
@@ -28,7 +28,7 @@ declined = '"declined"'
 unknown = '"pending"'
 "#;
 
-pub(super) fn lost_response(run: &Run<'_>) -> Step {
+pub(super) fn lost_response(run: &StageRun<'_>) -> Step {
     run.start(&[shop(), role("bank"), role("shop").down(), role("bank").down()])?;
     run.say(text!("n1 is the shop, and n2 is the bank.", "n1 est la boutique, et n2 la banque."));
     let (ada, bank) = (Client::new(run, SHOP).log_in("Ada")?, Client::new(run, BANK));
@@ -74,7 +74,7 @@ pub(super) fn lost_response(run: &Run<'_>) -> Step {
     run.trial(&[role("bank")], Scenario::NoFault, PAYMENTS)
 }
 
-fn say_answered(run: &Run<'_>) {
+fn say_answered(run: &StageRun<'_>) {
     run.say(text!(
         "From now on, the shop's new requests are answered.",
         "Désormais, les nouvelles requêtes de la boutique reçoivent leur réponse."
@@ -108,7 +108,7 @@ fn decide_once(bank: &Client<'_>) -> Step {
 }
 
 /// The purchase waits during the rest of the stage, so a long outage costs no time.
-fn buy_without_bank<'a>(run: &'a Run<'a>) -> Step<(Client<'a>, String)> {
+fn buy_without_bank<'a>(run: &'a StageRun<'a>) -> Step<(Client<'a>, String)> {
     // A proxy would accept the connections that the port of a dead server refuses.
     run.set_env(SECOND_SHOP, "BANK", &format!("127.0.0.1:{}", run.port(SECOND_BANK)));
     run.say(text!(
@@ -202,7 +202,7 @@ fn lose_requests(ada: &Client<'_>) -> Step {
 }
 
 /// A customer must not wait for the bank, which is silent.
-fn promptly<T>(run: &Run<'_>, act: impl FnOnce() -> Step<T>) -> Step<T> {
+fn promptly<T>(run: &StageRun<'_>, act: impl FnOnce() -> Step<T>) -> Step<T> {
     let began = run.fair_time();
     let result = act()?;
     let failure = text!(

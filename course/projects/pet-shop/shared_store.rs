@@ -9,14 +9,14 @@ use super::{
     races::{self, crash_after_write},
     role,
 };
-use crate::stage::{Fault, Node, Run, Step, Trap};
+use crate::stage::{Fault, Node, StageRun, Step, Trap};
 
 const SHOPS: [usize; 2] = [SHOP, SECOND_SHOP];
 const BANKS: [usize; 2] = [BANK, SECOND_BANK];
 /// Of a request that takes more writes, only the first ones are followed by a crash.
 const WRITES_MAX: usize = 3;
 
-pub(super) fn shared_store(run: &Run<'_>) -> Step {
+pub(super) fn shared_store(run: &StageRun<'_>) -> Step {
     run.step(1);
     start(run)?;
     let advice = text!(
@@ -48,7 +48,7 @@ pub(super) fn shared_store(run: &Run<'_>) -> Step {
     books.expect_balanced(&[SHOP])
 }
 
-fn start(run: &Run<'_>) -> Step {
+fn start(run: &StageRun<'_>) -> Step {
     let node = |name, bank| role(name).env("STORE", "{n5}").env("BANK", bank).down();
     // With `CLUSTER` from the learner's shell, the store would write to that of the class.
     let store = Node::supplied("store").env("CLUSTER", "");
@@ -67,7 +67,7 @@ fn start(run: &Run<'_>) -> Step {
     run.restart(&[SHOP, BANK, SECOND_SHOP, SECOND_BANK])
 }
 
-fn lose_responses(run: &Run<'_>) -> [Trap; 2] {
+fn lose_responses(run: &StageRun<'_>) -> [Trap; 2] {
     run.say(text!(
         "For a while, the banks' responses to the shops are lost.",
         "Pendant un moment, les réponses des banques aux boutiques se perdent."
@@ -76,7 +76,7 @@ fn lose_responses(run: &Run<'_>) -> [Trap; 2] {
 }
 
 /// Returns Ada, whose basket costs 30 cents, and a client of the bank, whose card has 900.
-fn share_requests<'a>(run: &'a Run<'a>) -> Step<(Client<'a>, Client<'a>)> {
+fn share_requests<'a>(run: &'a StageRun<'a>) -> Step<(Client<'a>, Client<'a>)> {
     run.say(text!(
         "What one process has confirmed, the other must find in the store at its next request.",
         "Ce qu'un processus a confirmé, l'autre doit le trouver dans la base dès sa requête suivante."
@@ -147,7 +147,7 @@ fn share_purchases(ada: &Client<'_>, bank: &Client<'_>) -> Step {
 }
 
 /// Wherever a payment is interrupted, its repetition leaves the card charged once.
-fn crash_bank(run: &Run<'_>) -> Step {
+fn crash_bank(run: &StageRun<'_>) -> Step {
     let bank = Client::new(run, BANK);
     for write in 1..=WRITES_MAX {
         bank.set_balance(1000)?;
@@ -167,7 +167,7 @@ fn crash_bank(run: &Run<'_>) -> Step {
 }
 
 /// Wherever a purchase is interrupted, the animal is either for sale or paid for.
-fn crash_shop(run: &Run<'_>) -> Step {
+fn crash_shop(run: &StageRun<'_>) -> Step {
     for write in 1..=WRITES_MAX {
         let (animal, card) = (format!("Lucky {write}"), format!("703{write}"));
         let bank = Client::new(run, BANK).with_card(&card);

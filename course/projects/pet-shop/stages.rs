@@ -16,7 +16,7 @@ use std::{env, time::Duration};
 use serde_json::{Value, json};
 
 use self::clients::{Client, animal_request, choice_request, is_success};
-use crate::stage::{Node, Request, Run, StageFn, Step};
+use crate::stage::{Node, Request, StageFn, StageRun, Step};
 
 pub(crate) const STAGES: &[(&str, StageFn)] = &[
     ("catalogue", catalogue),
@@ -51,13 +51,13 @@ fn shop() -> Node {
 }
 
 /// Starts a shop and its bank. Returns Ada, and a client of the bank.
-fn start_pair<'a>(run: &'a Run<'a>, bank: Node) -> Step<(Client<'a>, Client<'a>)> {
+fn start_pair<'a>(run: &'a StageRun<'a>, bank: Node) -> Step<(Client<'a>, Client<'a>)> {
     run.start(&[shop(), bank])?;
     run.say(text!("n1 is the shop, and n2 is the bank.", "n1 est la boutique, et n2 la banque."));
     Ok((Client::new(run, SHOP).log_in("Ada")?, Client::new(run, BANK)))
 }
 
-fn catalogue(run: &Run<'_>) -> Step {
+fn catalogue(run: &StageRun<'_>) -> Step {
     // Without `ROLE`, the program is a shop.
     let is_inherited = ["ROLE", "STORE"].iter().any(|name| env::var_os(name).is_some());
     run.start(&[if is_inherited { role("shop") } else { Node::new() }])?;
@@ -77,7 +77,7 @@ fn catalogue(run: &Run<'_>) -> Step {
     shop.expect_refusal(Request::get("/unicorns"), 404)
 }
 
-fn basket(run: &Run<'_>) -> Step {
+fn basket(run: &StageRun<'_>) -> Step {
     run.start(&[role("shop")])?;
     let visitor = Client::new(run, SHOP);
     let own = visitor.animals("/animals")?;
@@ -131,7 +131,7 @@ fn expect_token_required(ada: &Client<'_>, requests: &[Request]) -> Step {
     Ok(())
 }
 
-fn bank(run: &Run<'_>) -> Step {
+fn bank(run: &StageRun<'_>) -> Step {
     run.start(&[role("bank")])?;
     let bank = Client::new(run, 0);
     let other = bank.with_card("07001");
@@ -161,7 +161,7 @@ fn bank(run: &Run<'_>) -> Step {
     crowd::share_card(run, &[0], 30)
 }
 
-fn purchase(run: &Run<'_>) -> Step {
+fn purchase(run: &StageRun<'_>) -> Step {
     let (ada, bank) = start_pair(run, role("bank"))?;
     bank.set_balance(1000)?;
     let (bob, eve) = (ada.log_in("Bob")?, ada.log_in("Eve")?);
@@ -227,7 +227,7 @@ fn reuse_name(ada: &Client<'_>) -> Step {
 }
 
 /// The shop's first payment must have these fields.
-fn expect_payment(run: &Run<'_>, expected: &Value) -> Step {
+fn expect_payment(run: &StageRun<'_>, expected: &Value) -> Step {
     let failure = text!(
         "The shop does not send `{PAYMENT}` to the address in the variable BANK.",
         "La boutique n'envoie pas `{PAYMENT}` à l'adresse donnée par la variable BANK."

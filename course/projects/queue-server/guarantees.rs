@@ -9,7 +9,7 @@ use std::{
 use tester::blame::quote;
 
 use super::{GAP, RETURN_S, expect, with_lease};
-use crate::stage::{Run, Step, Tcp};
+use crate::stage::{StageRun, Step, Tcp};
 
 const CLIENTS: usize = 12;
 /// Each client puts so many tasks, unless the time is up before.
@@ -29,7 +29,7 @@ type Tasks = BTreeMap<usize, String>;
 
 /// Runs the clients together, once all are connected: some servers let only a few connections wait.
 fn with_clients<T: Send>(
-    run: &Run<'_>,
+    run: &StageRun<'_>,
     act: impl Fn(usize, &mut Tcp<'_>) -> Step<T> + Sync,
 ) -> Step<Vec<T>> {
     let clients = Mutex::new(connect(run, CLIENTS)?);
@@ -40,7 +40,7 @@ fn with_clients<T: Send>(
 }
 
 /// Connects so many clients, each of which gets one answer.
-pub(super) fn connect<'a>(run: &'a Run<'a>, count: usize) -> Step<Vec<Tcp<'a>>> {
+pub(super) fn connect<'a>(run: &'a StageRun<'a>, count: usize) -> Step<Vec<Tcp<'a>>> {
     let connect = |others: usize| {
         let mut client = run.tcp(&format!("client {}", others + 1), 0)?;
         let blocked = text!(
@@ -55,7 +55,7 @@ pub(super) fn connect<'a>(run: &'a Run<'a>, count: usize) -> Step<Vec<Tcp<'a>>> 
 }
 
 /// Each client gets its own answers, in the order of its requests.
-pub(super) fn answers_stay_apart(run: &Run<'_>) -> Step {
+pub(super) fn answers_stay_apart(run: &StageRun<'_>) -> Step {
     let mixed = text!(
         "{CLIENTS} clients send requests at once, and each must get its own answers, in the order of its requests. \
          Do the connections share a variable?",
@@ -71,7 +71,7 @@ pub(super) fn answers_stay_apart(run: &Run<'_>) -> Step {
 }
 
 /// Many producers, and then many workers, on a new server.
-pub(super) fn each_task_is_delivered_once(run: &Run<'_>) -> Step {
+pub(super) fn each_task_is_delivered_once(run: &StageRun<'_>) -> Step {
     run.start(&[with_lease(3600)])?;
     let (mut ada, mut tasks) = (run.tcp("Ada", 0)?, Tasks::new());
     super::expect_empty_queue(run, &mut ada)?;
@@ -103,7 +103,7 @@ pub(super) fn each_task_is_delivered_once(run: &Run<'_>) -> Step {
 }
 
 /// A new server is killed several times while producers are at work.
-pub(super) fn confirmed_tasks_survive(run: &Run<'_>) -> Step {
+pub(super) fn confirmed_tasks_survive(run: &StageRun<'_>) -> Step {
     run.start(&[with_lease(3600)])?;
     let mut tasks = Tasks::new();
     let mut ada = run.tcp("Ada", 0)?;
@@ -141,7 +141,7 @@ pub(super) fn confirmed_tasks_survive(run: &Run<'_>) -> Step {
     take_all(run, &tasks, tasks.len() + KILLS * CLIENTS)
 }
 
-fn put(run: &Run<'_>, client: &mut Tcp<'_>, task: &str) -> Step<(usize, String)> {
+fn put(run: &StageRun<'_>, client: &mut Tcp<'_>, task: &str) -> Step<(usize, String)> {
     let answer = client.ask(&format!("PUT {task}"))?;
     let task = quote(task.as_bytes());
     let id = answer.strip_prefix("OK ").and_then(|id| id.parse().ok());
@@ -152,7 +152,11 @@ fn put(run: &Run<'_>, client: &mut Tcp<'_>, task: &str) -> Step<(usize, String)>
     Ok((id.ok_or_else(|| run.fail(failure))?, task))
 }
 
-fn add_confirmed(run: &Run<'_>, tasks: &mut Tasks, confirmed: Vec<Vec<(usize, String)>>) -> Step {
+fn add_confirmed(
+    run: &StageRun<'_>,
+    tasks: &mut Tasks,
+    confirmed: Vec<Vec<(usize, String)>>,
+) -> Step {
     let count: usize = confirmed.iter().map(Vec::len).sum();
     run.say(text!(
         "{CLIENTS} clients have put {count} tasks at the same time",
@@ -173,7 +177,7 @@ fn add_confirmed(run: &Run<'_>, tasks: &mut Tasks, confirmed: Vec<Vec<(usize, St
 }
 
 /// Reads the answer to a `TAKE`.
-fn receive_task(run: &Run<'_>, worker: &mut Tcp<'_>) -> Step<Option<(usize, String)>> {
+fn receive_task(run: &StageRun<'_>, worker: &mut Tcp<'_>) -> Step<Option<(usize, String)>> {
     let answer = worker.line()?;
     let task = answer.strip_prefix("TASK ").and_then(|rest| rest.split_once(' '));
     let task = task.and_then(|(id, text)| Some((id.parse().ok()?, quote(text.as_bytes()))));
@@ -185,7 +189,7 @@ fn receive_task(run: &Run<'_>, worker: &mut Tcp<'_>) -> Step<Option<(usize, Stri
 }
 
 /// Many workers empty a queue that has these tasks, and perhaps unconfirmed ones.
-fn take_all(run: &Run<'_>, tasks: &Tasks, count_max: usize) -> Step {
+fn take_all(run: &StageRun<'_>, tasks: &Tasks, count_max: usize) -> Step {
     run.say(text!(
         "{CLIENTS} workers take tasks at the same time, until none is left",
         "{CLIENTS} workers prennent des tâches en même temps, jusqu'à la dernière"
@@ -239,7 +243,7 @@ struct Lease {
 }
 
 /// Tasks are taken at different times, and none is finished.
-pub(super) fn each_task_has_its_own_lease(run: &Run<'_>) -> Step {
+pub(super) fn each_task_has_its_own_lease(run: &StageRun<'_>) -> Step {
     run.start(&[with_lease(LEASE.as_secs())])?;
     run.say(text!(
         "LEASE=2, and Bo takes a new task every now and then, but finishes none",
@@ -282,7 +286,7 @@ pub(super) fn each_task_has_its_own_lease(run: &Run<'_>) -> Step {
 
 /// `TAKE` got `EMPTY` at the fair time `now`, with so many unfinished tasks.
 fn require_none_overdue(
-    run: &Run<'_>,
+    run: &StageRun<'_>,
     leases: &BTreeMap<usize, Lease>,
     count: usize,
     now: Duration,
@@ -299,7 +303,7 @@ fn require_none_overdue(
 }
 
 /// The queue has so many tasks, which are all taken.
-fn expired_tasks_are_waiting(run: &Run<'_>, ada: &mut Tcp<'_>, count: usize) -> Step {
+fn expired_tasks_are_waiting(run: &StageRun<'_>, ada: &mut Tcp<'_>, count: usize) -> Step {
     let idle = text!(
         "Ada has been silent for a few seconds. A connection stays open until its client leaves.",
         "Ada s'est tue pendant quelques secondes. Une connexion reste ouverte jusqu'au départ de son client."

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use self::Change::{Done, Expire, Put, Take};
 use super::{LEASE, RETURN_S, expect, reconnect, with_lease};
-use crate::stage::{Run, Step, Tcp};
+use crate::stage::{StageRun, Step, Tcp};
 
 #[derive(Clone, Copy)]
 enum Change {
@@ -23,7 +23,7 @@ const ROUNDS: [&[Change]; 4] = [
     &[Done(5), Put, Done(7)],
 ];
 
-pub(super) fn every_change_survives(run: &Run<'_>) -> Step {
+pub(super) fn every_change_survives(run: &StageRun<'_>) -> Step {
     run.start(&[with_lease(LEASE.as_secs())])?;
     let (mut ada, mut count, mut done) = (run.tcp("Ada", 0)?, 0, BTreeSet::new());
     let ids = text!(
@@ -51,7 +51,7 @@ pub(super) fn every_change_survives(run: &Run<'_>) -> Step {
     expect(&mut ada, "TAKE", &format!("TASK {count} pizza {count}"), &ids)
 }
 
-fn wait_for_stats(run: &Run<'_>, ada: &mut Tcp<'_>, count: usize, done: usize) -> Step {
+fn wait_for_stats(run: &StageRun<'_>, ada: &mut Tcp<'_>, count: usize, done: usize) -> Step {
     let stats = format!("waiting={} taken=0 done={done}", count - done);
     let failure = text!(
         "Once the leases are over, `STATS` should answer `{stats}`. Every `PUT` and `DONE` that got `OK` survives a \

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use chaos::Scenario;
 use tester::{blame::quote, language::Translated};
 
-use crate::stage::{Node, Run, StageFn, Step, Tcp};
+use crate::stage::{Node, StageFn, StageRun, Step, Tcp};
 
 pub(crate) const STAGES: &[(&str, StageFn)] = &[
     ("listen", listen),
@@ -44,7 +44,7 @@ reply = ["OK", "TASK"]
 missing = "EMPTY"
 "#;
 
-fn listen(run: &Run<'_>) -> Step {
+fn listen(run: &StageRun<'_>) -> Step {
     run.start(&[Node::new()])?;
     for name in ["Ada", "Bo"] {
         let mut client = run.tcp(name, 0)?;
@@ -54,7 +54,7 @@ fn listen(run: &Run<'_>) -> Step {
     Ok(())
 }
 
-fn lines(run: &Run<'_>) -> Step {
+fn lines(run: &StageRun<'_>) -> Step {
     run.start(&[Node::new()])?;
     let mut ada = run.tcp("Ada", 0)?;
     ada.expect_answer("ECHO hello world", "hello world")?;
@@ -102,7 +102,7 @@ fn lines(run: &Run<'_>) -> Step {
     expect_line(run, &mut bo, "PONG", &next)
 }
 
-fn unusual_lines(run: &Run<'_>, ada: &mut Tcp<'_>) -> Step {
+fn unusual_lines(run: &StageRun<'_>, ada: &mut Tcp<'_>) -> Step {
     send_in_pieces(run, ada, &[b"ECHO a\nECHO b\nECHO c\nPI", b"NG\r", b"\n"])?;
     let rest = text!(
         "The answers should be `a`, `b`, `c` and `PONG`. A piece can end anywhere in a request: keep what follows its \
@@ -121,7 +121,7 @@ fn unusual_lines(run: &Run<'_>, ada: &mut Tcp<'_>) -> Step {
     ["PINGS", "ECHOES x", ""].iter().try_for_each(|request| expect_error(run, ada, request))
 }
 
-fn clients(run: &Run<'_>) -> Step {
+fn clients(run: &StageRun<'_>) -> Step {
     run.start(&[Node::new()])?;
     let mut ada = run.tcp("Ada", 0)?;
     ada.expect_answer("PING", "PONG")?;
@@ -175,7 +175,7 @@ fn clients(run: &Run<'_>) -> Step {
     run.as_advice(&deaf, || deaf_client(run))
 }
 
-fn deaf_client(run: &Run<'_>) -> Step {
+fn deaf_client(run: &StageRun<'_>) -> Step {
     let mut eve = run.tcp("Eve", 0)?;
     run.say(text!(
         "Eve sends many long requests, and reads no answer",
@@ -194,7 +194,7 @@ fn deaf_client(run: &Run<'_>) -> Step {
     bo.line_or(blocked).map(drop)
 }
 
-fn tasks(run: &Run<'_>) -> Step {
+fn tasks(run: &StageRun<'_>) -> Step {
     run.start(&[with_lease(3600)])?;
     let (mut ada, mut bo, mut cy) = (run.tcp("Ada", 0)?, run.tcp("Bo", 0)?, run.tcp("Cy", 0)?);
     expect_empty_queue(run, &mut bo)?;
@@ -239,7 +239,7 @@ fn tasks(run: &Run<'_>) -> Step {
     guarantees::each_task_is_delivered_once(run)
 }
 
-fn leave_in_mid_request<'a>(run: &'a Run<'a>, leave: fn(Tcp<'a>)) -> Step {
+fn leave_in_mid_request<'a>(run: &'a StageRun<'a>, leave: fn(Tcp<'a>)) -> Step {
     let mut dan = run.tcp("Dan", 0)?;
     let stats = dan.ask("STATS")?;
     send_in_pieces(run, &mut dan, &[b"PUT marga"])?;
@@ -253,7 +253,7 @@ fn leave_in_mid_request<'a>(run: &'a Run<'a>, leave: fn(Tcp<'a>)) -> Step {
     expect(&mut run.tcp("Eve", 0)?, "STATS", &stats, &executed)
 }
 
-fn leases(run: &Run<'_>) -> Step {
+fn leases(run: &StageRun<'_>) -> Step {
     run.start(&[with_lease(LEASE.as_secs())])?;
     run.say(text!("LEASE=1, so a lease lasts one second", "LEASE=1 : un bail dure une seconde"));
     let (mut ada, mut bo, mut cy) = (run.tcp("Ada", 0)?, run.tcp("Bo", 0)?, run.tcp("Cy", 0)?);
@@ -293,7 +293,7 @@ fn leases(run: &Run<'_>) -> Step {
     guarantees::each_task_has_its_own_lease(run)
 }
 
-fn restart(run: &Run<'_>) -> Step {
+fn restart(run: &StageRun<'_>) -> Step {
     run.start(&[with_lease(LEASE.as_secs())])?;
     let mut ada = run.tcp("Ada", 0)?;
     expect_empty_queue(run, &mut ada)?;
@@ -333,7 +333,7 @@ fn restart(run: &Run<'_>) -> Step {
 }
 
 /// The log gets requests that fail or repeat, odd texts, and half a line.
-fn unusual_log(run: &Run<'_>) -> Step {
+fn unusual_log(run: &StageRun<'_>) -> Step {
     run.start(&[with_lease(3600)])?;
     let mut ada = run.tcp("Ada", 0)?;
     ada.expect_answer("PUT calzone", "OK 1")?;
@@ -371,7 +371,7 @@ fn unusual_log(run: &Run<'_>) -> Step {
 }
 
 /// Kills the server, starts it again, and connects Ada.
-fn reconnect<'a>(run: &'a Run<'a>) -> Step<Tcp<'a>> {
+fn reconnect<'a>(run: &'a StageRun<'a>) -> Step<Tcp<'a>> {
     run.kill(&[0]);
     run.restart(&[0])?;
     run.tcp("Ada", 0)
@@ -386,16 +386,21 @@ fn expect(client: &mut Tcp<'_>, request: &str, answer: &str, advice: &Translated
     client.expect_answer(request, answer).map_err(|stop| stop.advise(advice))
 }
 
-fn send_in_pieces(run: &Run<'_>, client: &mut Tcp<'_>, pieces: &[&[u8]]) -> Step {
+fn send_in_pieces(run: &StageRun<'_>, client: &mut Tcp<'_>, pieces: &[&[u8]]) -> Step {
     pieces.iter().try_for_each(|piece| client.send_bytes(piece).and_then(|()| run.let_run(GAP)))
 }
 
 /// Fails for this reason if another line comes, or none.
-fn expect_line(run: &Run<'_>, client: &mut Tcp<'_>, expected: &str, reason: &Translated) -> Step {
+fn expect_line(
+    run: &StageRun<'_>,
+    client: &mut Tcp<'_>,
+    expected: &str,
+    reason: &Translated,
+) -> Step {
     run.ensure(client.line_or(reason.clone())? == expected, reason.clone())
 }
 
-fn expect_error(run: &Run<'_>, client: &mut Tcp<'_>, request: &str) -> Step {
+fn expect_error(run: &StageRun<'_>, client: &mut Tcp<'_>, request: &str) -> Step {
     let answer = quote(client.ask(request)?.as_bytes());
     let reason = text!(
         "The answer to `{request}` should begin with `ERROR`, but it was `{answer}`.",
@@ -405,7 +410,7 @@ fn expect_error(run: &Run<'_>, client: &mut Tcp<'_>, request: &str) -> Step {
 }
 
 /// A program that keeps its file outside `DATA` finds the tasks of earlier stages in it.
-fn expect_empty_queue(run: &Run<'_>, client: &mut Tcp<'_>) -> Step {
+fn expect_empty_queue(run: &StageRun<'_>, client: &mut Tcp<'_>) -> Step {
     let answer = client.ask("TAKE")?;
     let reason = match answer.starts_with("TASK") {
         true => text!(
@@ -424,7 +429,7 @@ fn expect_empty_queue(run: &Run<'_>, client: &mut Tcp<'_>) -> Step {
 
 /// Asks until a task comes, which must be this one. Returns when the last request was sent.
 fn wait_for_task(
-    run: &Run<'_>,
+    run: &StageRun<'_>,
     worker: &mut Tcp<'_>,
     expected: &str,
     reason: Translated,

@@ -7,7 +7,7 @@ use tester::language::Translated;
 use super::{expect_value, retry, retry_with_certainty, start_cluster};
 use crate::{
     key_value::{ALL, TIMEOUT_S, get, put, wait_for_leader},
-    stage::{Request, Run, Step},
+    stage::{Request, StageRun, Step},
 };
 
 const CLIENTS: usize = 6;
@@ -15,7 +15,7 @@ const RACES: usize = 3;
 /// With this delay, all clients read before any has written.
 const DELAY: Duration = Duration::from_millis(20);
 
-pub(super) fn conditions(run: &Run<'_>) -> Step {
+pub(super) fn conditions(run: &StageRun<'_>) -> Step {
     run.step(1);
     start_cluster(run)?;
     let first = tag(run, 0, "table1")?;
@@ -68,7 +68,7 @@ pub(super) fn conditions(run: &Run<'_>) -> Step {
     expect_value(run, 1, "table2", "Zoé").map_err(|stop| stop.advise(&chunked))
 }
 
-fn tag(run: &Run<'_>, node: usize, key: &str) -> Step<String> {
+fn tag(run: &StageRun<'_>, node: usize, key: &str) -> Step<String> {
     let failure = text!(
         "Reading {key} must give its value, with the header ETag.",
         "La lecture de {key} doit donner sa valeur, avec l'en-tête ETag."
@@ -76,12 +76,12 @@ fn tag(run: &Run<'_>, node: usize, key: &str) -> Step<String> {
     retry(run, node, &get(key))?.header("ETag").map(str::to_owned).ok_or_else(|| run.fail(failure))
 }
 
-fn expect_refusal(run: &Run<'_>, request: &Request, failure: &Translated) -> Step {
+fn expect_refusal(run: &StageRun<'_>, request: &Request, failure: &Translated) -> Step {
     run.ensure(retry(run, 0, request)?.status == 412, failure.clone())
 }
 
 /// Clients at all nodes write with the same condition, which holds for exactly one of them.
-fn race(run: &Run<'_>, key: &str, round: usize, (name, condition): (&str, &str)) -> Step {
+fn race(run: &StageRun<'_>, key: &str, round: usize, (name, condition): (&str, &str)) -> Step {
     let value = |client| format!("guest{round}-{client}");
     let statuses = run.in_parallel(CLIENTS, |client| {
         let request = put(key, &value(client)).header(name, condition);

@@ -8,7 +8,7 @@ use tester::blame::quote;
 use super::{RESPONSE_TIMEOUT, STABLE_TIME, expect_value, terms, write};
 use crate::{
     key_value::{ALL, get, others, read_status, wait_for_leader},
-    stage::{Node, Request, Run, Step},
+    stage::{Node, Request, StageRun, Step},
 };
 
 const CLIENTS: usize = 6;
@@ -18,7 +18,7 @@ const ATTEMPTS: usize = 3;
 const HEARTBEAT_GAP_MAX: Duration = Duration::from_millis(350);
 
 /// Concurrent clients get their own results, and the leader stays. A race often leaves a timer that nobody cancels.
-pub(super) fn load_causes_no_election(run: &Run<'_>) -> Step {
+pub(super) fn load_causes_no_election(run: &StageRun<'_>) -> Step {
     for attempt in 0..ATTEMPTS {
         let (leader, _) = wait_for_leader(run, &ALL)?;
         let (before, began) = (terms(run)?, run.elapsed());
@@ -50,7 +50,7 @@ pub(super) fn load_causes_no_election(run: &Run<'_>) -> Step {
 }
 
 /// An election on a slow machine follows a pause in the leader's messages, or in the responses to them.
-fn has_campaigned_despite_heartbeats(run: &Run<'_>, leader: usize, since: Duration) -> bool {
+fn has_campaigned_despite_heartbeats(run: &StageRun<'_>, leader: usize, since: Duration) -> bool {
     let sent = others(leader).into_iter().flat_map(|follower| run.exchanges(follower, leader));
     let campaigns = sent.filter(|it| it.time > since && it.body.contains("request_vote"));
     campaigns.min_by_key(|it| it.time).is_some_and(|campaign| {
@@ -67,7 +67,7 @@ fn has_campaigned_despite_heartbeats(run: &Run<'_>, leader: usize, since: Durati
 
 /// Threads in Python rarely interleave by themselves, so `probe.py` runs the library with slow handlers. A library
 /// that cannot run it is not to blame: the page only asks it to run Raft.
-pub(super) fn events_do_not_overlap(run: &Run<'_>) -> Step {
+pub(super) fn events_do_not_overlap(run: &StageRun<'_>) -> Step {
     let Some(folder) = run.python_library() else { return Ok(()) };
     let probe = Node::supplied("probe").env("LIBRARY", folder);
     let status = run.aside(|| {

@@ -11,10 +11,10 @@ use super::{
 };
 use crate::{
     key_value::{ALL, TIMEOUT_S, get, others, put, three_nodes, wait_for_leader},
-    stage::{Fault, Run, Step, Trap},
+    stage::{Fault, StageRun, Step, Trap},
 };
 
-pub(super) fn partition(run: &Run<'_>) -> Step {
+pub(super) fn partition(run: &StageRun<'_>) -> Step {
     isolate_follower(run)?;
     depose_leader(run)?;
     // With one follower dead, the leader has the longest log, and so commits its entries after the partition.
@@ -41,7 +41,7 @@ pub(super) fn partition(run: &Run<'_>) -> Step {
 }
 
 /// Without a majority, a node cannot even tell that a key is missing, or that it has a value already.
-fn confirms_nothing(run: &Run<'_>, node: usize) -> Step {
+fn confirms_nothing(run: &StageRun<'_>, node: usize) -> Step {
     let requests = [get("table1"), get("table9"), put("table1", "Ada")];
     run.in_parallel(requests.len(), |client| expect_no_result(run, node, &requests[client]))
         .map(drop)
@@ -58,7 +58,7 @@ fn refused_in_vain(key: &str) -> Translated {
     )
 }
 
-fn require_no_error_in_reply(run: &Run<'_>, node: usize) -> Step {
+fn require_no_error_in_reply(run: &StageRun<'_>, node: usize) -> Step {
     let failure = text!(
         "`reply` has raised an error. Raft also calls it for clients that have left, and it must then do nothing.",
         "`reply` a levé une erreur. Raft l'appelle aussi pour des clients déjà partis, et elle ne doit \
@@ -68,7 +68,7 @@ fn require_no_error_in_reply(run: &Run<'_>, node: usize) -> Step {
 }
 
 /// A follower forwards two writes, and is cut off before it hears of their commit. The others go on without it.
-fn isolate_follower(run: &Run<'_>) -> Step {
+fn isolate_follower(run: &StageRun<'_>) -> Step {
     let leader = start_cluster(run)?;
     let follower = others(leader)[0];
     expect_value(run, follower, "table1", "Ada")?;
@@ -105,7 +105,7 @@ fn isolate_follower(run: &Run<'_>) -> Step {
 }
 
 /// A write of Dan got this status.
-fn require_true_status(run: &Run<'_>, node: usize, key: &str, status: u16) -> Step {
+fn require_true_status(run: &StageRun<'_>, node: usize, key: &str, status: u16) -> Step {
     match status {
         200 => expect_value(run, node, key, "Dan"),
         503 => run.ensure(retry(run, node, &get(key))?.status == 404, refused_in_vain(key)),
@@ -114,7 +114,7 @@ fn require_true_status(run: &Run<'_>, node: usize, key: &str, status: u16) -> St
 }
 
 /// A leader hears of its successor while two clients still wait. One of their entries is committed, and one replaced.
-fn depose_leader(run: &Run<'_>) -> Step {
+fn depose_leader(run: &StageRun<'_>) -> Step {
     for attempt in 0..3 {
         write(run, 0, "table1", "Ada")?;
         let (old, _) = wait_for_leader(run, &ALL)?;
@@ -154,7 +154,7 @@ fn depose_leader(run: &Run<'_>) -> Step {
 }
 
 /// A node with a silent peer is as quick as before: it needs several quick writes in a row.
-fn serve_without_peer(run: &Run<'_>, node: usize) -> Step {
+fn serve_without_peer(run: &StageRun<'_>, node: usize) -> Step {
     let failure = text!(
         "While one node is silent, the other two are slow to confirm writes. `send` must return at once, and a \
          message for one peer must not wait for those to another.",

@@ -16,7 +16,7 @@ use crate::{
         ALL, TIMEOUT_S, get, odd_entries, others, put, read_status, status, three_nodes,
         wait_for_leader,
     },
-    stage::{Node, Request, Response, Run, StageFn, Step},
+    stage::{Node, Request, Response, StageFn, StageRun, Step},
 };
 
 pub(crate) const STAGES: &[(&str, StageFn)] = &[
@@ -55,7 +55,7 @@ const LAB_TIMEOUT: Duration = Duration::from_millis(300);
 /// A leader that steps down without a majority may give up on its clients before the page's two seconds.
 const CLIENT_TIMEOUT_MIN: Duration = Duration::from_millis(500);
 
-fn timers(run: &Run<'_>) -> Step {
+fn timers(run: &StageRun<'_>) -> Step {
     run.start(&[Node::new(), Node::new().down(), Node::new().down()])?;
     let failure = text!(
         "n1 runs without its two peers, so it must campaign again and again. After {TIMEOUT_S} seconds, /status \
@@ -85,15 +85,15 @@ fn timers(run: &Run<'_>) -> Step {
     Ok(())
 }
 
-fn term(run: &Run<'_>, node: usize) -> Step<u64> {
+fn term(run: &StageRun<'_>, node: usize) -> Step<u64> {
     Ok(read_status(run, node)?["term"].as_u64().unwrap_or(0))
 }
 
-fn terms(run: &Run<'_>) -> Step<Vec<u64>> {
+fn terms(run: &StageRun<'_>) -> Step<Vec<u64>> {
     ALL.iter().map(|&node| term(run, node)).collect()
 }
 
-fn election(run: &Run<'_>) -> Step {
+fn election(run: &StageRun<'_>) -> Step {
     run.start(&three_nodes())?;
     wait_for_leader(run, &ALL)?;
     let failure = text!(
@@ -114,7 +114,7 @@ fn election(run: &Run<'_>) -> Step {
     wait_for_stable_term(run, &others(silent), failure)
 }
 
-fn wait_for_stable_term(run: &Run<'_>, nodes: &[usize], failure: Translated) -> Step {
+fn wait_for_stable_term(run: &StageRun<'_>, nodes: &[usize], failure: Translated) -> Step {
     let terms = || nodes.iter().map(|&node| term(run, node)).collect::<Step<Vec<_>>>();
     run.wait_until(TIMEOUT_S, failure, || {
         let before = terms()?;
@@ -123,7 +123,7 @@ fn wait_for_stable_term(run: &Run<'_>, nodes: &[usize], failure: Translated) -> 
     })
 }
 
-fn operations(run: &Run<'_>) -> Step {
+fn operations(run: &StageRun<'_>) -> Step {
     run.start(&[Node::new(), Node::new().down(), Node::new().down()])?;
     let alone = text!(
         "n1 runs alone and has no leader, so Raft replies at once with the error 11, which becomes 503. Is the \
@@ -178,7 +178,7 @@ fn operations(run: &Run<'_>) -> Step {
 }
 
 /// The same requests come again, and are no duplicates. Each node reads what another has replaced.
-fn overwrite(run: &Run<'_>, key: &str) -> Step {
+fn overwrite(run: &StageRun<'_>, key: &str) -> Step {
     for (node, value) in [(0, "Ada"), (1, "Ben"), (0, "Ada")] {
         if !retry_with_certainty(run, node, &put(key, value))?.1 {
             break;
@@ -188,16 +188,16 @@ fn overwrite(run: &Run<'_>, key: &str) -> Step {
     Ok(())
 }
 
-fn write_odd_entries(run: &Run<'_>) -> Step {
+fn write_odd_entries(run: &StageRun<'_>) -> Step {
     odd_entries().iter().try_for_each(|(key, value)| write(run, 0, key, value))
 }
 
-fn expect_odd_entries(run: &Run<'_>, node: usize) -> Step {
+fn expect_odd_entries(run: &StageRun<'_>, node: usize) -> Step {
     odd_entries().iter().try_for_each(|(key, value)| expect_value(run, node, key, value))
 }
 
 /// The trial of a failover is in the last stage, because it restarts a node, which is not safe without the file.
-fn failover(run: &Run<'_>) -> Step {
+fn failover(run: &StageRun<'_>) -> Step {
     let first = start_cluster(run)?;
     run.kill(&[first]);
     run.say(text!(
@@ -243,7 +243,7 @@ fn failover(run: &Run<'_>) -> Step {
     run.in_parallel(4, wait).map(drop).map_err(|stop| stop.advise(&several))
 }
 
-fn restart(run: &Run<'_>) -> Step {
+fn restart(run: &StageRun<'_>) -> Step {
     let leader = start_cluster(run)?;
     let files = ALL.map(|node| run.text_files(node));
     write_odd_entries(run)?;
@@ -305,19 +305,23 @@ fn restart(run: &Run<'_>) -> Step {
 }
 
 /// Starts three nodes, writes Ada to table1, and returns the leader.
-fn start_cluster(run: &Run<'_>) -> Step<usize> {
+fn start_cluster(run: &StageRun<'_>) -> Step<usize> {
     run.start(&three_nodes())?;
     write(run, 0, "table1", "Ada")?;
     Ok(wait_for_leader(run, &ALL)?.0)
 }
 
 /// Sends a request until it has a result. An earlier copy may take effect later, so a script gives a key one value.
-fn retry(run: &Run<'_>, node: usize, request: &Request) -> Step<Response> {
+fn retry(run: &StageRun<'_>, node: usize, request: &Request) -> Step<Response> {
     Ok(retry_with_certainty(run, node, request)?.0)
 }
 
 /// The same, with true if all earlier copies were refused.
-fn retry_with_certainty(run: &Run<'_>, node: usize, request: &Request) -> Step<(Response, bool)> {
+fn retry_with_certainty(
+    run: &StageRun<'_>,
+    node: usize,
+    request: &Request,
+) -> Step<(Response, bool)> {
     let mut is_certain = true;
     let (name, seconds) = (node_name(node), 2 * TIMEOUT_S);
     let failure = text!(
@@ -331,7 +335,7 @@ fn retry_with_certainty(run: &Run<'_>, node: usize, request: &Request) -> Step<(
     })
 }
 
-fn write(run: &Run<'_>, node: usize, key: &str, value: &str) -> Step {
+fn write(run: &StageRun<'_>, node: usize, key: &str, value: &str) -> Step {
     let status = retry(run, node, &put(key, value))?.status;
     let failure = text!(
         "Writing {key} must give the status 200, but it gave {status}.",
@@ -340,7 +344,7 @@ fn write(run: &Run<'_>, node: usize, key: &str, value: &str) -> Step {
     run.ensure(status == 200, failure)
 }
 
-fn expect_value(run: &Run<'_>, node: usize, key: &str, value: &str) -> Step {
+fn expect_value(run: &StageRun<'_>, node: usize, key: &str, value: &str) -> Step {
     let (response, shown) = (retry(run, node, &get(key))?, quote(value.as_bytes()));
     let failure = text!(
         "The write of {key} was confirmed, so reading it must give the status 200 and exactly \"{shown}\".",
@@ -350,7 +354,7 @@ fn expect_value(run: &Run<'_>, node: usize, key: &str, value: &str) -> Step {
 }
 
 /// Sends a request to a node without a majority, and returns the status.
-fn expect_no_result(run: &Run<'_>, node: usize, request: &Request) -> Step<u16> {
+fn expect_no_result(run: &StageRun<'_>, node: usize, request: &Request) -> Step<u16> {
     let (name, status) = (node_name(node), run.http(node, request)?.status);
     let failure = text!(
         "{name} cannot reach a majority, so it can confirm neither a write nor a read. It has responded with \

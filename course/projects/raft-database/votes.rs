@@ -3,14 +3,14 @@
 use serde_json::Value;
 
 use super::{LAB_TIMEOUT, RESPONSE_TIMEOUT};
-use crate::stage::{Fault, Node, Request, Run, Step};
+use crate::stage::{Fault, Node, Request, StageRun, Step};
 
 const VOTER: usize = 0;
 /// Later than any term that the nodes reach by themselves.
 const TERM: u64 = 1000;
 
 /// It copies a request of n2, and so needs only the page's fields `term` and `granted`. Without them, it passes.
-pub(super) fn a_vote_survives(run: &Run<'_>) -> Step {
+pub(super) fn a_vote_survives(run: &StageRun<'_>) -> Step {
     run.start(&[Node::new().down(), Node::new().down(), Node::new().down()])?;
     // No election succeeds, so all logs stay empty.
     let _traps = [0, 1, 2].map(|to| run.trap(&[0, 1, 2], to, Fault::HoldRequest, "term"));

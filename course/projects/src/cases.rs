@@ -10,7 +10,7 @@ use runner::Toolchain;
 use serde::Deserialize;
 use tester::language::{CodeLanguage, Language};
 
-use crate::{Check, Project, Server, StageResult, Verdict, manifest::join_lines};
+use crate::{Check, Project, Server, StageResult, StageVerdict, manifest::join_lines};
 
 /// A solution, a starter, a mistake or an alternative.
 #[derive(Clone, Debug)]
@@ -139,9 +139,9 @@ impl Project {
             let (name, StageResult { stage, verdict, story, .. }) = (&case.name, &result);
             let (expected, step, told) = match &case.expectation {
                 Expectation::Fails { stage, step, told } if *stage == index => {
-                    (Verdict::Failed, *step, told.as_str())
+                    (StageVerdict::Failed, *step, told.as_str())
                 }
-                _ => (Verdict::Passed, None, ""),
+                _ => (StageVerdict::Passed, None, ""),
             };
             if *verdict != expected {
                 return Err(format!(
@@ -155,7 +155,7 @@ impl Project {
                 return Err(format!("{name}: the story of {stage} lacks {told:?}.\n{story}"));
             }
             results.push(result);
-            if expected == Verdict::Failed {
+            if expected == StageVerdict::Failed {
                 break;
             }
         }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use tester::language::Language;
 
-use crate::{Partner, Project, Server, stage::Run};
+use crate::{Partner, Project, Server, stage::StageRun};
 
 /// What is checked, and how.
 #[derive(Clone, Copy, Debug)]
@@ -25,7 +25,7 @@ pub struct Check<'a> {
 /// What a stage says about a program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Verdict {
+pub enum StageVerdict {
     /// It does what the stage asks for.
     Passed,
     /// It does not.
@@ -41,7 +41,7 @@ pub struct StageResult {
     /// The name of the stage.
     pub stage: String,
     /// Its verdict.
-    pub verdict: Verdict,
+    pub verdict: StageVerdict,
     /// The number of the last step that has begun, if the stage has steps.
     pub step: Option<usize>,
     /// What is wrong, on one line. It is empty if the stage has passed.
@@ -63,6 +63,6 @@ impl Project {
     /// Plays the stage with this index. It has its own ports and data folders, so several checks can run at once.
     #[must_use]
     pub fn check(&self, index: usize, check: &Check<'_>) -> StageResult {
-        Run::play(self, &self.stages[index], *check)
+        StageRun::play(self, &self.stages[index], *check)
     }
 }

@@ -3,14 +3,14 @@
 use chaos::node_name;
 use serde_json::Value;
 
-use crate::stage::{Node, Request, Run, Step};
+use crate::stage::{Node, Request, StageRun, Step};
 
 pub(crate) const ALL: [usize; 3] = [0, 1, 2];
 /// How long an election or a copy may take.
 pub(crate) const TIMEOUT_S: u64 = 10;
 
 /// The first stage of both projects.
-pub(crate) fn status(run: &Run<'_>) -> Step {
+pub(crate) fn status(run: &StageRun<'_>) -> Step {
     run.start(&[Node::new()])?;
     let status = read_status(run, 0)?;
     run.ensure(
@@ -51,7 +51,7 @@ pub(crate) fn odd_entries() -> Vec<(&'static str, String)> {
 }
 
 /// The nodes that say that they lead, each with its epoch if it has one.
-pub(crate) fn leaders(run: &Run<'_>, nodes: &[usize]) -> Step<Vec<(usize, Value)>> {
+pub(crate) fn leaders(run: &StageRun<'_>, nodes: &[usize]) -> Step<Vec<(usize, Value)>> {
     let mut leaders = Vec::new();
     for &node in nodes {
         let status = read_status(run, node)?;
@@ -62,7 +62,7 @@ pub(crate) fn leaders(run: &Run<'_>, nodes: &[usize]) -> Step<Vec<(usize, Value)
     Ok(leaders)
 }
 
-pub(crate) fn wait_for_leader(run: &Run<'_>, nodes: &[usize]) -> Step<(usize, Value)> {
+pub(crate) fn wait_for_leader(run: &StageRun<'_>, nodes: &[usize]) -> Step<(usize, Value)> {
     let names = names(nodes);
     let failure = text!(
         "The check has waited {TIMEOUT_S} seconds for exactly one of {names} to show \"role\": \"leader\".",
@@ -99,7 +99,7 @@ fn names(nodes: &[usize]) -> String {
     nodes.iter().copied().map(node_name).collect::<Vec<_>>().join(", ")
 }
 
-pub(crate) fn read_status(run: &Run<'_>, node: usize) -> Step<Value> {
+pub(crate) fn read_status(run: &StageRun<'_>, node: usize) -> Step<Value> {
     Ok(run.expect_http(node, &Request::get("/status"), 200)?.json())
 }
 

@@ -4,7 +4,7 @@
 //! ```text
 //!   NAME/manifest.toml ─▶ manifest ─▶ Project            catalog has those of the course
 //!   Project, Server ─▶ check ─▶ StageResult              one stage with one program
-//!   NAME/stages.rs ─▶ stage::Run ─▶ chaos                what a stage can do, and the story of its failure
+//!   NAME/stages.rs ─▶ StageRun ─▶ chaos                  what a stage can do, and the story of its failure
 //!   NAME/solution.*, mistakes.toml ─▶ Case ─▶ verify     tests a project itself
 //! ```
 
@@ -27,7 +27,7 @@ pub mod stage;
 
 pub use cases::{Case, Expectation};
 pub use catalog::projects;
-pub use check::{Check, StageResult, Verdict};
+pub use check::{Check, StageResult, StageVerdict};
 pub use partner::Partner;
-pub use project::{Hint, Project, Stage};
+pub use project::{Hint, Project, ProjectStage};
 pub use server::Server;

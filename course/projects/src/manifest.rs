@@ -6,7 +6,7 @@ use labs::{Comments, Lab, LabFolder, MANIFEST, System};
 use serde::{Deserialize, de::IgnoredAny};
 use tester::language::{CodeLanguage, Translated};
 
-use crate::{Hint, Project, Stage, cases::Edit, project::Needs, stage::StageFn};
+use crate::{Hint, Project, ProjectStage, cases::Edit, project::Needs, stage::StageFn};
 
 #[derive(Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -109,14 +109,19 @@ pub(crate) fn read(
     if let Some(key) = manifest.lists.keys().next() {
         return Err(format!("{path}: the key `{key}` is unknown."));
     }
-    let stages = manifest.stages.into_iter().zip(functions).map(|(entry, (_, play))| Stage {
-        name: entry.name,
-        title: entry.title.translated(),
-        hints: entry.hints.iter().map(|it| Hint { text: it.translated(), step: it.step }).collect(),
-        steps: entry.steps.iter().map(Text::translated).collect(),
-        is_optional: entry.optional,
-        play: *play,
-    });
+    let stages =
+        manifest.stages.into_iter().zip(functions).map(|(entry, (_, play))| ProjectStage {
+            name: entry.name,
+            title: entry.title.translated(),
+            hints: entry
+                .hints
+                .iter()
+                .map(|it| Hint { text: it.translated(), step: it.step })
+                .collect(),
+            steps: entry.steps.iter().map(Text::translated).collect(),
+            is_optional: entry.optional,
+            play: *play,
+        });
     let folder = as_lab_folder(name, &files);
     Ok(Project {
         name: name.to_owned(),

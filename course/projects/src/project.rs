@@ -25,7 +25,7 @@ pub struct Project {
     /// The processes that `archipel lab up` starts, and their page.
     pub system: System,
     /// Its stages, in their order.
-    pub stages: Vec<Stage>,
+    pub stages: Vec<ProjectStage>,
     /// The French text of the comments in its files.
     pub comments: Comments,
     /// What the solution changes in the program of its lab.
@@ -37,7 +37,7 @@ pub struct Project {
 
 /// One part of a project, with a check of its own.
 #[derive(Debug)]
-pub struct Stage {
+pub struct ProjectStage {
     /// Its name in commands and files.
     pub name: String,
     /// Its title.
@@ -70,7 +70,7 @@ pub(crate) struct Needs {
 impl Project {
     /// The stages that a program must pass.
     #[must_use]
-    pub fn required_stages(&self) -> &[Stage] {
+    pub fn required_stages(&self) -> &[ProjectStage] {
         &self.stages[..self.stages.iter().take_while(|stage| !stage.is_optional).count()]
     }
 

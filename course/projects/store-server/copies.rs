@@ -8,7 +8,7 @@ use tester::{blame::quote, language::Translated};
 use super::{read, wait_for_value, write};
 use crate::{
     key_value::{ALL, TIMEOUT_S, get, others, put, read_status},
-    stage::{Fault, Run, Step, Trap},
+    stage::{Fault, StageRun, Step, Trap},
 };
 
 /// Servers of Python's library let only five connections wait by default.
@@ -29,11 +29,11 @@ struct Write {
     status: Option<u16>,
 }
 
-pub(super) fn wait_for_hit(run: &Run<'_>, trap: &Trap) -> Step<bool> {
+pub(super) fn wait_for_hit(run: &StageRun<'_>, trap: &Trap) -> Step<bool> {
     run.wait_at_most(HIT_TIME, || Ok(trap.hit_count() > 0))
 }
 
-pub(super) fn version(run: &Run<'_>, node: usize) -> Step<u64> {
+pub(super) fn version(run: &StageRun<'_>, node: usize) -> Step<u64> {
     let failure = text!(
         "/status must show the node's \"version\", as a whole number.",
         "/status doit afficher la \"version\" du nœud, sous forme de nombre entier."
@@ -43,7 +43,7 @@ pub(super) fn version(run: &Run<'_>, node: usize) -> Step<u64> {
 
 /// Waits until all nodes give the same response for a key, and returns its value.
 pub(super) fn wait_for_agreement(
-    run: &Run<'_>,
+    run: &StageRun<'_>,
     key: &str,
     advice: &Translated,
 ) -> Step<Option<String>> {
@@ -60,7 +60,7 @@ pub(super) fn wait_for_agreement(
 }
 
 /// A node whose peers are silent must still respond at once. One slow response can be the machine's fault.
-pub(super) fn nobody_waits_for_peers(run: &Run<'_>, leader: usize, follower: usize) -> Step {
+pub(super) fn nobody_waits_for_peers(run: &StageRun<'_>, leader: usize, follower: usize) -> Step {
     run.cut_off(&[leader]);
     for (node, request) in [(leader, put("table4", "Dan")), (follower, get("table1"))] {
         let (name, mut slow, mut quick) = (node_name(node), 0, 0);
@@ -82,7 +82,7 @@ pub(super) fn nobody_waits_for_peers(run: &Run<'_>, leader: usize, follower: usi
 }
 
 /// Each fault comes several times, since a snapshot may happen to repair it before the next copy.
-pub(super) fn survive_gaps(run: &Run<'_>, leader: usize) -> Step {
+pub(super) fn survive_gaps(run: &StageRun<'_>, leader: usize) -> Step {
     let gap = text!(
         "A copy was lost or overtaken. Apply a copy only if its version is exactly one more than your own. Otherwise \
          keep your version, so that a snapshot brings what is missing.",
@@ -130,7 +130,7 @@ pub(super) fn survive_gaps(run: &Run<'_>, leader: usize) -> Step {
 }
 
 /// With the page's messages, two copies overtake a snapshot.
-pub(super) fn ignore_late_snapshot(run: &Run<'_>, leader: usize) -> Step {
+pub(super) fn ignore_late_snapshot(run: &StageRun<'_>, leader: usize) -> Step {
     let follower = others(leader)[0];
     let copy = run.trap(&[leader], follower, Fault::HoldRequest, "POST /replicate");
     let snapshot = run.trap(&[follower], leader, Fault::HoldResponse, "GET /snapshot");
@@ -159,7 +159,7 @@ pub(super) fn ignore_late_snapshot(run: &Run<'_>, leader: usize) -> Step {
     require_value_to_stay(run, follower, "late", "Ben").map_err(|stop| stop.advise(&advice))
 }
 
-fn require_value_to_stay(run: &Run<'_>, node: usize, key: &str, value: &str) -> Step {
+fn require_value_to_stay(run: &StageRun<'_>, node: usize, key: &str, value: &str) -> Step {
     let name = node_name(node);
     let failure = text!(
         "{name} had the latest value of {key}, \"{value}\", and has gone back to an older one.",
@@ -173,7 +173,7 @@ fn require_value_to_stay(run: &Run<'_>, node: usize, key: &str, value: &str) -> 
 }
 
 /// Clients write as fast as they can, to keys of their own and to shared ones. Every write has its version.
-pub(super) fn count_concurrent_writes(run: &Run<'_>, leader: usize) -> Step {
+pub(super) fn count_concurrent_writes(run: &StageRun<'_>, leader: usize) -> Step {
     let (before, count) = (version(run, leader)?, 2 * CLIENTS * BURST);
     run.say(text!(
         "{CLIENTS} clients send {count} writes at the same time; some repeat a value",
@@ -209,7 +209,7 @@ pub(super) fn count_concurrent_writes(run: &Run<'_>, leader: usize) -> Step {
 }
 
 /// Plays faults while a client writes at each node. The script leaves all nodes running and connected.
-pub(super) fn agree_after(run: &Run<'_>, script: impl FnOnce() -> Step) -> Step {
+pub(super) fn agree_after(run: &StageRun<'_>, script: impl FnOnce() -> Step) -> Step {
     run.say(text!(
         "from now on, more clients write at all nodes; their requests are not shown",
         "désormais, d'autres clients écrivent sur tous les nœuds ; leurs requêtes ne sont pas affichées"
@@ -227,7 +227,7 @@ pub(super) fn agree_after(run: &Run<'_>, script: impl FnOnce() -> Step) -> Step 
 }
 
 /// At rest, all nodes have the same value for each key, and it comes from a write that was not refused.
-fn review(run: &Run<'_>, writes: &[Write], may_lose: bool) -> Step {
+fn review(run: &StageRun<'_>, writes: &[Write], may_lose: bool) -> Step {
     let advice = text!(
         "Nodes with the same version must have the same data. Read and change the data and the version in one step, \
          also for a copy or a snapshot, which replaces all keys.",

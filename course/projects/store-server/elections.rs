@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     key_value::{ALL, TIMEOUT_S, leaders, others, put, read_status, wait_for_leader},
-    stage::{Fault, Node, Run, Step},
+    stage::{Fault, Node, StageRun, Step},
 };
 
 /// Longer than a follower of the page's design waits for its leader, with its requests to two silent peers.
@@ -21,7 +21,7 @@ const ELECTION: Duration = Duration::from_millis(2200);
 /// Far shorter than that.
 const GLITCH: Duration = Duration::from_millis(400);
 
-pub(super) fn failover(run: &Run<'_>) -> Step {
+pub(super) fn failover(run: &StageRun<'_>) -> Step {
     run.step(1);
     start_cluster(run)?;
     settle(run, &ALL)?;
@@ -65,7 +65,7 @@ pub(super) fn failover(run: &Run<'_>) -> Step {
     })
 }
 
-pub(super) fn partition(run: &Run<'_>) -> Step {
+pub(super) fn partition(run: &StageRun<'_>) -> Step {
     start_cluster(run)?;
     // Once can be chance: the follower may have reached a majority just before the cut.
     if does_isolated_follower_lead(run)? && does_isolated_follower_lead(run)? {
@@ -82,7 +82,7 @@ pub(super) fn partition(run: &Run<'_>) -> Step {
 }
 
 /// Waits until one of these nodes leads, and all have its name and its epoch. Returns both.
-fn settle(run: &Run<'_>, nodes: &[usize]) -> Step<(usize, u64)> {
+fn settle(run: &StageRun<'_>, nodes: &[usize]) -> Step<(usize, u64)> {
     wait_for_leader(run, nodes)?;
     let failure = text!(
         "In /status, every node must show the same number as \"epoch\", and the leader's name as \"leader\". A \
@@ -101,7 +101,7 @@ fn settle(run: &Run<'_>, nodes: &[usize]) -> Step<(usize, u64)> {
 }
 
 /// A leader stays while all is well, and through a short interruption. A slow machine may cause a single change.
-fn require_stable_leader(run: &Run<'_>) -> Step {
+fn require_stable_leader(run: &StageRun<'_>) -> Step {
     let mut was_slow = false;
     for _ in 0..ATTEMPTS {
         let (leader, epoch) = settle(run, &ALL)?;
@@ -135,12 +135,12 @@ fn require_stable_leader(run: &Run<'_>) -> Step {
     )))
 }
 
-fn leads_within(run: &Run<'_>, nodes: &[usize], time: Duration) -> Step<bool> {
+fn leads_within(run: &StageRun<'_>, nodes: &[usize], time: Duration) -> Step<bool> {
     run.wait_at_most(time, || Ok(!leaders(run, nodes)?.is_empty()))
 }
 
 /// Cuts a follower off during a write. If it stays a follower, it must catch up afterwards.
-fn does_isolated_follower_lead(run: &Run<'_>) -> Step<bool> {
+fn does_isolated_follower_lead(run: &StageRun<'_>) -> Step<bool> {
     // This one would win against old statuses of its peers.
     let follower = others(settle(run, &ALL)?.0)[1];
     run.cut_off(&[follower]);
@@ -158,7 +158,7 @@ fn does_isolated_follower_lead(run: &Run<'_>) -> Step<bool> {
 }
 
 /// The old leader has more writes than its successor, and their copies arrive in the next epoch.
-fn write_on_both_sides(run: &Run<'_>) -> Step {
+fn write_on_both_sides(run: &StageRun<'_>) -> Step {
     let (old, _) = settle(run, &ALL)?;
     let polls = run.trap(&others(old), old, Fault::RejectRequest, "");
     let copies = Vec::from_iter(
@@ -204,7 +204,7 @@ fn write_on_both_sides(run: &Run<'_>) -> Step {
 }
 
 /// Kills the leader while the follower with the greater name lacks a key. Returns the leader and that key.
-fn kill_leader_ahead_of_follower(run: &Run<'_>) -> Step<(usize, String)> {
+fn kill_leader_ahead_of_follower(run: &StageRun<'_>) -> Step<(usize, String)> {
     for attempt in 0..ATTEMPTS {
         // As texts, the version 10 would come before 9.
         for number in version(run, settle(run, &ALL)?.0)?..9 {
@@ -228,7 +228,7 @@ fn kill_leader_ahead_of_follower(run: &Run<'_>) -> Step<(usize, String)> {
     Err(run.too_slow())
 }
 
-fn elect_most_recent(run: &Run<'_>) -> Step {
+fn elect_most_recent(run: &StageRun<'_>) -> Step {
     let (leader, key) = kill_leader_ahead_of_follower(run)?;
     let advice = text!(
         "The follower with the greatest position must win. Compare the versions too, as numbers, and the nodes' \
@@ -243,7 +243,7 @@ fn elect_most_recent(run: &Run<'_>) -> Step {
 }
 
 /// A leader returns from a partition after its successor has died. The third node has the latest data.
-fn outlive_successor(run: &Run<'_>) -> Step {
+fn outlive_successor(run: &StageRun<'_>) -> Step {
     let (old, _) = settle(run, &ALL)?;
     run.cut_off(&[old]);
     let new = replicate(run, &others(old), "table6", "Hal")?;
@@ -261,7 +261,7 @@ fn outlive_successor(run: &Run<'_>) -> Step {
 }
 
 /// A node takes over unnoticed, and then another. A design with votes does not let that happen, and passes.
-fn elect_two_in_one_epoch(run: &Run<'_>) -> Step {
+fn elect_two_in_one_epoch(run: &StageRun<'_>) -> Step {
     let old = replicate(run, &ALL, "table10", "Ida")?;
     let (second, first) = (others(old)[0], others(old)[1]);
     let trap = run.trap(&[second], first, Fault::RejectRequest, "");
@@ -286,7 +286,7 @@ fn elect_two_in_one_epoch(run: &Run<'_>) -> Step {
     wait_for_value(run, &ALL, "table10", "Ida")
 }
 
-fn half_is_no_majority(run: &Run<'_>) -> Step {
+fn half_is_no_majority(run: &StageRun<'_>) -> Step {
     run.start(&[Node::new().down(), Node::new().down(), Node::new(), Node::new()])?;
     let failure = text!(
         "Only two of four nodes are running, and one has made itself leader. A majority is more than half of all \

@@ -14,7 +14,7 @@ use crate::{
         ALL, TIMEOUT_S, get, leaders, odd_entries, others, put, read_status, status, three_nodes,
         wait_for_leader,
     },
-    stage::{Fault, Node, Request, Run, StageFn, Step},
+    stage::{Fault, Node, Request, StageFn, StageRun, Step},
 };
 
 pub(crate) const STAGES: &[(&str, StageFn)] = &[
@@ -29,7 +29,7 @@ pub(crate) const STAGES: &[(&str, StageFn)] = &[
 /// How often a step is tried, if the leader changes during it.
 const ATTEMPTS: usize = 4;
 
-fn values(run: &Run<'_>) -> Step {
+fn values(run: &StageRun<'_>) -> Step {
     run.start(&[Node::new()])?;
     // A finished program may need an election first.
     run.wait_until(
@@ -65,7 +65,7 @@ fn values(run: &Run<'_>) -> Step {
         .try_for_each(|key| run.expect_http(0, &get(key), 404).map(drop))
 }
 
-fn replicas(run: &Run<'_>) -> Step {
+fn replicas(run: &StageRun<'_>) -> Step {
     start_cluster(run)?;
     replicate(run, &ALL, "table1", "Zoé")?;
     let leader = with_leader(run, &ALL, |leader| {
@@ -87,7 +87,7 @@ fn replicas(run: &Run<'_>) -> Step {
     wait_for_value(run, &[follower], "table3", "Dan").map_err(|stop| stop.advise(&own))
 }
 
-fn require_refusal(run: &Run<'_>, follower: usize) -> Step {
+fn require_refusal(run: &StageRun<'_>, follower: usize) -> Step {
     // An earlier attempt may have met a leader.
     let value = format!("guest{}", run.elapsed().as_millis());
     let status = run.http(follower, &put("table2", &value))?.status;
@@ -108,7 +108,7 @@ fn require_refusal(run: &Run<'_>, follower: usize) -> Step {
     run.wait_until(TIMEOUT_S, failure, || Ok(read_status(run, follower)?["role"] == "follower"))
 }
 
-fn catch_up(run: &Run<'_>) -> Step {
+fn catch_up(run: &StageRun<'_>) -> Step {
     let follower = others(start_cluster(run)?)[0];
     run.kill(&[follower]);
     replicate(run, &others(follower), "table2", "Ben")?;
@@ -142,7 +142,7 @@ fn catch_up(run: &Run<'_>) -> Step {
 }
 
 /// Frameworks often limit a message to 1 MiB or less.
-fn large_snapshot(run: &Run<'_>, follower: usize) -> Step {
+fn large_snapshot(run: &StageRun<'_>, follower: usize) -> Step {
     let (value, keys) =
         ("Pizza for everybody!".repeat(1000), (0..55).map(|it| format!("menu{it}")));
     let advice = text!(
@@ -163,13 +163,13 @@ fn large_snapshot(run: &Run<'_>, follower: usize) -> Step {
 }
 
 /// Starts three nodes that all have Ada at table1, and returns their leader.
-fn start_cluster(run: &Run<'_>) -> Step<usize> {
+fn start_cluster(run: &StageRun<'_>) -> Step<usize> {
     run.start(&three_nodes())?;
     replicate(run, &ALL, "table1", "Ada")
 }
 
 /// Writes at the leader of these nodes, and returns it when they all have the value.
-fn replicate(run: &Run<'_>, nodes: &[usize], key: &str, value: &str) -> Step<usize> {
+fn replicate(run: &StageRun<'_>, nodes: &[usize], key: &str, value: &str) -> Step<usize> {
     with_leader(run, nodes, |leader| {
         write(run, leader, key, value)?;
         wait_for_value(run, nodes, key, value)
@@ -177,7 +177,7 @@ fn replicate(run: &Run<'_>, nodes: &[usize], key: &str, value: &str) -> Step<usi
 }
 
 /// Takes a step whose failure counts only if the leader has stayed the same, and returns that leader.
-fn with_leader(run: &Run<'_>, nodes: &[usize], step: impl Fn(usize) -> Step) -> Step<usize> {
+fn with_leader(run: &StageRun<'_>, nodes: &[usize], step: impl Fn(usize) -> Step) -> Step<usize> {
     for _ in 0..ATTEMPTS {
         let (leader, epoch) = wait_for_leader(run, nodes)?;
         let result = step(leader);
@@ -191,7 +191,7 @@ fn with_leader(run: &Run<'_>, nodes: &[usize], step: impl Fn(usize) -> Step) -> 
     )))
 }
 
-fn wait_for_value(run: &Run<'_>, nodes: &[usize], key: &str, value: &str) -> Step {
+fn wait_for_value(run: &StageRun<'_>, nodes: &[usize], key: &str, value: &str) -> Step {
     nodes.iter().try_for_each(|&node| {
         let (name, shown) = (node_name(node), quote(value.as_bytes()));
         let failure = text!(
@@ -202,7 +202,7 @@ fn wait_for_value(run: &Run<'_>, nodes: &[usize], key: &str, value: &str) -> Ste
     })
 }
 
-fn expect_value(run: &Run<'_>, key: &str, value: &str) -> Step {
+fn expect_value(run: &StageRun<'_>, key: &str, value: &str) -> Step {
     let shown = quote(value.as_bytes());
     let failure = text!(
         "Reading `{key}` must give the status 200 and exactly the text that was written: \"{shown}\".",
@@ -211,11 +211,11 @@ fn expect_value(run: &Run<'_>, key: &str, value: &str) -> Step {
     run.ensure(read(run, 0, key)?.as_deref() == Some(value), failure)
 }
 
-fn write(run: &Run<'_>, node: usize, key: &str, value: &str) -> Step {
+fn write(run: &StageRun<'_>, node: usize, key: &str, value: &str) -> Step {
     run.expect_http(node, &put(key, value), 200).map(drop)
 }
 
-fn read(run: &Run<'_>, node: usize, key: &str) -> Step<Option<String>> {
+fn read(run: &StageRun<'_>, node: usize, key: &str) -> Step<Option<String>> {
     let response = run.http(node, &get(key))?;
     Ok((response.status == 200).then_some(response.body))
 }

@@ -13,20 +13,20 @@ use tokio_util::either::Either;
 
 pub use crate::write_timeout::WriteTimeout;
 
-type Session = Box<TlsStream<TcpStream>>;
+type EncryptedStream = Box<TlsStream<TcpStream>>;
 
 /// A connection with or without TLS.
-pub type Stream = Either<TcpStream, Session>;
+pub type Stream = Either<TcpStream, EncryptedStream>;
 /// Its reading half.
-pub type ReadHalf = Either<OwnedReadHalf, io::ReadHalf<Session>>;
+pub type ReadHalf = Either<OwnedReadHalf, io::ReadHalf<EncryptedStream>>;
 /// Its writing half.
-pub type WriteHalf = Either<OwnedWriteHalf, io::WriteHalf<Session>>;
+pub type WriteHalf = Either<OwnedWriteHalf, io::WriteHalf<EncryptedStream>>;
 
 /// The underlying TCP socket.
 pub fn socket(stream: &Stream) -> &TcpStream {
     match stream {
         Either::Left(socket) => socket,
-        Either::Right(session) => session.get_ref().0,
+        Either::Right(tls) => tls.get_ref().0,
     }
 }
 
@@ -37,8 +37,8 @@ pub fn split(stream: Stream) -> (ReadHalf, WriteHalf) {
             let (read, write) = socket.into_split();
             (Either::Left(read), Either::Left(write))
         }
-        Either::Right(session) => {
-            let (read, write) = io::split(session);
+        Either::Right(tls) => {
+            let (read, write) = io::split(tls);
             (Either::Right(read), Either::Right(write))
         }
     }

@@ -54,8 +54,8 @@ pub async fn accept_tls(
     } else {
         Err((tls::plaintext_error(), stream))
     };
-    let session = match accepted {
-        Ok(session) => session,
+    let tls = match accepted {
+        Ok(tls) => tls,
         Err((error, stream)) => {
             server.record_refusal(address, &error);
             // With TLS, the reason has already been sent. The client must receive it before the connection is closed.
@@ -64,12 +64,12 @@ pub async fn accept_tls(
             return None;
         }
     };
-    let (_, state) = session.get_ref();
+    let (_, state) = tls.get_ref();
     let certificate = state.peer_certificates().and_then(|chain| chain.first());
     let certificate =
         certificate.and_then(|certificate| Certificate::read(certificate)).map(Arc::new);
     let wants_http2 = state.alpn_protocol() == Some(b"h2");
-    let stream = Stream::Right(Box::new(session));
+    let stream = Stream::Right(Box::new(tls));
     let client = ClientInfo {
         address: Some(address),
         certificate,

@@ -3,11 +3,11 @@
 //! ```text
 //!   GET /   from a browser ─▶ the page    a WebSocket handshake ─▶ websocket/: JSON, or a subprotocol such as IRC
 //!
-//!   websocket ─▶ ChatSession ─▶ ChatService ─▶ the node
+//!   websocket ─▶ ChatClient ─▶ ChatService ─▶ the node
 //!       ▲                           │
 //!       └─────── RoomEvent ◀────────┘     new events are pushed; missed messages are read from the tables
 //! ```
-//! Every client has a `ChatSession`, whatever protocol it speaks: a nickname, the rooms it has joined, and a read
+//! Every connection has a `ChatClient`, whatever protocol it speaks: a nickname, the rooms it has joined, and a read
 //! cursor in each of them. The protocols only translate. `websocket/mod.rs` lists the JSON messages.
 
 mod endpoint;

@@ -101,8 +101,8 @@ impl Client {
         let is_member = self.channels.contains_key(room);
         if !is_member {
             let target = self.target(room);
-            let details = self.session.local_room_details(room).await;
-            match self.session.check_secrecy(room).await.and(details) {
+            let details = self.chat.local_room_details(room).await;
+            match self.chat.check_secrecy(room).await.and(details) {
                 Err(error) if error.code() == "not_found" => {
                     self.reply("403", &[&target, "No such channel"]);
                 }
@@ -118,17 +118,17 @@ impl Client {
         }
         // Clients that support `CHATHISTORY` request the history themselves.
         let requests_history = self.capabilities.has("draft/chathistory");
-        let resume_from = if self.session.subscription.has_password() && !requests_history {
+        let resume_from = if self.chat.subscription.has_password() && !requests_history {
             ResumeFrom::LastRead
         } else {
             ResumeFrom::Now
         };
-        let details = self.session.enter_room(room, resume_from, Some(key)).await?.details;
+        let details = self.chat.enter_room(room, resume_from, Some(key)).await?.details;
         let channel = Channel { is_private: details.is_private, ..Channel::default() };
         self.channels.insert(room.clone(), channel);
         self.connection.put_line(&format!(
             "{} JOIN {}",
-            source(&self.session.user),
+            source(&self.chat.user),
             self.target(room)
         ));
         if !details.topic.is_empty() {
@@ -140,10 +140,10 @@ impl Client {
     }
 
     fn part_channel(&mut self, room: &Bytes, reason: &str) {
-        let (source, target) = (source(&self.session.user), self.target(room));
+        let (source, target) = (source(&self.chat.user), self.target(room));
         let reason = short_text(reason);
         self.connection.put_line(&format!("{source} PART {target}{}", trailing(reason)));
-        self.session.give_reason(Some(room), reason);
+        self.chat.give_reason(Some(room), reason);
         self.leave_channel(room);
     }
 
@@ -151,18 +151,18 @@ impl Client {
     pub(crate) fn leave_channel(&mut self, room: &Bytes) {
         self.channels.remove(room);
         self.record_as_read(room);
-        self.session.subscription.leave_room(room);
+        self.chat.subscription.leave_room(room);
     }
 
     /// Loads the users of a channel and its operators.
     async fn load_members(&mut self, room: &Bytes) -> Result<(), ApiError> {
-        let user = self.session.user.clone();
+        let user = self.chat.user.clone();
         let people = self.read_members(room).await?;
         let (operators, voices) = (self.read_operators(room).await?, self.read_voices(room).await?);
         if let Some(channel) = self.channels.get_mut(room) {
             (channel.people, channel.voices) = (people, voices);
             if !channel.people.has(&user) {
-                channel.people.insert(&user, self.session.subscription.status);
+                channel.people.insert(&user, self.chat.subscription.status);
             }
             channel.operators = operators;
         }
@@ -170,8 +170,8 @@ impl Client {
     }
 
     pub(crate) async fn read_members(&self, room: &Bytes) -> Result<ChannelUsers, ApiError> {
-        let query = Query::Users { room: room.clone(), user: self.session.user.clone() };
-        Ok(match self.session.service.query_local(&query).await? {
+        let query = Query::Users { room: room.clone(), user: self.chat.user.clone() };
+        Ok(match self.chat.service.query_local(&query).await? {
             Response::Users(people) => {
                 ChannelUsers::of(people.into_iter().map(|member| (member.user, member.status)))
             }
@@ -180,15 +180,15 @@ impl Client {
     }
 
     pub(crate) async fn read_operators(&self, room: &Bytes) -> Result<Nicks, ApiError> {
-        let query = Query::Operators { room: room.clone(), user: self.session.user.clone() };
-        Ok(match self.session.service.query_local(&query).await? {
+        let query = Query::Operators { room: room.clone(), user: self.chat.user.clone() };
+        Ok(match self.chat.service.query_local(&query).await? {
             Response::Names(names) => Nicks(names.into_iter().collect()),
             _ => Nicks::default(),
         })
     }
 
     pub(crate) async fn read_voices(&self, room: &Bytes) -> Result<Nicks, ApiError> {
-        let view = self.session.service.local_view().await?;
+        let view = self.chat.service.local_view().await?;
         let names = channel::users_with_voice(&view, room).map_err(storage_error)?;
         Ok(Nicks(names.into_iter().collect()))
     }
@@ -200,7 +200,7 @@ impl Client {
         room: &Bytes,
     ) -> Result<(ChannelUsers, Nicks), ApiError> {
         let members = async {
-            self.session.check_secrecy(room).await?;
+            self.chat.check_secrecy(room).await?;
             self.read_members(room).await
         };
         let people = match members.await {
@@ -214,13 +214,13 @@ impl Client {
 
     async fn reply_names(&mut self, room: &Bytes) -> Result<(), ApiError> {
         let target = self.target(room);
-        let view = self.session.service.local_view().await?;
+        let view = self.chat.service.local_view().await?;
         let modes = channel::room_modes(&view, room).map_err(storage_error)?;
         let (people, operators, voices) = match self.channels.get(room) {
             Some(Channel { people, operators, voices, .. }) => {
                 (people.clone(), operators.clone(), voices.clone())
             }
-            None if self.session.is_hidden(room).await? => Default::default(),
+            None if self.chat.is_hidden(room).await? => Default::default(),
             None => {
                 let (people, operators) = self.visible_members(room).await?;
                 (people, operators, self.read_voices(room).await?)
@@ -253,9 +253,9 @@ impl Client {
     async fn handle_topic(&mut self, message: &Message, room: &Bytes) -> Result<(), ApiError> {
         if let Some(topic) = message.params.get(1) {
             let topic = Bytes::copy_from_slice(topic.as_bytes());
-            return self.session.change_room(room, RoomChange::Topic(topic)).await;
+            return self.chat.change_room(room, RoomChange::Topic(topic)).await;
         }
-        let details = self.session.room_details(room).await?;
+        let details = self.chat.room_details(room).await?;
         if details.topic.is_empty() {
             self.reply("331", &[&self.target(room), "No topic is set"]);
         } else {
@@ -285,7 +285,7 @@ impl Client {
                 continue;
             }
             let (target, reason) = (Bytes::copy_from_slice(nick.as_bytes()), reason.clone().into());
-            match self.session.change_room(&room, RoomChange::Kick { target, reason }).await {
+            match self.chat.change_room(&room, RoomChange::Kick { target, reason }).await {
                 Err(error) if error.code() == "not_found" => {
                     let nick = middle_parameter(nick);
                     if self.find_user(&nick).await?.is_some() {
@@ -320,22 +320,22 @@ impl Client {
             self.reply("401", &[&middle_parameter(nick), "No such nick"]);
             return Ok(());
         };
-        let view = self.session.service.local_view().await?;
+        let view = self.chat.service.local_view().await?;
         let modes = channel::room_modes(&view, &room).map_err(storage_error)?;
         let is_operator =
-            self.channels.get(&room).is_some_and(|it| it.operators.has(&self.session.user));
+            self.channels.get(&room).is_some_and(|it| it.operators.has(&self.chat.user));
         // In an invite-only channel, the others are refused below, whoever they invite.
         let may_invite = is_operator || !modes.has(Flag::InviteOnly);
         if may_invite && self.read_members(&room).await?.has(&user) {
             self.reply("443", &[&middle_parameter(nick), &target, "They are in that channel"]);
             return Ok(());
         }
-        let change = if self.session.require_modes().is_ok() {
+        let change = if self.chat.require_modes().is_ok() {
             RoomChange::Invite(user)
         } else {
             RoomChange::Role { target: user, role: Role::Member }
         };
-        if let Err(error) = self.session.change_room(&room, change).await {
+        if let Err(error) = self.chat.change_room(&room, change).await {
             self.reply_error(&message.command, &target, &error);
             return Ok(());
         }

@@ -19,8 +19,8 @@ use framework::{
     origin::is_http_line,
     server::{sleep_until_deadline, wait_for_stop},
 };
+use system_access::chat::ChatClient;
 use system_access::chat::ChatServer;
-use system_access::chat::ChatSession;
 use tokio::{
     sync::watch,
     time::{Instant, MissedTickBehavior, interval},
@@ -51,7 +51,7 @@ const REGISTRATION_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// An IRC client.
 pub(crate) struct Client {
-    pub(crate) session: ChatSession,
+    pub(crate) chat: ChatClient,
     pub(crate) connection: LineStream,
     pub(crate) capabilities: Capabilities,
     /// The node's name in messages.
@@ -93,7 +93,7 @@ impl Client {
         connection: LineStream,
     ) -> Self {
         Self {
-            session: ChatSession::connect(node_server, client_info).await,
+            chat: ChatClient::connect(node_server, client_info).await,
             connection,
             capabilities: Capabilities::default(),
             server_name: format!(
@@ -119,18 +119,18 @@ impl Client {
         if disconnect == Disconnect::Closed {
             let rooms: Vec<Bytes> = self.sent_rooms();
             rooms.iter().for_each(|room| self.record_as_read(room));
-        } else if !self.session.subscription.has_password() && !self.registration.has_password() {
+        } else if !self.chat.subscription.has_password() && !self.registration.has_password() {
             // Nothing would prove that a later client is the same user, so the nickname is free at once.
-            self.session.give_reason(None, "Connection lost");
+            self.chat.give_reason(None, "Connection lost");
             disconnect = Disconnect::Closed;
         }
         if disconnect == Disconnect::Lost {
             self.connection.close().await;
-            self.session.subscription.disconnect(disconnect).await;
+            self.chat.subscription.disconnect(disconnect).await;
         } else {
             // When the connection is closed, the client can connect again with the same nickname.
-            let service = Arc::clone(&self.session.service);
-            self.session.subscription.disconnect(disconnect).await;
+            let service = Arc::clone(&self.chat.service);
+            self.chat.subscription.disconnect(disconnect).await;
             service.wait_until_reported().await;
             self.connection.close().await;
         }
@@ -139,7 +139,7 @@ impl Client {
     async fn run(&mut self, mut stop: watch::Receiver<bool>) -> ServeResult {
         let connected_at = Instant::now();
         let (mut last_received_at, mut isolated) =
-            (connected_at, self.session.service.watch_isolation());
+            (connected_at, self.chat.service.watch_isolation());
         let mut ticks = interval(CHECK_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
@@ -151,7 +151,7 @@ impl Client {
                     last_received_at = Instant::now();
                     Box::pin(self.handle_line(read_line?)).await?;
                 }
-                event = self.session.subscription.next(), if self.is_registered => {
+                event = self.chat.subscription.next(), if self.is_registered => {
                     Box::pin(self.handle_events(event)).await?;
                 }
                 _ = ticks.tick() => {
@@ -184,7 +184,7 @@ impl Client {
             && self.is_registered
             && (is_silent || !self.unread_positions.is_empty())
         {
-            let token = format!("{:08x}", self.session.service.new_connection_number());
+            let token = format!("{:08x}", self.chat.service.new_connection_number());
             self.connection.put_line(&format!("PING :{token}"));
             self.pinged_at = Instant::now();
             self.pending_ping = Some((token, std::mem::take(&mut self.unread_positions)));
@@ -207,23 +207,23 @@ impl Client {
 
     fn record_last_read(&self, unread_positions: BTreeMap<Bytes, u64>) {
         for (room, number) in
-            unread_positions.into_iter().filter(|_| self.session.subscription.has_password())
+            unread_positions.into_iter().filter(|_| self.chat.subscription.has_password())
         {
-            self.session.service.record_last_read(&room, &self.session.user, number);
+            self.chat.service.record_last_read(&room, &self.chat.user, number);
         }
     }
 
     /// Waits until other users can see what the client has done, and this node has applied what they have done.
     async fn settle(&mut self) {
-        self.session.service.synchronize(std::mem::take(&mut self.has_changed_presence)).await;
+        self.chat.service.synchronize(std::mem::take(&mut self.has_changed_presence)).await;
     }
 
     /// Answers a `PING`. Before that, the client gets all events that any node has confirmed when the `PING` arrives.
     async fn answer_ping(&mut self, token: &str) -> ServeResult {
         if self.is_registered {
             self.settle().await;
-            self.session.service.wait_until_broadcast().await;
-            if let Some(events) = self.session.subscription.try_next() {
+            self.chat.service.wait_until_broadcast().await;
+            if let Some(events) = self.chat.subscription.try_next() {
                 self.handle_events(events).await?;
             }
         }
@@ -232,7 +232,7 @@ impl Client {
     }
 
     async fn handle_line(&mut self, read_line: ReadLine) -> ServeResult {
-        self.session.client_info.throttle().await;
+        self.chat.client_info.throttle().await;
         let line = match read_line {
             ReadLine::Line(line) => line,
             ReadLine::TooLong => {
@@ -270,7 +270,7 @@ impl Client {
         match command {
             "QUIT" => {
                 let reason = short_text(message.param(0).unwrap_or_default());
-                self.session.give_reason(None, reason);
+                self.chat.give_reason(None, reason);
                 self.connection.put_line(&format!("ERROR :Closing connection: {reason}"));
                 return Err(Disconnect::Closed);
             }
@@ -372,7 +372,7 @@ impl Client {
 
     /// The client's nickname in replies; `*` before registration.
     pub(crate) fn nick(&self) -> String {
-        if self.is_registered { text(&self.session.user) } else { "*".to_owned() }
+        if self.is_registered { text(&self.chat.user) } else { "*".to_owned() }
     }
 
     /// Sends a numeric reply (RFC 2812, section 5). Only the last parameter may contain spaces.
@@ -429,14 +429,14 @@ impl Client {
 
     /// The name under which this client sees a room: a channel or a nickname.
     pub(crate) fn target(&self, room: &Bytes) -> String {
-        other_user(room, &self.session.user).map_or_else(|| format!("#{}", text(room)), text)
+        other_user(room, &self.chat.user).map_or_else(|| format!("#{}", text(room)), text)
     }
 
     /// The other user of a direct conversation, spelled as that user does; nothing for a channel. The name of the room
     /// has the nickname only in lower case.
     pub(crate) async fn partner_name(&self, room: &Bytes) -> Option<String> {
-        let name = Bytes::copy_from_slice(other_user(room, &self.session.user)?);
-        match self.session.service.query_local(&chat::Query::NickOwner { name }).await {
+        let name = Bytes::copy_from_slice(other_user(room, &self.chat.user)?);
+        match self.chat.service.query_local(&chat::Query::NickOwner { name }).await {
             Ok(chat::Response::NickOwner { name, .. }) => Some(text(&name)),
             _ => Some(self.target(room)),
         }
@@ -450,8 +450,8 @@ impl Client {
     /// The room that a target names: a channel, or the direct conversation with a user.
     pub(crate) fn room_of_target(&self, target: &str) -> Bytes {
         match target.strip_prefix('#') {
-            Some(name) => self.session.parse_room(name.trim_start_matches('@')),
-            None => self.session.parse_room(&format!("@{target}")),
+            Some(name) => self.chat.parse_room(name.trim_start_matches('@')),
+            None => self.chat.parse_room(&format!("@{target}")),
         }
     }
 }

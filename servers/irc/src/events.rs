@@ -27,13 +27,13 @@ impl Client {
                 }
                 SubscriptionEvent::Lagged => self.catch_up().await.map_err(|_| Disconnect::Lost)?,
                 SubscriptionEvent::PasswordChanged => {
-                    if let Err(error) = self.session.recheck_password().await {
+                    if let Err(error) = self.chat.recheck_password().await {
                         self.connection.put_line(&format!("ERROR :{}", error.message()));
                         return Err(Disconnect::Lost);
                     }
                 }
             }
-            next = self.session.subscription.try_next();
+            next = self.chat.subscription.try_next();
         }
         Ok(())
     }
@@ -42,12 +42,12 @@ impl Client {
         let room = event.room();
         match event {
             RoomEvent::Message { epoch, number, message, encoded, .. } => {
-                match self.session.subscription.advance_cursor(room, *epoch, *number) {
+                match self.chat.subscription.advance_cursor(room, *epoch, *number) {
                     MessageStep::Duplicate => {}
                     MessageStep::MissingBefore => self.read_missed(room).await?,
-                    MessageStep::Show if !self.session.may_receive(room, message).await? => {}
+                    MessageStep::Show if !self.chat.may_receive(room, message).await? => {}
                     MessageStep::Show => {
-                        let is_own = message.user.eq_ignore_ascii_case(&self.session.user);
+                        let is_own = message.user.eq_ignore_ascii_case(&self.chat.user);
                         let partner =
                             if is_own { Box::pin(self.partner_name(room)).await } else { None };
                         self.send_new_message(
@@ -62,7 +62,7 @@ impl Client {
             }
             RoomEvent::Opened { .. } => {}
             // The event was already queued when the client left the room.
-            _ if !self.session.subscription.receives(room) => {}
+            _ if !self.chat.subscription.receives(room) => {}
             RoomEvent::Presence { users, .. } => {
                 for (user, status, _) in users {
                     self.send_presence_change(room, user, *status).await?;
@@ -70,7 +70,7 @@ impl Client {
             }
             RoomEvent::Action { user, action, .. } => self.handle_action(room, user, action),
             RoomEvent::Typing { user, is_typing, .. } => {
-                let is_own = user.eq_ignore_ascii_case(&self.session.user);
+                let is_own = user.eq_ignore_ascii_case(&self.chat.user);
                 if self.capabilities.has("message-tags") && !is_own {
                     let state = if *is_typing { "active" } else { "done" };
                     let target = if direct_room_users(room).is_some() {
@@ -105,7 +105,7 @@ impl Client {
             self.connection.put_encoded(lines);
         }
         if message.kind == MessageKind::Kick {
-            if message.kicks(&self.session.user) {
+            if message.kicks(&self.chat.user) {
                 self.leave_channel(room);
             } else if let Some(channel) = self.channels.get_mut(room) {
                 channel.people.remove(&message.subject);
@@ -116,7 +116,7 @@ impl Client {
     /// Notes that a message is sent to the client. Returns false if the client already displays it.
     fn mark_sent(&mut self, room: &Bytes, number: u64, message: &ChatMessage) -> bool {
         // Only for nicknames with a password it is stored what they have read.
-        if self.session.subscription.has_password() {
+        if self.chat.subscription.has_password() {
             match self.unread_positions.get_mut(room) {
                 Some(position) => *position = number,
                 None => drop(self.unread_positions.insert(room.clone(), number)),
@@ -124,7 +124,7 @@ impl Client {
         }
         let is_own_echo =
             !self.own_messages.is_empty() && self.own_messages.remove(&(room.clone(), number));
-        let is_own = message.user.eq_ignore_ascii_case(&self.session.user);
+        let is_own = message.user.eq_ignore_ascii_case(&self.chat.user);
         let is_to_self = direct_room_users(room).is_some_and(|(one, other)| one == other);
         // Without `echo-message`, clients take their own direct message from another connection for one from the other
         // user.
@@ -146,7 +146,7 @@ impl Client {
         let (mut batch, mut was_kicked) = (None, false);
         let target = self.displayed_target(room).await;
         loop {
-            let page = self.session.read_next(room).await?;
+            let page = self.chat.read_next(room).await?;
             if page.messages.is_empty() {
                 break;
             }
@@ -154,7 +154,7 @@ impl Client {
                 batch = Some(self.begin_batch("chathistory", &target));
             }
             for (number, message) in &page.messages {
-                was_kicked |= message.kicks(&self.session.user);
+                was_kicked |= message.kicks(&self.chat.user);
                 if self.mark_sent(room, *number, message) {
                     let lines = self.format_message(
                         room,
@@ -197,7 +197,7 @@ impl Client {
 
     /// Sends what a user has done. Changes of presence follow, for other clients, and this one ignores them then.
     fn handle_action(&mut self, room: &Bytes, user: &Bytes, action: &UserAction) {
-        let is_own = user.eq_ignore_ascii_case(&self.session.user);
+        let is_own = user.eq_ignore_ascii_case(&self.chat.user);
         match action {
             UserAction::Left { .. } if is_own => {}
             UserAction::Left { reason, has_quit: true } => self.send_quit(user, &text(reason)),
@@ -205,7 +205,7 @@ impl Client {
                 self.send_part(room, user, &text(reason));
             }
             UserAction::Renamed(new_user) => {
-                let is_new_own = new_user.eq_ignore_ascii_case(&self.session.user);
+                let is_new_own = new_user.eq_ignore_ascii_case(&self.chat.user);
                 let mut is_known = false;
                 // Other connections of the client's user keep their nickname.
                 for channel in self.channels.values_mut().filter(|_| !is_own || is_new_own) {
@@ -224,7 +224,7 @@ impl Client {
             }
             UserAction::ChangedModes(modes) => self.send_changed_modes(room, user, modes),
             UserAction::Invited { target, room } => {
-                if target.eq_ignore_ascii_case(&self.session.user) {
+                if target.eq_ignore_ascii_case(&self.chat.user) {
                     let line = format!("{} INVITE {} #{}", source(user), self.nick(), text(room));
                     self.connection.put_line(&line);
                 }
@@ -262,7 +262,7 @@ impl Client {
         status: Option<PresenceStatus>,
     ) -> Result<(), ApiError> {
         let target = self.target(room);
-        let is_own = user.eq_ignore_ascii_case(&self.session.user);
+        let is_own = user.eq_ignore_ascii_case(&self.chat.user);
         let Some(channel) = self.channels.get_mut(room).filter(|_| !is_own) else {
             return Ok(());
         };
@@ -297,7 +297,7 @@ impl Client {
 
     /// Sends what the client missed while its queue was full.
     async fn catch_up(&mut self) -> Result<(), ApiError> {
-        for room in self.session.subscription.rooms_to_catch_up() {
+        for room in self.chat.subscription.rooms_to_catch_up() {
             // The client may have lost access to the room meanwhile.
             self.refresh_channel(&room).await?;
             self.read_missed(&room).await?;
@@ -330,7 +330,7 @@ impl Client {
             return Ok(());
         }
         let (target, server_name) = (self.target(room), self.server_name.clone());
-        let details = match self.session.local_room_details(room).await {
+        let details = match self.chat.local_room_details(room).await {
             Ok(details) => details,
             Err(error) if matches!(error.code(), "banned" | "private" | "key") => {
                 self.remove_from_channel(room, error.message());

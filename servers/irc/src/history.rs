@@ -38,7 +38,7 @@ impl Client {
         };
         let limit = params.last().and_then(|limit| limit.parse().ok()).unwrap_or(HISTORY_MAX);
         let limit = limit.clamp(1, HISTORY_MAX) as usize;
-        if self.session.history_epoch(&room).await.is_err() {
+        if self.chat.history_epoch(&room).await.is_err() {
             // A direct conversation that nobody has begun has no messages.
             if direct_room_users(&room).is_some() {
                 self.send_messages(&room, 0, &Vec::new()).await;
@@ -157,13 +157,8 @@ impl Client {
 
     /// The number of the first message at or after a time.
     async fn first_message_since(&self, room: &Bytes, time_ms: u64) -> Result<u64, ApiError> {
-        let (room, user) = (room.clone(), self.session.user.clone());
-        match self
-            .session
-            .service
-            .query_local(&Query::MessageAtTime { room, user, time_ms })
-            .await?
-        {
+        let (room, user) = (room.clone(), self.chat.user.clone());
+        match self.chat.service.query_local(&Query::MessageAtTime { room, user, time_ms }).await? {
             Response::Number(number) => Ok(number),
             _ => Ok(1),
         }
@@ -179,7 +174,7 @@ impl Client {
     ) -> Result<(u64, Messages), ApiError> {
         let mut found = Messages::new();
         loop {
-            let page = self.session.read_messages(room, range, HISTORY_MAX).await?;
+            let page = self.chat.read_messages(room, range, HISTORY_MAX).await?;
             let (Some((first, _)), Some((last, _))) = (page.messages.first(), page.messages.last())
             else {
                 return Ok((page.epoch, found));
@@ -227,13 +222,13 @@ impl Client {
         };
         let limit = message.param(3).and_then(|limit| limit.parse().ok()).unwrap_or(HISTORY_MAX);
         let mut rooms: Vec<Bytes> = self.channels.keys().cloned().collect();
-        let query = Query::DirectPartners { user: self.session.user.clone() };
-        if let Response::Names(names) = self.session.service.query(&query).await? {
+        let query = Query::DirectPartners { user: self.chat.user.clone() };
+        if let Response::Names(names) = self.chat.service.query(&query).await? {
             rooms.extend(names.iter().map(|name| self.room_of_target(&text(name))));
         }
         let mut found = Vec::new();
         for room in rooms {
-            let page = self.session.read_messages(&room, HistoryRange::Before(u64::MAX), 1).await;
+            let page = self.chat.read_messages(&room, HistoryRange::Before(u64::MAX), 1).await;
             if let Some((_, line)) = page.ok().as_ref().and_then(|page| page.messages.last())
                 && start.min(end) < line.time_ms
                 && line.time_ms < start.max(end)

@@ -45,11 +45,11 @@ impl<'a> ListFilter<'a> {
 impl Client {
     pub(crate) async fn reply_list(&mut self, conditions: &str) -> Result<(), ApiError> {
         let filter = ListFilter::parse(conditions);
-        let (user, mut after) = (self.session.user.clone(), Bytes::new());
+        let (user, mut after) = (self.chat.user.clone(), Bytes::new());
         self.reply("321", &["Channel", "Users  Name"]);
         loop {
             let query = Query::Rooms { user: user.clone(), after, limit: 0 };
-            let Response::Rooms { rooms, more } = self.session.service.query(&query).await? else {
+            let Response::Rooms { rooms, more } = self.chat.service.query(&query).await? else {
                 break;
             };
             for (room, topic, people) in &rooms {

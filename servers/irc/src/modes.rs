@@ -72,7 +72,7 @@ impl Client {
             return self.reply_modes(room).await;
         };
         // If the channel does not exist, the client gets that error and no other.
-        self.session.room_details(room).await?;
+        self.chat.room_details(room).await?;
         let (mut modes, mut params) = (Vec::new(), message.params.iter().skip(2));
         for (letter, is_set) in signed_modes(letters) {
             if let Some((_, flag)) = FLAGS.iter().find(|flag| flag.0 == letter) {
@@ -197,7 +197,7 @@ impl Client {
     /// The nickname of the user in a channel who has this user name. Some clients make masks from the user name that
     /// `WHO` shows. Others take it from messages, where it is the nickname already.
     async fn find_by_user_name(&self, room: &Bytes, user_name: Bytes) -> Result<Bytes, ApiError> {
-        let view = self.session.service.local_view().await?;
+        let view = self.chat.service.local_view().await?;
         let (people, _) = self.visible_members(room).await?;
         for (member, _) in people.iter().filter(|_| !people.has(&user_name)) {
             let profile = channel::profile(&view, member).map_err(storage_error)?;
@@ -209,8 +209,8 @@ impl Client {
     }
 
     async fn change_modes(&mut self, room: &Bytes, modes: Vec<Mode>) -> Result<(), ApiError> {
-        if self.session.require_modes().is_ok() {
-            return self.session.change_room(room, RoomChange::Modes(modes)).await;
+        if self.chat.require_modes().is_ok() {
+            return self.chat.change_room(room, RoomChange::Modes(modes)).await;
         }
         // During an upgrade there are only the modes that earlier versions have.
         for mode in modes {
@@ -223,16 +223,16 @@ impl Client {
                     let end = mask.iter().position(|byte| *byte == b'!').unwrap_or(mask.len());
                     role(mask.slice(..end), if is_set { Role::Banned } else { Role::Guest })
                 }
-                _ => return self.session.require_modes(),
+                _ => return self.chat.require_modes(),
             };
-            self.session.change_room(room, change).await?;
+            self.chat.change_room(room, change).await?;
         }
         Ok(())
     }
 
     async fn reply_modes(&mut self, room: &Bytes) -> Result<(), ApiError> {
-        let details = self.session.room_details(room).await?;
-        let view = self.session.service.local_view().await?;
+        let details = self.chat.room_details(room).await?;
+        let view = self.chat.service.local_view().await?;
         let modes = channel::room_modes(&view, room).map_err(storage_error)?;
         let target = self.target(room);
         let letters = format_modes(&modes, details.is_private, !details.owner.is_empty());
@@ -255,7 +255,7 @@ impl Client {
         if !self.require_membership(room).await? {
             return Ok(());
         }
-        let view = self.session.service.local_view().await?;
+        let view = self.chat.service.local_view().await?;
         let target = self.target(room);
         for mask in channel::masks(&view, room, *list).map_err(storage_error)? {
             let by = if mask.by.is_empty() { self.server_name.clone() } else { text(&mask.by) };

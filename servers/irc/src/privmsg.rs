@@ -58,9 +58,9 @@ impl Client {
     async fn send_to(&mut self, message: &Message, target: &str) -> Result<(), ApiError> {
         let room = self.room_of_target(target);
         if target.starts_with('#') && !self.channels.contains_key(&room) {
-            self.session.service.node.wait_until_current().await;
-            let is_open = self.session.local_room_details(&room).await.is_ok() && {
-                let view = self.session.service.local_view().await?;
+            self.chat.service.node.wait_until_current().await;
+            let is_open = self.chat.local_room_details(&room).await.is_ok() && {
+                let view = self.chat.service.local_view().await?;
                 let modes = channel::room_modes(&view, &room).map_err(storage_error)?;
                 modes.has(Flag::OpenToOutside)
             };
@@ -71,7 +71,7 @@ impl Client {
                 return Ok(());
             }
         }
-        while let Some(wait) = self.session.rate_limit() {
+        while let Some(wait) = self.chat.rate_limit() {
             sleep(wait).await;
         }
         let body = message.param(1).unwrap_or_default();
@@ -91,7 +91,7 @@ impl Client {
         };
         let content = (kind, Bytes::copy_from_slice(body.as_bytes()));
         let tags = pack_fields(message.client_tags(&["+reply", "+draft/reply", "+typing"]));
-        let (_, number, _) = self.session.post(&room, content, (reply_to, tags), None).await?;
+        let (_, number, _) = self.chat.post(&room, content, (reply_to, tags), None).await?;
         // Clients without `echo-message` already display their own message.
         if !self.capabilities.has("echo-message") {
             self.own_messages.insert((room, number));
@@ -119,9 +119,9 @@ impl Client {
             _ => UnstoredCommand::Message,
         };
         if let Some(typing) = message.tag("+typing")
-            && self.session.subscription.has_joined(room)
+            && self.chat.subscription.has_joined(room)
         {
-            self.session.service.record_typing(room, &self.session.user, typing == "active");
+            self.chat.service.record_typing(room, &self.chat.user, typing == "active");
         }
         if command == UnstoredCommand::Tags && tags.is_empty() {
             return Ok(());
@@ -133,7 +133,7 @@ impl Client {
         let id = format!("{:016x}", host_io::random_u64());
         tags.push((Bytes::from_static(b"msgid"), id.into()));
         let text = Bytes::copy_from_slice(body.as_bytes());
-        self.session.send_unstored(room, UnstoredMessage { command, text, tags }).await
+        self.chat.send_unstored(room, UnstoredMessage { command, text, tags }).await
     }
 
     /// Sends an unstored message of another user to the client.
@@ -143,7 +143,7 @@ impl Client {
         user: &Bytes,
         message: &UnstoredMessage,
     ) {
-        let is_own = user.eq_ignore_ascii_case(&self.session.user);
+        let is_own = user.eq_ignore_ascii_case(&self.chat.user);
         let (has_tags, has_echo) =
             (self.capabilities.has("message-tags"), self.capabilities.has("echo-message"));
         if is_own && !has_echo || message.command == UnstoredCommand::Tags && !has_tags {
@@ -173,11 +173,11 @@ impl Client {
 
     /// The number of the message with this id; 0 if it does not belong to the room.
     pub(crate) async fn message_number(&self, room: &Bytes, id: &str) -> u64 {
-        let epoch = self.session.history_epoch(room).await.unwrap_or(0);
+        let epoch = self.chat.history_epoch(room).await.unwrap_or(0);
         let (epoch_part, number) = id.rsplit_once('-').unwrap_or_default();
         // The id of a message that was split has the number of the part behind a dot.
         let number = number.split('.').next().unwrap_or_default();
-        if epoch_part == epoch_id(self.session.server.cluster, epoch) {
+        if epoch_part == epoch_id(self.chat.server.cluster, epoch) {
             number.parse().unwrap_or(0)
         } else {
             0
@@ -194,7 +194,7 @@ impl Client {
         batch: Option<&str>,
         own_target: Option<&str>,
     ) -> String {
-        let is_own = message.user.eq_ignore_ascii_case(&self.session.user);
+        let is_own = message.user.eq_ignore_ascii_case(&self.chat.user);
         let target = own_target
             .filter(|_| is_own)
             .map_or_else(|| self.target_for_message(room, is_own), str::to_owned);
@@ -223,7 +223,7 @@ impl Client {
             MessageKind::Deletion => "* deleted a message".to_owned(),
             _ => body,
         };
-        let cluster = self.session.server.cluster;
+        let cluster = self.chat.server.cluster;
         let mut lines = String::new();
         let bytes_max = LINE_BYTES - head.len() - tail.len();
         for (index, part) in split_lines(&body, bytes_max).iter().enumerate() {

@@ -154,7 +154,7 @@ impl Client {
         self.is_registered = true;
         self.has_changed_presence = true;
         self.profile.connected_ms = host_io::wall_ms();
-        self.session.set_profile(self.profile.clone());
+        self.chat.set_profile(self.profile.clone());
         self.send_welcome().await
     }
 
@@ -164,14 +164,14 @@ impl Client {
         let start = Instant::now();
         loop {
             let request = nick_request(nick, self.registration.password.as_deref());
-            let Err(error) = self.session.claim_nick(request).await else {
+            let Err(error) = self.chat.claim_nick(request).await else {
                 return Ok(());
             };
             // A connection that has just ended is reported to the other nodes within this time.
             let may_be_ending = start.elapsed() < ENDED_CONNECTION_WAIT;
             let may_wait = may_be_ending
                 || start.elapsed() < FAILED_NODE_WAIT_MAX
-                    && self.session.was_user_of_failed_node(nick.as_bytes()).await?;
+                    && self.chat.was_user_of_failed_node(nick.as_bytes()).await?;
             if error.code() != "taken" || !may_wait {
                 return Err(error);
             }
@@ -210,35 +210,33 @@ impl Client {
 
     /// Sends the direct messages that arrived while the user was offline.
     async fn send_missed_direct_messages(&mut self) -> Result<(), ApiError> {
-        if !self.session.subscription.has_password() || self.capabilities.has("draft/chathistory") {
+        if !self.chat.subscription.has_password() || self.capabilities.has("draft/chathistory") {
             return Ok(());
         }
-        let query = Query::DirectPartners { user: self.session.user.clone() };
-        let Response::Names(partners) = self.session.service.query(&query).await? else {
+        let query = Query::DirectPartners { user: self.chat.user.clone() };
+        let Response::Names(partners) = self.chat.service.query(&query).await? else {
             return Ok(());
         };
         for partner in partners.iter().take(PARTNERS_MAX) {
             let room = self.room_of_target(&text(partner));
-            self.session.join_room(&room, ResumeFrom::LastRead).await?;
+            self.chat.join_room(&room, ResumeFrom::LastRead).await?;
             self.send_history(&room).await?;
         }
         Ok(())
     }
 
     async fn change_nick(&mut self, nick: &str) -> Result<(), ApiError> {
-        let previous_source = source(&self.session.user);
-        let had_password = self.session.subscription.has_password();
-        let inaccessible_rooms = self
-            .session
-            .claim_nick(nick_request(nick, self.registration.password.as_deref()))
-            .await?;
+        let previous_source = source(&self.chat.user);
+        let had_password = self.chat.subscription.has_password();
+        let inaccessible_rooms =
+            self.chat.claim_nick(nick_request(nick, self.registration.password.as_deref())).await?;
         self.has_changed_presence = true;
         self.connection.put_line(&format!("{previous_source} NICK :{nick}"));
-        self.session.set_profile(self.profile.clone());
+        self.chat.set_profile(self.profile.clone());
         for room in inaccessible_rooms {
             self.remove_from_channel(&room, "This nickname may not be in the channel");
         }
-        if had_password && !self.session.subscription.has_password() {
+        if had_password && !self.chat.subscription.has_password() {
             self.reply("901", &[&source(nick.as_bytes())[1..], "You are now logged out"]);
         }
         Ok(())
@@ -281,8 +279,8 @@ impl Client {
             .and_then(|sasl_response| String::from_utf8(sasl_response).ok());
         let fields: Vec<&str> = sasl_response.as_deref().unwrap_or_default().split('\0').collect();
         if let [_, name, password] = fields[..]
-            && self.session.claim_nick(nick_request(name, Some(password))).await.is_ok()
-            && self.session.subscription.has_password()
+            && self.chat.claim_nick(nick_request(name, Some(password))).await.is_ok()
+            && self.chat.subscription.has_password()
         {
             self.registration.is_authenticated = true;
             let (mask, name) = (source(name.as_bytes()), middle_parameter(name));
@@ -314,9 +312,9 @@ impl Client {
             ));
             return Ok(());
         }
-        let line = match self.session.register(password.to_owned()).await {
+        let line = match self.chat.register(password.to_owned()).await {
             Ok(()) => {
-                self.session.record_first_positions();
+                self.chat.record_first_positions();
                 format!("REGISTER SUCCESS {nick} :The nickname is now yours, on all nodes")
             }
             Err(error) => {

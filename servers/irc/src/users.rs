@@ -27,7 +27,7 @@ impl Client {
         let name = Bytes::copy_from_slice(name.as_bytes());
         if chat::names::is_user(&name)
             && let Response::Users(people) =
-                self.session.service.query_local(&Query::UserPresence { name }).await?
+                self.chat.service.query_local(&Query::UserPresence { name }).await?
         {
             return Ok(people.into_iter().next().map(|presence| (presence.user, presence.status)));
         }
@@ -40,13 +40,13 @@ impl Client {
         if !chat::names::is_user(&name) {
             return Ok(false);
         }
-        let owner = self.session.service.query(&Query::NickOwner { name }).await?;
+        let owner = self.chat.service.query(&Query::NickOwner { name }).await?;
         Ok(matches!(owner, Response::NickOwner { password_hash, .. } if !password_hash.is_empty()))
     }
 
     /// What a user says about themselves. Users of other protocols say nothing.
     pub(crate) async fn read_profile(&self, user: &[u8]) -> Result<Profile, ApiError> {
-        let view = self.session.service.local_view().await?;
+        let view = self.chat.service.local_view().await?;
         Ok(channel::profile(&view, user).map_err(storage_error)?.unwrap_or_default())
     }
 
@@ -67,7 +67,7 @@ impl Client {
             "WHOWAS" => self.reply_whowas(message).await,
             "LUSERS" => {
                 // The number includes all who have connected to this node by now.
-                self.session.service.wait_until_reported().await;
+                self.chat.service.wait_until_reported().await;
                 self.reply_user_count().await
             }
             _ => self.reply_presence(message).await,
@@ -76,10 +76,10 @@ impl Client {
 
     fn set_away(&mut self, away_message: &str) {
         self.profile.away_message = Bytes::copy_from_slice(short_text(away_message).as_bytes());
-        self.session.set_profile(self.profile.clone());
+        self.chat.set_profile(self.profile.clone());
         let is_away = !away_message.is_empty();
         let status = if is_away { PresenceStatus::Away } else { PresenceStatus::Online };
-        self.session.subscription.set_status(status);
+        self.chat.subscription.set_status(status);
         let (numeric, text) = if is_away {
             ("306", "You have been marked as being away")
         } else {
@@ -100,7 +100,7 @@ impl Client {
     async fn reply_who(&mut self, mask: &str) -> Result<(), ApiError> {
         let room = parse_channel(mask);
         let (people, operators, voices) = match &room {
-            Some(room) if self.session.is_hidden(room).await? => Default::default(),
+            Some(room) if self.chat.is_hidden(room).await? => Default::default(),
             Some(room) => {
                 let (people, operators) = self.visible_members(room).await?;
                 let voices = match self.channels.get(room) {
@@ -114,7 +114,7 @@ impl Client {
         let target = room.as_ref().map_or_else(|| "*".to_owned(), |room| self.target(room));
         let server_name = self.server_name.clone();
         let has_all = self.capabilities.has("multi-prefix");
-        let view = self.session.service.local_view().await?;
+        let view = self.chat.service.local_view().await?;
         for (user, status) in people {
             let profile = channel::profile(&view, &user).map_err(storage_error)?;
             let profile = profile.unwrap_or_default();
@@ -138,12 +138,12 @@ impl Client {
         if !mask.contains(['*', '?']) && mask != "0" {
             return Ok(self.find_user(mask).await?.into_iter().collect());
         }
-        let query = Query::Users { room: LOBBY, user: self.session.user.clone() };
-        let Response::Users(people) = self.session.service.query_local(&query).await? else {
+        let query = Query::Users { room: LOBBY, user: self.chat.user.clone() };
+        let Response::Users(people) = self.chat.service.query_local(&query).await? else {
             return Ok(Vec::new());
         };
         let is_visible = |user: &Bytes| {
-            *user == self.session.user || self.channels.values().any(|it| it.people.has(user))
+            *user == self.chat.user || self.channels.values().any(|it| it.people.has(user))
         };
         let matches = |it: &Presence| {
             (mask == "0" || matches_mask(mask.as_bytes(), &it.user)) && is_visible(&it.user)
@@ -190,7 +190,7 @@ impl Client {
             return Ok(());
         };
         let limit = message.param(1).and_then(|limit| limit.parse().ok()).filter(|it| *it > 0);
-        let view = self.session.service.local_view().await?;
+        let view = self.chat.service.local_view().await?;
         let former_users = channel::former_users(&view, name.as_bytes()).map_err(storage_error)?;
         if former_users.is_empty() {
             self.reply("406", &[&middle_parameter(name), "There was no such nickname"]);
@@ -209,12 +209,12 @@ impl Client {
 
     /// `LUSERS`: how many users there are, on this node and in the cluster.
     pub(crate) async fn reply_user_count(&mut self) -> Result<(), ApiError> {
-        let Response::Number(users) = self.session.service.query_local(&Query::UserCount).await?
+        let Response::Number(users) = self.chat.service.query_local(&Query::UserCount).await?
         else {
             return Ok(());
         };
-        let nodes = self.session.server.node.status().membership.members.len();
-        let (local_users, [local_max, users_max]) = self.session.service.count_users(users);
+        let nodes = self.chat.server.node.status().membership.members.len();
+        let (local_users, [local_max, users_max]) = self.chat.service.count_users(users);
         // The cluster does not know yet of those who have just connected.
         let (users, users_max) = (users.max(local_users), users_max.max(local_users));
         self.reply(

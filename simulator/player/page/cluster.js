@@ -1,5 +1,5 @@
 // The connection to the cluster, which is the production code. It runs in this page as WebAssembly if index.html names
-// a module, otherwise in the program that serves the page. Requests and responses are JSON; lab/play/src/session.rs
+// a module, otherwise in the program that serves the page. Requests and responses are JSON; src/responder.rs
 // lists them.
 
 /** A node has broken one of its own assertions, and the run is over. The message is that of the assertion. */

@@ -1,4 +1,4 @@
-// The cluster at a step, as src/session.rs describes it, and what several views compute from it. Times are in
+// The cluster at a step, as src/responder.rs describes it, and what several views compute from it. Times are in
 // microseconds.
 
 /**

@@ -5,7 +5,7 @@ use clusters::Caption;
 use kernel::NodeId;
 use serde_json::{Value, json};
 
-use crate::{client_view::ClientView, explanation::Language, session::to_us, timeline::Timeline};
+use crate::{client_view::ClientView, explanation::Language, responder::to_us, timeline::Timeline};
 
 /// How many of the latest requests are listed.
 const REQUESTS_MAX: usize = 40;

@@ -2,7 +2,7 @@
 //! in which the reader causes faults.
 //!
 //! ```text
-//!   page/ ─ request ─▶ PlaySession ─ response ─▶ page/      session: JSON on both sides
+//!   page/ ─ request ─▶ PlayResponder ─ response ─▶ page/    responder: JSON on both sides
 //!                           │
 //!   Scenario ────────▶ Player ──── events ────▶ Timeline    player; timeline: the state at every step
 //!                           │                       │
@@ -35,8 +35,8 @@ mod page;
 mod panics;
 mod player;
 mod recording;
+mod responder;
 mod sentences;
-mod session;
 mod source;
 mod split_vote;
 mod story;
@@ -48,5 +48,5 @@ pub use page::{ModuleNames, PageFile, address_hash, normalize_actions, page_file
 pub use panics::panic_response;
 pub use player::{FullRun, Player, SYSTEMS};
 pub use recording::{MissingRecording, NodeRecording, Recording, printer_for};
-pub use session::PlaySession;
+pub use responder::PlayResponder;
 pub use source::{Excerpt, excerpt};

@@ -11,12 +11,12 @@ use client::{Cluster, ConnectOptions};
 use command::cluster::node_entry;
 use framework::{BoxFuture, NodeServer, ReplayService, api_request::ApiRequest, error::ApiError};
 use kernel::NodeId;
-use player::PlaySession;
+use player::PlayResponder;
 use tls::Credentials;
 use tokio::task::spawn_blocking;
 
 use super::{CollectedRecordings, MemberAddress, members_of};
-use session_thread::SessionThread;
+use responder_thread::ResponderThread;
 
 /// A replay ends after so long without a request: the browser may have crashed.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
@@ -33,7 +33,7 @@ pub(crate) struct ClusterReplay {
 #[derive(Debug)]
 struct Viewer {
     id: String,
-    session: SessionThread,
+    responder: ResponderThread,
 }
 
 impl ClusterReplay {
@@ -46,8 +46,11 @@ impl ClusterReplay {
         self.viewer.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn session_of(&self, id: &str) -> Option<SessionThread> {
-        self.viewer().as_ref().filter(|viewer| viewer.id == id).map(|viewer| viewer.session.clone())
+    fn responder_of(&self, id: &str) -> Option<ResponderThread> {
+        self.viewer()
+            .as_ref()
+            .filter(|viewer| viewer.id == id)
+            .map(|viewer| viewer.responder.clone())
     }
 
     /// Collects the recordings and begins to replay them.
@@ -58,7 +61,7 @@ impl ClusterReplay {
         request: &ApiRequest,
     ) -> Result<(), String> {
         let _turn = self.turn.lock().await;
-        if self.session_of(id).is_some() {
+        if self.responder_of(id).is_some() {
             return Ok(());
         }
         *self.viewer() = None;
@@ -66,12 +69,12 @@ impl ClusterReplay {
         // Decoding some megabytes here would delay the node's other clients.
         let decoded = spawn_blocking(|| collected.decode()).await.expect("decoding does not panic");
         let recording = decoded.map_err(|error| error.message)?;
-        let make_session = || {
+        let make_responder = || {
             host_io::lower_priority();
-            PlaySession::with_recording(recording)
+            PlayResponder::with_recording(recording)
         };
-        let session = SessionThread::start(|| Box::new(make_session()), IDLE_TIMEOUT);
-        *self.viewer() = Some(Viewer { id: id.to_owned(), session });
+        let responder = ResponderThread::start(|| Box::new(make_responder()), IDLE_TIMEOUT);
+        *self.viewer() = Some(Viewer { id: id.to_owned(), responder });
         Ok(())
     }
 
@@ -132,8 +135,8 @@ impl ReplayService for ClusterReplay {
             {
                 return Ok(PageError::json(&error));
             }
-            Ok(match self.session_of(viewer) {
-                Some(session) => session.respond(text).await,
+            Ok(match self.responder_of(viewer) {
+                Some(responder) => responder.respond(text).await,
                 None => PageError::json(
                     "this replay has ended, because a node has one viewer at a time; reload the page to \
                      see the latest events",

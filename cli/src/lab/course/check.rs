@@ -11,7 +11,7 @@ use command::{
 };
 use folder::Assignment;
 use grading::{Class, Rubric};
-use labs::Verdict;
+use labs::LabVerdict;
 use projects::Project;
 use tester::{language::Language, translate};
 
@@ -120,9 +120,9 @@ pub(in crate::lab) fn run(options: &CheckOptions) -> CommandResult {
         return show::play(&check, &grade, once.command(), page);
     }
     Ok(match grade.verdict() {
-        Verdict::Passed => Exit::Success,
-        Verdict::Failed => Exit::CHECK_FAILED,
-        Verdict::Undecided => Exit::Unknown,
+        LabVerdict::Passed => Exit::Success,
+        LabVerdict::Failed => Exit::CHECK_FAILED,
+        LabVerdict::Undecided => Exit::Unknown,
     })
 }
 

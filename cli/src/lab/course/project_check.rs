@@ -10,7 +10,7 @@ use command::{
     table::{escape_line, print_json},
 };
 use folder::LearnerFolder;
-use projects::{Project, StageResult, Verdict};
+use projects::{Project, StageResult, StageVerdict};
 use serde_json::json;
 use tester::{language::Language, translate};
 
@@ -132,11 +132,11 @@ fn print_remaining_stages(check: &ProjectCheck, outcome: &ProjectOutcome, printe
         let result = results.clone().find(|it| it.stage == project.stages[index].name);
         let state = match result.map(|it| it.verdict) {
             _ if outcome.is_next && index == *first => language.choose(["next", "à faire"]),
-            Some(Verdict::Undecided) => "?",
-            Some(verdict) => text::verdict(verdict == Verdict::Passed, *language),
+            Some(StageVerdict::Undecided) => "?",
+            Some(verdict) => text::verdict(verdict == StageVerdict::Passed, *language),
             None => "-",
         };
-        let step = result.filter(|it| it.verdict != Verdict::Passed).and_then(|it| it.step);
+        let step = result.filter(|it| it.verdict != StageVerdict::Passed).and_then(|it| it.step);
         print_stage(check, index, state, step);
     }
 }
@@ -232,7 +232,7 @@ fn conclusion(
     }
     if let Some(error) = &outcome.result.environment_error {
         format!("{story}\n\n{error}")
-    } else if stop.verdict == Verdict::Undecided {
+    } else if stop.verdict == StageVerdict::Undecided {
         translate!(
             language,
             "{story}\n\nThe check could not decide, so this does not count against your program.\n\

@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use book::Session;
+use book::CourseSession;
 use clap::{Arg, ArgAction, ArgGroup, ArgMatches, Args, Command, FromArgMatches};
 use command::{
     exit::{CommandResult, Exit},
@@ -191,8 +191,8 @@ impl NewOptions {
         let earlier = named.or_else(|| offered.take_if(|earlier| is_accepted(earlier, language)));
         let folder = LearnerFolder::new(path);
         let begun = begin(lab, (code_language, version), earlier.as_ref(), &folder, language)?;
-        let session = Session::using(lab, Version::ShortStarter).filter(|_| self.short);
-        let page = session.map_or_else(|| lab.page(language).clone(), Session::page);
+        let session = CourseSession::using(lab, Version::ShortStarter).filter(|_| self.short);
+        let page = session.map_or_else(|| lab.page(language).clone(), CourseSession::page);
         let (path, page) = (quote(&path.to_string_lossy()), adapt(&page.how_to_read()));
         say(&translate!(
             language,

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use book::Session;
+use book::CourseSession;
 use command::shell::quote;
 use folder::LearnerFolder;
 use labs::{CodeLanguage, Grade, Lab, Page, Version};
@@ -126,7 +126,7 @@ fn concurrency_notice(folder: &LearnerFolder, language: Language) -> Option<Stri
 
 /// The lines that lead back to the session which has this starter, if there is one, and on to the next.
 fn session_steps(lab: &Lab, starter: Version, language: Language) -> Option<String> {
-    let session = Session::using(lab, starter)?;
+    let session = CourseSession::using(lab, starter)?;
     let page = session.page().how_to_read();
     let finish = translate!(
         language,

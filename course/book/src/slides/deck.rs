@@ -7,12 +7,16 @@ use super::{
     quiz::{LetteredChoice, Quiz},
 };
 use crate::{
-    Language, Session, SessionPart, Task, code, exercises, file,
+    CourseSession, Language, SessionPart, Task, code, exercises, file,
     inserts::exercise_figure,
     walkthroughs::{self, Step},
 };
 
-pub(super) fn markdown(session: &Session, language: Language, up: &str) -> Result<String, String> {
+pub(super) fn markdown(
+    session: &CourseSession,
+    language: Language,
+    up: &str,
+) -> Result<String, String> {
     let slides = session.slides(language);
     let section = |(number, slide): (usize, &Slide)| {
         let body = slide.fill(|kind, name| insert(kind, name, language, up))?;
@@ -38,7 +42,7 @@ fn main_heading(title: &str) -> String {
     format!("<h1><small>{number}</small> <span>{topic}</span></h1>")
 }
 
-fn agenda(session: &Session, language: Language) -> String {
+fn agenda(session: &CourseSession, language: Language) -> String {
     let item = |(_, part): (usize, SessionPart)| {
         format!("<li>{} <small>{}\u{a0}min</small></li>", part.title(language), part.minutes)
     };

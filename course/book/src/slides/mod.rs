@@ -19,7 +19,7 @@ mod quiz;
 pub use mistakes::{CommonMistake, common_mistakes};
 
 use crate::{
-    Language, Session, SessionPart, expand,
+    CourseSession, Language, SessionPart, expand,
     markdown::{insert_of, render, render_inline},
     pages::WITH_SLIDES,
 };
@@ -49,7 +49,7 @@ impl Slide {
     }
 }
 
-impl Session {
+impl CourseSession {
     /// Its slides.
     ///
     /// # Panics
@@ -142,14 +142,14 @@ impl View {
     }
 
     /// Its file in the folder of a language.
-    pub(crate) fn path(self, session: &Session) -> String {
+    pub(crate) fn path(self, session: &CourseSession) -> String {
         session.path.replace(".md", &format!("-{}.html", self.name()))
     }
 
     /// The content of the page, in HTML. `up` leads from it to the top of the site.
     pub(crate) fn render(
         self,
-        session: &Session,
+        session: &CourseSession,
         language: Language,
         up: &str,
     ) -> Result<String, String> {

@@ -6,9 +6,9 @@ use super::{
     Slide,
     quiz::{LetteredChoice, Quiz},
 };
-use crate::{Language, Session, markdown::insert_of, walkthroughs};
+use crate::{CourseSession, Language, markdown::insert_of, walkthroughs};
 
-pub(super) fn markdown(session: &Session, language: Language) -> Result<String, String> {
+pub(super) fn markdown(session: &CourseSession, language: Language) -> Result<String, String> {
     let (slides, schedule) = (session.slides(language), session.schedule());
     let section = |(number, slide): (usize, &Slide)| {
         let planned = schedule.iter().find(|(_, part)| Some(*part) == slide.part);
@@ -43,7 +43,7 @@ fn answer_key(Quiz { asks, answer, why, choices }: &Quiz) -> String {
 }
 
 /// The prose without figures and questions, which are on the slides. Editors become links to the session's page.
-fn prose(slide: &Slide, session: &Session, language: Language) -> Result<String, String> {
+fn prose(slide: &Slide, session: &CourseSession, language: Language) -> Result<String, String> {
     let mut prose = String::new();
     for line in slide.notes.lines() {
         match insert_of(line) {

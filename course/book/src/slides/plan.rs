@@ -5,12 +5,12 @@ use tester::translate;
 
 use super::{CommonMistake, Slide, View, body::commands, common_mistakes};
 use crate::{
-    Language, Session, SessionPart,
+    CourseSession, Language, SessionPart,
     markdown::{insert_of, render_inline},
     sessions::lab_and_version,
 };
 
-pub(super) fn markdown(session: &Session, language: Language) -> Result<String, String> {
+pub(super) fn markdown(session: &CourseSession, language: Language) -> Result<String, String> {
     let slides = session.slides(language);
     let prose: String = session.parts(language).into_iter().map(|(_, text)| text).collect();
     let inserts = prose.lines().filter_map(insert_of).filter(|(kind, _)| *kind == "lab");
@@ -45,7 +45,7 @@ pub(super) fn markdown(session: &Session, language: Language) -> Result<String, 
     ))
 }
 
-fn timing(session: &Session, slides: &[Slide], language: Language) -> String {
+fn timing(session: &CourseSession, slides: &[Slide], language: Language) -> String {
     let (schedule, deck) = (session.schedule(), View::Slides.path(session));
     let row = |head: &str, cell: &dyn Fn(usize, SessionPart) -> String| {
         let cells: Vec<String> = schedule.iter().map(|(start, part)| cell(*start, *part)).collect();
@@ -67,7 +67,12 @@ fn timing(session: &Session, slides: &[Slide], language: Language) -> String {
 }
 
 /// What to prepare follows from the session's labs and commands.
-fn prepare(session: &Session, prose: &str, labs: &[(&Lab, Version)], language: Language) -> String {
+fn prepare(
+    session: &CourseSession,
+    prose: &str,
+    labs: &[(&Lab, Version)],
+    language: Language,
+) -> String {
     let [deck, notes] = [View::Slides, View::Notes].map(|view| view.path(session));
     let (page, commands) = (&session.path, commands(prose));
     let uses = |start: &str| commands.iter().any(|command| command.starts_with(start));
@@ -124,7 +129,7 @@ fn answers(slides: &[Slide], language: Language) -> Result<String, String> {
 }
 
 /// The slides of the demo, with a short instruction in place of each figure or program.
-fn demo(session: &Session, slides: &[Slide], language: Language) -> Result<String, String> {
+fn demo(session: &CourseSession, slides: &[Slide], language: Language) -> Result<String, String> {
     let page = &session.path;
     let instruction = |kind: &str, name: &str| {
         Ok(match kind {

@@ -1,13 +1,13 @@
 //! The ten sessions fit into their time, come in a sound order, and reach every page.
 
-use book::{Contents, Language, Session, SessionPart, file, sessions, site_file};
+use book::{Contents, CourseSession, Language, SessionPart, file, sessions, site_file};
 use labs::{CodeLanguage, Lab, Version};
 
-fn page(session: &Session) -> &'static str {
+fn page(session: &CourseSession) -> &'static str {
     file(&format!("en/{}", session.path)).expect("a session has a page")
 }
 
-fn position(session: &Session, id: &str) -> Option<usize> {
+fn position(session: &CourseSession, id: &str) -> Option<usize> {
     session.parts(Language::English).iter().position(|(part, _)| part.id == id)
 }
 

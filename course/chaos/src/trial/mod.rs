@@ -27,8 +27,8 @@ use runner::Process;
 
 pub(crate) use self::takeover::Pace;
 use crate::{
-    Config, Effect, Fault, FaultKind, LeaderFault, Operation, Scenario, ScenarioReport, Verdict,
-    Violation, clients,
+    Config, Effect, Fault, FaultKind, LeaderFault, Operation, Scenario, ScenarioReport,
+    ScenarioVerdict, Violation, clients,
     cluster::{Cluster, can_find_senders},
     config::{Proxy, node_name},
     power_cut_obstacle,
@@ -164,7 +164,7 @@ impl<'a> Trial<'a> {
         Ok(trial.into_report(verdict))
     }
 
-    fn into_report(mut self, verdict: Verdict) -> ScenarioReport {
+    fn into_report(mut self, verdict: ScenarioVerdict) -> ScenarioReport {
         self.notes.extend(self.describe_doubts());
         drop(self.cluster);
         ScenarioReport {
@@ -202,7 +202,7 @@ impl<'a> Trial<'a> {
             .collect()
     }
 
-    fn judge(&mut self, played: Step) -> Result<Verdict, String> {
+    fn judge(&mut self, played: Step) -> Result<ScenarioVerdict, String> {
         // A contradiction counts even if the cluster has stopped serving afterwards.
         let checked = match played {
             Err(Stop::Undecided(_) | Stop::OutOfTime) => match self.check(false) {
@@ -212,19 +212,19 @@ impl<'a> Trial<'a> {
             _ => played,
         };
         Ok(match checked {
-            Ok(()) => Verdict::Passed,
-            Err(Stop::Violated(violation)) => Verdict::Violated(self.with_doubt(violation)),
-            Err(Stop::Undecided(reason)) => Verdict::Undecided(reason),
-            Err(Stop::Skipped(reason)) => Verdict::Skipped(reason),
+            Ok(()) => ScenarioVerdict::Passed,
+            Err(Stop::Violated(violation)) => ScenarioVerdict::Violated(self.with_doubt(violation)),
+            Err(Stop::Undecided(reason)) => ScenarioVerdict::Undecided(reason),
+            Err(Stop::Skipped(reason)) => ScenarioVerdict::Skipped(reason),
             Err(Stop::OutOfTime) if self.leader_faults.last().is_some_and(|it| it.effect == Effect::Interrupted) => {
-                Verdict::Undecided(
+                ScenarioVerdict::Undecided(
                     "The time was up before another node had taken over. Give more with --time, or leave it out. If \
                      this cluster never fails over, add failover = false."
                         .to_owned(),
                 )
             }
             Err(Stop::OutOfTime) => {
-                Verdict::Undecided("The time was up. Give more with --time.".to_owned())
+                ScenarioVerdict::Undecided("The time was up. Give more with --time.".to_owned())
             }
             Err(Stop::Misconfigured(message)) => return Err(message),
         })

@@ -8,7 +8,7 @@ use std::{
 };
 
 use archipel_labs::{
-    CodeLanguage, Failure, Grade, Lab, LabFolder, Mistake, Plan, SCENE_SEED, Step, Verdict,
+    CodeLanguage, Failure, Grade, Lab, LabFolder, LabVerdict, Mistake, Plan, SCENE_SEED, Step,
     Version, labs, rulebook_of,
 };
 use harness::{Folder, sweep};
@@ -232,7 +232,7 @@ fn assert_plan_passes(
     let (scene, seed, story) = story.unwrap_or_default();
     assert_eq!(
         grade.verdict(),
-        Verdict::Passed,
+        LabVerdict::Passed,
         "{}: {what}, {scene:?}, {seed:?}:\n{story}",
         lab.name
     );

@@ -1,6 +1,6 @@
 //! A lab that is read from a folder is judged by the models of the labs that it builds on.
 
-use archipel_labs::{CodeLanguage, Lab, LabFolder, Plan, Verdict, labs};
+use archipel_labs::{CodeLanguage, Lab, LabFolder, LabVerdict, Plan, labs};
 use tester::{language::Language, rulebook::Rulebook};
 
 use crate::judge;
@@ -72,6 +72,6 @@ fn a_variant_that_names_its_scenes_rejects_each_mistake_of_its_original() {
     for mistake in judge::mistakes("echo") {
         let plan = Plan { shrinks: false, ..Plan::whole(lab, Language::English) };
         let grade = judge::grade_text(plan, CodeLanguage::Python, &mistake.patch.program);
-        assert_eq!(grade.verdict(), Verdict::Failed, "{}", mistake.patch.name);
+        assert_eq!(grade.verdict(), LabVerdict::Failed, "{}", mistake.patch.name);
     }
 }

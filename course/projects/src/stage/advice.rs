@@ -3,10 +3,10 @@
 use chaos::Scenario;
 use tester::language::Translated;
 
-use super::{Node, Run, Step, crash::join};
-use crate::Verdict;
+use super::{Node, StageRun, Step, crash::join};
+use crate::StageVerdict;
 
-impl Run<'_> {
+impl StageRun<'_> {
     /// Plays a part whose failure only becomes advice, with this introduction. It ends the cluster.
     pub fn as_advice(&self, introduction: &Translated, play: impl FnOnce() -> Step) -> Step {
         if !self.check.gives_advice {
@@ -17,7 +17,7 @@ impl Run<'_> {
         let mut state = self.state();
         state.cluster = None;
         if let Some(stop) =
-            state.explain_crash().or(stop).filter(|it| it.verdict == Verdict::Failed)
+            state.explain_crash().or(stop).filter(|it| it.verdict == StageVerdict::Failed)
         {
             let story = state.story(&join(introduction, &stop.reason), ended, self.check.language);
             self.advice.get_or_init(|| story);

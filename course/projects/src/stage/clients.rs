@@ -9,9 +9,9 @@ use std::{
     thread,
 };
 
-use super::{Run, Step};
+use super::{StageRun, Step};
 
-impl Run<'_> {
+impl StageRun<'_> {
     /// Runs so many clients, which start together. The transcript keeps the messages of the first one that fails.
     pub fn in_parallel<T: Send>(
         &self,

@@ -7,7 +7,7 @@ use runner::{describe_exit, is_symptom, outside_signal};
 use tester::language::{Language, Translated};
 
 use super::{State, Stop, nodes::Author};
-use crate::Verdict;
+use crate::StageVerdict;
 
 #[derive(Clone, Copy)]
 pub(super) struct Crash {
@@ -32,7 +32,7 @@ impl State {
                 "La cause semble être cette machine, qui manque peut-être de mémoire ou d'espace disque. Relancez la \
                  vérification."
             );
-            return Some(Stop { verdict: Verdict::Undecided, reason: join(&ended, &cause) });
+            return Some(Stop { verdict: StageVerdict::Undecided, reason: join(&ended, &cause) });
         }
         let has_listened = self.members[node].has_listened;
         let advice = if status.is_some_and(|status| status.success()) {
@@ -54,7 +54,7 @@ impl State {
     pub(super) fn blame(&self, node: usize, reason: Translated) -> Stop {
         let name = node_name(node);
         let whose = match self.members[node].author {
-            Author::Learner => return Stop { verdict: Verdict::Failed, reason },
+            Author::Learner => return Stop { verdict: StageVerdict::Failed, reason },
             Author::Partner => text!(
                 "The problem is in your classmate's program, which runs as {name}.",
                 "Le problème vient du programme de votre camarade, lancé sous le nom {name}."
@@ -64,7 +64,7 @@ impl State {
                 "Le problème vient d'un programme du cours, lancé sous le nom {name}."
             ),
         };
-        Stop { verdict: Verdict::Undecided, reason: join(&whose, &reason) }
+        Stop { verdict: StageVerdict::Undecided, reason: join(&whose, &reason) }
     }
 }
 

@@ -5,9 +5,9 @@ use std::{fs, time::Duration};
 use chaos::{FaultKind, node_name, sentences};
 use fault_proxy::Network;
 
-use super::{Run, Step, broken};
+use super::{StageRun, Step, broken};
 
-impl Run<'_> {
+impl StageRun<'_> {
     /// Kills these nodes at the same moment, without a warning.
     pub fn kill(&self, nodes: &[usize]) {
         // The kill must not hide an earlier crash.

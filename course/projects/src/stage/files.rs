@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, fs, path::PathBuf};
 
 use chaos::node_name;
 
-use super::{Run, Step, broken};
+use super::{StageRun, Step, broken};
 
 /// Larger files, and further ones, are not read.
 const FILE_BYTES_MAX: u64 = 8 << 20;
@@ -13,7 +13,7 @@ const FILES_MAX: usize = 16;
 /// The files of a node that consist of lines of text, at one moment.
 pub struct TextFiles(BTreeMap<PathBuf, String>);
 
-impl Run<'_> {
+impl StageRun<'_> {
     /// Reads them.
     pub fn text_files(&self, node: usize) -> TextFiles {
         let read = |entry: fs::DirEntry| {

@@ -9,7 +9,7 @@ use chaos::node_name;
 use tester::{blame::quote, language::Translated};
 
 use super::{
-    Request, Response, Run, Step,
+    Request, Response, StageRun, Step,
     stream::{Limit, RESPONSE_S, Stream},
 };
 
@@ -27,7 +27,7 @@ enum Framing {
     Chunked,
 }
 
-impl Run<'_> {
+impl StageRun<'_> {
     /// Sends a request, and fails if no response comes. It follows no redirect.
     pub fn http(&self, node: usize, request: &Request) -> Step<Response> {
         self.exchange(node, request, Limit::for_response(self), Framing::Whole)

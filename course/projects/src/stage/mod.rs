@@ -1,4 +1,4 @@
-//! [`Run`]: all that a stage can do with a learner's program.
+//! [`StageRun`]: all that a stage can do with a learner's program.
 //!
 //! ```text
 //!   nodes, faults ─▶ chaos::Cluster        starts and kills nodes, and cuts their links
@@ -54,10 +54,10 @@ pub use self::{
     traffic::{Fault, Trap},
     websocket::WebSocket,
 };
-use crate::{Check, Project, Stage, StageResult, Verdict};
+use crate::{Check, Project, ProjectStage, StageResult, StageVerdict};
 
 /// The check of one stage.
-pub type StageFn = fn(&Run<'_>) -> Step;
+pub type StageFn = fn(&StageRun<'_>) -> Step;
 
 /// The result of something that can end a stage.
 pub type Step<T = ()> = Result<T, Stop>;
@@ -66,7 +66,7 @@ pub type Step<T = ()> = Result<T, Stop>;
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct Stop {
-    verdict: Verdict,
+    verdict: StageVerdict,
     reason: Translated,
 }
 
@@ -74,7 +74,7 @@ impl Stop {
     /// Adds the likely cause to a failure.
     pub fn advise(self, advice: &Translated) -> Self {
         match self.verdict {
-            Verdict::Failed => Self { reason: crash::join(&self.reason, advice), ..self },
+            StageVerdict::Failed => Self { reason: crash::join(&self.reason, advice), ..self },
             _ => self,
         }
     }
@@ -82,12 +82,12 @@ impl Stop {
     /// True if it blames the learner's program.
     #[must_use]
     pub fn is_failure(&self) -> bool {
-        self.verdict == Verdict::Failed
+        self.verdict == StageVerdict::Failed
     }
 }
 
 /// One stage, played with one program. Several threads can use it at once.
-pub struct Run<'a> {
+pub struct StageRun<'a> {
     project: &'a Project,
     check: Check<'a>,
     /// The folder for the logs of this stage.
@@ -137,8 +137,12 @@ impl State {
     }
 }
 
-impl<'a> Run<'a> {
-    pub(crate) fn play(project: &'a Project, stage: &Stage, check: Check<'a>) -> StageResult {
+impl<'a> StageRun<'a> {
+    pub(crate) fn play(
+        project: &'a Project,
+        stage: &ProjectStage,
+        check: Check<'a>,
+    ) -> StageResult {
         let (began, scratch) = (Instant::now(), ScratchFolder::new());
         let folder = scratch.as_ref().map(|it| it.path().join(&stage.name)).unwrap_or_default();
         let state = Mutex::new(State::new(Vec::new(), folder.clone()));
@@ -160,10 +164,10 @@ impl<'a> Run<'a> {
         // This ends the processes, after which their logs are complete.
         state.cluster = None;
         let stop = state.explain_crash().or(stop);
-        let verdict = stop.as_ref().map_or(Verdict::Passed, |stop| stop.verdict);
+        let verdict = stop.as_ref().map_or(StageVerdict::Passed, |stop| stop.verdict);
         let story =
             stop.map(|it| state.story(&it.reason, ended, check.language)).unwrap_or_default();
-        let crash = state.crash.filter(|_| verdict == Verdict::Failed);
+        let crash = state.crash.filter(|_| verdict == StageVerdict::Failed);
         let logs = check.logs.map(|folder| folder.join(&stage.name));
         StageResult {
             stage: stage.name.clone(),
@@ -189,12 +193,12 @@ impl<'a> Run<'a> {
 
     /// The program is wrong. The reason says what was expected; the transcript and the logs are added to it.
     pub const fn fail(&self, reason: Translated) -> Stop {
-        Stop { verdict: Verdict::Failed, reason }
+        Stop { verdict: StageVerdict::Failed, reason }
     }
 
     /// The stage cannot tell whether the program is right.
     pub const fn undecided(&self, reason: Translated) -> Stop {
-        Stop { verdict: Verdict::Undecided, reason }
+        Stop { verdict: StageVerdict::Undecided, reason }
     }
 
     /// Fails unless a condition holds.
@@ -209,5 +213,5 @@ fn broken(cause: impl std::fmt::Display) -> Stop {
         "The check cannot go on, and gives no verdict on your program: {cause}",
         "La vérification ne peut pas continuer, et ne juge pas votre programme : {cause}"
     );
-    Stop { verdict: Verdict::Undecided, reason }
+    Stop { verdict: StageVerdict::Undecided, reason }
 }

@@ -13,7 +13,7 @@ use fault_proxy::Link;
 use runner::Toolchain;
 use tester::language::{CodeLanguage, Language, Translated};
 
-use super::{Run, State, Step, broken};
+use super::{StageRun, State, Step, broken};
 use crate::{Partner, Server};
 
 /// How long a script may take to listen, and a command that may have to compile its program first.
@@ -54,7 +54,7 @@ impl Node {
         self
     }
 
-    /// The node stays down until [`Run::restart`].
+    /// The node stays down until [`StageRun::restart`].
     pub fn down(self) -> Self {
         Self { is_down: true, ..self }
     }
@@ -77,7 +77,7 @@ pub(super) struct Member {
     pub(super) remote: Option<Link>,
 }
 
-impl Run<'_> {
+impl StageRun<'_> {
     /// Starts a new cluster in place of the former one, and waits until its nodes listen.
     pub fn start(&self, nodes: &[Node]) -> Step {
         let config = self.prepare(nodes)?;

@@ -15,7 +15,7 @@ use tester::{
 };
 
 use super::{
-    Run, State, Step,
+    StageRun, State, Step,
     exchange::{self, MESSAGE_BYTES_MAX},
     log::{GAP, Log},
 };
@@ -38,7 +38,7 @@ pub(super) struct Line {
     is_message: bool,
 }
 
-impl Run<'_> {
+impl StageRun<'_> {
     /// Adds a line to the transcript, unless it repeats the last one.
     pub fn say(&self, text: Translated) {
         let (mut state, text) = (self.state(), text.get(self.check.language));

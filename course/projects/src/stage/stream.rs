@@ -11,7 +11,7 @@ use chaos::node_name;
 use socket2::{Domain, SockRef, Socket, Type};
 use tester::language::Translated;
 
-use super::{Run, Step, Stop, broken, waiting::Timeout};
+use super::{StageRun, Step, Stop, broken, waiting::Timeout};
 
 /// How long a node may take to respond.
 pub(super) const RESPONSE_S: u64 = 5;
@@ -31,7 +31,7 @@ pub(super) enum Limit {
 }
 
 pub(super) struct Stream<'a> {
-    pub(super) run: &'a Run<'a>,
+    pub(super) run: &'a StageRun<'a>,
     pub(super) client: String,
     pub(super) node: usize,
     /// After it, reads and writes fail with `WouldBlock`.
@@ -43,11 +43,11 @@ pub(super) struct Stream<'a> {
 }
 
 impl Limit {
-    pub(super) fn for_response(run: &Run<'_>) -> Self {
+    pub(super) fn for_response(run: &StageRun<'_>) -> Self {
         Self::Fair(run.timeout(RESPONSE_S))
     }
 
-    pub(super) fn is_reached(self, run: &Run<'_>) -> Step<bool> {
+    pub(super) fn is_reached(self, run: &StageRun<'_>) -> Step<bool> {
         match self {
             Self::Fair(timeout) => run.has_expired(timeout),
             Self::Real(end) => run.require_no_crash().map(|()| Instant::now() >= end),
@@ -56,7 +56,12 @@ impl Limit {
 }
 
 impl<'a> Stream<'a> {
-    pub(super) fn open(run: &'a Run<'a>, client: &str, node: usize, limit: Limit) -> Step<Self> {
+    pub(super) fn open(
+        run: &'a StageRun<'a>,
+        client: &str,
+        node: usize,
+        limit: Limit,
+    ) -> Step<Self> {
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, run.port(node)));
         // The port of a node that is down may be anybody's.
         while run.is_up(node) {

@@ -9,7 +9,7 @@ use chaos::node_name;
 use tester::{blame::quote, language::Translated};
 
 use super::{
-    Run, Step,
+    StageRun, Step,
     stream::{Limit, RESPONSE_S, Stream},
 };
 
@@ -20,7 +20,7 @@ const STALL: Duration = Duration::from_millis(400);
 /// A TCP connection to a node.
 pub struct Tcp<'a>(BufReader<Stream<'a>>);
 
-impl Run<'_> {
+impl StageRun<'_> {
     /// Connects a client with this name.
     pub fn tcp(&self, client: &str, node: usize) -> Step<Tcp<'_>> {
         let stream = Stream::open(self, client, node, Limit::for_response(self))?;

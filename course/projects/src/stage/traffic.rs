@@ -9,7 +9,7 @@ use std::{
 use fault_proxy::{Fate, Inspector, Network, Tap};
 
 use super::{
-    Run,
+    StageRun,
     exchange::{Exchange, Recording, split_at},
     frames::Frames,
 };
@@ -77,7 +77,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-impl Run<'_> {
+impl StageRun<'_> {
     /// What one node has asked another, the oldest first.
     pub fn exchanges(&self, from: usize, to: usize) -> Vec<Exchange> {
         let traffic = Arc::clone(&self.state().traffic);

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use chaos::{
-    Config, Observer, Operation, Options, Outcome, Scenario, ScenarioReport, Verdict, Violation,
-    node_name,
+    Config, Observer, Operation, Options, Outcome, Scenario, ScenarioReport, ScenarioVerdict,
+    Violation, node_name,
 };
 use tester::{blame::quote, language::Translated};
 
-use super::{Node, Run, Step, broken, crash::Crash};
+use super::{Node, StageRun, Step, broken, crash::Crash};
 
 /// Every check sends the same requests, apart from the names of keys and tasks.
 const SEED: u64 = 1;
@@ -28,7 +28,7 @@ impl Observer for LastReport {
     }
 }
 
-impl Run<'_> {
+impl StageRun<'_> {
     /// Ends the stage's cluster, and plays a scenario on a new one. `settings` is a `cluster.toml` without its nodes.
     pub fn trial(&self, nodes: &[Node], scenario: Scenario, settings: &str) -> Step {
         let config = Config::for_cluster(settings, self.prepare(nodes)?)
@@ -50,13 +50,13 @@ impl Run<'_> {
         chaos::run(&config, options, &mut last).map_err(broken)?;
         let report = last.0.expect("each scenario has a report");
         match &report.verdict {
-            Verdict::Passed => Ok(()),
-            Verdict::Skipped(reason) => Err(broken(reason)),
-            Verdict::Violated(violation) => {
+            ScenarioVerdict::Passed => Ok(()),
+            ScenarioVerdict::Skipped(reason) => Err(broken(reason)),
+            ScenarioVerdict::Violated(violation) => {
                 self.tell_violation(&report, violation);
                 Err(self.fail(explain(violation.rule)))
             }
-            Verdict::Undecided(_) => {
+            ScenarioVerdict::Undecided(_) => {
                 let last = report.operations.iter().rev().take(LAST_REQUESTS).rev();
                 last.for_each(|operation| self.tell_operation(operation));
                 Err(self.undecided(text!(

@@ -8,7 +8,7 @@ use std::{
 
 use tester::language::Translated;
 
-use super::{Run, Step, Stop, crash::Crash};
+use super::{StageRun, Step, Stop, crash::Crash};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// How much real time a timeout may take, besides twice its length.
@@ -23,7 +23,7 @@ pub(super) struct Timeout {
     real_end: Instant,
 }
 
-impl Run<'_> {
+impl StageRun<'_> {
     /// Tries again and again until a condition holds, and fails with this reason if it does not in time. The
     /// transcript keeps only the last try.
     pub fn wait_until(

@@ -14,7 +14,7 @@ use tokio_tungstenite::tungstenite::{
 };
 
 use super::{
-    Run, Step,
+    StageRun, Step,
     stream::{Limit, Stream},
 };
 
@@ -27,7 +27,7 @@ pub struct WebSocket<'a> {
     is_closed: bool,
 }
 
-impl Run<'_> {
+impl StageRun<'_> {
     /// Connects a client with this name.
     pub fn websocket(&self, client: &str, node: usize, path: &str) -> Step<WebSocket<'_>> {
         WebSocket::open(Stream::open(self, client, node, Limit::for_response(self))?, path)

@@ -2,7 +2,7 @@
 
 use std::{fs, thread};
 
-use archipel_projects::{Check, Project, Server, StageResult, Verdict};
+use archipel_projects::{Check, Project, Server, StageResult, StageVerdict};
 use harness::Folder;
 use tester::language::{
     CodeLanguage::{self, Python, TypeScript},
@@ -31,7 +31,7 @@ fn check(server: &Server, stage: &str, language: Language) -> StageResult {
 #[track_caller]
 fn assert_fails(result: &StageResult, texts: &[&str]) {
     println!("{}\n", result.story);
-    assert_eq!(result.verdict, Verdict::Failed);
+    assert_eq!(result.verdict, StageVerdict::Failed);
     for text in texts {
         assert!(result.story.contains(text), "{text}");
     }
@@ -97,7 +97,7 @@ fn several_checks_run_at_once_in_a_folder_with_any_name() {
 #[cfg(unix)]
 fn a_kill_from_outside_is_no_verdict() {
     let result = check(&edited(Python, LISTEN, "os.kill(os.getpid(), 9)"), "listen", English);
-    assert_eq!(result.verdict, Verdict::Undecided, "{}", result.story);
+    assert_eq!(result.verdict, StageVerdict::Undecided, "{}", result.story);
 }
 
 #[test]
@@ -171,7 +171,7 @@ fn only_a_missing_fsync_gets_advice_on_power_cuts() {
             let check =
                 Check { server, partner: None, language: English, gives_advice: true, logs: None };
             let result = project.check(index, &check);
-            assert_eq!(result.verdict, Verdict::Passed, "{name}: {}", result.story);
+            assert_eq!(result.verdict, StageVerdict::Passed, "{name}: {}", result.story);
             let advice = result.advice.unwrap_or_default();
             println!("{advice}");
             assert_eq!(advice.contains("power cut"), is_advised, "{name}");
@@ -185,7 +185,7 @@ fn executing_the_last_line_without_its_newline_only_gets_advice() {
     let server =
         edited(Python, "    except Conn", "        answer(buffer.decode())\n    except Conn");
     let result = check(&server, "tasks", English);
-    assert_eq!(result.verdict, Verdict::Passed, "{}", result.story);
+    assert_eq!(result.verdict, StageVerdict::Passed, "{}", result.story);
     assert!(result.advice.unwrap().contains("without its newline"));
 }
 
@@ -194,6 +194,6 @@ fn executing_the_last_line_without_its_newline_only_gets_advice() {
 fn sending_inside_the_lock_only_gets_advice() {
     let server = edited(Python, "connection.sendall(", "    connection.sendall(");
     let result = check(&server, "clients", English);
-    assert_eq!(result.verdict, Verdict::Passed, "{}", result.story);
+    assert_eq!(result.verdict, StageVerdict::Passed, "{}", result.story);
     assert!(result.advice.unwrap().contains("outside the lock"));
 }

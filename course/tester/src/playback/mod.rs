@@ -1,4 +1,4 @@
-//! [`LabSession`]: responds to the page of `archipel play` with a run of the lab. `simulator/player/src/session.rs`
+//! [`LabResponder`]: responds to the page of `archipel play` with a run of the lab. `simulator/player/src/responder.rs`
 //! lists the requests; only a lab also has `sequence`.
 //!
 //! ```text
@@ -31,7 +31,7 @@ pub type RunPrograms = Box<dyn FnMut(&Options, u64) -> Result<Arc<Report>, Strin
 pub type CommandLine = Box<dyn Fn(&Options, u64) -> String>;
 
 /// One page, with the run that it has opened.
-pub struct LabSession {
+pub struct LabResponder {
     options: Options,
     seed: u64,
     run_programs: RunPrograms,
@@ -39,14 +39,14 @@ pub struct LabSession {
     timeline: Option<Timeline>,
 }
 
-impl fmt::Debug for LabSession {
+impl fmt::Debug for LabResponder {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "LabSession({})", Self::scenario(&self.options, self.seed))
+        write!(formatter, "LabResponder({})", Self::scenario(&self.options, self.seed))
     }
 }
 
-impl LabSession {
-    /// A session for runs with these options. The seed is used if the page names none.
+impl LabResponder {
+    /// A responder for runs with these options. The seed is used if the page names none.
     #[must_use]
     pub fn new(
         options: Options,
@@ -223,7 +223,9 @@ fn add_actions(timeline: &Timeline, request: &Value) -> Result<Value, String> {
     for text in request["action"].as_str().unwrap_or_default().split(',') {
         options.actions.extend(translate(text)?.map(|action| Action { at_ns, ..action }));
     }
-    Ok(json!({ "scenario": LabSession::scenario(&options, report.seed), "at": view::to_us(at_ns) }))
+    Ok(
+        json!({ "scenario": LabResponder::scenario(&options, report.seed), "at": view::to_us(at_ns) }),
+    )
 }
 
 /// Translates an action of the page, such as `kill:1` or `heal:0-2`. The lab's disks need no repair.

@@ -10,7 +10,7 @@ use crate::{
     fault::Fault,
     message::{Message, node_name},
     options::{Nemesis, Options},
-    playback::LabSession,
+    playback::LabResponder,
     report::{Failure, Report},
     shrink::{ATTEMPTS, Part, shrink},
     trace::{Event, Fate, Party},
@@ -380,10 +380,14 @@ fn options_beyond_the_limits_are_refused() {
 #[test]
 fn a_reader_adds_faults_in_the_player_and_a_link_chooses_nothing_else() {
     let run_programs = |options: &Options, seed| Ok(Arc::new(run(Style::NoRetries, options, seed)));
-    let mut session =
-        LabSession::new(options(&[]), 5, Box::new(run_programs), Box::new(LabSession::scenario));
+    let mut responder = LabResponder::new(
+        options(&[]),
+        5,
+        Box::new(run_programs),
+        Box::new(LabResponder::scenario),
+    );
     let mut ask = |request: Value| {
-        serde_json::from_str::<Value>(&session.respond(&request.to_string())).unwrap()
+        serde_json::from_str::<Value>(&responder.respond(&request.to_string())).unwrap()
     };
     let refused = ask(json!({ "ask": "open", "scenario": "--bin other.py" }));
     assert_eq!(refused["error"], "a link can only choose the seed and the actions");

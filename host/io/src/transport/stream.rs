@@ -24,7 +24,7 @@ pub(super) enum Stream {
 #[derive(Debug)]
 pub(super) struct TlsConnection {
     socket: TcpStream,
-    session: Connection,
+    tls: Connection,
     /// True until the first byte shows whether the other side uses TLS.
     is_unidentified: bool,
     /// True if the other side does not use TLS.
@@ -43,8 +43,8 @@ impl Stream {
         };
         let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned());
         let name = name.map_err(io::Error::other)?;
-        let session = ClientConnection::new(config, name).map_err(io::Error::other)?;
-        Ok(Self::over_tls(socket, Connection::Client(session)))
+        let tls = ClientConnection::new(config, name).map_err(io::Error::other)?;
+        Ok(Self::over_tls(socket, Connection::Client(tls)))
     }
 
     /// The stream of the node that accepts the connection.
@@ -55,15 +55,15 @@ impl Stream {
         let Some(config) = config else {
             return Ok(Self::Plain(socket));
         };
-        let session = ServerConnection::new(config).map_err(io::Error::other)?;
-        Ok(Self::over_tls(socket, Connection::Server(session)))
+        let tls = ServerConnection::new(config).map_err(io::Error::other)?;
+        Ok(Self::over_tls(socket, Connection::Server(tls)))
     }
 
-    fn over_tls(socket: TcpStream, session: Connection) -> Self {
+    fn over_tls(socket: TcpStream, tls: Connection) -> Self {
         // Only the accepting side checks the first byte: the connecting side may receive a TLS alert instead of a
         // handshake.
-        let is_unidentified = matches!(session, Connection::Server(_));
-        Self::Tls(Box::new(TlsConnection { socket, session, is_unidentified, is_plaintext: false }))
+        let is_unidentified = matches!(tls, Connection::Server(_));
+        Self::Tls(Box::new(TlsConnection { socket, tls, is_unidentified, is_plaintext: false }))
     }
 
     /// True if a short read means that the socket is empty, so that the system will report new data.
@@ -97,8 +97,8 @@ impl TlsConnection {
         if self.is_plaintext {
             return Err(tls::plaintext_error());
         }
-        self.session.read_tls(&mut self.socket)?;
-        let result = self.session.process_new_packets();
+        self.tls.read_tls(&mut self.socket)?;
+        let result = self.tls.process_new_packets();
         match self.flush() {
             Err(error) if error.kind() != io::ErrorKind::WouldBlock && result.is_ok() => Err(error),
             _ => result
@@ -108,8 +108,8 @@ impl TlsConnection {
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        while self.session.wants_write() {
-            self.session.write_tls(&mut self.socket)?;
+        while self.tls.wants_write() {
+            self.tls.write_tls(&mut self.socket)?;
         }
         Ok(())
     }
@@ -118,7 +118,7 @@ impl TlsConnection {
 impl Read for TlsConnection {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         loop {
-            match self.session.reader().read(into) {
+            match self.tls.reader().read(into) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => self.read_packets()?,
                 read => return read,
             }
@@ -131,7 +131,7 @@ impl Write for TlsConnection {
     /// call.
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         Self::flush(self)?;
-        let count = self.session.writer().write(bytes)?;
+        let count = self.tls.writer().write(bytes)?;
         match Self::flush(self) {
             Err(error) if error.kind() != io::ErrorKind::WouldBlock => Err(error),
             _ => Ok(count),

@@ -31,8 +31,8 @@ impl Client {
             (None, Some(before)) => HistoryRange::Before(before),
             (None, None) => HistoryRange::Before(u64::MAX),
         };
-        let page = self.session.read_messages(&room, range, limit).await?;
-        let (cluster, user) = (self.session.server.cluster, &self.session.user);
+        let page = self.chat.read_messages(&room, range, limit).await?;
+        let (cluster, user) = (self.chat.server.cluster, &self.chat.user);
         let messages = self.messages_json(&room, page.epoch, &page.messages);
         let epoch = epoch_id(cluster, page.epoch);
         let (first, last, room) = (page.first, page.last, room_name_for(&room, user));
@@ -45,7 +45,7 @@ impl Client {
         epoch: u64,
         messages: &[(u64, ChatMessage)],
     ) -> Vec<RoomMessage> {
-        let (cluster, user) = (self.session.server.cluster, &self.session.user);
+        let (cluster, user) = (self.chat.server.cluster, &self.chat.user);
         let to_json = |(number, message): &(u64, ChatMessage)| {
             message_json(cluster, room, (epoch, *number), message, user)
         };
@@ -61,10 +61,10 @@ impl Client {
         let before = before.unwrap_or(u64::MAX);
         let limit = limit.unwrap_or(50).clamp(1, FOUND_MAX);
         let limit = usize::try_from(limit).expect("it is at most 100");
-        let (page, next) = self.session.search(&room, wanted, before, limit).await?;
+        let (page, next) = self.chat.search(&room, wanted, before, limit).await?;
         let data = Found {
-            room: room_name_for(&room, &self.session.user),
-            epoch: epoch_id(self.session.server.cluster, page.epoch),
+            room: room_name_for(&room, &self.chat.user),
+            epoch: epoch_id(self.chat.server.cluster, page.epoch),
             text: wanted.to_owned(),
             messages: self.messages_json(&room, page.epoch, &page.messages),
             before: next,
@@ -76,11 +76,11 @@ impl Client {
     pub(super) async fn rooms(&mut self, message: &Value) -> RequestResult {
         let ListRooms { follow, after } = read(message)?;
         if follow.unwrap_or(false) {
-            self.session.subscription.follow_room_list();
+            self.chat.subscription.follow_room_list();
         }
         let after = after.unwrap_or_default().into();
-        let query = Query::Rooms { user: self.session.user.clone(), after, limit: 100 };
-        match self.session.service.query(&query).await? {
+        let query = Query::Rooms { user: self.chat.user.clone(), after, limit: 100 };
+        match self.chat.service.query(&query).await? {
             Response::Rooms { rooms, more } => {
                 let rooms = rooms.iter().map(room_summary).collect();
                 reply("rooms", Rooms { rooms, more })
@@ -91,11 +91,11 @@ impl Client {
 
     /// Lists the client's direct conversations, with the numbers of the last message and of the last one that was read.
     pub(super) async fn partners(&self) -> RequestResult {
-        let conversations = self.session.conversations().await?;
+        let conversations = self.chat.conversations().await?;
         let names: Vec<String> = conversations.iter().map(|(name, _)| text(name)).collect();
         let conversations = conversations.iter().map(|(_, details)| Conversation {
-            room: room_name_for(&details.room, &self.session.user),
-            epoch: epoch_id(self.session.server.cluster, details.epoch),
+            room: room_name_for(&details.room, &self.chat.user),
+            epoch: epoch_id(self.chat.server.cluster, details.epoch),
             first: details.first,
             sequence: details.last,
             seen: details.last_read,
@@ -106,11 +106,11 @@ impl Client {
     /// Lists who is banned from a room.
     pub(super) async fn bans(&self, message: &Value) -> RequestResult {
         let room = self.room_field(message)?;
-        let query = Query::Bans { room: room.clone(), user: self.session.user.clone() };
-        match self.session.service.query(&query).await? {
+        let query = Query::Bans { room: room.clone(), user: self.chat.user.clone() };
+        match self.chat.service.query(&query).await? {
             Response::Names(names) => {
                 let banned: Vec<String> = names.iter().map(|name| text(name)).collect();
-                let room = room_name_for(&room, &self.session.user);
+                let room = room_name_for(&room, &self.chat.user);
                 reply("bans", Bans { room, banned })
             }
             response => Err(unexpected_response(&response)),

@@ -25,7 +25,7 @@ use futures_util::{SinkExt, StreamExt};
 use serde_json::{Value, json};
 use service::ConnectionSessions;
 use system_access::chat::ChatServer;
-use system_access::chat::{ChatSession, epoch_id, room_name_for, text, unpack_fields};
+use system_access::chat::{ChatClient, epoch_id, room_name_for, text, unpack_fields};
 use tokio::{
     sync::watch,
     time::{Instant, interval_at},
@@ -96,7 +96,7 @@ type FieldFilter = Vec<(Bytes, Bytes)>;
 
 /// A WebSocket client.
 struct Client {
-    session: ChatSession,
+    chat: ChatClient,
     socket: WebSocket,
     /// The secret by which the client gets its nickname again.
     client_secret: String,
@@ -117,11 +117,11 @@ pub(crate) async fn serve(
     socket: WebSocket,
     stop: watch::Receiver<bool>,
 ) {
-    let session = ChatSession::connect(&server, &client_info).await;
+    let chat = ChatClient::connect(&server, &client_info).await;
     let [client_secret, client_session] =
         [(); 2].map(|()| format!("{:016x}{:016x}", host_io::random_u64(), host_io::random_u64()));
     let mut client = Client {
-        session,
+        chat,
         socket,
         client_secret,
         client_session,
@@ -131,15 +131,15 @@ pub(crate) async fn serve(
         close_frame: None,
     };
     let disconnect = client.run(stop).await;
-    let Client { session, mut socket, close_frame, .. } = client;
-    tokio::join!(session.subscription.disconnect(disconnect), close(&mut socket, close_frame));
+    let Client { chat, mut socket, close_frame, .. } = client;
+    tokio::join!(chat.subscription.disconnect(disconnect), close(&mut socket, close_frame));
 }
 
 impl Client {
     async fn run(&mut self, mut stop: watch::Receiver<bool>) -> Disconnect {
         let mut heartbeat = interval_at(Instant::now() + HEARTBEAT_INTERVAL, HEARTBEAT_INTERVAL);
         let (mut last_received_at, mut isolated) =
-            (Instant::now(), self.session.service.watch_isolation());
+            (Instant::now(), self.chat.service.watch_isolation());
         if self.send_connected(None).await.is_err() {
             return Disconnect::Lost;
         }
@@ -163,7 +163,7 @@ impl Client {
                         None => return Disconnect::Lost,
                     }
                 }
-                event = self.session.subscription.next() => Box::pin(self.forward_events(event)).await,
+                event = self.chat.subscription.next() => Box::pin(self.forward_events(event)).await,
                 _ = heartbeat.tick() => {
                     if last_received_at.elapsed() > 2 * HEARTBEAT_INTERVAL {
                         self.set_close_frame(CloseCode::Policy, "no heartbeat");
@@ -197,13 +197,13 @@ impl Client {
 
     /// Tells the client its nickname, and the addresses of the other nodes.
     async fn send_connected(&mut self, token: Option<String>) -> Result<(), Disconnected> {
-        let status = self.session.server.node.status();
+        let status = self.chat.server.node.status();
         let members = status.membership.members.values();
         let data = Connected {
             client_id: self.client_secret.clone(),
-            user: text(&self.session.user),
-            account: self.session.subscription.has_password(),
-            node: self.session.server.name.clone(),
+            user: text(&self.chat.user),
+            account: self.chat.subscription.has_password(),
+            node: self.chat.server.name.clone(),
             nodes: members.map(|member| member.client_address.clone()).collect(),
             token,
         };
@@ -248,14 +248,14 @@ impl Client {
                 }
                 SubscriptionEvent::Lagged => self.catch_up().await?,
                 SubscriptionEvent::PasswordChanged => {
-                    if let Err(error) = self.session.recheck_password().await {
+                    if let Err(error) = self.chat.recheck_password().await {
                         self.send_error(&error, &Value::Null).await?;
                         self.set_close_frame(CloseCode::Policy, "the password has changed");
                         return Err(Disconnected);
                     }
                 }
             }
-            next = self.session.subscription.try_next();
+            next = self.chat.subscription.try_next();
         }
         self.socket.flush().await.map_err(|_| Disconnected)
     }
@@ -264,23 +264,23 @@ impl Client {
         let room = event.room();
         match event {
             RoomEvent::Message { epoch, number, message, encoded, .. } => {
-                match self.session.subscription.advance_cursor(room, *epoch, *number) {
+                match self.chat.subscription.advance_cursor(room, *epoch, *number) {
                     MessageStep::Duplicate => Ok(()),
                     MessageStep::MissingBefore => self.read_missed(room).await,
                     MessageStep::Show if !self.matches_filter(room, message) => Ok(()),
                     MessageStep::Show => {
-                        let may_receive = self.session.may_receive(room, message).await;
+                        let may_receive = self.chat.may_receive(room, message).await;
                         if !may_receive.map_err(|_| Disconnected)? {
                             return Ok(());
                         }
-                        let cluster = self.session.server.cluster;
+                        let cluster = self.chat.server.cluster;
                         let encode = || {
                             let data = message_json(
                                 cluster,
                                 room,
                                 (*epoch, *number),
                                 message,
-                                &self.session.user,
+                                &self.chat.user,
                             );
                             Utf8Bytes::from(to_json(&Frame { r#type: "message".into(), data }))
                         };
@@ -292,7 +292,7 @@ impl Client {
                             json.try_into().expect("JSON is UTF-8")
                         };
                         self.socket.feed(Message::Text(frame)).await.map_err(|_| Disconnected)?;
-                        if message.kicks(&self.session.user) {
+                        if message.kicks(&self.chat.user) {
                             self.remove_from_room(room, "kicked").await
                         } else {
                             Ok(())
@@ -304,7 +304,7 @@ impl Client {
                 self.send_json("opened", RoomName { room: text(room) }).await
             }
             // The event was already queued when the client left the room.
-            _ if !self.session.subscription.receives(room) => Ok(()),
+            _ if !self.chat.subscription.receives(room) => Ok(()),
             RoomEvent::Presence { users, .. } => {
                 let users = users
                     .iter()
@@ -314,9 +314,9 @@ impl Client {
                     .await
             }
             RoomEvent::Typing { user, is_typing, .. }
-                if !user.eq_ignore_ascii_case(&self.session.user) =>
+                if !user.eq_ignore_ascii_case(&self.chat.user) =>
             {
-                let room = room_name_for(room, &self.session.user);
+                let room = room_name_for(room, &self.chat.user);
                 let data = UserTyping { room, user: text(user), is_typing: *is_typing };
                 self.send_json("typing", data).await
             }
@@ -348,11 +348,11 @@ impl Client {
     async fn send_history(&mut self, room: &Bytes) -> Result<bool, Disconnected> {
         let mut was_kicked = false;
         loop {
-            match self.session.read_next(room).await {
+            match self.chat.read_next(room).await {
                 Ok(page) if page.messages.is_empty() => return Ok(was_kicked),
                 Ok(page) => {
                     was_kicked |=
-                        page.messages.iter().any(|(_, message)| message.kicks(&self.session.user));
+                        page.messages.iter().any(|(_, message)| message.kicks(&self.chat.user));
                     self.send_page(room, &page).await?;
                 }
                 // The ban came after the client had joined, and its event is still in the queue.
@@ -369,7 +369,7 @@ impl Client {
     }
 
     async fn send_page(&mut self, room: &Bytes, page: &Page) -> Result<(), Disconnected> {
-        let (cluster, user) = (self.session.server.cluster, &self.session.user);
+        let (cluster, user) = (self.chat.server.cluster, &self.chat.user);
         let selected =
             page.messages.iter().filter(|(_, message)| self.matches_filter(room, message));
         let messages = selected
@@ -384,14 +384,14 @@ impl Client {
 
     /// Sends what the client missed while its queue was full: the messages of each room, and who is there now.
     async fn catch_up(&mut self) -> Result<(), Disconnected> {
-        for room in self.session.subscription.rooms_to_catch_up() {
+        for room in self.chat.subscription.rooms_to_catch_up() {
             let is_open = direct_room_users(&room).is_none();
             if is_open {
                 // The client may have lost access to the room meanwhile.
                 self.refresh_room(&room).await?;
             }
             self.read_missed(&room).await?;
-            if is_open && self.session.subscription.has_joined(&room) {
+            if is_open && self.chat.subscription.has_joined(&room) {
                 self.send_presence(&room).await?;
             }
         }
@@ -400,9 +400,9 @@ impl Client {
 
     /// Sends the room's new settings, or tells the client that it may not be there any more.
     async fn refresh_room(&mut self, room: &Bytes) -> Result<(), Disconnected> {
-        match self.session.local_room_details(room).await {
+        match self.chat.local_room_details(room).await {
             Ok(details) => {
-                let data = requests::room_json(&self.session, &details);
+                let data = requests::room_json(&self.chat, &details);
                 self.send_json("settings", data).await
             }
             Err(error) if matches!(error.code(), "banned" | "private" | "key") => {
@@ -419,7 +419,7 @@ impl Client {
     }
 
     async fn remove_from_room(&mut self, room: &Bytes, why: &str) -> Result<(), Disconnected> {
-        self.session.leave_as_removed(room);
+        self.chat.leave_as_removed(room);
         self.send_json("left", Left { room: text(room), reason: Some(why.into()) }).await
     }
 }

@@ -24,7 +24,7 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use super::{Client, Disconnected, MESSAGE_TYPES, user_json};
 use system_access::chat::{
-    ChatSession, NickRequest, ResumeFrom, epoch_id, message_id, room_name_for, text,
+    ChatClient, NickRequest, ResumeFrom, epoch_id, message_id, room_name_for, text,
 };
 
 /// The room that is meant if a message names none.
@@ -100,11 +100,11 @@ fn message_text(text: &str) -> Bytes {
     Bytes::from(text.replace("\r\n", "\n"))
 }
 
-/// A room as JSON, as the session's user sees it.
-pub(super) fn room_json(session: &ChatSession, details: &RoomDetails) -> RoomState {
+/// A room as JSON, as the client's user sees it.
+pub(super) fn room_json(chat: &ChatClient, details: &RoomDetails) -> RoomState {
     RoomState {
-        room: room_name_for(&details.room, &session.user),
-        epoch: epoch_id(session.server.cluster, details.epoch),
+        room: room_name_for(&details.room, &chat.user),
+        epoch: epoch_id(chat.server.cluster, details.epoch),
         sequence: details.last,
         first: details.first,
         topic: text(&details.topic),
@@ -131,7 +131,7 @@ const fn role_name(role: Role) -> &'static str {
 impl Client {
     /// Handles one message and sends the response.
     pub(super) async fn handle_message(&mut self, message: &str) -> Result<(), Disconnected> {
-        self.session.client_info.throttle().await;
+        self.chat.client_info.throttle().await;
         let message: Value = match serde_json::from_str(message) {
             Ok(message @ Value::Object(_)) => message,
             Ok(_) => {
@@ -169,27 +169,27 @@ impl Client {
             return Err(ApiError::bad_request("bad_type", message));
         }
         if !matches!(kind, "ping" | "heartbeat" | "pong" | "ack") {
-            self.session.learn_format().await?;
+            self.chat.learn_format().await?;
         }
         match kind {
             "login" => self.login(message).await,
             "register" => {
-                self.session.register(read::<Register>(message)?.password).await?;
+                self.chat.register(read::<Register>(message)?.password).await?;
                 self.confirm_login().await
             }
             "join" | "subscribe" => self.join(message).await,
             "leave" | "unsubscribe" => {
                 let room = self.room_field(message)?;
-                self.session.subscription.leave_room(&room);
+                self.chat.subscription.leave_room(&room);
                 self.filters.remove(&room);
-                reply("left", Left { room: room_name_for(&room, &self.session.user), reason: None })
+                reply("left", Left { room: room_name_for(&room, &self.chat.user), reason: None })
             }
             "message" | "publish" => {
                 let room = self.room_field(message)?;
                 self.post_message(message, &room).await
             }
             "private" => {
-                let room = self.session.parse_room(&format!("@{}", read::<Recipient>(message)?.to));
+                let room = self.chat.parse_room(&format!("@{}", read::<Recipient>(message)?.to));
                 self.post_message(message, &room).await
             }
             "edit" | "delete" => self.edit_message(message, kind == "delete").await,
@@ -199,10 +199,9 @@ impl Client {
             "seen" => {
                 let Seen { sequence } = read(message)?;
                 let room = self.room_field(message)?;
-                if self.session.subscription.has_joined(&room)
-                    && self.session.subscription.has_password()
+                if self.chat.subscription.has_joined(&room) && self.chat.subscription.has_password()
                 {
-                    self.session.service.record_last_read(&room, &self.session.user, sequence);
+                    self.chat.service.record_last_read(&room, &self.chat.user, sequence);
                 }
                 Ok(None)
             }
@@ -218,13 +217,11 @@ impl Client {
     }
 
     pub(super) fn room_field(&self, message: &Value) -> Result<Bytes, ApiError> {
-        Ok(self
-            .session
-            .parse_room(read::<InRoom>(message)?.room.as_deref().unwrap_or(DEFAULT_ROOM)))
+        Ok(self.chat.parse_room(read::<InRoom>(message)?.room.as_deref().unwrap_or(DEFAULT_ROOM)))
     }
 
     async fn confirm_login(&mut self) -> RequestResult {
-        let token = self.session.new_token().await?;
+        let token = self.chat.new_token().await?;
         self.send_connected(token).await?;
         Ok(None)
     }
@@ -250,7 +247,7 @@ impl Client {
     }
 
     async fn claim_nick(&mut self, request: NickRequest) -> Result<(), ApiError> {
-        for room in self.session.claim_nick(request).await? {
+        for room in self.chat.claim_nick(request).await? {
             self.remove_from_room(&room, "banned").await?;
         }
         Ok(())
@@ -269,7 +266,7 @@ impl Client {
                 hold_ms: NICK_HOLD_MS,
                 ..NickRequest::default()
             };
-            if !name.as_bytes().eq_ignore_ascii_case(&self.session.user) {
+            if !name.as_bytes().eq_ignore_ascii_case(&self.chat.user) {
                 self.claim_nick(request).await?;
             }
         }
@@ -280,13 +277,13 @@ impl Client {
             None => ResumeFrom::Recent,
         };
         let is_resuming = matches!(resume_from, ResumeFrom::Message { .. });
-        let joined = self.session.enter_room(&room, resume_from, key.as_deref()).await?;
+        let joined = self.chat.enter_room(&room, resume_from, key.as_deref()).await?;
         if filter.is_empty() {
             self.filters.remove(&room);
         } else {
             self.filters.insert(room.clone(), filter);
         }
-        let mut data = room_json(&self.session, &joined.details);
+        let mut data = room_json(&self.chat, &joined.details);
         data.recovered = Some(is_resuming && joined.is_complete);
         data.r#ref = field(message, "ref").cloned();
         self.send_json("joined", data).await?;
@@ -298,8 +295,8 @@ impl Client {
     }
 
     pub(super) async fn send_presence(&mut self, room: &Bytes) -> Result<(), Disconnected> {
-        let query = Query::Users { room: room.clone(), user: self.session.user.clone() };
-        let Ok(Response::Users(people)) = self.session.service.query_local(&query).await else {
+        let query = Query::Users { room: room.clone(), user: self.chat.user.clone() };
+        let Ok(Response::Users(people)) = self.chat.service.query_local(&query).await else {
             return Ok(());
         };
         let mut users: Vec<_> = people
@@ -307,11 +304,11 @@ impl Client {
             .map(|presence| user_json(&presence.user, Some(presence.status), presence.since_ms))
             .collect();
         // The client's own presence is reported a moment later.
-        let own_nick = &self.session.user;
+        let own_nick = &self.chat.user;
         if !people.iter().any(|presence| presence.user.eq_ignore_ascii_case(own_nick)) {
             users.push(user_json(
                 own_nick,
-                Some(self.session.subscription.status),
+                Some(self.chat.subscription.status),
                 host_io::wall_ms(),
             ));
         }
@@ -332,7 +329,7 @@ impl Client {
         let session = self.idempotency_key(message, serial, |user| {
             fingerprint(&room_name_for(room, user), &content, &details)
         })?;
-        let posted = self.session.post(room, content, details, session).await?;
+        let posted = self.chat.post(room, content, details, session).await?;
         self.typing.remove(room);
         self.acknowledge(message, serial, room, posted)
     }
@@ -349,12 +346,12 @@ impl Client {
             let room = room_name_for(&room, user);
             fingerprint_of(&["edit".to_owned(), room, number.to_string()], &text)
         })?;
-        let edited = self.session.edit(&room, (number, text), session).await?;
+        let edited = self.chat.edit(&room, (number, text), session).await?;
         self.acknowledge(message, serial, &room, edited)
     }
 
     fn check_rate(&mut self) -> Result<(), ApiError> {
-        if self.session.rate_limit().is_some() {
+        if self.chat.rate_limit().is_some() {
             let message = "You are posting more than ten messages a second. Wait a moment.";
             return Err(ApiError::bad_request("too_fast", message));
         }
@@ -375,10 +372,10 @@ impl Client {
         let named_session = session.as_ref().filter(|it| !it.is_empty());
         let session = named_session.unwrap_or(&self.client_session);
         // Nodes of earlier versions only know long sessions, and must get the same key for a repeated message.
-        let name = if self.session.require_edits().is_err() && session.len() >= 16 {
+        let name = if self.chat.require_edits().is_err() && session.len() >= 16 {
             format!("says {session}")
         } else {
-            let user = text(&casefold(&self.session.user));
+            let user = text(&casefold(&self.chat.user));
             // The lengths keep different parts apart.
             let (user_bytes, client_bytes) = (user.len(), self.client_secret.len());
             format!("{user_bytes} {client_bytes} {user}{}{session}", self.client_secret)
@@ -387,9 +384,7 @@ impl Client {
         if let (None, Some(sessions)) = (named_session, &mut self.connection_sessions) {
             session = sessions.replace(session).map_err(outcome::write_error)?;
         }
-        Ok(Some(with_fingerprint(&self.session.server, session, || {
-            fingerprint(&self.session.user)
-        })))
+        Ok(Some(with_fingerprint(&self.chat.server, session, || fingerprint(&self.chat.user))))
     }
 
     fn acknowledge(
@@ -402,8 +397,8 @@ impl Client {
         if serial.is_none() && field(message, "ref").is_none() {
             return Ok(None);
         }
-        let room = room_name_for(room, &self.session.user);
-        let id = message_id(self.session.server.cluster, epoch, sequence);
+        let room = room_name_for(room, &self.chat.user);
+        let id = message_id(self.chat.server.cluster, epoch, sequence);
         reply("ack", Ack { room, serial, id, sequence, timestamp: time_ms })
     }
 
@@ -415,8 +410,8 @@ impl Client {
             Some(reported_at) => !is_typing || reported_at.elapsed() >= TYPING_INTERVAL,
             None => is_typing,
         };
-        if must_report && self.session.subscription.has_joined(&room) {
-            self.session.service.record_typing(&room, &self.session.user, is_typing);
+        if must_report && self.chat.subscription.has_joined(&room) {
+            self.chat.service.record_typing(&room, &self.chat.user, is_typing);
             if is_typing {
                 self.typing.insert(room, Instant::now());
             } else {
@@ -428,14 +423,14 @@ impl Client {
 
     async fn presence(&mut self, message: &Value) -> RequestResult {
         match read::<SetPresence>(message)?.status.as_deref() {
-            Some("online") => self.session.subscription.set_status(PresenceStatus::Online),
-            Some("away") => self.session.subscription.set_status(PresenceStatus::Away),
+            Some("online") => self.chat.subscription.set_status(PresenceStatus::Online),
+            Some("away") => self.chat.subscription.set_status(PresenceStatus::Away),
             Some(_) => return Err(field_error("status", "online or away")),
             None => {
                 let room = self.room_field(message)?;
-                self.session.check_secrecy(&room).await?;
-                self.session.room_details(&room).await?;
-                if self.session.is_hidden(&room).await? {
+                self.chat.check_secrecy(&room).await?;
+                self.chat.room_details(&room).await?;
+                if self.chat.is_hidden(&room).await? {
                     let data = RoomPresence { room: text(&room), users: vec![], whole: true };
                     return reply("presence", data);
                 }

@@ -26,7 +26,7 @@ impl Client {
                 RoomChange::Topic(read::<SetTopic>(message)?.topic.unwrap_or_default().into())
             }
             "clear" => return self.clear(&room, message).await,
-            "give_up" if self.session.server.written_format() < GIVE_UP_SINCE => {
+            "give_up" if self.chat.server.written_format() < GIVE_UP_SINCE => {
                 return Err(earlier_version());
             }
             "give_up" => RoomChange::GiveUp,
@@ -49,13 +49,10 @@ impl Client {
             "settings" => {
                 let ChangeSettings { private, keep_lines: lines, keep_ms: ms } = read(message)?;
                 if let Some(is_private) = private {
-                    self.session.change_room(&room, RoomChange::Private(is_private)).await?;
+                    self.chat.change_room(&room, RoomChange::Private(is_private)).await?;
                 }
                 if lines.is_none() && ms.is_none() {
-                    return reply(
-                        "done",
-                        RoomName { room: room_name_for(&room, &self.session.user) },
-                    );
+                    return reply("done", RoomName { room: room_name_for(&room, &self.chat.user) });
                 }
                 let lines = u32::try_from(lines.unwrap_or_default())
                     .map_err(|_| field_error("keepLines", "below 2^32"))?;
@@ -63,8 +60,8 @@ impl Client {
             }
             kind => unreachable!("{kind} is in MESSAGE_TYPES but has no handler"),
         };
-        self.session.change_room(&room, change).await?;
-        reply("done", RoomName { room: room_name_for(&room, &self.session.user) })
+        self.chat.change_room(&room, change).await?;
+        reply("done", RoomName { room: room_name_for(&room, &self.chat.user) })
     }
 
     /// Deletes the messages of a room. `root` names a conversation of two other users as `@anna@bo`.
@@ -72,13 +69,13 @@ impl Client {
         let only_hidden = read::<Clear>(message)?.hidden.unwrap_or(false);
         let name = read::<InRoom>(message)?.room.unwrap_or_default();
         if let Some((one, other)) =
-            direct_room_users(name.as_bytes()).filter(|_| self.session.is_root())
+            direct_room_users(name.as_bytes()).filter(|_| self.chat.is_root())
         {
-            self.session.clear(&direct_room(one, other), only_hidden).await?;
+            self.chat.clear(&direct_room(one, other), only_hidden).await?;
             return reply("done", RoomName { room: name });
         }
-        self.session.clear(room, only_hidden).await?;
-        reply("done", RoomName { room: room_name_for(room, &self.session.user) })
+        self.chat.clear(room, only_hidden).await?;
+        reply("done", RoomName { room: room_name_for(room, &self.chat.user) })
     }
 
     /// A ban covers the account of a user and the client that they use, and their address if `address` is true. Instead
@@ -86,7 +83,7 @@ impl Client {
     fn ban(&self, kind: &str, message: &Value) -> Result<RoomChange, ApiError> {
         let is_ban = kind == "ban";
         if let Some(range) = read::<BanRange>(message)?.range {
-            self.session.require_edits()?;
+            self.chat.require_edits()?;
             let what = "an address or a range, such as 203.0.113.0/24";
             let range = range.parse().map_err(|()| field_error("range", what))?;
             return Ok(if is_ban {
@@ -97,11 +94,11 @@ impl Client {
         }
         let target = Bytes::from(read::<BanUser>(message)?.user);
         if target.contains(&b'!') {
-            self.session.require_modes()?;
+            self.chat.require_modes()?;
             return Ok(RoomChange::Modes(vec![Mode::Mask(MaskList::Bans, target, is_ban)]));
         }
         if is_ban && read::<BanAddress>(message)?.address.unwrap_or(false) {
-            self.session.require_edits()?;
+            self.chat.require_edits()?;
             return Ok(RoomChange::BanAddressOf(target));
         }
         let role = if is_ban { Role::Banned } else { Role::Guest };

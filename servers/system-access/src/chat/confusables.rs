@@ -11,7 +11,7 @@ use http::StatusCode;
 use kernel::ClientId;
 use unicode_security::{confusable_detection::skeleton, mixed_script::AugmentedScriptSet};
 
-use crate::chat::session::ChatSession;
+use crate::chat::client::ChatClient;
 
 /// The most nicknames with which one nickname is compared.
 const CANDIDATES_MAX: usize = 256;
@@ -21,7 +21,7 @@ const CANDIDATES_MAX: usize = 256;
 const CONFUSABLE_LETTERS: [(&str, &[&str]); 3] =
     [("l", &["l", "i", "1", "|"]), ("O", &["o", "0"]), ("rn", &["m", "rn"])];
 
-impl ChatSession {
+impl ChatClient {
     /// Refuses a nickname that looks like another one which has a password. The present owner keeps a nickname in any
     /// case: either its password proves the owner, or it still belongs to this `client`.
     pub(crate) async fn check_confusable(

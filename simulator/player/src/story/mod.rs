@@ -22,7 +22,7 @@ use clusters::Scenario;
 use engine::ScheduledAction;
 use serde_json::{Value, json};
 
-use crate::{explanation::Language, player::Player, session::progress};
+use crate::{explanation::Language, player::Player, responder::progress};
 use part_run::PartRun;
 
 /// All stories, the easiest first.

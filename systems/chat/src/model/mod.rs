@@ -50,9 +50,9 @@ pub struct Model {
     pub rooms: BTreeMap<Bytes, Room>,
     /// The nicknames with their owners.
     pub nicks: BTreeMap<Bytes, NickOwner>,
-    /// Each node's incarnation, the number of its session, and the time of its last report.
+    /// Each node's incarnation, the number of its generation, and the time of its last report.
     pub nodes: BTreeMap<NodeId, (Incarnation, u64, ClusterTime)>,
-    /// The presence of users by room, name and node, each with the node's session.
+    /// The presence of users by room, name and node, each with the node's generation.
     pub presence: BTreeMap<(Bytes, Bytes, NodeId), (u64, Presence)>,
     /// The last message that each user has read, by name and room, with the room's epoch.
     pub last_read: BTreeMap<(Bytes, Bytes), (u64, u64)>,
@@ -153,10 +153,10 @@ impl Model {
                     }
                 }
                 TimerEvent::CheckNode(node) => self.check_node(node),
-                TimerEvent::RemovePresence { node, before_session, .. } => {
+                TimerEvent::RemovePresence { node, before_generation, .. } => {
                     let is_stale =
-                        |(key, (session, _)): (&(Bytes, Bytes, NodeId), &(u64, Presence))| {
-                            (key.2 == node && *session < before_session).then(|| key.clone())
+                        |(key, (generation, _)): (&(Bytes, Bytes, NodeId), &(u64, Presence))| {
+                            (key.2 == node && *generation < before_generation).then(|| key.clone())
                         };
                     for key in self.presence.iter().filter_map(is_stale).collect::<Vec<_>>() {
                         self.set_presence(key, None);
@@ -489,16 +489,16 @@ impl Model {
         }
         let same_incarnation =
             stored_node.filter(|(incarnation, ..)| *incarnation == report.incarnation);
-        let session = same_incarnation.map_or(self.index, |(_, session, _)| session);
+        let generation = same_incarnation.map_or(self.index, |(_, generation, _)| generation);
         match stored_node {
             None => {
                 self.timers
                     .insert((self.after_ms(NODE_TIMEOUT_MS), TimerEvent::CheckNode(report.node)));
             }
-            Some(_) if same_incarnation.is_none() => self.schedule_removal(report.node, session),
+            Some(_) if same_incarnation.is_none() => self.schedule_removal(report.node, generation),
             Some(_) => {}
         }
-        self.nodes.insert(report.node, (report.incarnation, session, self.now));
+        self.nodes.insert(report.node, (report.incarnation, generation, self.now));
         for (room, user, change) in &report.changes {
             let key = (room.clone(), casefold(user), report.node);
             match change {
@@ -533,7 +533,7 @@ impl Model {
                     let before = self.presence.get(&key).filter(|(_, it)| it.status == *status);
                     let since_ms = before.map_or(self.wall_ms, |(_, it)| it.since_ms);
                     let present = Presence { user: user.clone(), status: *status, since_ms };
-                    self.set_presence(key, Some((session, present)));
+                    self.set_presence(key, Some((generation, present)));
                 }
                 PresenceChange::Present(_) => {}
             }
@@ -569,7 +569,7 @@ impl Model {
     }
 
     fn check_node(&mut self, node: NodeId) {
-        let Some((_, session, last_report)) = self.nodes.get(&node).copied() else {
+        let Some((_, generation, last_report)) = self.nodes.get(&node).copied() else {
             return;
         };
         let timeout_ns = NODE_TIMEOUT_MS * 1_000_000;
@@ -581,13 +581,13 @@ impl Model {
             return;
         }
         self.nodes.remove(&node);
-        self.schedule_removal(node, session + 1);
+        self.schedule_removal(node, generation + 1);
     }
 
-    fn schedule_removal(&mut self, node: NodeId, before_session: u64) {
+    fn schedule_removal(&mut self, node: NodeId, before_generation: u64) {
         self.timers.insert((
             self.now,
-            TimerEvent::RemovePresence { node, before_session, from: Bytes::new() },
+            TimerEvent::RemovePresence { node, before_generation, from: Bytes::new() },
         ));
     }
 

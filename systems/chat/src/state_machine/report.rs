@@ -41,12 +41,12 @@ pub(super) fn report(
         return Ok(Response::Reported { is_known: true });
     }
     let same_incarnation = stored_node.filter(|row| row.incarnation == report.incarnation);
-    let (is_known, session) = (
+    let (is_known, generation) = (
         same_incarnation.is_some(),
-        same_incarnation.map_or_else(|| entry.index().0, |row| row.session),
+        same_incarnation.map_or_else(|| entry.index().0, |row| row.generation),
     );
     if !is_known && stored_node.is_some() {
-        schedule_removal(node, session, cluster_time, tables)?;
+        schedule_removal(node, generation, cluster_time, tables)?;
     }
     if stored_node.is_none() {
         timers::add(tables, after_ms(cluster_time, NODE_TIMEOUT_MS), &TimerEvent::CheckNode(node))?;
@@ -54,7 +54,7 @@ pub(super) fn report(
     nodes::save(
         tables,
         node,
-        &NodeState { incarnation: report.incarnation, session, last_report: cluster_time },
+        &NodeState { incarnation: report.incarnation, generation, last_report: cluster_time },
     )?;
     let mut changes = PresenceChanges::new();
     for (room, user, change) in &report.changes {
@@ -71,7 +71,7 @@ pub(super) fn report(
             }
             PresenceChange::Present(status) => {
                 let since_ms = since_ms(tables, (room, &name), node, *status, entry)?;
-                Some(NodePresence { session, status: *status, since_ms, user: user.clone() })
+                Some(NodePresence { generation, status: *status, since_ms, user: user.clone() })
             }
             _ => None,
         };
@@ -270,25 +270,25 @@ pub(super) fn check_node(
         return timers::add(tables, deadline, &TimerEvent::CheckNode(node));
     }
     nodes::delete(tables, node)?;
-    schedule_removal(node, stored_node.session + 1, now, tables)
+    schedule_removal(node, stored_node.generation + 1, now, tables)
 }
 
 fn schedule_removal(
     node: NodeId,
-    before_session: u64,
+    before_generation: u64,
     now: ClusterTime,
     tables: &mut Tables,
 ) -> Result<(), FatalError> {
     timers::add(
         tables,
         now,
-        &TimerEvent::RemovePresence { node, before_session, from: Bytes::new() },
+        &TimerEvent::RemovePresence { node, before_generation, from: Bytes::new() },
     )
 }
 
-/// Removes users whom a node reported before the given session. Returns the number of steps that this took.
+/// Removes users whom a node reported before the given generation. Returns the number of steps that this took.
 pub(super) fn remove_stale_presence(
-    (node, before_session, from): (NodeId, u64, &Bytes),
+    (node, before_generation, from): (NodeId, u64, &Bytes),
     entry: &Entry,
     limit: usize,
     tables: &mut Tables,
@@ -297,7 +297,7 @@ pub(super) fn remove_stale_presence(
     let (steps, mut changes) = (1 + users.len(), PresenceChanges::new());
     for (room, name) in users {
         let node_presence = presence::find_on_node(tables, &room, &name, node)?;
-        if node_presence.is_some_and(|node_presence| node_presence.session < before_session) {
+        if node_presence.is_some_and(|node_presence| node_presence.generation < before_generation) {
             lapse::record_use(&room, &name, tables)?;
             set_presence(
                 (&room, &name),
@@ -313,7 +313,7 @@ pub(super) fn remove_stale_presence(
         timers::add(
             tables,
             entry.cluster_time(),
-            &TimerEvent::RemovePresence { node, before_session, from },
+            &TimerEvent::RemovePresence { node, before_generation, from },
         )?;
     }
     Ok(steps)

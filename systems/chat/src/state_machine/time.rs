@@ -22,9 +22,9 @@ pub(super) fn run_due_timers(
                 nicks::release_expired(&name, now, tables).map(|()| 1)?
             }
             TimerEvent::CheckNode(node) => report::check_node(node, now, tables).map(|()| 1)?,
-            TimerEvent::RemovePresence { node, before_session, from } => {
+            TimerEvent::RemovePresence { node, before_generation, from } => {
                 report::remove_stale_presence(
-                    (node, before_session, &from),
+                    (node, before_generation, &from),
                     entry,
                     steps_left,
                     tables,

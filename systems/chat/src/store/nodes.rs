@@ -1,7 +1,7 @@
 //! The nodes that report the presence of their users.
 //!
 //! ```text
-//! node u64, big-endian ─▶ incarnation u64 | session u64 | last report u64
+//! node u64, big-endian ─▶ incarnation u64 | generation u64 | last report u64
 //! ```
 
 use kernel::{
@@ -19,7 +19,7 @@ pub(crate) struct NodeState {
     /// Its incarnation.
     pub(crate) incarnation: Incarnation,
     /// The index of the log entry with the first report of this incarnation. It marks the rows that belong to it.
-    pub(crate) session: u64,
+    pub(crate) generation: u64,
     /// The cluster time of its last report.
     pub(crate) last_report: ClusterTime,
 }
@@ -42,14 +42,14 @@ pub(crate) fn delete(tables: &mut Tables, node: NodeId) -> Result<(), FatalError
 impl Wire for NodeState {
     fn encode(&self, writer: &mut Writer) {
         self.incarnation.encode(writer);
-        writer.put_u64(self.session);
+        writer.put_u64(self.generation);
         self.last_report.encode(writer);
     }
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
         Ok(Self {
             incarnation: Incarnation::decode(reader)?,
-            session: reader.take_u64()?,
+            generation: reader.take_u64()?,
             last_report: ClusterTime::decode(reader)?,
         })
     }

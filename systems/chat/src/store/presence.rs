@@ -1,7 +1,7 @@
 //! The presence of users in rooms, as the nodes report it.
 //!
 //! ```text
-//! presence     room | name | node u64, big-endian ─▶ session u64 | status u8 | since ms u64 | displayed name
+//! presence     room | name | node u64, big-endian ─▶ generation u64 | status u8 | since ms u64 | displayed name
 //! by node      node | room | name                 ─▶ nothing
 //! user counts  room                               ─▶ users u32
 //! ```
@@ -32,8 +32,8 @@ const NODES_MAX: usize = 16;
 /// The presence of a user in a room, as one node reports it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct NodePresence {
-    /// The session of the node that reported it.
-    pub(crate) session: u64,
+    /// The generation of the node that reported it.
+    pub(crate) generation: u64,
     /// The status.
     pub(crate) status: PresenceStatus,
     /// The time since which the status holds, in milliseconds since 1970.
@@ -227,7 +227,7 @@ pub(crate) fn check(view: &impl ReadTables) -> Result<(), FatalError> {
 
 impl Wire for NodePresence {
     fn encode(&self, writer: &mut Writer) {
-        writer.put_u64(self.session);
+        writer.put_u64(self.generation);
         self.status.encode(writer);
         writer.put_u64(self.since_ms);
         writer.put_bytes(&self.user);
@@ -235,7 +235,7 @@ impl Wire for NodePresence {
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
         Ok(Self {
-            session: reader.take_u64()?,
+            generation: reader.take_u64()?,
             status: PresenceStatus::decode(reader)?,
             since_ms: reader.take_u64()?,
             user: reader.take_bytes()?,

@@ -4,7 +4,7 @@
 //! deadline u64, big-endian | 1 u8 | room                    review the room: delete old messages, or the room itself
 //! deadline                 | 2    | name                    release the nickname if its reservation has expired
 //! deadline                 | 3    | node                    check whether the node still sends reports
-//! deadline                 | 4    | node | before u64 | from  remove the users of the node's earlier sessions
+//! deadline                 | 4    | node | before u64 | from  remove the users of the node's earlier generations
 //! ```
 //! A counter stores the earliest deadline. Scans begin there, so that they do not pass the rows of deleted timers.
 
@@ -29,8 +29,8 @@ pub(crate) enum TimerEvent {
     ReleaseNick(Bytes),
     /// Checks whether a node still sends reports.
     CheckNode(NodeId),
-    /// Removes the users that a node reported in sessions before `before_session`, from the key `from` on.
-    RemovePresence { node: NodeId, before_session: u64, from: Bytes },
+    /// Removes the users that a node reported in generations before `before_generation`, from the key `from` on.
+    RemovePresence { node: NodeId, before_generation: u64, from: Bytes },
 }
 
 /// Adds a timer.
@@ -118,10 +118,10 @@ impl Wire for TimerEvent {
                 writer.put_u8(3);
                 node.encode(writer);
             }
-            Self::RemovePresence { node, before_session, from } => {
+            Self::RemovePresence { node, before_generation, from } => {
                 writer.put_u8(4);
                 node.encode(writer);
-                writer.put_u64(*before_session);
+                writer.put_u64(*before_generation);
                 writer.put_raw(from);
             }
         }
@@ -134,7 +134,7 @@ impl Wire for TimerEvent {
             3 => Self::CheckNode(NodeId::decode(reader)?),
             4 => Self::RemovePresence {
                 node: NodeId::decode(reader)?,
-                before_session: reader.take_u64()?,
+                before_generation: reader.take_u64()?,
                 from: reader.take_rest(),
             },
             _ => return Err(DecodeError("a timer of kind 1 to 4")),

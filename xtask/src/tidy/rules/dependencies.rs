@@ -77,7 +77,7 @@ fn layer(folder: &str) -> u8 {
         | "simulator/fault-proxy" => 0,
         "core/log" | "host/io" | "servers/framework" | "course/runner" | "tests/harness" => 1,
         "servers/system-access" | "host/event-loop" | "simulator/engine" | "simulator/mutants" => 2,
-        "course/labs" | "course/chaos" | "cli/session-thread" => 2,
+        "course/labs" | "course/chaos" | "cli/responder-thread" => 2,
         "simulator/player" | "course/book" | "cli/supervisor" => 4,
         "course/folder" | "cli/shop-demo" => 5,
         "course/browser-module" | "tests/fuzz/libfuzzer" => 5,

@@ -1,4 +1,4 @@
-//! [`PlaySession`]: responds to the requests of the page. A request is a JSON object whose field `ask` names it. The
+//! [`PlayResponder`]: responds to the requests of the page. A request is a JSON object whose field `ask` names it. The
 //! response is an object too, with a field `error` if the request is not valid.
 //!
 //! ```text
@@ -17,7 +17,7 @@
 //!   whole {language}                      the run to its end: hash, failure, the page of `archipel sim --page`, and
 //!                                         the first difference to the run without the mutant
 //!   mutants {language}                    the known bugs that a scenario can contain
-//!   recording {language}                  opens the recording of a running cluster, if this session has one
+//!   recording {language}                  opens the recording of a running cluster, if this responder has one
 //!   stories {language} · story {id, ...}  guided stories
 //! ```
 //! Moments are in microseconds of virtual time, with a fraction for nanoseconds.
@@ -49,15 +49,15 @@ const TURNING_POINTS_MAX: usize = 8;
 
 /// One page, with the scenario that it has opened.
 #[derive(Debug, Default)]
-pub struct PlaySession {
+pub struct PlayResponder {
     player: Option<Player>,
 }
 
 /// Why a request is not valid, in a sentence.
 type RequestError = String;
 
-impl PlaySession {
-    /// A session that shows a recording, and runs no scenarios.
+impl PlayResponder {
+    /// A responder that shows a recording, and runs no scenarios.
     #[must_use]
     pub fn with_recording(recording: Recording) -> Self {
         Self { player: Some(Player::open_recording(recording)) }

@@ -1,26 +1,26 @@
 //! Each part of a guided story ends as expected, with the answer that its explanation is about.
 
-use archipel_player::PlaySession;
+use archipel_player::PlayResponder;
 use serde_json::{Value, json};
 
-fn request(session: &mut PlaySession, fields: &Value) -> Value {
-    let response: Value =
-        serde_json::from_str(&session.respond(&fields.to_string())).expect("the response is JSON");
+fn request(responder: &mut PlayResponder, fields: &Value) -> Value {
+    let response: Value = serde_json::from_str(&responder.respond(&fields.to_string()))
+        .expect("the response is JSON");
     assert!(response["error"].is_null(), "{fields}: {response}");
     response
 }
 
 #[test]
 fn the_texts_of_every_part_match_its_run() {
-    let mut session = PlaySession::default();
-    let stories = request(&mut session, &json!({ "ask": "stories", "language": "en" }));
+    let mut responder = PlayResponder::default();
+    let stories = request(&mut responder, &json!({ "ask": "stories", "language": "en" }));
     let stories = stories["stories"].as_array().expect("a list of stories");
     assert_eq!(stories.len(), 8);
     let mut mismatches = Vec::new();
     for story in stories {
         for part in 0..story["parts"].as_u64().expect("a number of parts") {
             let fields = json!({ "ask": "story", "id": story["id"], "part": part });
-            let played = request(&mut session, &fields);
+            let played = request(&mut responder, &fields);
             if played["isAsTold"] != true {
                 mismatches.push(format!(
                     "{} {part}: from step {} to {}, the run says {}\n  archipel sim {} --trace",
@@ -40,13 +40,13 @@ fn the_texts_of_every_part_match_its_run() {
 
 #[test]
 fn french_stories_have_no_english_captions_and_none_blames_the_reader() {
-    let mut session = PlaySession::default();
-    let stories = request(&mut session, &json!({ "ask": "stories" }));
+    let mut responder = PlayResponder::default();
+    let stories = request(&mut responder, &json!({ "ask": "stories" }));
     for story in stories["stories"].as_array().expect("a list of stories") {
         let last = story["parts"].as_u64().expect("a number of parts") - 1;
-        request(&mut session, &json!({ "ask": "story", "id": story["id"], "part": last }));
+        request(&mut responder, &json!({ "ask": "story", "id": story["id"], "part": last }));
         let told = json!({ "ask": "told", "step": 0, "count": 1_000, "language": "fr" });
-        for step in request(&mut session, &told)["steps"].as_array().expect("a list of steps") {
+        for step in request(&mut responder, &told)["steps"].as_array().expect("a list of steps") {
             let caption = step["says"].as_str().expect("a sentence");
             let is_wrong =
                 |word| ["the", "is", "of", "no", "term", "entries", "Vous"].contains(&word);

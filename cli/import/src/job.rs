@@ -1,4 +1,4 @@
-//! [`Session`]: what all shards of an import share: its beginning, the switch of the clients, signals, and the cleanup.
+//! [`ImportJob`]: what an import's shards share: its beginning, the switch of the clients, signals, and the cleanup.
 
 use std::{cell::Cell, time::Duration};
 
@@ -24,7 +24,7 @@ pub(crate) const IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// How long the end of an import waits for a write that is on its way.
 const LAST_WRITE_TIMEOUT: Duration = Duration::from_secs(10);
 
-pub(crate) struct Session<'i> {
+pub(crate) struct ImportJob<'i> {
     pub(crate) options: &'i RedisImportOptions,
     pub(crate) report: &'i Report,
     /// One for each shard.
@@ -39,7 +39,7 @@ pub(crate) struct Session<'i> {
     has_switched: Notify,
 }
 
-impl<'i> Session<'i> {
+impl<'i> ImportJob<'i> {
     pub(crate) fn new(
         options: &'i RedisImportOptions,
         report: &'i Report,

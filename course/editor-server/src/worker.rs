@@ -1,6 +1,6 @@
 //! `archipel learn --session`: one check or one program of the page, in a process that the server can stop at any time.
 //!
-//! Requests and responses are lines of JSON, as `course/labs/src/session.rs` lists them. A check names a `file`, and
+//! Requests and responses are lines of JSON, as `course/labs/src/responder.rs` lists them. A check names a `file`, and
 //! writes `{progress}` before its result. `run {language, program}` has the response `{output, end}`.
 
 use std::{
@@ -17,7 +17,7 @@ use folder::{LearnerFolder, Sources};
 use labs::{CodeLanguage, Grade, PageLab, Plan};
 use runner::{Pipes, Process, TimeWish};
 use serde_json::{Value, json};
-use tester::{language::Language, options::Options, playback::LabSession};
+use tester::{language::Language, options::Options, playback::LabResponder};
 
 /// The memory that a lesson's program may use.
 const MEMORY_BYTES_MAX: u64 = 256 << 20;
@@ -52,7 +52,7 @@ pub fn run(progress: &ProgressFile) {
 
 fn check(
     request: &Value,
-    player: &mut Option<LabSession>,
+    player: &mut Option<LabResponder>,
     progress: &ProgressFile,
 ) -> Result<Value, String> {
     let PageLab { lab, code_language, language } = PageLab::of(request)?;

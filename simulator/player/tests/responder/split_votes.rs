@@ -2,16 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use archipel_player::PlaySession;
+use archipel_player::PlayResponder;
 use serde_json::{Value, json};
 
 use crate::captions::request;
 
 /// Opens a scenario, and returns the cluster with its history at a moment in milliseconds.
-fn open_at(session: &mut PlaySession, scenario: &str, at_ms: u64) -> Value {
-    request(session, &json!({ "ask": "open", "scenario": scenario }));
-    request(session, &json!({ "ask": "run", "until": at_ms * 1_000, "events": 1_000_000 }));
-    request(session, &json!({ "ask": "moment", "us": at_ms * 1_000, "history": 0 }))
+fn open_at(responder: &mut PlayResponder, scenario: &str, at_ms: u64) -> Value {
+    request(responder, &json!({ "ask": "open", "scenario": scenario }));
+    request(responder, &json!({ "ask": "run", "until": at_ms * 1_000, "events": 1_000_000 }));
+    request(responder, &json!({ "ask": "moment", "us": at_ms * 1_000, "history": 0 }))
 }
 
 #[test]
@@ -20,11 +20,11 @@ fn a_term_has_several_candidates_and_no_leader() {
     for (seed, faults) in (0..15).zip(faults.iter().cycle()) {
         let (nodes, at_ms) = (2 + seed % 4, 100 + seed * 60);
         let scenario = format!("--seed {seed} --no-faults --nodes {nodes}{faults}");
-        let mut session = PlaySession::default();
-        let before = open_at(&mut session, &scenario, at_ms);
-        let plan = request(&mut session, &json!({ "ask": "split-vote", "step": before["step"] }));
+        let mut responder = PlayResponder::default();
+        let before = open_at(&mut responder, &scenario, at_ms);
+        let plan = request(&mut responder, &json!({ "ask": "split-vote", "step": before["step"] }));
         let plan = plan["scenario"].as_str().unwrap_or_else(|| panic!("no plan for {scenario}"));
-        let after = open_at(&mut session, plan, at_ms + 1_500);
+        let after = open_at(&mut responder, plan, at_ms + 1_500);
         let changes = after["history"]["changes"].as_array().expect("a list");
         let count = |role: &str, term: u64| {
             let new = changes.iter().filter(|change| change["at"].as_f64() > before["at"].as_f64());
@@ -40,8 +40,8 @@ fn a_term_has_several_candidates_and_no_leader() {
 
 #[test]
 fn a_single_node_cannot_split_a_vote() {
-    let mut session = PlaySession::default();
-    let moment = open_at(&mut session, "--seed 7 --no-faults --nodes 1", 500);
-    let plan = request(&mut session, &json!({ "ask": "split-vote", "step": moment["step"] }));
+    let mut responder = PlayResponder::default();
+    let moment = open_at(&mut responder, "--seed 7 --no-faults --nodes 1", 500);
+    let plan = request(&mut responder, &json!({ "ask": "split-vote", "step": moment["step"] }));
     assert!(plan["scenario"].is_null(), "{plan}");
 }

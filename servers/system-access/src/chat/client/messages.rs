@@ -14,7 +14,7 @@ use http::StatusCode;
 use kernel::Session;
 use tokio::time::Instant;
 
-use super::ChatSession;
+use super::ChatClient;
 use crate::chat::errors::{into_result, unexpected_response};
 
 /// Rate limit: how many messages a client may post in a burst, and the interval at which it may post more.
@@ -24,7 +24,7 @@ const MESSAGE_INTERVAL: Duration = Duration::from_millis(100);
 /// How many messages one search reads. Then the client gets what was found, and can continue.
 const SEARCHED_MAX: usize = 2 * PAGE_MAX as usize;
 
-impl ChatSession {
+impl ChatClient {
     /// Counts a message against the rate limit. Returns how long the client must wait before it may post the message,
     /// if it has posted too many.
     pub fn rate_limit(&mut self) -> Option<Duration> {
@@ -66,7 +66,7 @@ impl ChatSession {
         }
     }
 
-    /// Edits one's own message, or deletes it if the text is empty. The result is that of [`ChatSession::post`] for the
+    /// Edits one's own message, or deletes it if the text is empty. The result is that of [`ChatClient::post`] for the
     /// message that records the edit.
     ///
     /// # Errors

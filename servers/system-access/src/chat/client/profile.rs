@@ -4,10 +4,10 @@ use bytes::Bytes;
 use chat::{Command, MODES_SINCE, Profile, Response, UnstoredMessage};
 use framework::error::ApiError;
 
-use super::{ChatSession, earlier_version};
+use super::{ChatClient, earlier_version};
 use crate::chat::errors::unexpected_response;
 
-impl ChatSession {
+impl ChatClient {
     /// Sends a message to the connected users of a room. It is not stored.
     ///
     /// # Errors

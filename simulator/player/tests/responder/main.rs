@@ -1,4 +1,4 @@
-//! Runs that a page watches through a `PlaySession`.
+//! Runs that a page watches through a `PlayResponder`.
 
 mod captions;
 mod mutants;

@@ -1,6 +1,6 @@
 //! What clients do is shown in plain words, in English and French, that fit below the clients in the picture.
 
-use archipel_player::{PlaySession, SYSTEMS};
+use archipel_player::{PlayResponder, SYSTEMS};
 use serde_json::{Value, json};
 
 /// The most characters that `page/picture.js` draws in a line if there are two clients.
@@ -9,23 +9,23 @@ const LENGTH_MAX: usize = 31;
 /// What clients do while they wait for a response.
 const WAITING: [&str; 2] = ["no response yet", "pas encore de réponse"];
 
-pub(crate) fn request(session: &mut PlaySession, fields: &Value) -> Value {
-    let response: Value =
-        serde_json::from_str(&session.respond(&fields.to_string())).expect("the response is JSON");
+pub(crate) fn request(responder: &mut PlayResponder, fields: &Value) -> Value {
+    let response: Value = serde_json::from_str(&responder.respond(&fields.to_string()))
+        .expect("the response is JSON");
     assert!(response["error"].is_null(), "{fields}: {response}");
     response
 }
 
 /// Runs a scenario up to a moment in milliseconds. Returns its clients at each step, in one language.
 fn run_clients(scenario: &str, until_ms: u64, language: &str) -> Vec<Value> {
-    let mut session = PlaySession::default();
-    request(&mut session, &json!({ "ask": "open", "scenario": scenario }));
+    let mut responder = PlayResponder::default();
+    request(&mut responder, &json!({ "ask": "open", "scenario": scenario }));
     let until_us = until_ms * 1_000;
     let progress =
-        request(&mut session, &json!({ "ask": "run", "until": until_us, "events": 1_000_000 }));
+        request(&mut responder, &json!({ "ask": "run", "until": until_us, "events": 1_000_000 }));
     let clients_at = |step| {
         let fields = json!({ "ask": "moment", "step": step, "language": language });
-        request(&mut session, &fields)["clients"].take()
+        request(&mut responder, &fields)["clients"].take()
     };
     (0..progress["steps"].as_u64().expect("a number")).map(clients_at).collect()
 }
@@ -179,11 +179,12 @@ fn a_client_without_a_response_does_not_know_the_outcome() {
 #[test]
 fn a_message_says_in_a_field_whether_it_accepts_or_rejects() {
     // Nodes 1 and 3 are candidates at once, so each rejects the other.
-    let mut session = PlaySession::default();
+    let mut responder = PlayResponder::default();
     let scenario = "--seed 11 --no-faults --nodes 3 --spares 0 --scripted-clients";
-    request(&mut session, &json!({ "ask": "open", "scenario": scenario }));
-    request(&mut session, &json!({ "ask": "run", "until": 400_000, "events": 100_000 }));
-    let moment = request(&mut session, &json!({ "ask": "moment", "us": 400_000, "history": 400 }));
+    request(&mut responder, &json!({ "ask": "open", "scenario": scenario }));
+    request(&mut responder, &json!({ "ask": "run", "until": 400_000, "events": 100_000 }));
+    let moment =
+        request(&mut responder, &json!({ "ask": "moment", "us": 400_000, "history": 400 }));
     let mut answers = Vec::new();
     for message in moment["history"]["messages"].as_array().expect("a list") {
         let [kind, text] = [3, 4].map(|field| message[field].as_str().expect("a text"));

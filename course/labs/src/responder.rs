@@ -1,4 +1,4 @@
-//! What the book's page is told about a check, and [`CheckSession`], which runs one inside the page. `archipel learn`
+//! What the book's page is told about a check, and [`CheckResponder`], which runs one inside the page. `archipel learn`
 //! responds to the same requests with processes. `course/book/editor/lab.js` is the other side.
 //!
 //! | request | response |
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use tester::{
     language::Language,
     options::Options,
-    playback::LabSession,
+    playback::LabResponder,
     report::{Failure, Report},
     run::Run,
     shrink::{attempt_work_max, shrink},
@@ -96,7 +96,7 @@ impl Grade {
         result["hints"] = hints.iter().map(|hint| hint.get(language)).collect();
         result["page"] = rule.map(|rule| lab.page_about(rule, language).location()).into();
         if let Some(report) = self.shown_report() {
-            let scenario = LabSession::scenario(&report.options, report.seed);
+            let scenario = LabResponder::scenario(&report.options, report.seed);
             result["run"] =
                 scenario.trim_start_matches('-').replace(" --", "&").replace(' ', "=").into();
             if let Some(Failure::Misbehaviour(misbehaviour)) = report.failure {
@@ -114,7 +114,7 @@ impl Grade {
     pub fn player(
         &self,
         mut run: impl FnMut(&Options, u64) -> Result<Report, String> + 'static,
-    ) -> Option<LabSession> {
+    ) -> Option<LabResponder> {
         let shown = Arc::new(self.shown_report()?);
         let (options, seed) = (shown.options.clone(), shown.seed);
         let scene =
@@ -128,18 +128,18 @@ impl Grade {
             Some(name) => format!("archipel lab check --scene {name}"),
             None => format!("archipel lab check --seed {seed}"),
         };
-        Some(LabSession::new(options, seed, Box::new(run), Box::new(command)))
+        Some(LabResponder::new(options, seed, Box::new(run), Box::new(command)))
     }
 }
 
 /// One check inside the page, and then its player.
 #[derive(Debug)]
-pub struct CheckSession {
+pub struct CheckResponder {
     call: CallPage,
-    player: Option<LabSession>,
+    player: Option<LabResponder>,
 }
 
-impl CheckSession {
+impl CheckResponder {
     /// `call` runs the programs as `page_nodes` describes, and takes `progress JSON`.
     #[must_use]
     pub const fn new(call: CallPage) -> Self {

@@ -1,4 +1,4 @@
-//! [`ChatSession`]: a connected client, whatever protocol it speaks. It has a nickname, the rooms that it has joined,
+//! [`ChatClient`]: a connected client, whatever protocol it speaks. It has a nickname, the rooms that it has joined,
 //! and a read cursor in each of them.
 
 mod messages;
@@ -62,7 +62,7 @@ pub struct NickRequest {
 
 /// A connected client.
 #[derive(Debug)]
-pub struct ChatSession {
+pub struct ChatClient {
     /// Rooms, subscriptions and presence on this node.
     pub service: ChatHandle,
     /// The server to which the client is connected.
@@ -83,8 +83,8 @@ pub struct ChatSession {
     next_message_at: Instant,
 }
 
-impl ChatSession {
-    /// Begins a session with a random nickname that nobody else has.
+impl ChatClient {
+    /// Connects a client with a random nickname that nobody else has.
     pub async fn connect(server: &Arc<ChatServer>, client_info: &Arc<ClientInfo>) -> Self {
         let service = server.system.service.clone();
         let _permit = server.system.service.admit().await;

@@ -1,4 +1,4 @@
-//! [`SessionThread`]: responds to a page of `archipel play` in a thread of its own.
+//! [`ResponderThread`]: responds to a page of `archipel play` in a thread of its own.
 
 use std::{
     any::Any,
@@ -10,7 +10,7 @@ use std::{
 };
 
 use api::controls::PageError;
-use player::PlaySession;
+use player::PlayResponder;
 use serde_json::json;
 use tokio::sync::oneshot;
 
@@ -20,20 +20,20 @@ thread_local! {
 }
 
 /// What responds to the requests of a page.
-pub trait Session {
+pub trait Responder {
     /// Handles a request and returns the response, both in JSON.
     fn respond(&mut self, request: &str) -> String;
 }
 
-impl Session for PlaySession {
+impl Responder for PlayResponder {
     fn respond(&mut self, request: &str) -> String {
         self.respond(request)
     }
 }
 
-/// The session of one page, in a thread that ends when the last copy of this is dropped.
+/// The responder of one page, in a thread that ends when the last copy of this is dropped.
 #[derive(Clone, Debug)]
-pub struct SessionThread(Sender<PageRequest>);
+pub struct ResponderThread(Sender<PageRequest>);
 
 #[derive(Debug)]
 struct PageRequest {
@@ -41,14 +41,14 @@ struct PageRequest {
     reply_to: oneshot::Sender<String>,
 }
 
-impl SessionThread {
-    /// Starts a thread that creates the session. It also ends after `idle_timeout` without a request.
+impl ResponderThread {
+    /// Starts a thread that creates the responder. It also ends after `idle_timeout` without a request.
     pub fn start(
-        make_session: impl FnOnce() -> Box<dyn Session> + Send + 'static,
+        make_responder: impl FnOnce() -> Box<dyn Responder> + Send + 'static,
         idle_timeout: Duration,
     ) -> Self {
         let (requests, received) = channel();
-        thread::spawn(move || run(make_session(), &received, idle_timeout));
+        thread::spawn(move || run(make_responder(), &received, idle_timeout));
         Self(requests)
     }
 
@@ -62,12 +62,16 @@ impl SessionThread {
 }
 
 /// Handles the requests of one page until it is closed.
-fn run(mut session: Box<dyn Session>, requests: &Receiver<PageRequest>, idle_timeout: Duration) {
+fn run(
+    mut responder: Box<dyn Responder>,
+    requests: &Receiver<PageRequest>,
+    idle_timeout: Duration,
+) {
     while let Ok(PageRequest { text, reply_to }) = requests.recv_timeout(idle_timeout) {
-        let result = catch_unwind(AssertUnwindSafe(|| session.respond(&text)));
+        let result = catch_unwind(AssertUnwindSafe(|| responder.respond(&text)));
         let response = result.unwrap_or_else(|panic| {
             // A node violated one of its own assertions, so this run has ended.
-            session = Box::new(PlaySession::default());
+            responder = Box::new(PlayResponder::default());
             json!({ "broken": describe(panic.as_ref()) }).to_string()
         });
         // The tab may have been closed meanwhile.

@@ -1,6 +1,6 @@
 //! A run in the player is the run of `archipel sim`, and the text of a scenario always gives the same run.
 
-use archipel_player::{FullRun, PlaySession, Player};
+use archipel_player::{FullRun, PlayResponder, Player};
 use clusters::Scenario;
 use serde_json::{Value, json};
 
@@ -63,14 +63,14 @@ fn assert_repeatable(text: &str) {
     assert_ne!(without.run(None).hash, outcome.hash);
 }
 
-fn request(session: &mut PlaySession, fields: &Value) -> Value {
-    let response: Value =
-        serde_json::from_str(&session.respond(&fields.to_string())).expect("the response is JSON");
+fn request(responder: &mut PlayResponder, fields: &Value) -> Value {
+    let response: Value = serde_json::from_str(&responder.respond(&fields.to_string()))
+        .expect("the response is JSON");
     assert!(response["error"].is_null(), "{fields}: {response}");
     response
 }
 
-fn first_steps(session: &mut PlaySession, steps: u64) -> Vec<Value> {
+fn first_steps(responder: &mut PlayResponder, steps: u64) -> Vec<Value> {
     let moment = |step| json!({ "ask": "moment", "step": step, "language": "en" });
     let without_later_steps = |mut response: Value| {
         // These fields depend on later steps.
@@ -79,46 +79,47 @@ fn first_steps(session: &mut PlaySession, steps: u64) -> Vec<Value> {
         response["flights"] = Value::Null;
         response
     };
-    (0..steps).map(|step| without_later_steps(request(session, &moment(step)))).collect()
+    (0..steps).map(|step| without_later_steps(request(responder, &moment(step)))).collect()
 }
 
 #[test]
 fn an_action_in_the_past_changes_nothing_before_it() {
-    let mut session = PlaySession::default();
+    let mut responder = PlayResponder::default();
     let opened = request(
-        &mut session,
+        &mut responder,
         &json!({ "ask": "open", "scenario": "--seed 7 --no-faults --nodes 3" }),
     );
     let progress =
-        request(&mut session, &json!({ "ask": "run", "until": 2_000_000, "events": 100_000 }));
+        request(&mut responder, &json!({ "ask": "run", "until": 2_000_000, "events": 100_000 }));
     assert_eq!(progress["isThere"], true);
-    let step =
-        request(&mut session, &json!({ "ask": "moment", "us": 900_000 }))["step"].as_u64().unwrap();
-    let before = first_steps(&mut session, step);
+    let step = request(&mut responder, &json!({ "ask": "moment", "us": 900_000 }))["step"]
+        .as_u64()
+        .unwrap();
+    let before = first_steps(&mut responder, step);
     let changed =
-        request(&mut session, &json!({ "ask": "action", "step": step, "action": "kill:1" }));
+        request(&mut responder, &json!({ "ask": "action", "step": step, "action": "kill:1" }));
     assert_ne!(changed["scenario"], opened["scenario"]);
-    request(&mut session, &json!({ "ask": "open", "scenario": changed["scenario"] }));
-    request(&mut session, &json!({ "ask": "run", "until": 2_000_000, "events": 100_000 }));
-    assert_eq!(first_steps(&mut session, step), before);
+    request(&mut responder, &json!({ "ask": "open", "scenario": changed["scenario"] }));
+    request(&mut responder, &json!({ "ask": "run", "until": 2_000_000, "events": 100_000 }));
+    assert_eq!(first_steps(&mut responder, step), before);
     let step_after =
-        request(&mut session, &json!({ "ask": "moment", "us": changed["at"] }))["step"]
+        request(&mut responder, &json!({ "ask": "moment", "us": changed["at"] }))["step"]
             .as_u64()
             .unwrap();
     let moment =
-        request(&mut session, &json!({ "ask": "moment", "step": step_after, "language": "en" }));
+        request(&mut responder, &json!({ "ask": "moment", "step": step_after, "language": "en" }));
     assert_eq!(moment["nodes"][0]["state"], "down");
     assert_eq!(moment["told"][0]["says"], "Node 1 crashes.");
 }
 
 #[test]
 fn the_steps_of_a_lookup_are_explained() {
-    let mut session = PlaySession::default();
+    let mut responder = PlayResponder::default();
     let text = "--system dht --seed 7 --no-faults --actions 5000:kill:3,6000:read:0@5,8000:start:3";
-    request(&mut session, &json!({ "ask": "open", "scenario": text }));
+    request(&mut responder, &json!({ "ask": "open", "scenario": text }));
     let progress =
-        request(&mut session, &json!({ "ask": "run", "until": 12_000_000, "events": 100_000 }));
-    let steps = first_steps(&mut session, progress["steps"].as_u64().unwrap());
+        request(&mut responder, &json!({ "ask": "run", "until": 12_000_000, "events": 100_000 }));
+    let steps = first_steps(&mut responder, progress["steps"].as_u64().unwrap());
     let sentences = || steps.iter().flat_map(|step| step["told"].as_array().unwrap());
     for wanted in [
         "Node 16 joins the network",
@@ -144,7 +145,7 @@ fn the_steps_of_a_lookup_are_explained() {
 
 #[test]
 fn an_invalid_request_gets_an_error() {
-    let mut session = PlaySession::default();
+    let mut responder = PlayResponder::default();
     for (fields, error) in [
         ("{}", "there is no request ``"),
         ("no json", "there is no request ``"),
@@ -156,7 +157,7 @@ fn an_invalid_request_gets_an_error() {
         ),
     ] {
         let response: Value =
-            serde_json::from_str(&session.respond(fields)).expect("the response is JSON");
+            serde_json::from_str(&responder.respond(fields)).expect("the response is JSON");
         assert_eq!(response["error"], error, "{fields}");
     }
 }
