@@ -2,9 +2,7 @@
 
 use kernel::NodeId;
 
-use super::{
-    Choices, NO_CHOICES, Part, Story, immediately, is_settled, no_actions, part_run::PartRun,
-};
+use super::{Choices, INTRODUCTION, Part, Story, immediately, part_run::PartRun};
 
 pub(super) static STORY: Story = Story {
     id: "cap",
@@ -26,13 +24,7 @@ pub(super) static STORY: Story = Story {
                 "Une base clé-valeur répliquée. Ses cinq nœuds ont un leader, et il lui faut une majorité pour chaque \
                  écriture : trois nœuds.",
             ],
-            question: ["", ""],
-            choices: NO_CHOICES,
-            actions: no_actions,
-            is_question_ready: immediately,
-            has_ended: is_settled,
-            answer: |_| 0,
-            explanation: ["", ""],
+            ..INTRODUCTION
         },
         Part {
             text: [
@@ -63,13 +55,8 @@ pub(super) static STORY: Story = Story {
                 "Voici une base sans leader. Trois de ses nœuds stockent key0 ; des pointillés y mènent. Une écriture \
                  a besoin de deux nœuds, et si ces trois-là sont injoignables, n'importe quels autres conviennent.",
             ],
-            question: ["", ""],
-            choices: NO_CHOICES,
-            actions: no_actions,
-            is_question_ready: immediately,
             has_ended: |run| run.elapsed_ms() > 1_500,
-            answer: |_| 0,
-            explanation: ["", ""],
+            ..INTRODUCTION
         },
         Part {
             text: [

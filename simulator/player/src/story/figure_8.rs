@@ -2,9 +2,7 @@
 
 use kernel::{EntryId, NodeId};
 
-use super::{
-    Choices, NO_CHOICES, Part, Story, immediately, is_settled, no_actions, part_run::PartRun,
-};
+use super::{Choices, INTRODUCTION, Part, Story, immediately, part_run::PartRun};
 use crate::timeline::ProcessState;
 
 pub(super) static STORY: Story = Story {
@@ -26,13 +24,7 @@ pub(super) static STORY: Story = Story {
                 "Cinq nœuds. C'est la figure la plus difficile de l'article, ici avec du code de production. Prenez \
                  votre temps.",
             ],
-            question: ["", ""],
-            choices: NO_CHOICES,
-            actions: no_actions,
-            is_question_ready: immediately,
-            has_ended: is_settled,
-            answer: |_| 0,
-            explanation: ["", ""],
+            ..INTRODUCTION
         },
         Part {
             text: [

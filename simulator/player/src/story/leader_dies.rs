@@ -1,7 +1,7 @@
 //! The leader crashes during a write, and the client sends its request again. The request's number (its idempotency
 //! key) prevents a second effect.
 
-use super::{Choices, NO_CHOICES, Part, Story, immediately, is_settled, no_actions};
+use super::{Choices, INTRODUCTION, Part, Story, immediately, no_actions};
 
 pub(super) static STORY: Story = Story {
     id: "leader-dies",
@@ -19,13 +19,7 @@ pub(super) static STORY: Story = Story {
                 "Trois nœuds élisent un leader. Le client, en dessous, numérote ses requêtes : #1, #2, et ainsi de \
                  suite.",
             ],
-            question: ["", ""],
-            choices: NO_CHOICES,
-            actions: no_actions,
-            is_question_ready: immediately,
-            has_ended: is_settled,
-            answer: |_| 0,
-            explanation: ["", ""],
+            ..INTRODUCTION
         },
         Part {
             text: [

@@ -2,7 +2,7 @@
 
 use kernel::{NodeId, Role};
 
-use super::{Choices, NO_CHOICES, Part, Story, immediately, is_settled, no_actions};
+use super::{Choices, INTRODUCTION, Part, Story, immediately, no_actions};
 use crate::timeline::ProcessState;
 
 pub(super) static STORY: Story = Story {
@@ -22,13 +22,7 @@ pub(super) static STORY: Story = Story {
                 "Three nodes, each with a log on its own disk.",
                 "Trois nœuds, chacun avec un journal sur son propre disque.",
             ],
-            question: ["", ""],
-            choices: NO_CHOICES,
-            actions: no_actions,
-            is_question_ready: immediately,
-            has_ended: is_settled,
-            answer: |_| 0,
-            explanation: ["", ""],
+            ..INTRODUCTION
         },
         Part {
             text: [

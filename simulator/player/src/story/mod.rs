@@ -83,8 +83,17 @@ pub(crate) enum Choices {
     Texts(&'static [[&'static str; 2]], usize),
 }
 
-/// The choices of a part without a question.
-const NO_CHOICES: Choices = Choices::Texts(&[], 0);
+/// A part without a question, which only needs its text.
+const INTRODUCTION: Part = Part {
+    text: ["", ""],
+    question: ["", ""],
+    choices: Choices::Texts(&[], 0),
+    actions: no_actions,
+    is_question_ready: immediately,
+    has_ended: is_settled,
+    answer: |_| 0,
+    explanation: ["", ""],
+};
 
 /// True once all nodes follow a leader: the first part of most stories waits for that.
 fn is_settled(run: &PartRun<'_>) -> bool {

@@ -2,9 +2,7 @@
 
 use kernel::{NodeId, Role};
 
-use super::{
-    Choices, NO_CHOICES, Part, Story, immediately, is_settled, no_actions, part_run::PartRun,
-};
+use super::{Choices, INTRODUCTION, Part, Story, immediately, no_actions, part_run::PartRun};
 
 pub(super) static STORY: Story = Story {
     id: "old-leader",
@@ -18,13 +16,7 @@ pub(super) static STORY: Story = Story {
     parts: &[
         Part {
             text: ["Five nodes. A majority is three.", "Cinq nœuds. Une majorité, c'est trois."],
-            question: ["", ""],
-            choices: NO_CHOICES,
-            actions: no_actions,
-            is_question_ready: immediately,
-            has_ended: is_settled,
-            answer: |_| 0,
-            explanation: ["", ""],
+            ..INTRODUCTION
         },
         Part {
             text: [

@@ -2,7 +2,7 @@
 
 use kernel::Role;
 
-use super::{Choices, NO_CHOICES, Part, Story, immediately, is_settled, no_actions};
+use super::{Choices, INTRODUCTION, Part, Story, immediately, no_actions};
 
 pub(super) static STORY: Story = Story {
     id: "split-vote",
@@ -20,13 +20,7 @@ pub(super) static STORY: Story = Story {
                 "This cluster has four nodes. A majority is more than half of them: three.",
                 "Ce cluster a quatre nœuds. Une majorité, c'est plus de la moitié, donc trois.",
             ],
-            question: ["", ""],
-            choices: NO_CHOICES,
-            actions: no_actions,
-            is_question_ready: immediately,
-            has_ended: is_settled,
-            answer: |_| 0,
-            explanation: ["", ""],
+            ..INTRODUCTION
         },
         Part {
             text: [

@@ -2,9 +2,7 @@
 
 use kernel::NodeId;
 
-use super::{
-    Choices, NO_CHOICES, Part, Story, immediately, is_settled, no_actions, part_run::PartRun,
-};
+use super::{Choices, INTRODUCTION, Part, Story, immediately, part_run::PartRun};
 
 pub(super) static STORY: Story = Story {
     id: "stale-read",
@@ -21,13 +19,7 @@ pub(super) static STORY: Story = Story {
                 "Three nodes, and two clients of a key/value store.",
                 "Trois nœuds, et deux clients d'une base clé-valeur.",
             ],
-            question: ["", ""],
-            choices: NO_CHOICES,
-            actions: no_actions,
-            is_question_ready: immediately,
-            has_ended: is_settled,
-            answer: |_| 0,
-            explanation: ["", ""],
+            ..INTRODUCTION
         },
         Part {
             text: [
