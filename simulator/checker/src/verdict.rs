@@ -140,11 +140,19 @@ impl BrokenKey<'_> {
     }
 }
 
+impl Counterexample {
+    /// How many of the first operations of the prefix a description leaves out.
+    #[must_use]
+    pub const fn hidden_count(&self) -> usize {
+        const SHOWN_MAX: usize = 12;
+        self.prefix.len().saturating_sub(SHOWN_MAX)
+    }
+}
+
 impl fmt::Display for Counterexample {
     /// Shows the last operations of the prefix, and the one that does not fit after them.
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const SHOWN_MAX: usize = 12;
-        let hidden = self.prefix.len().saturating_sub(SHOWN_MAX);
+        let hidden = self.hidden_count();
         if hidden > 0 {
             writeln!(formatter, "after {hidden} operations")?;
         }

@@ -81,8 +81,8 @@ impl FoundBug {
 impl From<Finding> for FoundBug {
     fn from(finding: Finding) -> Self {
         let (kind, description) = match finding {
-            Finding::Safety(what) => (BugKind::Safety, what),
-            Finding::Liveness(what) => (BugKind::Liveness, what),
+            Finding::Safety(what) => (BugKind::Safety, what.to_string()),
+            Finding::Liveness(what) => (BugKind::Liveness, what.to_string()),
             Finding::Assertion(what) => (BugKind::Assertion, what),
             Finding::Simulator(what) => (BugKind::Simulator, what),
         };

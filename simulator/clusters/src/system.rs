@@ -78,6 +78,14 @@ pub trait System {
         response: &<Self::Workload as Workload>::Response,
     ) -> Caption;
 
+    /// Longer captions of a call and its response, if the short ones leave out what a mutant may get wrong.
+    fn caption_details(
+        _call: &<Self::Workload as Workload>::Call,
+        _response: &<Self::Workload as Workload>::Response,
+    ) -> Option<[Caption; 2]> {
+        None
+    }
+
     /// A request that is not part of the history.
     fn unrecorded_request(&self, _rng: &mut Rng) -> Option<Request> {
         None

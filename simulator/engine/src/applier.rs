@@ -19,6 +19,7 @@ use crate::{
     simulated_system::SimulatedSystem,
     simulation::Simulation,
     trace_event::TraceEvent,
+    violation::Violation,
 };
 
 impl<C: SimulatedSystem> Simulation<C> {
@@ -150,7 +151,7 @@ impl<C: SimulatedSystem> Simulation<C> {
             return Ok(());
         };
         let Some(storage) = storage else {
-            return Err(Finding::Safety(format!(
+            return Err(Finding::safety(format!(
                 "{node} installs {generation}, which is not there"
             )));
         };
@@ -259,7 +260,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         let has_failed = tables.take_injected_failure();
         // A flipped bit that is detected ends the process too: the disk has the right entry.
         if !has_failed && !process.has_flipped_bit && !had_failed {
-            return Err(Finding::Safety(format!("the applier of {node} stopped: {error}")));
+            return Err(Violation::ApplierStopped(node, format!("{error}")).into());
         }
         process.has_failed_tables = true;
         if !had_failed {

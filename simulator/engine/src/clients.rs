@@ -380,7 +380,7 @@ impl<C: SimulatedSystem> Simulation<C> {
             self.clients.list[client].in_flight.take().expect("a request belongs to an operation");
         let response =
             self.system.decode_response(&in_flight.call, response).map_err(|reason| {
-                Finding::Safety(format!(
+                Finding::safety(format!(
                     "the response to {:?} makes no sense: {reason}",
                     in_flight.call
                 ))

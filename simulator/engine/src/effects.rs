@@ -18,6 +18,7 @@ use crate::{
     simulation::Simulation,
     trace_event::TraceEvent,
     triggered_fault::Trigger,
+    violation::Violation,
 };
 
 impl<C: SimulatedSystem> Simulation<C> {
@@ -169,7 +170,7 @@ impl<C: SimulatedSystem> Simulation<C> {
             Effect::Role { role, term, leader } => self.role_changed(me, role, term, leader),
             Effect::Stop(fault) => {
                 if !self.running_process(node).is_poisoned {
-                    return Err(Finding::Safety(format!("{me} stopped: {fault}")));
+                    return Err(Finding::safety(format!("{me} stopped: {fault}")));
                 }
                 self.crash(node);
                 self.plan_start(node);
@@ -183,9 +184,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         let process = self.process(node).expect("the caller knows that the process runs");
         match process.requests.get(&ticket) {
             Some(PendingRequest::Client { committed, .. }) if index.0 < *committed => {
-                Err(Finding::Safety(format!(
-                    "{node} reads at index {index}, and {committed} was committed when the read was sent"
-                )))
+                Err(Violation::StaleRead(node, index, Index(*committed)).into())
             }
             _ => Ok(()),
         }

@@ -1,19 +1,46 @@
 //! [`Finding`]: the result of a run that found a bug.
 
-use alloc::string::String;
+use alloc::{string::String, sync::Arc};
 use core::fmt;
 
-/// Something that must not happen.
+use crate::Violation;
+
+/// Something that must not happen. Every step of a simulation may return one, so it is kept small.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Finding {
     /// A guarantee was violated.
-    Safety(String),
+    Safety(Arc<Violation>),
     /// The cluster made no progress although there were no faults.
-    Liveness(String),
+    Liveness(Arc<Violation>),
     /// A node violated an invariant that it asserts. Only a caller that catches the panic knows that.
     Assertion(String),
     /// The simulator has a bug.
     Simulator(String),
+}
+
+impl Finding {
+    /// A violation of safety that has only a text.
+    #[must_use]
+    pub fn safety(text: String) -> Self {
+        Violation::Other(text).into()
+    }
+
+    /// The same for liveness.
+    #[must_use]
+    pub fn liveness(text: String) -> Self {
+        Self::Liveness(Arc::new(Violation::Other(text)))
+    }
+}
+
+impl From<Violation> for Finding {
+    #[cold]
+    fn from(violation: Violation) -> Self {
+        let violation = Arc::new(violation);
+        match *violation {
+            Violation::Stalled(..) => Self::Liveness(violation),
+            _ => Self::Safety(violation),
+        }
+    }
 }
 
 impl fmt::Display for Finding {

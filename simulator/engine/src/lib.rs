@@ -78,6 +78,7 @@ mod trace_event;
 mod trial;
 mod triggered_fault;
 mod true_time;
+mod violation;
 mod weights;
 mod workload;
 
@@ -104,6 +105,7 @@ pub use simulation::Simulation;
 pub use tables_disk::{InterruptedWork, TablesDisk};
 pub use trace_event::{MessageSource, Observer, OperationResult, SendOutcome, TraceEvent};
 pub use true_time::TrueTime;
+pub use violation::{Stall, Violation};
 pub use weights::{Fault, FaultWeights, SkippedFaults, UnknownFault};
 pub use workload::{
     CallCategory, CallResult, ClientAction, FinalPhase, HistoryVerdict, Invoker, Tally, Workload,

@@ -13,6 +13,7 @@ use crate::{
     rng_streams::wait_ns,
     simulated_system::SimulatedSystem,
     simulation::Simulation,
+    violation::Violation,
 };
 
 const MILLISECOND: u64 = 1_000_000;
@@ -85,7 +86,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         self.running_process(node).is_poisoned = true;
         self.push_input(node, Input::DiskStatus(LogDiskStatus::Failed))?;
         if self.process(node).is_some() {
-            return Err(Finding::Safety(alloc::format!("{node} goes on after a failed write")));
+            return Err(Violation::FailedWriteIgnored(node).into());
         }
         Ok(())
     }
@@ -151,7 +152,7 @@ impl<C: SimulatedSystem> Simulation<C> {
                 return Ok(());
             }
             Err(unreadable) => {
-                return Err(Finding::Safety(alloc::format!("{node} reads back: {unreadable}")));
+                return Err(Finding::safety(alloc::format!("{node} reads back: {unreadable}")));
             }
         };
         self.running_process(node).fetches.remove(&id);

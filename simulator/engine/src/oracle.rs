@@ -32,6 +32,7 @@ use log::{LogIntegrity, Recovered};
 use crate::{
     expected_log::{ExpectedLog, LogChange},
     finding::Finding,
+    violation::Violation,
 };
 
 #[derive(Debug)]
@@ -75,7 +76,7 @@ struct RequestOutcome {
 }
 
 fn violation<T>(reason: alloc::string::String) -> Result<T, Finding> {
-    Err(Finding::Safety(reason))
+    Err(Finding::safety(reason))
 }
 
 impl Oracle {
@@ -119,24 +120,21 @@ impl Oracle {
     ) -> Result<(), Finding> {
         let first = *self.leaders.entry(term).or_insert(peer);
         if first != peer {
-            return violation(format!("both {first} and {peer} lead term {term}"));
+            return Err(Violation::TwoLeaders(first, peer, term).into());
         }
         let has_voted = |voter: &&NodeId| self.votes.get(&(term, **voter)) == Some(&peer.node);
         for voters in [&membership.voters, &membership.outgoing] {
             let votes = voters.iter().filter(has_voted).count();
             if !voters.is_empty() && votes * 2 <= voters.len() {
-                return violation(format!(
-                    "{peer} leads term {term} with {votes} of {} votes on disks",
-                    voters.len()
-                ));
+                return Err(Violation::TooFewVotes(peer, term, votes, voters.len()).into());
             }
         }
         let log = &self.replicas.entry(peer.node).or_default().issued;
         // A late leader of an earlier term need not have the entries that later terms have committed.
         match self.committed.iter().rev().find(|(_, committed_in)| *committed_in < term) {
-            Some((last, committed_in)) if !log.covers(*last) => violation(format!(
-                "{peer} leads term {term} without {last}, which was committed in term {committed_in}"
-            )),
+            Some((last, committed_in)) if !log.covers(*last) => {
+                Err(Violation::IncompleteLeader(peer, term, *last, *committed_in).into())
+            }
             _ => Ok(()),
         }
     }
@@ -163,11 +161,9 @@ impl Oracle {
                         entry_link
                     });
                     if first != entry_link {
-                        return violation(format!(
-                            "{node} writes {} after {before}; elsewhere it follows {} or differs",
-                            entry.id(),
-                            first.0
-                        ));
+                        return Err(
+                            Violation::LogMismatch(node, entry.id(), before, first.0).into()
+                        );
                     }
                     before = entry.id();
                 }
@@ -243,11 +239,12 @@ impl Oracle {
         } else {
             let changes = pending.iter().flat_map(|(_, changes)| changes);
             if !replica.durable.may_recover_as(&expected, changes) {
-                return violation(format!(
-                    "{node} recovers a log that ends at {} and was never written like this; {} was durable",
+                return Err(Violation::WrongRecovery(
+                    node,
                     expected.last(),
-                    replica.durable.last()
-                ));
+                    replica.durable.last(),
+                )
+                .into());
             }
         }
         replica.issued = expected.clone();
@@ -270,7 +267,7 @@ impl Oracle {
             let position = usize::try_from(id.index.0 - 1).expect("a short log");
             if let Some((first, _)) = self.committed.get(position) {
                 if *first != id {
-                    return violation(format!("{node} applies {id} where {first} was applied"));
+                    return Err(Violation::OtherEntryApplied(node, id, *first).into());
                 }
                 continue;
             }
@@ -290,12 +287,10 @@ impl Oracle {
                 continue;
             };
             if self.outcomes.get(&origin).is_some_and(|outcome| outcome.refused) {
-                return violation(format!(
-                    "{id} is committed, but its request {origin:?} was refused"
-                ));
+                return Err(Violation::CommittedAfterRefusal(id, origin).into());
             }
             if !self.committed_origins.insert(origin) {
-                return violation(format!("{id} is the second entry of request {origin:?}"));
+                return Err(Violation::CommittedTwice(id, origin).into());
             }
         }
         Ok(self.committed_len() - before)
@@ -311,10 +306,7 @@ impl Oracle {
             let holder_count =
                 voters.iter().filter(|voter| self.has_persisted(**voter, id)).count();
             if !voters.is_empty() && holder_count * 2 <= voters.len() {
-                return violation(format!(
-                    "{node} relies on {id}, which only {holder_count} of {} voters have on their disks",
-                    voters.len()
-                ));
+                return Err(Violation::TooFewCopies(node, id, holder_count, voters.len()).into());
             }
         }
         Ok(())
@@ -354,7 +346,7 @@ impl Oracle {
             !before.is_voter(**voter) && log.is_none_or(|log| log.last() == EntryId::default())
         };
         match membership.voters.iter().find(has_empty_log) {
-            Some(voter) => violation(format!("{node} makes {voter} a voter, whose log is empty")),
+            Some(voter) => Err(Violation::EmptyVoter(node, *voter).into()),
             None => Ok(()),
         }
     }
@@ -370,7 +362,7 @@ impl Oracle {
         if first == digest {
             return Ok(());
         }
-        violation(format!("the tables of {node} at {index} differ from those of another replica"))
+        Err(Violation::TablesDiffer(node, index).into())
     }
 
     /// The node has ended a request, perhaps with a refusal.
@@ -390,7 +382,7 @@ impl Oracle {
         let is_done = outcome.by_applier || self.committed_origins.contains(&origin);
         match refusal {
             Some(refusal) if is_done => {
-                violation(format!("{origin:?} was executed and then refused: {refusal}"))
+                Err(Violation::RefusedAfterExecution(origin, refusal.clone()).into())
             }
             _ => Ok(()),
         }

@@ -29,6 +29,7 @@ use crate::{
     simulation::Simulation,
     tables_disk::InterruptedWork,
     trace_event::TraceEvent,
+    violation::Violation,
 };
 
 const MILLISECOND: u64 = 1_000_000;
@@ -129,7 +130,7 @@ impl<C: SimulatedSystem> Simulation<C> {
                 let is_damage = matches!(error, RecoveryError::Damaged(_));
                 if !(computer.is_corrupted || garbles && is_damage) {
                     let text = format!("{node} cannot recover its log: {error}");
-                    return Err(Finding::Safety(text));
+                    return Err(Finding::safety(text));
                 }
                 computer.is_lost = true;
                 self.counters.lost_disks += 1;
@@ -195,7 +196,7 @@ impl<C: SimulatedSystem> Simulation<C> {
             Ok((Err(misfit), _)) => {
                 let is_in_doubt = matches!(recovered.integrity, LogIntegrity::Uncertain { .. });
                 if !(is_in_doubt && misfit.has_log_lost_data()) {
-                    return Err(Finding::Safety(format!("{me} cannot start: {misfit}")));
+                    return Err(Violation::CannotStart(me, format!("{misfit}")).into());
                 }
                 computer.is_lost = true;
                 self.counters.lost_disks += 1;
@@ -216,7 +217,7 @@ impl<C: SimulatedSystem> Simulation<C> {
                 Ok(None)
             }
             Err(error) => {
-                Err(Finding::Safety(format!("the applier of {me} does not start: {error}")))
+                Err(Finding::safety(format!("the applier of {me} does not start: {error}")))
             }
         }
     }

@@ -15,6 +15,7 @@ use kernel::{ClusterTime, NodeId, Rng};
 
 use crate::{
     settings::{ClientSettings, Settings},
+    violation::Violation,
     workload::{
         CallCategory, CallResult, ClientAction, FinalPhase, HistoryVerdict, Invoker, Workload,
     },
@@ -199,16 +200,14 @@ impl Workload for Registers {
     fn check_history(&self, _: &[ClusterTime], _: bool) -> HistoryVerdict {
         match check_linearizability(&self.history, Limits::default()) {
             Verdict::NotLinearizable(counterexample) => {
-                let key = String::from_utf8_lossy(&counterexample.key);
                 let at_ns = match counterexample.unexplained.end {
                     OpEnd::Ok(position, _) => {
                         self.history.events().get(position).map(|event| event.time_ns)
                     }
                     _ => None,
                 };
-                let description =
-                    format!("what clients saw of {key} is not linearizable:\n{counterexample}");
-                HistoryVerdict::Violated { description, at_ns }
+                let violation = Violation::NotLinearizable(counterexample.into());
+                HistoryVerdict::Violated { violation, at_ns }
             }
             Verdict::Unknown => HistoryVerdict::Undecided,
             _ => HistoryVerdict::Valid,

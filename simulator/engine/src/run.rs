@@ -1,6 +1,6 @@
 //! Runs a simulation from its first event to the verdict.
 
-use alloc::{boxed::Box, format, vec::Vec};
+use alloc::{boxed::Box, vec::Vec};
 
 use kernel::NodeId;
 
@@ -13,6 +13,7 @@ use crate::{
     simulated_system::SimulatedSystem,
     simulation::Simulation,
     trace_event::{Observer, TraceEvent},
+    violation::{Stall, Violation},
     workload::{FinalPhase, HistoryVerdict, Workload},
 };
 
@@ -122,7 +123,7 @@ impl<C: SimulatedSystem> Simulation<C> {
                 // A call that never ends may be the consequence of a violation, which is then the better finding.
                 self.judge(false)?;
             }
-            self.step_before(deadline_ns, "some calls do not end, or members do not agree")?;
+            self.step_before(deadline_ns, Stall::NoAgreement)?;
         }
         Ok(())
     }
@@ -135,11 +136,11 @@ impl<C: SimulatedSystem> Simulation<C> {
     }
 
     /// Handles the next event. A [`Finding::Liveness`] if `deadline_ns` has passed.
-    pub(crate) fn step_before(&mut self, deadline_ns: u64, problem: &str) -> Result<(), Finding> {
+    pub(crate) fn step_before(&mut self, deadline_ns: u64, stall: Stall) -> Result<(), Finding> {
         if self.now_ns < deadline_ns {
             return self.step();
         }
-        Err(Finding::Liveness(format!("{problem}{}", self.describe_state())))
+        Err(Violation::Stalled(stall, self.describe_state()).into())
     }
 
     /// Requires a stable cluster: all members follow one leader and know the same membership, no change of it is
@@ -153,9 +154,7 @@ impl<C: SimulatedSystem> Simulation<C> {
                 let clients = &mut self.settings.clients;
                 clients.think_ns = clients.think_ns.max(SLOW_THINK_NS);
             }
-            let problem =
-                "nobody leads, a member does not follow, a change does not end or a loss stays";
-            self.step_before(deadline_ns, problem)?;
+            self.step_before(deadline_ns, Stall::Unstable)?;
         }
         Ok(())
     }
@@ -170,7 +169,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         let deadline_ns = self.now_ns + self.settings.progress_ns_max;
         while !self.is_finished() {
             let deadline_ns = deadline_ns + self.snapshot_allowance_ns();
-            self.step_before(deadline_ns, "a member never catches up")?;
+            self.step_before(deadline_ns, Stall::MemberBehind)?;
         }
         self.resume_clients();
         Ok(())
@@ -257,11 +256,11 @@ impl<C: SimulatedSystem> Simulation<C> {
     /// Checks the history of the clients. True if the check reached a limit. `is_drained` is true if no work is left.
     fn judge(&mut self, is_drained: bool) -> Result<bool, Finding> {
         match self.clients.workload.check_history(self.oracle.terms(), is_drained) {
-            HistoryVerdict::Violated { description, at_ns } => {
+            HistoryVerdict::Violated { violation, at_ns } => {
                 self.violation_at_ns = at_ns;
-                Err(Finding::Safety(description))
+                Err(violation.into())
             }
-            verdict => Ok(verdict == HistoryVerdict::Undecided),
+            verdict => Ok(matches!(verdict, HistoryVerdict::Undecided)),
         }
     }
 }

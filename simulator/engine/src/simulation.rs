@@ -26,6 +26,7 @@ use crate::{
     settings::Settings,
     simulated_system::SimulatedSystem,
     trace_event::{Observer, TraceEvent},
+    violation::{Stall, Violation},
     workload::{Tally, Workload},
 };
 
@@ -156,7 +157,7 @@ impl<C: SimulatedSystem> Simulation<C> {
     /// A [`Finding`] if it violates something.
     pub fn step(&mut self) -> Result<(), Finding> {
         let (at_ns, event) = self.events.next().ok_or_else(|| {
-            Finding::Liveness("nothing is planned any more, not even a heartbeat".into())
+            Finding::liveness("nothing is planned any more, not even a heartbeat".into())
         })?;
         assert!(at_ns >= self.now_ns, "time does not go back");
         self.trace_fault_ends_by(at_ns);
@@ -166,8 +167,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         if self.counters.events.is_multiple_of(FULL_CHECK_EVENTS) {
             self.check_all()?;
             if self.events.len() > PLANNED_MAX {
-                let text = "messages multiply: more and more are in flight, without end";
-                return Err(Finding::Liveness(text.into()));
+                return Err(Violation::Stalled(Stall::MessageFlood, String::new()).into());
             }
         }
         let (kind, target) = event.numbers();
@@ -264,7 +264,7 @@ impl<C: SimulatedSystem> Simulation<C> {
             Payload::Bytes(bytes) => {
                 self.hash.mix_bytes(&bytes);
                 Envelope::from_bytes(bytes).map_err(|malformed| {
-                    Finding::Safety(format!("a message of {from} cannot be read: {malformed}"))
+                    Finding::safety(format!("a message of {from} cannot be read: {malformed}"))
                 })?
             }
         };
@@ -355,7 +355,7 @@ impl<C: SimulatedSystem> Simulation<C> {
             return Ok(());
         };
         self.system.check_watch(node, &view).map_err(|reason| {
-            Finding::Safety(format!("a watch on {node} gets wrong data: {reason}"))
+            Finding::safety(format!("a watch on {node} gets wrong data: {reason}"))
         })
     }
 

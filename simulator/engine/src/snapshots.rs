@@ -176,7 +176,7 @@ impl<C: SimulatedSystem> Simulation<C> {
     ) -> Result<(), Finding> {
         let (process, tables) = self.computer(node).process_and_tables();
         if !tables.take_injected_failure() {
-            return Err(Finding::Safety(format!("{node} cannot store a snapshot: {error}")));
+            return Err(Finding::safety(format!("{node} cannot store a snapshot: {error}")));
         }
         tables.drop_unfinished();
         process.receiver = SnapshotReceiver::new(process.receiving_generation);

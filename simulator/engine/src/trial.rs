@@ -18,6 +18,7 @@ use crate::{
     observer_feed::FaultDuration,
     simulated_system::SimulatedSystem,
     simulation::Simulation,
+    violation::{Stall, Violation},
     workload::FinalPhase,
 };
 
@@ -83,7 +84,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         self.set_final_calls(FinalPhase::Service);
         while !self.clients.is_finished() {
             let answered = self.answered_calls();
-            self.step_before(deadline_ns, "a majority with working links does not serve clients")?;
+            self.step_before(deadline_ns, Stall::NoService)?;
             // Each call has its own time: if the majority needs a far node, all calls together take seconds.
             if self.answered_calls() > answered {
                 deadline_ns = self.now_ns + TRIAL_TIMEOUT_NS;
@@ -91,7 +92,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         }
         // A node whose disk stands still can lead for a while, because the disks of the others suffice.
         while self.latest_leader().is_none() {
-            self.step_before(deadline_ns, "a majority with working links elects no leader")?;
+            self.step_before(deadline_ns, Stall::NoElection)?;
         }
         self.expect_stable_leader()?;
         self.trial_majority = None;
@@ -107,7 +108,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         let deadline_ns = self.now_ns + self.settings.progress_ns_max;
         self.clients.final_calls = Some(Vec::new());
         while !self.clients.is_finished() {
-            self.step_before(deadline_ns, "some calls do not end")?;
+            self.step_before(deadline_ns, Stall::OpenCalls)?;
         }
         Ok(())
     }
@@ -170,10 +171,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         if self.counters.leaders == leaders {
             return Ok(());
         }
-        Err(Finding::Liveness(format!(
-            "a leader without faults was replaced{}",
-            self.describe_state()
-        )))
+        Err(Violation::Stalled(Stall::LeaderReplaced, self.describe_state()).into())
     }
 
     fn recover_from_trial(&mut self, minority: &[NodeId]) -> Result<(), Finding> {
@@ -207,10 +205,7 @@ impl<C: SimulatedSystem> Simulation<C> {
             }
             failures += 1;
             if failures > FAILURES_MAX {
-                return Err(Finding::Liveness(format!(
-                    "leadership cannot be transferred{}",
-                    self.describe_state()
-                )));
+                return Err(Violation::Stalled(Stall::TransfersFail, self.describe_state()).into());
             }
         }
         if self.counters.full_disks > 0 { self.run_full_leader_trial() } else { Ok(()) }
@@ -230,10 +225,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         self.push_input(leader, space(DiskSpace::Low))?;
         let deadline_ns = self.now_ns + self.settings.progress_ns_max;
         while self.latest_leader().is_none_or(|latest| latest == leader) {
-            self.step_before(
-                deadline_ns,
-                "a leader without room stays, although a majority has room",
-            )?;
+            self.step_before(deadline_ns, Stall::FullLeaderStays)?;
         }
         self.push_input(leader, space(DiskSpace::Ample))
     }
@@ -257,11 +249,10 @@ impl<C: SimulatedSystem> Simulation<C> {
         }
         let growth = |run: &Self| run.process(leader).map_or(0, |it| it.applier.growth_bytes());
         let before = growth(self);
-        let result =
-            self.await_request(leader, request, "a command with a large result does not end")?;
+        let result = self.await_request(leader, request, Stall::OpenLargeCommand)?;
         let grown_bytes = u64::try_from(growth(self) - before).unwrap_or(0);
         if matches!(result, AttemptResult::Answered(_)) && grown_bytes > LARGE_RESULT_BYTES / 2 {
-            return Err(Finding::Safety(format!(
+            return Err(Finding::safety(format!(
                 "a short command has added {grown_bytes} bytes, although no disk has room for them"
             )));
         }
@@ -273,7 +264,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         &mut self,
         node: NodeId,
         request: RequestOf<C>,
-        problem: &str,
+        stall: Stall,
     ) -> Result<AttemptResult, Finding> {
         self.last_trial_result = None;
         self.send_request(node, request, PendingRequest::Trial)?;
@@ -282,7 +273,7 @@ impl<C: SimulatedSystem> Simulation<C> {
             if let Some(result) = self.last_trial_result.take() {
                 return Ok(result);
             }
-            self.step_before(deadline_ns, problem)?;
+            self.step_before(deadline_ns, stall)?;
         }
     }
 
@@ -307,7 +298,7 @@ impl<C: SimulatedSystem> Simulation<C> {
                     return Ok(Some((node, *to)));
                 }
             }
-            self.step_before(deadline_ns, "there is no leader, or no voter catches up")?;
+            self.step_before(deadline_ns, Stall::NoSuccessor)?;
         }
     }
 
@@ -317,13 +308,12 @@ impl<C: SimulatedSystem> Simulation<C> {
         self.trace_fault("transfer", &[leader], FaultDuration::Momentary, format_args!("to {to}"));
         let request = self.system.transfer_request(Some(to));
         let deadline_ns = self.now_ns + TRIAL_TIMEOUT_NS;
-        let result =
-            self.await_request(leader, request, "a transfer of leadership does not end")?;
+        let result = self.await_request(leader, request, Stall::OpenTransfer)?;
         if !matches!(result, AttemptResult::Answered(_)) {
             return Ok(false);
         }
         while !self.oracle.has_led_after(to, term) {
-            self.step_before(deadline_ns, "leadership was transferred and never arrived")?;
+            self.step_before(deadline_ns, Stall::TransferLost)?;
         }
         Ok(true)
     }

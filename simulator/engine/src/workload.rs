@@ -14,7 +14,7 @@ use core::fmt::{Debug, Display};
 use checker::{HistoryError, Process};
 use kernel::{ClusterTime, NodeId, Rng};
 
-use crate::settings::ClientSettings;
+use crate::{settings::ClientSettings, violation::Violation};
 
 /// The operations that clients call on a system, and their history.
 pub trait Workload {
@@ -201,8 +201,8 @@ pub enum HistoryVerdict {
     Undecided,
     /// It violates one.
     Violated {
-        /// The violation, and what shows it. The first line is a summary.
-        description: String,
+        /// The violation, and what shows it.
+        violation: Violation,
         /// When the violation became visible, in nanoseconds of virtual time, if that is known.
         at_ns: Option<u64>,
     },

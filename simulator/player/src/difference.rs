@@ -8,7 +8,7 @@ use crate::{
     explanation::{Importance, Language},
     panics::KnownPanic,
     player::Player,
-    timeline::Step,
+    timeline::Timeline,
     violations::describe_operation,
 };
 
@@ -46,14 +46,15 @@ fn notable_events(mut player: Player, language: Language) -> impl Iterator<Item 
             player.run(u64::MAX, 1);
         }
         let step = player.timeline.steps.get(index)?;
-        Some(iter::repeat(step.at_ns).zip(describe_step(step, language)))
+        Some(iter::repeat(step.at_ns).zip(describe_step(&player.timeline, index, language)))
     });
     steps.flatten()
 }
 
-fn describe_step(step: &Step, language: Language) -> Vec<String> {
+fn describe_step(timeline: &Timeline, index: usize, language: Language) -> Vec<String> {
     // The captions of the queue's clients leave out tokens and attempts, which a mutant may get wrong.
-    let operations = step.trace_lines.iter().filter_map(|line| describe_operation(line, language));
+    let (step, details) = (&timeline.steps[index], timeline.requests.details_at(index));
+    let operations = details.map(|(client, it)| describe_operation(client, it, language));
     let notable = step.explanations_from(Importance::Notable).map(|one| one.text(language));
     operations.chain(notable).collect()
 }

@@ -7,7 +7,7 @@ use crate::{
     explanation::{Explanation, Sentence},
     observed_cluster::HandledInput,
     sentences,
-    violations::to_caption,
+    violations::caption_refusal,
 };
 
 /// Explains an input and its effects. `describe_entry` gives the text for an entry's content.
@@ -298,7 +298,7 @@ fn explain_requests(handled: &HandledInput) -> Vec<Explanation> {
                 Some(Explanation::new(&sentences::CONFIRMS_READ_INDEX, &[&me, index]))
             }
             Effect::Refused { refusal, .. } => {
-                let reason = to_caption(&refusal.to_string());
+                let reason = caption_refusal(refusal);
                 Some(
                     Explanation::new(&sentences::REFUSES_REQUEST, &[&me]).with_captions(&[&reason]),
                 )

@@ -12,7 +12,13 @@ const REQUESTS_MAX: usize = 40;
 
 /// The requests of all clients, in the order in which they were sent. A retry is a request of its own.
 #[derive(Debug, Default)]
-pub(crate) struct Requests(Vec<Request>);
+pub(crate) struct Requests {
+    sent: Vec<Request>,
+    /// The detailed captions of the operation that is about to end.
+    next_details: Option<[Caption; 2]>,
+    /// Those of ended operations, each with its step and its client.
+    details: Vec<(usize, u64, [Caption; 2])>,
+}
 
 #[derive(Debug)]
 struct Request {
@@ -28,14 +34,37 @@ impl Requests {
     /// Adds the request that a client has just sent.
     pub(crate) fn begin(&mut self, step: usize, client: usize, view: &ClientView) {
         if let Some([call, _]) = &view.caption {
-            self.0.push(Request { step, client, node: view.node, call: call.clone(), end: None });
+            self.sent.push(Request {
+                step,
+                client,
+                node: view.node,
+                call: call.clone(),
+                end: None,
+            });
         }
+    }
+
+    /// Adds the detailed captions of the operation that ends next.
+    pub(crate) fn add_details(&mut self, details: [Caption; 2]) {
+        self.next_details = Some(details);
+    }
+
+    /// The clients whose operations end at a step and have detailed captions.
+    pub(crate) fn details_at(&self, step: usize) -> impl Iterator<Item = (u64, &[Caption; 2])> {
+        let later = &self.details[self.details.partition_point(|it| it.0 < step)..];
+        later
+            .iter()
+            .take_while(move |it| it.0 == step)
+            .map(|(_, client, details)| (*client, details))
     }
 
     /// Ends the latest open request of a client.
     pub(crate) fn end(&mut self, step: usize, client: usize, view: &ClientView) {
+        if let Some(details) = self.next_details.take() {
+            self.details.push((step, client as u64, details));
+        }
         let is_open = |request: &&mut Request| request.client == client && request.end.is_none();
-        if let Some(request) = self.0.iter_mut().rfind(is_open) {
+        if let Some(request) = self.sent.iter_mut().rfind(is_open) {
             request.end = Some((step, view.clone()));
         }
     }
@@ -43,7 +72,7 @@ impl Requests {
 
 /// The latest requests up to a step. Responses that come later are left out.
 pub(crate) fn list_requests(timeline: &Timeline, step: usize, language: Language) -> Value {
-    let requests = &timeline.requests.0;
+    let requests = &timeline.requests.sent;
     let count = requests.partition_point(|request| request.step <= step);
     let describe = |request: &Request| {
         let end = request.end.as_ref().filter(|(ended, _)| *ended <= step);

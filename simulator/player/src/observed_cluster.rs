@@ -81,6 +81,8 @@ pub(crate) enum LoggedEvent {
     CallMade(SentCall),
     /// A client is about to get this response.
     ResponseDecoded(Caption),
+    /// The same with its call, from [`System::caption_details`].
+    OperationDetailed([Caption; 2]),
     /// The next event of the trace is about a message with this [`answer`].
     MessageDescribed(Option<bool>),
     /// A node is now in this state. Recordings need it, because they contain no start and no end of a process.
@@ -327,6 +329,11 @@ impl<S: System> SimulatedSystem for ObservedCluster<S> {
     ) -> Result<ResponseOf<Self>, String> {
         let response = self.cluster.decode_response(call, response)?;
         self.event_log.push(|| LoggedEvent::ResponseDecoded(S::caption_response(call, &response)));
+        if self.event_log.is_enabled()
+            && let Some(details) = S::caption_details(call, &response)
+        {
+            self.event_log.push(|| LoggedEvent::OperationDetailed(details));
+        }
         Ok(response)
     }
 

@@ -3,7 +3,7 @@
 use std::{cell::RefCell, collections::BTreeMap, mem, rc::Rc};
 
 use clusters::{
-    BugKind, Chat, FoundBug, Kv, Market, Scenario, System, SystemKind, WorkQueue, catch_panic,
+    Chat, FoundBug, Kv, Market, Scenario, System, SystemKind, WorkQueue, catch_panic,
     page::PageRecorder,
 };
 use engine::{Finding, Observer, Simulation};
@@ -34,7 +34,7 @@ pub struct Player {
     /// The tables of each node, with the step from which they were so.
     views: BTreeMap<NodeId, Vec<(usize, ReadView)>>,
     /// The bug at which the run has ended, if there is one.
-    bug: Option<FoundBug>,
+    finding: Option<Finding>,
 }
 
 impl std::fmt::Debug for Player {
@@ -59,7 +59,7 @@ pub struct FullRun {
     /// The hash over all events.
     pub hash: u64,
     /// The bug that the run has found.
-    pub bug: Option<FoundBug>,
+    pub finding: Option<Finding>,
     /// The page that `archipel sim --page` writes.
     pub page: String,
 }
@@ -257,7 +257,7 @@ impl Player {
             event_log,
             timeline: Timeline::default(),
             views: BTreeMap::new(),
-            bug: None,
+            finding: None,
         };
         player.record_event();
         player
@@ -293,14 +293,14 @@ impl Player {
 
     /// The bug at which the run has ended, if there is one.
     #[must_use]
-    pub const fn bug(&self) -> Option<&FoundBug> {
-        self.bug.as_ref()
+    pub const fn finding(&self) -> Option<&Finding> {
+        self.finding.as_ref()
     }
 
     /// True if the run has ended.
     #[must_use]
     pub fn is_over(&self) -> bool {
-        self.bug.is_some() || self.now_ns() >= self.end_ns()
+        self.finding.is_some() || self.now_ns() >= self.end_ns()
     }
 
     /// Runs up to a moment, for at most `events_max` events. True if the moment is reached or the run has ended.
@@ -317,7 +317,7 @@ impl Player {
                     violated_at_ns: self.now_ns(),
                 };
                 self.event_log.push(|| LoggedEvent::Trace(self.simulation.now_ns(), event));
-                self.bug = Some(finding.into());
+                self.finding = Some(finding);
             }
             self.record_event();
         }
@@ -336,7 +336,7 @@ impl Player {
             simulation.wording(),
         );
         // After a panic, the tables may be incomplete.
-        if self.bug.as_ref().is_some_and(|bug| bug.kind == BugKind::Assertion) {
+        if matches!(self.finding, Some(Finding::Assertion(_))) {
             return;
         }
         for node in changed_nodes {
@@ -376,13 +376,13 @@ impl Player {
     ) -> Option<FullRun> {
         let recorder = Rc::new(RefCell::new(PageRecorder::new()));
         let (hash, finding) = run_observed(scenario, known_panic, Box::new(Rc::clone(&recorder)))?;
-        let bug = finding.map(FoundBug::from);
+        let bug = finding.clone().map(FoundBug::from);
         let page = recorder.borrow().render(
             &format!("seed {}", scenario.seed),
             bug.as_ref().map(|bug| bug.description.as_str()),
             &format!("archipel sim {scenario}"),
         );
-        Some(FullRun { hash, bug, page })
+        Some(FullRun { hash, finding, page })
     }
 }
 

@@ -41,7 +41,7 @@ use crate::{
     split_vote::plan_split_vote,
     story,
     timeline::{EntryView, MessageInFlight, NodeView, Step},
-    violations::describe_violation,
+    violations::describe_finding,
 };
 
 /// How many turning points of a recording are listed.
@@ -142,7 +142,7 @@ impl PlayResponder {
         Ok(json!({
             "hash": format!("{:016x}", full_run.hash),
             "command": format!("archipel sim {scenario}"),
-            "found": full_run.bug.map(|bug| describe_violation(&bug, language)),
+            "found": full_run.finding.map(|finding| describe_finding(&finding, language)),
             "differs": describe_difference(scenario, known_panic, language),
             "page": full_run.page,
         }))
@@ -269,7 +269,7 @@ pub(crate) fn progress(player: &Player, is_reached: bool, language: Language) ->
         "now": to_us(player.now_ns()),
         "steps": player.timeline.steps.len(),
         "isOver": player.is_over(),
-        "found": player.bug().map(|bug| describe_violation(bug, language)),
+        "found": player.finding().map(|finding| describe_finding(finding, language)),
     })
 }
 

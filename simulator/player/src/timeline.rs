@@ -30,7 +30,7 @@ use crate::{
     player::Wording,
     sentences,
     track::Track,
-    violations::summarize_violation,
+    violations::summarize_finding,
 };
 
 /// How many entries at the end of a log are stored for each step.
@@ -209,6 +209,7 @@ impl Timeline {
                 LoggedEvent::MessageDescribed(answer) => new_step.answer = answer,
                 LoggedEvent::CallMade(call) => new_step.call = Some(call),
                 LoggedEvent::ResponseDecoded(response) => new_step.response = Some(response),
+                LoggedEvent::OperationDetailed(details) => self.requests.add_details(details),
                 LoggedEvent::DhtNode(node, state, explanations) => {
                     self.update_node(node, step, |view| view.dht = Some(state));
                     new_step.explain(node, explanations);
@@ -369,7 +370,7 @@ impl Timeline {
                 self.add_client_event(event, new_step);
             }
             TraceEvent::FindingReported { finding, .. } => {
-                let summary = summarize_violation(&finding.clone().into());
+                let summary = summarize_finding(finding);
                 let explanation = Explanation::new(&sentences::FINDING, &[]);
                 new_step.explanations.push(explanation.with_captions(&[&summary]));
             }

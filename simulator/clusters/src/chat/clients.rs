@@ -11,7 +11,7 @@ use checker::{
 };
 use engine::{
     CallCategory, CallResult, ClientAction, ClientSettings, FinalPhase, HistoryVerdict, Invoker,
-    Settings, Tally, Workload,
+    Settings, Tally, Violation, Workload,
 };
 use kernel::{ClusterTime, NodeId, Rng};
 
@@ -70,8 +70,8 @@ pub struct ChatClients {
     post_count: u64,
     /// The last known message of each room, if messages are edited.
     last_posted: Option<BTreeMap<Vec<u8>, u64>>,
-    /// The first message that a client should not have displayed, and its time.
-    display_error: Option<(String, u64)>,
+    /// The first message that a client should not have displayed, with the operation and its time.
+    display_error: Option<(DisplayError, String, u64)>,
 }
 
 impl Client {
@@ -315,8 +315,8 @@ impl Workload for ChatClients {
         if let (ChatInput::Read { room, after }, CallResult::Answered(response)) = (call, &result)
             && let Err(display_error) = self.clients[invoker.client].read(room, *after, response)
         {
-            let what = format!("{display_error}\n  {call}: {response}");
-            self.display_error.get_or_insert((what, invoker.now_ns));
+            let what = format!("\n  {call}: {response}");
+            self.display_error.get_or_insert((display_error, what, invoker.now_ns));
         }
         if let ChatInput::ReportPresence { .. } = call {
             self.last_report_ns = invoker.now_ns;
@@ -350,8 +350,9 @@ impl Workload for ChatClients {
     }
 
     fn check_history(&self, _: &[ClusterTime], _: bool) -> HistoryVerdict {
-        if let Some((description, at_ns)) = self.display_error.clone() {
-            return HistoryVerdict::Violated { description, at_ns: Some(at_ns) };
+        if let Some((error, operation, at_ns)) = self.display_error.clone() {
+            let violation = Violation::ChatDisplay(error, operation);
+            return HistoryVerdict::Violated { violation, at_ns: Some(at_ns) };
         }
         let Some(violation) = check_chat(
             &self.history,
@@ -362,7 +363,7 @@ impl Workload for ChatClients {
         ) else {
             return HistoryVerdict::Valid;
         };
-        let (mut what, mut last_end) = (violation.rule.to_string(), None);
+        let (mut what, mut last_end) = (String::new(), None);
         for index in &violation.operations {
             let operation = &self.history.operations()[*index];
             what += &format!("\n  {index:>5} {operation}");
@@ -370,7 +371,8 @@ impl Workload for ChatClients {
                 last_end = last_end.max(Some(at));
             }
         }
-        HistoryVerdict::Violated { description: what, at_ns: last_end.map(|at| self.times_ns[at]) }
+        let violation = Violation::Chat(violation.rule, what);
+        HistoryVerdict::Violated { violation, at_ns: last_end.map(|at| self.times_ns[at]) }
     }
 
     fn tally(&self) -> Tally {

@@ -41,7 +41,7 @@ impl Trial {
         } else {
             return Ok(());
         };
-        Err(Finding::Safety(what.to_owned()))
+        Err(Finding::safety(what.to_owned()))
     }
 
     /// Routing tables contain only nodes that are online.
@@ -56,7 +56,7 @@ impl Trial {
             return Ok(());
         };
         let (node, offline) = (self.reporter.number_of(node), self.reporter.number_of(offline));
-        Err(Finding::Liveness(format!("{node} still has {offline} in its table, which is offline")))
+        Err(Finding::liveness(format!("{node} still has {offline} in its table, which is offline")))
     }
 
     /// Each node knows at least half of the nodes nearest to it.
@@ -74,7 +74,7 @@ impl Trial {
         };
         let node = self.reporter.number_of(node);
         let what = format!("{node} does not know {missing} of the {K} nodes nearest to it");
-        Err(Finding::Liveness(what))
+        Err(Finding::liveness(what))
     }
 
     /// At least three quarters of the honest nodes nearest to a value have it.
@@ -89,7 +89,7 @@ impl Trial {
             return Ok(());
         }
         let what = format!("{holders} of the {near_count} honest nodes nearest to a value have it");
-        Err(Finding::Safety(what))
+        Err(Finding::safety(what))
     }
 
     /// The last value of a key can be found from any node.
@@ -105,14 +105,14 @@ impl Trial {
             let expected_sequence = self.expected.values()[index].sequence;
             return match verdict {
                 Verdict::Earlier(0) => {
-                    Err(Finding::Safety("a value that is republished is lost".into()))
+                    Err(Finding::safety("a value that is republished is lost".into()))
                 }
-                Verdict::Earlier(found_sequence) => Err(Finding::Safety(format!(
+                Verdict::Earlier(found_sequence) => Err(Finding::safety(format!(
                     "value {found_sequence} of a key is found, and {expected_sequence} was expected"
                 ))),
                 Verdict::Last | Verdict::NeverStored => Ok(()),
             };
         }
-        Err(Finding::Liveness("a get without faults never ends".to_owned()))
+        Err(Finding::liveness("a get without faults never ends".to_owned()))
     }
 }

@@ -234,7 +234,7 @@ impl Trial {
         match self.pending.values().find(is_late) {
             Some(request) => {
                 let node = self.reporter.number_of(request.node);
-                Err(Finding::Liveness(format!("a request to {node} never ends")))
+                Err(Finding::liveness(format!("a request to {node} never ends")))
             }
             None => Ok(()),
         }
@@ -258,7 +258,7 @@ impl Trial {
         };
         match self.expected.values()[index].check(found.as_ref()) {
             Verdict::NeverStored => {
-                Err(Finding::Safety("a value was found that was never stored".to_owned()))
+                Err(Finding::safety("a value was found that was never stored".to_owned()))
             }
             verdict => Ok(Some(verdict)),
         }

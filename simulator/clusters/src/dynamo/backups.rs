@@ -104,7 +104,7 @@ impl Trial {
             others.iter().filter_map(|it| status(self, *it)).flat_map(|it| it.members);
         if !members.any(|member| member.node == node && member.is_old_copy) {
             let text = format!("no other node has noticed that node {node} runs on an old copy");
-            return Err(Finding::Liveness(text));
+            return Err(Finding::liveness(text));
         }
         self.lose(node);
         self.network.remove(node);

@@ -93,7 +93,7 @@ impl HealthyCluster<'_> {
             Some(Ok(Response::Done { object, .. })) => {
                 Ok(object.unwrap_or_else(|| Object::new(kind)))
             }
-            other => Err(Finding::Liveness(format!("a request to {node} ends with {other:?}"))),
+            other => Err(Finding::liveness(format!("a request to {node} ends with {other:?}"))),
         }
     }
 
@@ -119,7 +119,7 @@ impl HealthyCluster<'_> {
         for node in self.stand_ins() {
             while self.has_key(node) {
                 if self.network.now_ns() >= end_ns {
-                    return Err(Finding::Liveness(format!("a large key remains on node {node}")));
+                    return Err(Finding::liveness(format!("a large key remains on node {node}")));
                 }
                 self.run_for(SECOND);
             }
@@ -139,7 +139,7 @@ fn expect_values(object: &Object, expected: &BTreeSet<u64>) -> Result<(), Findin
     if shown == *expected {
         return Ok(());
     }
-    Err(Finding::Safety(format!("a key that has grown by merging has {shown:?}, not {expected:?}")))
+    Err(Finding::safety(format!("a key that has grown by merging has {shown:?}, not {expected:?}")))
 }
 
 /// A write that replaces all values by one with the number 0.

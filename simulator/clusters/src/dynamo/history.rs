@@ -123,7 +123,7 @@ impl History {
         });
         for (id, _) in expected {
             if !shown.contains(id) && !self.is_replaced(*id) {
-                return Err(Finding::Safety(format!(
+                return Err(Finding::safety(format!(
                     "a strict read of {key:?} lacks change {id}, which was acknowledged before"
                 )));
             }
@@ -159,7 +159,7 @@ impl History {
                 !has_absurd_clocks && won.is_some_and(|won| won.at_ns + SECOND < change.sent_ns);
             if !has_deletion && (shown.is_empty() || is_later) {
                 let text = format!("write {id} of {key:?} was the last one, and {shown:?} has won");
-                return Err(Finding::Safety(text));
+                return Err(Finding::safety(text));
             }
         }
         Ok(u64::saturating_sub(discarded, hidden))
@@ -203,10 +203,10 @@ impl History {
     ) -> Result<(), Finding> {
         let shown = object.map(Self::seen).unwrap_or_default();
         if let Some(id) = shown.iter().find(|id| !self.changes.contains_key(id)) {
-            return Err(Finding::Safety(format!("{key:?} has change {id}, which nobody has sent")));
+            return Err(Finding::safety(format!("{key:?} has change {id}, which nobody has sent")));
         }
         if let Some(id) = shown.intersection(&self.refused).next() {
-            return Err(Finding::Safety(format!(
+            return Err(Finding::safety(format!(
                 "change {id} of {key:?} was refused, and is there"
             )));
         }
@@ -215,12 +215,12 @@ impl History {
             let is_acknowledged = change.binding(lost).is_some();
             if is_acknowledged && change.adds && !shown.contains(id) && !self.is_replaced(*id) {
                 let text = format!("change {id} of {key:?} was acknowledged, and is lost");
-                return Err(Finding::Safety(text));
+                return Err(Finding::safety(text));
             }
             if let Some(returned) = change.replaced.iter().find(|old| shown.contains(old))
                 && is_acknowledged
             {
-                return Err(Finding::Safety(format!(
+                return Err(Finding::safety(format!(
                     "change {returned} of {key:?} was replaced by change {id}, and has returned"
                 )));
             }
@@ -243,7 +243,7 @@ impl History {
         if (least..=most).contains(&sum) {
             return Ok(());
         }
-        Err(Finding::Safety(format!("{key:?} is {sum}, and must be between {least} and {most}")))
+        Err(Finding::safety(format!("{key:?} is {sum}, and must be between {least} and {most}")))
     }
 
     fn is_replaced(&self, id: ChangeId) -> bool {

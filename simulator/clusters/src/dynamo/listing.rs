@@ -54,7 +54,7 @@ impl Trial {
             let page = self.read_page(nodes.next().expect("there are nodes"), from)?;
             for (key, object) in page.objects {
                 if listed.insert(key.clone(), object).is_some() {
-                    return Err(Finding::Safety(format!("{key:?} is listed twice")));
+                    return Err(Finding::safety(format!("{key:?} is listed twice")));
                 }
             }
             // Partitions without keys are skipped, because their pages would take much of the time of a run.
@@ -65,7 +65,7 @@ impl Trial {
         }
         let is_deleted = |key: &&Key| self.clients.keys.contains(key) && !stored.contains_key(key);
         if let Some(key) = listed.keys().find(is_deleted) {
-            return Err(Finding::Safety(format!("{key:?} is listed, and does not exist")));
+            return Err(Finding::safety(format!("{key:?} is listed, and does not exist")));
         }
         // In a bucket in which the last write wins, a listing hides the others, as a read does.
         let is_listed = |key: &Key, object: &Object| match listed.get(key) {
@@ -79,7 +79,7 @@ impl Trial {
         };
         match stored.iter().find(|(key, object)| !is_listed(key, object)) {
             Some((key, _)) => {
-                Err(Finding::Safety(format!("{key:?} is not listed as it is stored")))
+                Err(Finding::safety(format!("{key:?} is not listed as it is stored")))
             }
             None => Ok(()),
         }
@@ -95,7 +95,7 @@ impl Trial {
         match response.map(Response::from_bytes) {
             Some(Ok(Response::Listed(page))) => Ok(page),
             other => {
-                Err(Finding::Liveness(format!("a listing ends with {other:?} after all faults")))
+                Err(Finding::liveness(format!("a listing ends with {other:?} after all faults")))
             }
         }
     }

@@ -108,7 +108,7 @@ impl Trial {
             let replicas = ring.replicas(key.partition(), usize::from(self.replicas));
             let has_replica = replicas.iter().any(|it| outage.connects(*node, *it));
             if has_replica && is_found == Some(false) {
-                return Err(Finding::Safety(format!(
+                return Err(Finding::safety(format!(
                     "a read at node {node} does not find a key that all replicas have\n{read:?} during {outage:?}"
                 )));
             }
@@ -143,7 +143,7 @@ impl Trial {
         let found = self.exchange(outage, &keys.iter().map(read).collect::<Vec<_>>())?;
         match keys.iter().zip(found).find(|(_, is_found)| *is_found == Some(true)) {
             None => Ok(()),
-            Some((key, _)) => Err(Finding::Safety(format!(
+            Some((key, _)) => Err(Finding::safety(format!(
                 "a strict removal without a context was acknowledged, and the value remains\n{key:?} during {outage:?}"
             ))),
         }
@@ -190,7 +190,7 @@ impl Trial {
         for ((node, request), found) in requests.iter().zip(&found) {
             if found.is_none() && outage.allows((&ring, self.replicas), *node, request) {
                 let what = if matches!(request, Request::Read { .. }) { "read" } else { "change" };
-                return Err(Finding::Liveness(format!(
+                return Err(Finding::liveness(format!(
                     "a {what} fails at node {node}, which reaches enough healthy nodes\n{request:?} during {outage:?}"
                 )));
             }

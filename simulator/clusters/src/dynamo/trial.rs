@@ -157,7 +157,7 @@ impl Trial {
         if self.is_steady && self.clients.failed > 0 {
             let failed = self.clients.failed;
             let text = format!("{failed} requests have failed while nodes joined and left");
-            return Err(Finding::Liveness(text));
+            return Err(Finding::liveness(text));
         }
         self.check_keys()?;
         if self.restore_disks()? {
@@ -207,7 +207,7 @@ impl Trial {
                 Err(what) if self.network.now_ns() >= end_ns => {
                     let seconds = CONVERGENCE_NS / SECOND;
                     let text = format!("{what} {seconds} s after the last fault");
-                    return Err(Finding::Liveness(text));
+                    return Err(Finding::liveness(text));
                 }
                 Err(_) => {}
             }
@@ -376,7 +376,7 @@ impl Trial {
         let (counted, crashes) = (self.discarded(), self.network.counters().crashes);
         if crashes == 0 && counted < missing {
             let text = format!("{missing} writes were discarded, and {counted} of them counted");
-            return Err(Finding::Safety(text));
+            return Err(Finding::safety(text));
         }
         Ok(())
     }

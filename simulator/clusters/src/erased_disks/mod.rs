@@ -146,7 +146,7 @@ impl Trial {
         if founders >= needed && machines.rng.ratio(1, 2) {
             self.pass(SETTLE_NS + 10 * self.settings.election_ns_min)?;
             if self.oracle.committed_writes() == 0 && !self.oracle.has_link_faults {
-                return Err(Finding::Liveness(format!(
+                return Err(Finding::liveness(format!(
                     "{founders} founders do not create a cluster"
                 )));
             }
@@ -245,7 +245,7 @@ impl Trial {
             let after = self.committing()?;
             let others = self.machines.network.nodes().count() - before.len();
             if others <= before.len() && after.is_empty() {
-                return Err(Finding::Liveness(format!(
+                return Err(Finding::liveness(format!(
                     "the start of {machine} stops a healthy cluster"
                 )));
             }
@@ -262,7 +262,7 @@ impl Trial {
             let earlier =
                 earlier_members(&self.machines, process).filter(|(at, _)| committing.contains(at));
             if is_alone && earlier.count() > 1 {
-                return Err(Finding::Safety(format!(
+                return Err(Finding::safety(format!(
                     "{machine} serves beside its earlier members"
                 )));
             }
@@ -289,7 +289,7 @@ impl Trial {
         let committing = self.committing()?;
         match self.machines.all().find(|machine| !committing.contains(machine)) {
             Some(machine) => {
-                Err(Finding::Liveness(format!("{machine} commits nothing after all repairs")))
+                Err(Finding::liveness(format!("{machine} commits nothing after all repairs")))
             }
             None => Ok(()),
         }

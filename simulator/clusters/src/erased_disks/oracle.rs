@@ -54,7 +54,7 @@ impl Oracle {
                 if let Some((member, _)) =
                     earlier.find(|(_, it)| it.started_ns <= process.started_ns)
                 {
-                    return Err(Finding::Safety(format!(
+                    return Err(Finding::safety(format!(
                         "{machine} serves from a new disk, although its earlier member {member} could reach it"
                     )));
                 }
@@ -70,7 +70,7 @@ impl Oracle {
             let previous = values[..position].last().copied().unwrap_or(0);
             let elsewhere = *self.previous.entry(value).or_insert(previous);
             if elsewhere != previous {
-                return Err(Finding::Safety(format!(
+                return Err(Finding::safety(format!(
                     "two histories are mixed: write {value} follows {previous} at node {machine}, and {elsewhere} at \
                      another node"
                 )));
@@ -78,7 +78,7 @@ impl Oracle {
             let first = *self.next.entry(previous).or_insert(value);
             self.has_second_history |= first != value;
             if first != value && !self.may_lose_data {
-                return Err(Finding::Safety(format!(
+                return Err(Finding::safety(format!(
                     "{machine} lacks the committed write {first}, although only a minority has lost its disks"
                 )));
             }

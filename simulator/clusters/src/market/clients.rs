@@ -5,7 +5,7 @@ use bank::CardToken;
 use checker::{HistoryError, accounting::OrderStatus};
 use engine::{
     CallCategory, CallResult, ClientSettings, FinalPhase, HistoryVerdict, Invoker, Settings, Tally,
-    Workload,
+    Violation, Workload,
 };
 use kernel::{Bytes, ClusterTime, NodeId, Rng};
 use shop::{
@@ -306,7 +306,7 @@ impl Workload for ShopClients {
             .clone()
             .or_else(|| checker::accounting::check_accounts(books, reported_ends, is_drained));
         violation.map_or(HistoryVerdict::Valid, |description| HistoryVerdict::Violated {
-            description,
+            violation: Violation::Other(description),
             at_ns: None,
         })
     }

@@ -7,10 +7,12 @@
 //!     request      its command or query
 //!     response     its output in the history
 //!     caption      both in a few words, for readers
+//!     details      the same with tokens and times
 //!   MutableQueueMachine    the state machine of production, or a mutant       machine
 //! ```
 
 mod caption;
+mod details;
 mod generator;
 mod machine;
 mod print;
@@ -77,5 +79,12 @@ impl System for WorkQueue {
 
     fn caption_response(call: &QueueCall, response: &checker::queue::QueueOutput) -> Caption {
         caption::caption_response(call, response)
+    }
+
+    fn caption_details(
+        call: &QueueCall,
+        response: &checker::queue::QueueOutput,
+    ) -> Option<[Caption; 2]> {
+        Some([Self::detail_call(&call.input), Self::detail_response(response)])
     }
 }

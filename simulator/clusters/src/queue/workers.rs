@@ -9,7 +9,7 @@ use checker::{
 };
 use engine::{
     CallCategory, CallResult, ClientAction, ClientSettings, FinalPhase, HistoryVerdict, Invoker,
-    Settings, Tally, Workload,
+    Settings, Tally, Violation, Workload,
 };
 use kernel::{ClusterTime, NodeId, Rng};
 use queue::{TERM_GRACE_MS, TaskId};
@@ -238,17 +238,17 @@ impl Workers {
     /// Describes a violation with the operations that show it. Its time is the last end of those operations.
     fn describe_violation(&self, violation: &RuleViolation) -> HistoryVerdict {
         let operations = self.history.operations();
-        let mut description =
-            format!("{}: task {}:", violation.rule, String::from_utf8_lossy(&violation.task));
-        let mut last_end = None;
+        let (mut shown, mut last_end) = (Vec::new(), None);
         for index in &violation.operations {
             let operation = &operations[*index];
-            description += &format!("\n  {index:>5} {operation}");
+            shown.push((*index, operation.clone()));
             if let checker::queue::OpEnd::Ok(at, _) = operation.end {
                 last_end = last_end.max(Some(at));
             }
         }
-        HistoryVerdict::Violated { description, at_ns: last_end.map(|at| self.times_ns[at]) }
+        let task = String::from_utf8_lossy(&violation.task).into_owned();
+        let violation = Violation::Queue(violation.rule, task, shown);
+        HistoryVerdict::Violated { violation, at_ns: last_end.map(|at| self.times_ns[at]) }
     }
 }
 

@@ -130,7 +130,7 @@ impl Services {
         let deadline_ns = simulation.now_ns() + self.settings.progress_ns_max;
         while !simulation.is_stable() {
             if simulation.now_ns() > deadline_ns {
-                return Err(Finding::Liveness("the cluster does not become stable".into()));
+                return Err(Finding::liveness("the cluster does not become stable".into()));
             }
             self.step(simulation)?;
         }
@@ -180,14 +180,14 @@ impl Services {
                 continue;
             };
             let outstanding = self.clients.outstanding(&cluster);
-            match outstanding.map_err(|error| Finding::Safety(error.to_string()))? {
+            match outstanding.map_err(|error| Finding::safety(error.to_string()))? {
                 None => return Ok(()),
                 Some(what) if what != last.0 => last = (what, simulation.now_ns()),
                 Some(_) if simulation.now_ns() > last.1 + IDLE_NS_MAX => break,
                 Some(_) => {}
             }
         }
-        Err(Finding::Liveness(last.0))
+        Err(Finding::liveness(last.0))
     }
 
     fn idle_cluster<S: System>(

@@ -140,7 +140,7 @@ impl Process {
             TaskEffect::WakeAt(deadline, waker) => self.executor.wake_at(deadline, waker),
             TaskEffect::TrackPosition(position) => self.read_position = position,
             TaskEffect::Trace(text) => simulation.trace_external(me, format!("{} {text}", me.node)),
-            TaskEffect::Violation(what) => return Err(Finding::Safety(format!("at {me}, {what}"))),
+            TaskEffect::Violation(what) => return Err(Finding::safety(format!("at {me}, {what}"))),
         }
         Ok(())
     }
@@ -161,7 +161,7 @@ impl Process {
 
     fn count_view(&mut self, now_ns: u64, applied: u64) -> Result<(), Finding> {
         if self.busy_loop_check.count_view(now_ns, applied, (self.read_position)()) {
-            return Err(Finding::Liveness(format!("a task of {} is in a busy loop", self.me())));
+            return Err(Finding::liveness(format!("a task of {} is in a busy loop", self.me())));
         }
         Ok(())
     }

@@ -95,7 +95,7 @@ impl Services {
         if lock(&holders).promises.is_empty() {
             return Ok(());
         }
-        Err(Finding::Liveness("the lease of a dead holder does not end after a stall".into()))
+        Err(Finding::liveness("the lease of a dead holder does not end after a stall".into()))
     }
 
     fn act_on_members<S: System>(
@@ -127,12 +127,12 @@ impl Services {
             }
             for (lease, Promise { granted, until_ms }) in holders.promises.clone() {
                 if now_ms > until_ms && !holders.have_stopped {
-                    return Err(Finding::Liveness("a holder gets no response in time".into()));
+                    return Err(Finding::liveness("a holder gets no response in time".into()));
                 }
                 let is_missing = matches!(lease_seconds(&view, lease), Ok(None));
                 if is_missing && view.meta().applied.index >= granted {
                     if now_ms < until_ms {
-                        return Err(Finding::Safety("a lease ends earlier than promised".into()));
+                        return Err(Finding::safety("a lease ends earlier than promised".into()));
                     }
                     holders.promises.remove(&lease);
                 }

@@ -9,7 +9,7 @@ use checker::{
 };
 use engine::{
     CallCategory, CallResult, ClientAction, ClientSettings, FinalPhase, FinalRegisterCall,
-    HistoryVerdict, Invoker, RegisterCall, Registers, Settings, Tally, Workload,
+    HistoryVerdict, Invoker, RegisterCall, Registers, Settings, Tally, Violation, Workload,
 };
 use kernel::{ClusterTime, Index, NodeId, Rng};
 use replica::Freshness;
@@ -246,7 +246,9 @@ impl Workload for StoreClients {
 
     fn check_history(&self, terms: &[ClusterTime], is_drained: bool) -> HistoryVerdict {
         match self.freshness_check.find_violation() {
-            Some(description) => HistoryVerdict::Violated { description, at_ns: None },
+            Some(description) => {
+                HistoryVerdict::Violated { violation: Violation::Other(description), at_ns: None }
+            }
             None => self.registers.check_history(terms, is_drained),
         }
     }

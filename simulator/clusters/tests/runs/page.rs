@@ -124,7 +124,7 @@ fn a_finding_is_shown_first_and_is_escaped() {
     recorder.observe(
         5_000,
         &TraceEvent::FindingReported {
-            finding: Finding::Safety(text.into()),
+            finding: Finding::safety(text.into()),
             violated_at_ns: 4_000,
         },
     );
@@ -176,7 +176,7 @@ fn a_long_run_keeps_its_end() {
         Some(800_000_000),
         "the last election is the interesting part"
     );
-    let finding = Finding::Safety("both lead".into());
+    let finding = Finding::safety("both lead".into());
     recorder.observe(
         6_000_000_000,
         &TraceEvent::FindingReported { finding, violated_at_ns: 1_000_000_000 },

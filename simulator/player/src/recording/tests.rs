@@ -172,7 +172,7 @@ fn recording_without_leader() -> (Recording, NodeId) {
 fn the_player_shows_why_a_new_leader_was_elected() {
     let (recording, leader) = recording_without_leader();
     let player = Player::open_recording(recording);
-    assert!(player.is_over() && player.bug().is_none());
+    assert!(player.is_over() && player.finding().is_none());
     let steps = &player.timeline.steps;
     let position = |text: &str| {
         let says = |step: &crate::timeline::Step| {

@@ -3,18 +3,13 @@
 use archipel_player::{PlayResponder, SYSTEMS};
 use serde_json::{Value, json};
 
+use crate::request;
+
 /// The most characters that `page/picture.js` draws in a line if there are two clients.
 const LENGTH_MAX: usize = 31;
 
 /// What clients do while they wait for a response.
 const WAITING: [&str; 2] = ["no response yet", "pas encore de réponse"];
-
-pub(crate) fn request(responder: &mut PlayResponder, fields: &Value) -> Value {
-    let response: Value = serde_json::from_str(&responder.respond(&fields.to_string()))
-        .expect("the response is JSON");
-    assert!(response["error"].is_null(), "{fields}: {response}");
-    response
-}
 
 /// Runs a scenario up to a moment in milliseconds. Returns its clients at each step, in one language.
 fn run_clients(scenario: &str, until_ms: u64, language: &str) -> Vec<Value> {

@@ -3,15 +3,10 @@
 use archipel_player::PlayResponder;
 use serde_json::{Value, json};
 
+use crate::request;
+
 /// In this run, a worker completes a task after its lease has expired and another worker has the task.
 const SCENARIO: &str = "--system queue --seed 22 --no-faults --nodes 3";
-
-fn request(responder: &mut PlayResponder, fields: &Value) -> Value {
-    let response: Value = serde_json::from_str(&responder.respond(&fields.to_string()))
-        .expect("the response is JSON");
-    assert!(response["error"].is_null(), "{fields}: {response}");
-    response
-}
 
 /// Opens a scenario and runs it as far as readers can watch it.
 fn play(responder: &mut PlayResponder, scenario: &str) -> Value {

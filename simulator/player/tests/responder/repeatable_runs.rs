@@ -4,6 +4,8 @@ use archipel_player::{FullRun, PlayResponder, Player};
 use clusters::Scenario;
 use serde_json::{Value, json};
 
+use crate::request;
+
 fn parse_scenario(text: &str) -> Scenario {
     text.parse().unwrap_or_else(|malformed| panic!("{text}: {malformed}"))
 }
@@ -28,7 +30,11 @@ fn a_run_in_the_player_has_the_event_hash_of_archipel_sim() {
     ] {
         let scenario = parse_scenario(text);
         let (played, simulated) = (run_to_end(&scenario), scenario.run(None));
-        assert_eq!((played.hash, played.bug), (simulated.hash, simulated.bug), "{text}");
+        assert_eq!(
+            (played.hash, played.finding.map(Into::into)),
+            (simulated.hash, simulated.bug),
+            "{text}"
+        );
     }
 }
 
@@ -61,13 +67,6 @@ fn assert_repeatable(text: &str) {
     assert_eq!(run_to_end(&again).hash, outcome.hash);
     let without = Scenario { actions: Vec::new(), ..first };
     assert_ne!(without.run(None).hash, outcome.hash);
-}
-
-fn request(responder: &mut PlayResponder, fields: &Value) -> Value {
-    let response: Value = serde_json::from_str(&responder.respond(&fields.to_string()))
-        .expect("the response is JSON");
-    assert!(response["error"].is_null(), "{fields}: {response}");
-    response
 }
 
 fn first_steps(responder: &mut PlayResponder, steps: u64) -> Vec<Value> {

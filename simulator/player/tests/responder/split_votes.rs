@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use archipel_player::PlayResponder;
 use serde_json::{Value, json};
 
-use crate::captions::request;
+use crate::request;
 
 /// Opens a scenario, and returns the cluster with its history at a moment in milliseconds.
 fn open_at(responder: &mut PlayResponder, scenario: &str, at_ms: u64) -> Value {

@@ -1,14 +1,9 @@
 //! Each part of a guided story ends as expected, with the answer that its explanation is about.
 
 use archipel_player::PlayResponder;
-use serde_json::{Value, json};
+use serde_json::json;
 
-fn request(responder: &mut PlayResponder, fields: &Value) -> Value {
-    let response: Value = serde_json::from_str(&responder.respond(&fields.to_string()))
-        .expect("the response is JSON");
-    assert!(response["error"].is_null(), "{fields}: {response}");
-    response
-}
+use crate::request;
 
 #[test]
 fn the_texts_of_every_part_match_its_run() {
