@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::json;
 use tester::{
-    scenes::{Scene, Stage, Stop},
+    scenes::{Stage, Stop},
     tell,
 };
 
@@ -14,28 +14,15 @@ const TIMEOUT_MS: u64 = 3050;
 /// each of their stages.
 const STAGGERED_COUNT: usize = 80;
 
-pub(crate) const SCENES: &[Scene] = &[
-    Scene {
-        name: "cluster-of-one",
-        summary: [
-            "The only node of a cluster decides, and keeps its decision after a crash.",
-            "L'unique nœud d'un cluster décide, et s'en tient à sa décision après une panne.",
-        ],
-        node_count: 1,
-        rulebook: None,
-        script: cluster_of_one,
-    },
-    Scene {
-        name: "cut-off",
-        summary: [
-            "Each node in turn gets a proposal while it hears from no other node.",
-            "Chaque nœud reçoit à son tour une proposition, alors qu'il n'entend aucun autre nœud.",
-        ],
-        node_count: 3,
-        rulebook: None,
-        script: cut_off,
-    },
-];
+scenes! {
+    on Stage;
+    "cluster-of-one", 1, cluster_of_one:
+        "The only node of a cluster decides, and keeps its decision after a crash.",
+        "L'unique nœud d'un cluster décide, et s'en tient à sa décision après une panne.";
+    "cut-off", 3, cut_off:
+        "Each node in turn gets a proposal while it hears from no other node.",
+        "Chaque nœud reçoit à son tour une proposition, alors qu'il n'entend aucun autre nœud.";
+}
 
 fn cluster_of_one(stage: &mut Stage<'_>) -> Result<(), Stop> {
     tell!(

@@ -1,56 +1,28 @@
 //! Scenes in which the power fails at the moment when the queue has replied.
 
-use tester::scenes::{Scene, Stage, Stop, request::scene};
+use tester::scenes::{Stage, Stop};
 
 use crate::registry::work_queue::workers::Workers;
 
-pub(crate) const SCENES: &[Scene] = &[
-    scene(
-        "crash-after-put",
-        crash_after_put,
-        [
-            "The power fails when you have confirmed a task.",
-            "Le courant est coupé juste après la confirmation d'une tâche.",
-        ],
-    ),
-    scene(
-        "crash-after-copy",
-        crash_after_copy,
-        [
-            "A task arrives twice, and the power fails after your first reply.",
-            "Une tâche arrive deux fois, et le courant est coupé après votre première réponse.",
-        ],
-    ),
-    scene(
-        "crash-after-take",
-        crash_after_take,
-        ["The power fails while a worker has a task.", "Le courant est coupé pendant un bail."],
-    ),
-    scene(
-        "token-after-crash",
-        token_after_crash,
-        [
-            "A worker from before the power cut reports too late.",
-            "Un worker d'avant la coupure se manifeste trop tard.",
-        ],
-    ),
-    scene(
-        "crash-after-complete",
-        crash_after_complete,
-        [
-            "The power fails when you have accepted a worker's report.",
-            "Le courant est coupé juste après la fin d'une tâche.",
-        ],
-    ),
-    scene(
-        "crash-at-every-attempt",
-        crash_at_every_attempt,
-        [
-            "The power fails during each attempt at a task.",
-            "Le courant est coupé à chaque tentative d'une tâche.",
-        ],
-    ),
-];
+scenes! {
+    on Stage;
+    "crash-after-put", 1, crash_after_put:
+        "The power fails when you have confirmed a task.",
+        "Le courant est coupé juste après la confirmation d'une tâche.";
+    "crash-after-copy", 1, crash_after_copy:
+        "A task arrives twice, and the power fails after your first reply.",
+        "Une tâche arrive deux fois, et le courant est coupé après votre première réponse.";
+    "crash-after-take", 1, crash_after_take:
+        "The power fails while a worker has a task.", "Le courant est coupé pendant un bail.";
+    "token-after-crash", 1, token_after_crash:
+        "A worker from before the power cut reports too late.",
+        "Un worker d'avant la coupure se manifeste trop tard.";
+    "crash-after-complete", 1, crash_after_complete:
+        "The power fails when you have accepted a worker's report.",
+        "Le courant est coupé juste après la fin d'une tâche.";
+    "crash-at-every-attempt", 1, crash_at_every_attempt:
+        "The power fails during each attempt at a task.", "Le courant est coupé à chaque tentative d'une tâche.";
+}
 
 fn crash_after_put(stage: &mut Stage<'_>) -> Result<(), Stop> {
     let mut workers = Workers::new(stage);

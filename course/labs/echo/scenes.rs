@@ -2,29 +2,20 @@
 
 use serde_json::{Value, json};
 use tester::{
-    scenes::{
-        Scene, Stage, Stop,
-        request::{Request, scene},
-    },
+    scenes::{Stage, Stop, request::Request},
     tell,
 };
 
-pub(crate) const SCENES: &[Scene] = &[
-    scene("hello", hello, ["A client sends a greeting.", "Un client vous salue."]),
-    scene(
-        "two-clients",
-        two_clients,
-        ["Two clients take turns.", "Deux clients écrivent à tour de rôle."],
-    ),
-    scene(
-        "any-value",
-        any_value,
-        [
-            "A client sends quotes, line breaks and a list.",
-            "Un client envoie des guillemets, des sauts de ligne et une liste.",
-        ],
-    ),
-];
+scenes! {
+    on Stage;
+    "hello", 1, hello:
+        "A client sends a greeting.", "Un client vous salue.";
+    "two-clients", 1, two_clients:
+        "Two clients take turns.", "Deux clients écrivent à tour de rôle.";
+    "any-value", 1, any_value:
+        "A client sends quotes, line breaks and a list.",
+        "Un client envoie des guillemets, des sauts de ligne et une liste.";
+}
 
 fn hello(stage: &mut Stage<'_>) -> Result<(), Stop> {
     echo(stage, "c1", 1, &json!("Hello"))

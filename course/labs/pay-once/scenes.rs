@@ -5,58 +5,30 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 use tester::{
     scenes::{
-        Scene, Stage, Stop,
-        request::{Request, scene, wait_until},
+        Stage, Stop,
+        request::{Request, wait_until},
     },
     tell,
 };
 
 use super::INITIAL_BALANCE;
 
-pub(crate) const SCENES: &[Scene] = &[
-    scene(
-        "two-payments",
-        two_payments,
-        ["A client pays the same amount twice.", "Un client paie deux fois le même montant."],
-    ),
-    scene(
-        "lost-reply",
-        lost_reply,
-        [
-            "A reply is lost, and the client asks again.",
-            "Une réponse se perd, et le client redemande.",
-        ],
-    ),
-    scene(
-        "late-copy",
-        late_copy,
-        ["A copy arrives after another payment.", "Une copie arrive après un autre paiement."],
-    ),
-    scene(
-        "new-connection",
-        new_connection,
-        [
-            "A client reconnects under another name, and asks again.",
-            "Un client se reconnecte sous un autre nom, et redemande.",
-        ],
-    ),
-    scene(
-        "zero-balance",
-        zero_balance,
-        [
-            "The payment that empties the account is repeated.",
-            "Le paiement qui vide le compte est répété.",
-        ],
-    ),
-    scene(
-        "much-later",
-        much_later,
-        [
-            "A copy arrives after 200 other payments.",
-            "Une copie arrive après 200 autres paiements.",
-        ],
-    ),
-];
+scenes! {
+    on Stage;
+    "two-payments", 1, two_payments:
+        "A client pays the same amount twice.", "Un client paie deux fois le même montant.";
+    "lost-reply", 1, lost_reply:
+        "A reply is lost, and the client asks again.", "Une réponse se perd, et le client redemande.";
+    "late-copy", 1, late_copy:
+        "A copy arrives after another payment.", "Une copie arrive après un autre paiement.";
+    "new-connection", 1, new_connection:
+        "A client reconnects under another name, and asks again.",
+        "Un client se reconnecte sous un autre nom, et redemande.";
+    "zero-balance", 1, zero_balance:
+        "The payment that empties the account is repeated.", "Le paiement qui vide le compte est répété.";
+    "much-later", 1, much_later:
+        "A copy arrives after 200 other payments.", "Une copie arrive après 200 autres paiements.";
+}
 
 fn two_payments(stage: &mut Stage<'_>) -> Result<(), Stop> {
     let mut payers = Payers::new(stage);

@@ -1,61 +1,33 @@
 //! Scenes in which workers die or stall.
 
-use tester::scenes::{Scene, Stage, Stop, request::scene};
+use tester::scenes::{Stage, Stop};
 
 use super::workers::Workers;
 
-pub(crate) const SCENES: &[Scene] = &[
-    scene("two-tasks", two_tasks, ["Two workers do two tasks.", "Deux workers font deux tâches."]),
-    scene(
-        "dead-worker",
-        dead_worker,
-        ["A worker takes a task and dies.", "Un worker prend une tâche et meurt."],
-    ),
-    scene(
-        "busy-worker",
-        busy_worker,
-        ["A worker needs most of its lease.", "Un worker utilise presque tout son bail."],
-    ),
-    scene(
-        "slow-worker",
-        slow_worker,
-        [
-            "A worker reports after another one has got its task.",
-            "Un worker se manifeste alors qu'un autre a reçu sa tâche.",
-        ],
-    ),
-    scene(
-        "late-worker",
-        late_worker,
-        [
-            "A worker reports late, but nobody else has got its task.",
-            "Un worker se manifeste en retard, mais personne d'autre n'a reçu sa tâche.",
-        ],
-    ),
-    scene(
-        "poison-task",
-        poison_task,
-        ["A task kills every worker that takes it.", "Une tâche tue chaque worker qui la prend."],
-    ),
-    scene(
-        "idle-queue",
-        idle_queue,
-        [
-            "The last lease ends, and no worker asks for a task.",
-            "Le dernier bail expire, et aucun worker ne demande de tâche.",
-        ],
-    ),
-    scene(
-        "third-attempt",
-        third_attempt,
-        ["The last attempt succeeds.", "La dernière tentative réussit."],
-    ),
-    scene(
-        "repeated-put",
-        repeated_put,
-        ["A producer puts the same task again.", "Un producteur redépose la même tâche."],
-    ),
-];
+scenes! {
+    on Stage;
+    "two-tasks", 1, two_tasks:
+        "Two workers do two tasks.", "Deux workers font deux tâches.";
+    "dead-worker", 1, dead_worker:
+        "A worker takes a task and dies.", "Un worker prend une tâche et meurt.";
+    "busy-worker", 1, busy_worker:
+        "A worker needs most of its lease.", "Un worker utilise presque tout son bail.";
+    "slow-worker", 1, slow_worker:
+        "A worker reports after another one has got its task.",
+        "Un worker se manifeste alors qu'un autre a reçu sa tâche.";
+    "late-worker", 1, late_worker:
+        "A worker reports late, but nobody else has got its task.",
+        "Un worker se manifeste en retard, mais personne d'autre n'a reçu sa tâche.";
+    "poison-task", 1, poison_task:
+        "A task kills every worker that takes it.", "Une tâche tue chaque worker qui la prend.";
+    "idle-queue", 1, idle_queue:
+        "The last lease ends, and no worker asks for a task.",
+        "Le dernier bail expire, et aucun worker ne demande de tâche.";
+    "third-attempt", 1, third_attempt:
+        "The last attempt succeeds.", "La dernière tentative réussit.";
+    "repeated-put", 1, repeated_put:
+        "A producer puts the same task again.", "Un producteur redépose la même tâche.";
+}
 
 fn two_tasks(stage: &mut Stage<'_>) -> Result<(), Stop> {
     let mut workers = Workers::new(stage);

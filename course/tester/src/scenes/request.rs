@@ -4,7 +4,7 @@ use std::slice;
 
 use serde_json::{Value, json};
 
-use super::{Scene, Stage, Stop};
+use super::{Stage, Stop};
 use crate::{
     message::{Message, abbreviate},
     workloads::shared_rules::REPLY,
@@ -12,15 +12,6 @@ use crate::{
 
 /// A script waits a little longer than the second in which a reply is due, so that a model can say what is missing.
 const REPLY_TIMEOUT_MS: u64 = 1050;
-
-/// A scene whose node has no peers.
-pub const fn scene(
-    name: &'static str,
-    script: fn(&mut Stage<'_>) -> Result<(), Stop>,
-    summary: [&'static str; 2],
-) -> Scene {
-    Scene { name, summary, node_count: 1, script, rulebook: None }
-}
 
 /// A value from the program, short enough for a sentence.
 pub fn show(value: &Value) -> String {
