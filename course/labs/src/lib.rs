@@ -53,7 +53,7 @@ pub use grade::{Failure, Grade, LabVerdict, Place, Plan, SCENE_SEED, Seeds, Step
 pub use lab::{Lab, Listing, Page, StarterFailure};
 pub use manifest::MANIFEST;
 pub use page_nodes::CallPage;
-pub use patch::{Mistake, Patch};
+pub use patch::{Mistake, Patch, edit_solution};
 pub use registry::{SUITES, Suite, rulebook_of, workload_named, workloads};
 pub use responder::{CheckResponder, PageLab};
 pub use runs::{parse_availability, parse_concurrency, parse_nemeses};

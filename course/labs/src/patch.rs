@@ -70,15 +70,22 @@ impl Lab {
         for edit in keys.require("edits")?.items() {
             let texts = edit.table(&["old", "new"])?;
             let (old, new) = (texts.require("old")?.text()?, texts.require("new")?.text()?);
-            let count = program.matches(old).count();
-            if count != 1 {
-                return Err(edit.error(format!(
-                    "The solution in Python, without its marks, must contain `old` once, not {count} times."
-                )));
-            }
-            program = program.replace(old, new);
+            program = edit_solution(&program, old, new).map_err(|message| edit.error(message))?;
         }
         Ok(Patch { name: keys.require("name")?.prose()?, program })
+    }
+}
+
+/// Applies one edit of a mistake or an alternative, of a lab or a project.
+///
+/// # Errors
+/// If the program does not contain `old` exactly once.
+pub fn edit_solution(program: &str, old: &str, new: &str) -> Result<String, String> {
+    match program.matches(old).count() {
+        1 => Ok(program.replace(old, new)),
+        count => Err(format!(
+            "The solution in Python, without its marks, must contain `old` once, not {count} times."
+        )),
     }
 }
 

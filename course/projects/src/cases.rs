@@ -179,13 +179,8 @@ impl Project {
         let (_, program) =
             files.iter_mut().find(|it| it.0 == own).expect("a solution has this file");
         for Edit { old, new } in edits {
-            let count = program.matches(old).count();
-            if count != 1 {
-                return Err(format!(
-                    "{name}: solution.py must contain {old:?} once, not {count} times."
-                ));
-            }
-            *program = program.replace(old, new);
+            *program = labs::edit_solution(program, old, new)
+                .map_err(|message| format!("{name}: old = {old:?}: {message}"))?;
         }
         Ok(files)
     }
