@@ -6,8 +6,8 @@ use std::{
     path::Path,
 };
 
-use ::chaos::{Scenario, ScenarioReport, ScenarioVerdict};
-use ::checker::{Consistency, History};
+use ::chaos::{BrokenRule, Scenario, ScenarioReport, ScenarioVerdict};
+use ::checker::History;
 
 use super::{json, page};
 use crate::check::{self, history_file};
@@ -30,7 +30,7 @@ pub(super) fn remove_earlier(folder: &Path, scenarios: &[Scenario]) {
 /// The page of `archipel check` for the violation of the story: for its model, or else for its key.
 fn history_page(report: &ScenarioReport, history: History) -> Option<String> {
     let ScenarioVerdict::Violated(violation) = &report.verdict else { return None };
-    if let Some(model) = Consistency::ALL.into_iter().find(|model| model.name() == violation.rule) {
+    if let BrokenRule::Model(model) = violation.rule {
         return check::page_of_model(HISTORY, history, model);
     }
     let key = report.operations[*violation.evidence.first()?].request["key"].as_str()?;

@@ -95,7 +95,7 @@ pub(super) fn of_scenario(report: &ScenarioReport) -> Value {
                 .iter()
                 .map(|index| of_operation(report, &report.operations[*index]));
             all["violation"] = json!({
-                "rule": violation.rule,
+                "rule": violation.rule.name(),
                 "summary": violation.summary,
                 "evidence": evidence.collect::<Value>(),
                 "story": text::details(report),

@@ -25,7 +25,7 @@ pub(super) fn row(report: &ScenarioReport) -> String {
     let name = report.scenario.name();
     let (mark, verdict) = match &report.verdict {
         ScenarioVerdict::Passed => ('✓', "passed"),
-        ScenarioVerdict::Violated(violation) => ('✗', violation.rule),
+        ScenarioVerdict::Violated(violation) => ('✗', violation.rule.name()),
         ScenarioVerdict::Undecided(_) => ('?', "undecided"),
         ScenarioVerdict::Skipped(reason) => return format!("– {name:<15} skipped, {reason}"),
     };

@@ -23,6 +23,7 @@ mod disk;
 pub mod http;
 mod recorder;
 mod report;
+mod rule;
 mod scenarios;
 pub mod sentences;
 mod template;
@@ -34,12 +35,14 @@ use std::{
     time::{Duration, Instant},
 };
 
-pub use cluster::{Addresses, Cluster, log_excerpt};
+pub use checker::Consistency;
+pub use cluster::{Addresses, Cluster, Unflushed, log_excerpt};
 pub use config::{ClusterConfig, Config, ConfigError, EXAMPLE, NodeConfig, node_name};
 pub use coverage::{Effect, LeaderFault, NodeOutcomes};
 pub use disk::{Loss, PowerCut, power_cut_obstacle};
 pub use recorder::{Operation, Outcome};
 pub use report::{Fault, FaultKind, ScenarioReport, ScenarioVerdict, StoryLine, Violation};
+pub use rule::BrokenRule;
 pub use scenarios::Scenario;
 pub use template::split_words;
 pub use workloads::CHECKER_LIMITS;

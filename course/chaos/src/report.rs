@@ -8,7 +8,7 @@ use tester::{
     translate,
 };
 
-use crate::{LeaderFault, Loss, Operation, Outcome, Scenario, sentences};
+use crate::{BrokenRule, LeaderFault, Loss, Operation, Outcome, Scenario, sentences};
 
 /// A kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,8 +76,8 @@ pub struct Fault {
 /// A broken guarantee.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// A short name for programs, such as `stale-read`.
-    pub rule: &'static str,
+    /// Its kind.
+    pub rule: BrokenRule,
     /// What is wrong, in a sentence or two.
     pub summary: String,
     /// The indexes of the few operations that contradict each other.
@@ -203,7 +203,9 @@ impl ScenarioReport {
         for fault in faults {
             lines.push(line(fault.began, fault.text.get(language).to_owned()));
             lines.extend(
-                sentences::losses(fault, language).into_iter().map(|text| line(fault.began, text)),
+                sentences::losses(&fault.losses, language)
+                    .into_iter()
+                    .map(|text| line(fault.began, text)),
             );
             // One partition may take the place of another.
             let is_replaced = |end: &Duration| {

@@ -8,7 +8,7 @@ use tester::{
     translate,
 };
 
-use crate::{Fault, FaultKind, Loss, Operation, Outcome, config::node_name};
+use crate::{FaultKind, Loss, Operation, Outcome, config::node_name};
 
 /// How many files of one node a story names.
 const LOSSES_MAX: usize = 3;
@@ -52,9 +52,10 @@ pub fn power_cut(nodes: &[usize]) -> Translated {
 }
 
 /// A line for each of the largest losses of a power cut.
-pub(crate) fn losses(fault: &Fault, language: Language) -> Vec<String> {
+#[must_use]
+pub fn losses(all: &[(usize, Loss)], language: Language) -> Vec<String> {
     let mut lines = Vec::new();
-    for losses in fault.losses.chunk_by(|one, other| one.0 == other.0) {
+    for losses in all.chunk_by(|one, other| one.0 == other.0) {
         let (name, count) = (node_name(losses[0].0), losses.len());
         lines.extend(
             losses.iter().take(LOSSES_MAX).map(|(_, loss)| describe_loss(&name, loss, language)),

@@ -20,6 +20,7 @@ use fault_proxy::Network;
 use runner::{FairClock, Process, ScratchFolder, find_on_path};
 
 pub use self::logs::log_excerpt;
+pub use self::power::Unflushed;
 pub(crate) use self::{
     logs::Log,
     placeholders::identity,

@@ -3,7 +3,16 @@
 use std::{io, time::Instant};
 
 use super::Cluster;
-use crate::disk::{Disk, PowerCut};
+use crate::{Loss, disk::Disk, node_name};
+
+/// What a power cut has done to the unflushed writes of its nodes.
+#[derive(Debug, Default)]
+pub struct Unflushed {
+    /// The files that have lost bytes, each with the index of its node.
+    pub losses: Vec<(usize, Loss)>,
+    /// Sentences in English about the files that were left as they are.
+    pub notes: Vec<String>,
+}
 
 impl Cluster {
     /// Observes the writes and flushes of all processes that start from now on.
@@ -22,16 +31,24 @@ impl Cluster {
         self.disk(node).stall_flushes();
     }
 
-    /// Turns the kill of a node into a power cut.
+    /// Turns the kill of these nodes into a power cut.
     ///
     /// # Errors
-    /// If its files cannot be changed.
+    /// A sentence, if the files of one cannot be changed.
     ///
     /// # Panics
-    /// If the node is up, or its disk is not observed.
-    pub fn drop_unflushed(&self, node: usize) -> io::Result<PowerCut> {
-        assert!(!self.is_up(node), "files are never changed under a running node");
-        self.disk(node).cut_power(&self.data_folder(node))
+    /// If one is up, or its disk is not observed.
+    pub fn drop_unflushed(&self, nodes: &[usize]) -> Result<Unflushed, String> {
+        let mut unflushed = Unflushed::default();
+        for &node in nodes {
+            assert!(!self.is_up(node), "files are never changed under a running node");
+            let cut = self.disk(node).cut_power(&self.data_folder(node)).map_err(|error| {
+                format!("The unflushed writes of {} cannot be undone: {error}.", node_name(node))
+            })?;
+            unflushed.losses.extend(cut.losses.into_iter().map(|loss| (node, loss)));
+            unflushed.notes.extend(cut.notes);
+        }
+        Ok(unflushed)
     }
 
     fn disk(&self, node: usize) -> &Disk {

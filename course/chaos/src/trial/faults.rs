@@ -70,18 +70,10 @@ impl Trial<'_> {
         self.record(PowerCut, nodes, sentences::power_cut(nodes));
         self.cluster.kill(nodes);
         self.recorder.interrupt(nodes);
-        for &node in nodes {
-            self.require_killed(node)?;
-            let cut = self.cluster.drop_unflushed(node).map_err(|error| {
-                Stop::Undecided(format!(
-                    "The unflushed writes of {} cannot be undone: {error}.",
-                    node_name(node)
-                ))
-            })?;
-            let fault = self.faults.last_mut().expect("it is recorded");
-            fault.losses.extend(cut.losses.into_iter().map(|loss| (node, loss)));
-            self.notes.extend(cut.notes);
-        }
+        nodes.iter().try_for_each(|node| self.require_killed(*node))?;
+        let unflushed = self.cluster.drop_unflushed(nodes).map_err(Stop::Undecided)?;
+        self.faults.last_mut().expect("it is recorded").losses = unflushed.losses;
+        self.notes.extend(unflushed.notes);
         Ok(())
     }
 

@@ -12,7 +12,7 @@ use tester::language::Language;
 
 use super::{Step, Stop, Trial};
 use crate::{
-    FaultKind, Operation, Outcome, Violation,
+    BrokenRule, FaultKind, Operation, Outcome, Violation,
     config::{Proxy, node_name},
     log_excerpt,
     workloads::FollowUp,
@@ -269,7 +269,12 @@ impl Trial<'_> {
         }
         let (summary, crash) =
             (format!("{name} {ended}.{advice}"), Some((node, self.began.elapsed())));
-        Err(Stop::Violated(Violation { rule: "crash", summary, evidence: Vec::new(), crash }))
+        Err(Stop::Violated(Violation {
+            rule: BrokenRule::Crash,
+            summary,
+            evidence: Vec::new(),
+            crash,
+        }))
     }
 }
 

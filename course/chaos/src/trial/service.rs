@@ -6,7 +6,7 @@ use tester::language::Language;
 
 use super::{Step, Stop, Trial};
 use crate::{
-    Operation, Outcome, Violation,
+    BrokenRule, Operation, Outcome, Violation,
     config::{Protocol, node_name},
     sentences::list_nodes,
 };
@@ -124,7 +124,7 @@ impl Trial<'_> {
         let success = operations[..first].iter().rposition(Operation::is_acknowledged_write);
         let evidence = (0..self.config.node_count()).filter_map(latest).chain(success).collect();
         let summary = "The cluster does not serve, although nothing is broken.".to_owned();
-        Stop::Violated(Violation { rule: "unavailable", summary, evidence, crash: None })
+        Stop::Violated(Violation { rule: BrokenRule::Unavailable, summary, evidence, crash: None })
     }
 
     /// Says what has not happened in time, with the latest response of each node from the operation `first` on.

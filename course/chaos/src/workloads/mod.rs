@@ -12,7 +12,7 @@ use kernel::Rng;
 use serde_json::Value;
 
 use crate::{
-    Config, Operation, Outcome, Violation,
+    BrokenRule, Config, Operation, Outcome, Violation,
     recorder::events,
     trial::{Step, Stop},
 };
@@ -133,7 +133,7 @@ pub(crate) fn create(config: &Config, tag: String) -> Box<dyn Workload> {
     }
 }
 
-fn violation(rule: &'static str, summary: impl Into<String>, mut evidence: Vec<usize>) -> Step {
+fn violation(rule: BrokenRule, summary: impl Into<String>, mut evidence: Vec<usize>) -> Step {
     evidence.sort_unstable();
     evidence.dedup();
     Err(Stop::Violated(Violation { rule, summary: summary.into(), evidence, crash: None }))
@@ -238,7 +238,7 @@ mod tests {
                 .check(&operations, Circumstances { is_overdue, first_fault: Duration::MAX })
             {
                 Ok(()) => None,
-                Err(Stop::Violated(violation)) => Some(violation.rule),
+                Err(Stop::Violated(violation)) => Some(violation.rule.name()),
                 Err(stop) => panic!("{stop:?}"),
             }
         })

@@ -9,7 +9,7 @@ use kernel::Rng;
 use serde_json::{Value, json};
 
 use super::{Circumstances, FollowUp, Workload, violation};
-use crate::{Operation, Outcome, trial::Step};
+use crate::{BrokenRule, Operation, Outcome, trial::Step};
 
 /// The amounts are 1 to this number in turn, so that a wrong balance points to few payments.
 const AMOUNT_MAX: u64 = 97;
@@ -168,7 +168,7 @@ impl Workload for Payments {
             {
                 let evidence = answered().take(1).chain([other]).collect();
                 return violation(
-                    "changed-result",
+                    BrokenRule::ChangedResult,
                     "One payment was both paid and declined.",
                     evidence,
                 );
@@ -190,7 +190,7 @@ impl Workload for Payments {
         );
         if change < paid {
             return violation(
-                "lost-payment",
+                BrokenRule::LostPayment,
                 format!("Payments are lost: {totals}."),
                 balances.collect(),
             );
@@ -212,6 +212,10 @@ impl Workload for Payments {
         );
         let example = repeated.min_by_key(|(number, _)| amount(*number) != change - paid);
         let attempts = example.map(|(_, payment)| arrived(payment)).unwrap_or_default();
-        violation("charged-twice", summary, balances.chain(attempts.into_iter().take(3)).collect())
+        violation(
+            BrokenRule::ChargedTwice,
+            summary,
+            balances.chain(attempts.into_iter().take(3)).collect(),
+        )
     }
 }

@@ -14,7 +14,7 @@ use super::{
     require_read_back, violation,
 };
 use crate::{
-    Operation, Outcome,
+    BrokenRule, Operation, Outcome,
     trial::{Step, Stop},
 };
 
@@ -141,7 +141,7 @@ impl Workload for Queue {
         check_configuration(operations)?;
         if let Some(evidence) = self.find_two_holders(operations, first_fault) {
             return violation(
-                "two-holders",
+                BrokenRule::TwoHolders,
                 "A task was delivered again while a worker had its lease.",
                 evidence,
             );
@@ -155,14 +155,18 @@ impl Workload for Queue {
         });
         let Some(found) = check_deliveries(&history, is_overdue) else { return Ok(()) };
         let (rule, summary) = match found.rule {
-            Rule::NeverPut => {
-                ("never-put", "A task was delivered that nobody had put, or whose put was refused.")
-            }
+            Rule::NeverPut => (
+                BrokenRule::NeverPut,
+                "A task was delivered that nobody had put, or whose put was refused.",
+            ),
             Rule::DeliveredAfterEnd => {
-                ("delivered-after-end", "A task was delivered after it was completed.")
+                (BrokenRule::DeliveredAfterEnd, "A task was delivered after it was completed.")
             }
-            Rule::Lost => ("lost-task", "A task was accepted, and never delivered."),
-            _ => ("lost-task", "A task was not completed, and did not come again after its lease."),
+            Rule::Lost => (BrokenRule::LostTask, "A task was accepted, and never delivered."),
+            _ => (
+                BrokenRule::LostTask,
+                "A task was not completed, and did not come again after its lease.",
+            ),
         };
         let is_of_task =
             |it: &Operation| it.kind() == "put" && it.text("task").as_bytes() == found.task;
@@ -172,7 +176,7 @@ impl Workload for Queue {
             .iter()
             .position(is_of_task)
             .into_iter()
-            .chain(last_take.filter(|_| rule == "lost-task"));
+            .chain(last_take.filter(|_| rule == BrokenRule::LostTask));
         violation(
             rule,
             summary,

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use super::{CHECKER_LIMITS, Circumstances, FollowUp, Workload, require_read_back, violation};
 use crate::{
-    Config, Operation, Outcome,
+    BrokenRule, Config, Operation, Outcome,
     recorder::events,
     trial::{Step, Stop},
 };
@@ -263,7 +263,7 @@ impl Workload for Registers {
         if self.model != Consistency::Linearizable {
             let Some(evidence) = self.find_evidence(operations, &judged)? else { return Ok(()) };
             let summary = format!("These requests alone violate the model {}.", self.model.name());
-            return violation(self.model.name(), summary, evidence);
+            return violation(BrokenRule::Model(self.model), summary, evidence);
         }
         let mut keys: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
         for index in judged {
@@ -283,7 +283,7 @@ impl Workload for Registers {
             count => format!(" {count} of {} keys are not linearizable.", keys.len()),
         };
         findings.sort_by_key(|(rule, _, evidence)| {
-            (*rule != "lost-write", evidence.len(), evidence.last().copied())
+            (*rule != BrokenRule::LostWrite, evidence.len(), evidence.last().copied())
         });
         let (rule, summary, evidence) = findings.remove(0);
         violation(rule, format!("{summary}{others}"), evidence)
@@ -305,7 +305,7 @@ fn explain(
     of_key: &[usize],
     mut evidence: Vec<usize>,
     review_first: usize,
-) -> (&'static str, &'static str, Vec<usize>) {
+) -> (BrokenRule, &'static str, Vec<usize>) {
     let reads = |indexes: &[usize]| -> Vec<usize> {
         indexes
             .iter()
@@ -316,13 +316,13 @@ fn explain(
     let writer_of = |value| of_key.iter().copied().find(|it| all[*it].stored() == Some(value));
     let unexplained = "No order of these requests explains their responses.";
     let Some(&read) = reads(&evidence).iter().max_by_key(|it| all[**it].positions.1) else {
-        return ("not-linearizable", unexplained, evidence);
+        return (BrokenRule::NotLinearizable, unexplained, evidence);
     };
     let value = found(&all[read]);
     let writer = value.map(writer_of);
     if writer == Some(None) {
         return (
-            "unwritten-value",
+            BrokenRule::UnwrittenValue,
             "A read has returned a value that nobody has written to this key.",
             vec![read],
         );
@@ -331,7 +331,7 @@ fn explain(
     if let Some(writer) = writer.flatten().filter(|it| is_refused(&all[*it])) {
         let summary = "A write was refused, and yet a read has returned its value. If that response makes no such \
                        promise, take it out of `not-done`.";
-        return ("refused-write", summary, vec![writer, read]);
+        return (BrokenRule::RefusedWrite, summary, vec![writer, read]);
     }
     // What the read should have seen: an operation before it that wrote or returned another value.
     let is_newer = |it: &&usize| {
@@ -342,7 +342,7 @@ fn explain(
             && seen != value
     };
     let Some(&newer) = evidence.iter().rfind(is_newer) else {
-        return ("not-linearizable", unexplained, evidence);
+        return (BrokenRule::NotLinearizable, unexplained, evidence);
     };
     // The review asks all nodes at once. If any of them still has the write, it is not lost.
     let later: Vec<usize> = reads(of_key)
@@ -356,7 +356,7 @@ fn explain(
     {
         evidence.extend(later.last());
         return (
-            "lost-write",
+            BrokenRule::LostWrite,
             "An acknowledged write is lost: from some time on, no read finds it.",
             evidence,
         );
@@ -366,7 +366,7 @@ fn explain(
     } else {
         "A stale read: it has missed a write that was acknowledged before it began."
     };
-    ("stale-read", summary, evidence)
+    (BrokenRule::StaleRead, summary, evidence)
 }
 
 fn to_history(operations: &[Operation], indexes: &[usize]) -> History {

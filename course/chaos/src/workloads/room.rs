@@ -12,7 +12,7 @@ use super::{
     violation,
 };
 use crate::{
-    Operation,
+    BrokenRule, Operation,
     recorder::events,
     trial::{Step, Stop},
 };
@@ -169,17 +169,20 @@ impl Workload for Room {
         {
             let (rule, summary) = match found.rule {
                 Rule::NeverPosted => (
-                    "never-posted",
+                    BrokenRule::NeverPosted,
                     "A reader got a message that nobody had posted, or whose post was refused.",
                 ),
-                Rule::TwoNumbers => ("two-numbers", "One message has two numbers."),
-                Rule::DuplicateNumber => ("duplicate-number", "Two messages have the same number."),
-                Rule::MissingMessage => {
-                    ("gap", "A reader got a message other than the one that follows its last.")
+                Rule::TwoNumbers => (BrokenRule::TwoNumbers, "One message has two numbers."),
+                Rule::DuplicateNumber => {
+                    (BrokenRule::DuplicateNumber, "Two messages have the same number.")
                 }
-                Rule::ReplyFirst => ("gap", "A message has a number below 1."),
+                Rule::MissingMessage => (
+                    BrokenRule::Gap,
+                    "A reader got a message other than the one that follows its last.",
+                ),
+                Rule::ReplyFirst => (BrokenRule::Gap, "A message has a number below 1."),
                 _ => (
-                    "lost-message",
+                    BrokenRule::LostMessage,
                     "A post got a lower number than a message that was known before it began.",
                 ),
             };
@@ -197,7 +200,11 @@ impl Workload for Room {
             .position(|it| posted_number(it) == Some(missed))
             .unwrap_or(self.target.1);
         let evidence = last_read.into_iter().chain([post]).collect();
-        violation("lost-message", "An acknowledged message has never reached a reader.", evidence)
+        violation(
+            BrokenRule::LostMessage,
+            "An acknowledged message has never reached a reader.",
+            evidence,
+        )
     }
 }
 

@@ -28,7 +28,14 @@ impl StageRun<'_> {
         last_moment()?;
         self.state().cluster().kill(&[node]);
         self.say(sentences::power_cut(&[node]));
-        self.state().cluster().drop_unflushed(node).map(drop).map_err(broken)
+        let unflushed = self.state().cluster().drop_unflushed(&[node]).map_err(broken)?;
+        for line in sentences::losses(&unflushed.losses, self.check.language) {
+            self.state().add(line, false);
+        }
+        for note in unflushed.notes {
+            self.say(text!("{note}", "La coupure a laissé certains fichiers inchangés."));
+        }
+        Ok(())
     }
 
     /// Empties the data folder of a node that is down.

@@ -79,7 +79,7 @@ impl StageRun<'_> {
 }
 
 impl State {
-    fn add(&mut self, text: String, is_message: bool) {
+    pub(super) fn add(&mut self, text: String, is_message: bool) {
         self.add_at(self.began.elapsed(), text, is_message);
     }
 

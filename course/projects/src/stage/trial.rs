@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use chaos::{
-    Config, Observer, Operation, Options, Outcome, Scenario, ScenarioReport, ScenarioVerdict,
-    Violation, node_name,
+    BrokenRule, Config, Consistency, Observer, Operation, Options, Outcome, Scenario,
+    ScenarioReport, ScenarioVerdict, Violation, node_name,
 };
 use tester::{blame::quote, language::Translated};
 
@@ -100,82 +100,71 @@ impl StageRun<'_> {
 }
 
 /// The summaries of `archipel chaos` are for those who have written its configuration.
-fn explain(rule: &str) -> Translated {
-    let found = EXPLANATIONS.iter().find(|(known, ..)| *known == rule);
-    let (english, french) = found.map_or(CONTRADICTION, |(_, english, french)| (*english, *french));
-    Translated { english: english.to_owned(), french: french.to_owned() }
+fn explain(rule: BrokenRule) -> Translated {
+    match rule {
+        BrokenRule::Unavailable => text!(
+            "All servers are running and the network works, but requests keep failing.",
+            "Tous les serveurs tournent et le réseau fonctionne, mais les requêtes continuent d'échouer."
+        ),
+        BrokenRule::LostWrite => text!(
+            "An acknowledged write is lost: from some time on, no read finds it.",
+            "Une écriture confirmée est perdue : à partir d'un certain moment, aucune lecture ne la retrouve."
+        ),
+        BrokenRule::StaleRead => text!(
+            "A stale read: it has returned an old state, although a client had already written or read a newer one.",
+            "Une lecture a renvoyé un état périmé, alors qu'un client avait déjà écrit ou lu un état plus récent."
+        ),
+        BrokenRule::UnwrittenValue => text!(
+            "A read has returned a value that nobody has written to this key.",
+            "Une lecture a renvoyé une valeur que personne n'a écrite sous cette clé."
+        ),
+        BrokenRule::RefusedWrite => text!(
+            "A write was refused, and yet a read has returned its value.",
+            "Une écriture a été refusée, et pourtant une lecture a renvoyé sa valeur."
+        ),
+        BrokenRule::Model(Consistency::Eventual) => text!(
+            "The writes have stopped, but the servers do not come to agree on a value that was written.",
+            "Les écritures ont cessé, mais les serveurs ne finissent pas par s'accorder sur une valeur écrite."
+        ),
+        BrokenRule::ChangedResult => text!(
+            "One payment was both paid and declined.",
+            "Un même paiement a été à la fois accepté et refusé."
+        ),
+        BrokenRule::LostPayment => text!(
+            "The card has lost less than the sum of the payments that the bank has confirmed.",
+            "La carte a perdu moins que la somme des paiements confirmés par la banque."
+        ),
+        BrokenRule::ChargedTwice => text!(
+            "The card has lost more than the sum of its payments: a repeated id was charged again.",
+            "La carte a perdu plus que la somme de ses paiements : un id répété a été débité de nouveau."
+        ),
+        BrokenRule::TwoHolders => text!(
+            "A task was delivered again while a worker had its lease.",
+            "Une tâche a été redistribuée alors que son bail courait encore."
+        ),
+        BrokenRule::NeverPut => text!(
+            "A task was delivered that the queue had never accepted.",
+            "Une tâche a été distribuée alors que la file ne l'avait jamais acceptée."
+        ),
+        BrokenRule::DeliveredAfterEnd => text!(
+            "A task was delivered after it was completed.",
+            "Une tâche a été distribuée alors qu'elle était déjà terminée."
+        ),
+        BrokenRule::LostTask => text!(
+            "A task is lost: it was accepted and never completed, but the queue no longer delivers it.",
+            "Une tâche est perdue : elle a été acceptée et jamais terminée, mais la file ne la distribue plus."
+        ),
+        // A crash gets its own explanation when the stage ends.
+        BrokenRule::Crash
+        | BrokenRule::NotLinearizable
+        | BrokenRule::NeverPosted
+        | BrokenRule::TwoNumbers
+        | BrokenRule::DuplicateNumber
+        | BrokenRule::Gap
+        | BrokenRule::LostMessage
+        | BrokenRule::Model(_) => text!(
+            "The responses contradict each other: no order of these requests explains them all.",
+            "Les réponses se contredisent : aucun ordre de ces requêtes ne les explique toutes."
+        ),
+    }
 }
-
-const CONTRADICTION: (&str, &str) = (
-    "The responses contradict each other: no order of these requests explains them all.",
-    "Les réponses se contredisent : aucun ordre de ces requêtes ne les explique toutes.",
-);
-
-/// The rules of the workloads that projects use, with what each means in English and in French.
-const EXPLANATIONS: &[(&str, &str, &str)] = &[
-    (
-        "unavailable",
-        "All servers are running and the network works, but requests keep failing.",
-        "Tous les serveurs tournent et le réseau fonctionne, mais les requêtes continuent d'échouer.",
-    ),
-    (
-        "lost-write",
-        "An acknowledged write is lost: from some time on, no read finds it.",
-        "Une écriture confirmée est perdue : à partir d'un certain moment, aucune lecture ne la retrouve.",
-    ),
-    (
-        "stale-read",
-        "A stale read: it has returned an old state, although a client had already written or read a newer one.",
-        "Une lecture a renvoyé un état périmé, alors qu'un client avait déjà écrit ou lu un état plus récent.",
-    ),
-    (
-        "unwritten-value",
-        "A read has returned a value that nobody has written to this key.",
-        "Une lecture a renvoyé une valeur que personne n'a écrite sous cette clé.",
-    ),
-    (
-        "refused-write",
-        "A write was refused, and yet a read has returned its value.",
-        "Une écriture a été refusée, et pourtant une lecture a renvoyé sa valeur.",
-    ),
-    (
-        "eventual",
-        "The writes have stopped, but the servers do not come to agree on a value that was written.",
-        "Les écritures ont cessé, mais les serveurs ne finissent pas par s'accorder sur une valeur écrite.",
-    ),
-    (
-        "changed-result",
-        "One payment was both paid and declined.",
-        "Un même paiement a été à la fois accepté et refusé.",
-    ),
-    (
-        "lost-payment",
-        "The card has lost less than the sum of the payments that the bank has confirmed.",
-        "La carte a perdu moins que la somme des paiements confirmés par la banque.",
-    ),
-    (
-        "charged-twice",
-        "The card has lost more than the sum of its payments: a repeated id was charged again.",
-        "La carte a perdu plus que la somme de ses paiements : un id répété a été débité de nouveau.",
-    ),
-    (
-        "two-holders",
-        "A task was delivered again while a worker had its lease.",
-        "Une tâche a été redistribuée alors que son bail courait encore.",
-    ),
-    (
-        "never-put",
-        "A task was delivered that the queue had never accepted.",
-        "Une tâche a été distribuée alors que la file ne l'avait jamais acceptée.",
-    ),
-    (
-        "delivered-after-end",
-        "A task was delivered after it was completed.",
-        "Une tâche a été distribuée alors qu'elle était déjà terminée.",
-    ),
-    (
-        "lost-task",
-        "A task is lost: it was accepted and never completed, but the queue no longer delivers it.",
-        "Une tâche est perdue : elle a été acceptée et jamais terminée, mais la file ne la distribue plus.",
-    ),
-];

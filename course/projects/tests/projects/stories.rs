@@ -159,24 +159,36 @@ fn only_a_missing_fsync_gets_advice_on_power_cuts() {
     for (name, stage) in
         [("queue-server", "restart"), ("chat-server", "resume"), ("raft-database", "restart")]
     {
-        let project = Project::named(name).unwrap();
-        let index = project.stages.iter().position(|it| it.name == stage).unwrap();
         for (call, is_advised) in [("os.fsync", false), ("int", true)] {
-            let mut files = project.solution_files(Python, English);
-            for (_, text) in &mut files {
-                *text = text.replace("os.fsync", call);
-            }
-            let server =
-                &Server::from_files(&files, super::interpreter(Python).as_deref()).unwrap();
-            let check =
-                Check { server, partner: None, language: English, gives_advice: true, logs: None };
-            let result = project.check(index, &check);
-            assert_eq!(result.verdict, StageVerdict::Passed, "{name}: {}", result.story);
-            let advice = result.advice.unwrap_or_default();
-            println!("{advice}");
-            assert_eq!(advice.contains("power cut"), is_advised, "{name}");
+            let advice = advice_after_edit(name, stage, "os.fsync", call);
+            assert_eq!(advice.contains("power cut"), is_advised, "{name}: {advice}");
         }
     }
+}
+
+/// Without `flush`, Python writes each message only after its `fsync`.
+#[test]
+#[cfg(target_os = "linux")]
+#[ignore = "runs a stage with a power cut in real time: the full level runs it"]
+fn advice_on_power_cuts_names_the_lost_file_and_its_last_flush() {
+    let advice = advice_after_edit("chat-server", "resume", "file.flush()", "pass");
+    assert!(advice.contains("messages.jsonl\", last flushed at "), "{advice}");
+}
+
+/// The advice for a project's solution with an edit that still passes the stage.
+#[cfg(target_os = "linux")]
+fn advice_after_edit(name: &str, stage: &str, old: &str, new: &str) -> String {
+    let project = Project::named(name).unwrap();
+    let index = project.stages.iter().position(|it| it.name == stage).unwrap();
+    let mut files = project.solution_files(Python, English);
+    for (_, text) in &mut files {
+        *text = text.replace(old, new);
+    }
+    let server = &Server::from_files(&files, super::interpreter(Python).as_deref()).unwrap();
+    let check = Check { server, partner: None, language: English, gives_advice: true, logs: None };
+    let result = project.check(index, &check);
+    assert_eq!(result.verdict, StageVerdict::Passed, "{name}: {}", result.story);
+    result.advice.unwrap_or_default()
 }
 
 #[test]
