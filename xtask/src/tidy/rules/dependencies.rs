@@ -68,7 +68,7 @@ fn layer(folder: &str) -> u8 {
         "core/kernel" | "systems/store/lua" | "systems/store/rdb" | "systems/shop"
         | "systems/bank" => 0,
         "services/service" | "host/tls" | "host/storage" | "client/api" | "client/resp" => 0,
-        "host/folder-listing" | "host/process-table" => 0,
+        "host/folder-listing" | "host/notation" | "host/process-table" => 0,
         "servers/etcd/bbolt" | "servers/etcd/messages" | "simulator/player/excerpt" => 0,
         "simulator/checker"
         | "course/tester"
@@ -115,7 +115,7 @@ fn downward(member: &Crate) -> Vec<Finding> {
 
 /// The course is also built for systems on which the servers do not run, so only `course/serve` may use them or the
 /// host. The simulator's use of `host/storage` does no harm: that crate opens no file itself. Nor do
-/// `host/folder-listing` and `host/process-table`, which build on all systems.
+/// `host/folder-listing`, `host/notation` and `host/process-table`, which build on all systems.
 fn portable_course(member: &Crate, workspace: &Workspace) -> Vec<Finding> {
     if group(&member.folder) != "course" || member.folder == "course/serve" {
         return Vec::new();
@@ -123,7 +123,7 @@ fn portable_course(member: &Crate, workspace: &Workspace) -> Vec<Finding> {
     let (mut used, mut unread) = (BTreeSet::new(), vec![member]);
     while let Some(user) = unread.pop() {
         let is_harmless = |name: &&str| {
-            matches!(*name, "host/folder-listing" | "host/process-table")
+            matches!(*name, "host/folder-listing" | "host/notation" | "host/process-table")
                 || (*name == "host/storage" && group(&user.folder) == "simulator")
         };
         for name in built_from(user).filter(|name| !is_harmless(name)) {
