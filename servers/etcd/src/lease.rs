@@ -10,7 +10,7 @@ use ::etcd_messages::etcdserverpb::{
 use ::kv::{
     Command, KEEP_ALIVE_MANY_FORMAT, KEEP_ALIVE_MANY_MAX, LeaseId, Query, Response as KvResponse,
 };
-use framework::server::sleep_until_deadline;
+use event_loop::sleep_until_deadline;
 use kv_service::RenewalOutcome;
 use service::RetryBudget;
 use system_access::kv::random_lease_id;

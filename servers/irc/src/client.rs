@@ -13,12 +13,8 @@ use chat::{
     names::{is_group_room, other_user},
 };
 use chat_service::Disconnect;
-use framework::{
-    ClientInfo,
-    error::ApiError,
-    origin::is_http_line,
-    server::{sleep_until_deadline, wait_for_stop},
-};
+use event_loop::sleep_until_deadline;
+use framework::{ClientInfo, error::ApiError, origin::is_http_line, server::wait_for_stop};
 use system_access::chat::ChatClient;
 use system_access::chat::ChatServer;
 use tokio::{

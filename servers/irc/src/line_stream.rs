@@ -1,10 +1,10 @@
 //! [`LineStream`]: IRC lines over TCP or TLS, or as messages of a WebSocket.
 
 use bytes::{Buf, BytesMut};
+use event_loop::sleep_until_deadline;
 use framework::websocket::{self, WebSocket};
 use framework::{
     error::ApiError,
-    server::sleep_until_deadline,
     stream::{Stream, WriteTimeout},
 };
 use futures_util::{SinkExt, StreamExt};

@@ -13,12 +13,9 @@ use std::{
 };
 
 use bytes::{Bytes, BytesMut};
-use event_loop::Socket;
+use event_loop::{Socket, sleep_until_deadline};
 use framework::level::ConsistencyLevel;
-use framework::{
-    ClientInfo,
-    server::{sleep_until_deadline, wait_for_stop},
-};
+use framework::{ClientInfo, server::wait_for_stop};
 use kernel::Index;
 use store::{
     CommandArgs, ProtocolVersion, Reply, WatchedKey,
