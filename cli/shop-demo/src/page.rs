@@ -12,16 +12,13 @@ use std::{io, net::SocketAddr, sync::Arc};
 use api::controls::{DemoService, DemoState, PageError};
 use bytes::Bytes;
 use command::exit::{CommandError, CommandResult};
-use framework::origin::Origins;
+use framework::{origin::Origins, page_server};
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::{
     Request, Response, StatusCode,
     body::Incoming,
     header::{AUTHORIZATION, CONTENT_SECURITY_POLICY, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS},
-    server::conn::http1,
-    service::service_fn,
 };
-use hyper_util::rt::TokioIo;
 use serde_json::Value;
 use tokio::net::TcpListener;
 
@@ -77,28 +74,22 @@ pub(super) fn listen(address: SocketAddr) -> CommandResult<TcpListener> {
 pub(super) async fn serve<F>(
     listener: TcpListener,
     demo: Arc<ShopDemo>,
-    handle: impl Fn(Arc<ShopDemo>, ForwardedRequest) -> F + Clone + Send + 'static,
+    handle: impl Fn(Arc<ShopDemo>, ForwardedRequest) -> F + Clone + Send + Sync + 'static,
 ) where
     F: Future<Output = Option<ServiceResponse>> + Send + 'static,
 {
     let port = listener.local_addr().map_or(0, |address| address.port());
-    while let Ok((stream, _)) = listener.accept().await {
-        let (demo, handle) = (Arc::clone(&demo), handle.clone());
-        let service = service_fn(move |http_request| {
-            let (demo, handle) = (Arc::clone(&demo), handle.clone());
-            async move {
-                let request = read(http_request, &demo.origins, port).await;
-                let response = match request {
-                    Ok(request) => handle(demo, request).await,
-                    Err((status, reason)) => {
-                        Some(ServiceResponse::of(status, &PageError::json(&reason)))
-                    }
-                };
-                response.map(http_response).ok_or_else(|| io::Error::other("the response was lost"))
-            }
-        });
-        tokio::spawn(http1::Builder::new().serve_connection(TokioIo::new(stream), service));
-    }
+    let respond = move |demo: Arc<ShopDemo>, request| {
+        let handle = handle.clone();
+        async move {
+            let response = match read(request, &demo.origins, port).await {
+                Ok(request) => handle(demo, request).await?,
+                Err((status, reason)) => ServiceResponse::of(status, &PageError::json(&reason)),
+            };
+            Some(http_response(response))
+        }
+    };
+    page_server::serve(listener, demo, respond).await;
 }
 
 /// Reads a request. Requests from pages of other sites are refused, also if their host name resolves to this machine

@@ -2,30 +2,23 @@
 //! runs in this program. Only browsers on this machine can use it, unless `archipel learn --listen` says otherwise.
 
 use std::{
-    convert::Infallible,
     net::{IpAddr, TcpListener},
     sync::Arc,
-    time::Duration,
 };
 
 use bytes::Bytes;
 use command::exit::{CommandError, CommandResult, Exit};
 use editor_server::Machine;
-use framework::PageFile;
+use framework::{PageFile, page_server};
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::{
     HeaderMap, Method, Request, Response, StatusCode,
     body::Incoming,
     header::{AUTHORIZATION, CACHE_CONTROL, CONTENT_TYPE, HOST, ORIGIN, X_CONTENT_TYPE_OPTIONS},
-    server::conn::http1,
-    service::service_fn,
 };
-use hyper_util::rt::{TokioIo, TokioTimer};
 
 use super::runs::Runs;
 
-/// How long to wait before accepting again, as when no file descriptor is free.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 /// The most bytes of a request.
 const REQUEST_BYTES_MAX: usize = 64 << 10;
 /// The same for a request that may contain a program and its modules.
@@ -67,7 +60,7 @@ pub(crate) fn serve(listener: TcpListener, site: Site, machine: Option<Machine>)
     let server_error = |error| {
         CommandError::new(
             Exit::InternalError,
-            format!("The server cannot accept connections any more: {error}."),
+            format!("The server cannot accept connections: {error}."),
         )
     };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
@@ -76,24 +69,11 @@ pub(crate) fn serve(listener: TcpListener, site: Site, machine: Option<Machine>)
         let listener = tokio::net::TcpListener::from_std(listener).map_err(server_error)?;
         let is_on_loopback = listener.local_addr().map_err(server_error)?.ip().is_loopback();
         let server = Arc::new(Server { site, machine, is_on_loopback });
-        loop {
-            let Ok((stream, _)) = listener.accept().await else {
-                tokio::time::sleep(ACCEPT_PAUSE).await;
-                continue;
-            };
-            let server = Arc::clone(&server);
-            tokio::spawn(async move {
-                let service = service_fn(|request| {
-                    let server = Arc::clone(&server);
-                    async move { Ok::<_, Infallible>(server.respond(request).await) }
-                });
-                // An error only means that the browser has disconnected.
-                let _ = http1::Builder::new()
-                    .timer(TokioTimer::new())
-                    .serve_connection(TokioIo::new(stream), service)
-                    .await;
-            });
-        }
+        page_server::serve(listener, server, |server, request| async move {
+            Some(server.respond(request).await)
+        })
+        .await;
+        Ok(Exit::Success)
     })
 }
 

@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use framework::connection::set_idle_timeouts;
+use framework::{connection::set_idle_timeouts, server::next_connection};
 use tester::{message::Message, translate};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt, BufReader, BufWriter},
@@ -142,10 +142,7 @@ pub(crate) async fn receive_from_all(listener: TcpListener, router: Arc<Router>)
     let current = Arc::new(Mutex::new(BTreeMap::new()));
     let mut connections = JoinSet::new();
     loop {
-        let Ok((stream, _)) = listener.accept().await else {
-            sleep(RETRY_INTERVAL).await;
-            continue;
-        };
+        let stream = next_connection(&listener).await;
         while connections.try_join_next().is_some() {}
         let Ok(slot) = Arc::clone(&strangers).try_acquire_owned() else { continue };
         let (router, current) = (Arc::clone(&router), Arc::clone(&current));

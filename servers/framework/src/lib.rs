@@ -38,6 +38,7 @@ mod observe;
 pub mod origin;
 pub mod other_nodes;
 pub mod outcome;
+pub mod page_server;
 mod pages;
 pub mod parse_time;
 pub mod percent;

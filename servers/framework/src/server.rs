@@ -15,8 +15,8 @@ use tokio::{
 };
 
 use crate::{
-    cluster_report::keep_history, connection, error::ApiError, limits::Limits,
-    node_server::CommonServer, observe::storage_limits, shared_port::SharedPortProtocol,
+    cluster_report::keep_history, connection, error::ApiError, node_server::CommonServer,
+    observe::storage_limits, shared_port::SharedPortProtocol,
 };
 
 /// How long open connections may take to finish their requests when the server stops.
@@ -31,7 +31,7 @@ const TOO_MANY_CONNECTIONS: &str =
 /// How long refusing a client may take.
 const REFUSE_TIMEOUT: Duration = Duration::from_millis(500);
 /// Number of clients that get a reason when they are refused. Further ones are just disconnected.
-pub(crate) const REFUSALS_MAX: usize = 64;
+const REFUSALS_MAX: usize = 64;
 /// How many bytes of a refused client are still read.
 const DRAINED_BYTES_MAX: u64 = 64 << 10;
 
@@ -73,7 +73,8 @@ pub async fn serve(
     };
     let history = tokio::spawn(keep_history(Arc::clone(&server)));
     let limits = tokio::spawn(storage_limits::watch(Arc::clone(&server)));
-    accept_until_stopped(listener, (&server.connection_slots, &server.limits), stop, accept).await;
+    let slots = (&*server.connection_slots, server.limits.connections_max);
+    accept_until_stopped(listener, slots, stop, accept).await;
     history.abort();
     limits.abort();
 }
@@ -104,7 +105,31 @@ pub async fn serve_separate_port<Connection: Future<Output = ()> + Send + 'stati
             drop(slot);
         });
     };
-    accept_until_stopped(listener, (&server.connection_slots, &server.limits), stop, accept).await;
+    let slots = (&*server.connection_slots, server.limits.connections_max);
+    accept_until_stopped(listener, slots, stop, accept).await;
+}
+
+/// Like [`serve_separate_port`], for an HTTP server without a node.
+pub(crate) async fn serve_without_node<Connection: Future<Output = ()> + Send + 'static>(
+    listener: TcpListener,
+    connections_max: u32,
+    stop: watch::Receiver<bool>,
+    full: &[u8],
+    converse: impl Fn(TcpStream, watch::Receiver<bool>) -> Connection,
+) {
+    let slots = Arc::new(Semaphore::new(connections_max as usize));
+    let refusal_slots = Arc::new(Semaphore::new(REFUSALS_MAX));
+    let accept = |stream, stop: &_| {
+        let Ok(slot) = Arc::clone(&slots).try_acquire_owned() else {
+            return refuse_with_reason(stream, full, &refusal_slots);
+        };
+        let connection = converse(stream, watch::Receiver::clone(stop));
+        tokio::spawn(async move {
+            connection.await;
+            drop(slot);
+        });
+    };
+    accept_until_stopped(listener, (&slots, connections_max), stop, accept).await;
 }
 
 /// The HTTP response for a client beyond the limit of connections.
@@ -138,11 +163,7 @@ fn refuse(
 }
 
 /// Sends `response` and disconnects. If many clients are being refused already, it only disconnects.
-pub(crate) fn refuse_with_reason(
-    stream: TcpStream,
-    response: &[u8],
-    refusal_slots: &Arc<Semaphore>,
-) {
+fn refuse_with_reason(stream: TcpStream, response: &[u8], refusal_slots: &Arc<Semaphore>) {
     if let Ok(slot) = Arc::clone(refusal_slots).try_acquire_owned() {
         let response = response.to_vec();
         tokio::spawn(async move {
@@ -153,27 +174,31 @@ pub(crate) fn refuse_with_reason(
 }
 
 /// Accepts clients until `stop` becomes true or its sender is dropped. Then waits for open connections to end.
-pub(crate) async fn accept_until_stopped(
+async fn accept_until_stopped(
     listener: TcpListener,
-    (connection_slots, limits): (&Semaphore, &Limits),
+    (connection_slots, connections_max): (&Semaphore, u32),
     mut stop: watch::Receiver<bool>,
     accept: impl Fn(TcpStream, &watch::Receiver<bool>),
 ) {
     loop {
-        let accepted = tokio::select! {
+        tokio::select! {
             () = wait_for_stop(&mut stop) => break,
-            accepted = listener.accept() => accepted,
-        };
-        match accepted {
-            Ok((stream, _)) => accept(stream, &stop),
-            Err(error) => {
-                tracing::warn!("A client could not connect: {error}.");
-                sleep(ACCEPT_PAUSE).await;
-            }
+            stream = next_connection(&listener) => accept(stream, &stop),
         }
     }
     drop(listener);
-    let _ = timeout(SHUTDOWN_TIMEOUT, connection_slots.acquire_many(limits.connections_max)).await;
+    let _ = timeout(SHUTDOWN_TIMEOUT, connection_slots.acquire_many(connections_max)).await;
+}
+
+/// Accepts a connection. After an error it tries again, because a lack of file descriptors ends when clients leave.
+pub async fn next_connection(listener: &TcpListener) -> TcpStream {
+    loop {
+        match listener.accept().await {
+            Ok((stream, _)) => return stream,
+            Err(error) => tracing::warn!("A client could not connect: {error}."),
+        }
+        sleep(ACCEPT_PAUSE).await;
+    }
 }
 
 /// Waits until the server stops.

@@ -8,7 +8,7 @@ use http_body_util::Either;
 use hyper::{Request, body::Incoming, http::request::Parts};
 use tokio::{
     net::{TcpListener, TcpStream},
-    sync::{Semaphore, watch},
+    sync::watch,
     time::Instant,
 };
 
@@ -23,7 +23,7 @@ use crate::{
     origin::Origins,
     rate_limiter::RateLimiters,
     response::ApiResponse,
-    server::{REFUSALS_MAX, accept_until_stopped, refuse_with_reason, too_many_connections},
+    server::{serve_without_node, too_many_connections},
     stream::Stream,
     system::BoxFuture,
 };
@@ -56,20 +56,13 @@ impl StandaloneServer {
 
     /// Serves clients until `stop` becomes true or its sender is dropped, and then lets running requests finish.
     pub async fn serve(self, listener: TcpListener, stop: watch::Receiver<bool>) {
-        let slots = Arc::new(Semaphore::new(self.limits.connections_max as usize));
-        let refusal_slots = Arc::new(Semaphore::new(REFUSALS_MAX));
-        let (server, refusal) = (Arc::new(self), too_many_connections());
-        let accept = |stream, stop: &watch::Receiver<bool>| {
-            let Ok(slot) = Arc::clone(&slots).try_acquire_owned() else {
-                return refuse_with_reason(stream, &refusal, &refusal_slots);
-            };
-            let (server, stop) = (Arc::clone(&server), stop.clone());
-            tokio::spawn(async move {
-                server.converse(stream, stop).await;
-                drop(slot);
-            });
+        let (connections_max, server) = (self.limits.connections_max, Arc::new(self));
+        let converse = |stream, stop| {
+            let server = Arc::clone(&server);
+            async move { server.converse(stream, stop).await }
         };
-        accept_until_stopped(listener, (&slots, &server.limits), stop, accept).await;
+        serve_without_node(listener, connections_max, stop, &too_many_connections(), converse)
+            .await;
     }
 
     async fn converse(&self, stream: TcpStream, stop: watch::Receiver<bool>) {

@@ -12,11 +12,15 @@ use std::{
     net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream},
     sync::Arc,
     thread,
+    time::Duration,
 };
 
 pub use direction::Direction;
 pub use network::Network;
 pub use tap::{Fate, Inspector, Tap};
+
+/// While no file descriptor is free, accepting fails at once. Without this pause it would occupy a processor.
+const ACCEPT_RETRY: Duration = Duration::from_millis(50);
 
 /// A [`Direction`] with a port of its own. Its connections end with this value.
 #[derive(Debug)]
@@ -71,7 +75,11 @@ impl Link {
         let link = Self { port: listener.local_addr()?.port(), direction };
         let (direction, choose) = (Arc::clone(&link.direction), Arc::new(choose));
         thread::spawn(move || {
-            for sender in listener.incoming().take_while(|_| !direction.is_removed()).flatten() {
+            for sender in listener.incoming().take_while(|_| !direction.is_removed()) {
+                let Ok(sender) = sender else {
+                    thread::sleep(ACCEPT_RETRY);
+                    continue;
+                };
                 let (direction, choose) = (Arc::clone(&direction), Arc::clone(&choose));
                 let forward = move || choose(&sender).unwrap_or(direction).forward(sender, to);
                 // Without a thread the connection is closed, and the sender may try again.

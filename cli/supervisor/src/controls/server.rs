@@ -8,7 +8,6 @@
 //! ```
 
 use std::{
-    convert::Infallible,
     io,
     net::{SocketAddrV4, TcpListener},
     path::Path,
@@ -21,6 +20,7 @@ use api::controls::{PageError, StartClients};
 use bytes::Bytes;
 use client::ConnectOptions;
 use controls::{Sender, sender};
+use framework::page_server;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::{
     Method, Request, Response, StatusCode,
@@ -29,21 +29,16 @@ use hyper::{
         ACCESS_CONTROL_ALLOW_HEADERS, ACCESS_CONTROL_ALLOW_METHODS, ACCESS_CONTROL_ALLOW_ORIGIN,
         ACCESS_CONTROL_MAX_AGE, CACHE_CONTROL, CONTENT_TYPE, HeaderValue, VARY,
     },
-    server::conn::http1,
-    service::service_fn,
 };
-use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::{
     sync::{mpsc, oneshot},
-    time::{sleep, timeout},
+    time::timeout,
 };
 
 use super::{Access, AccessFile, Action, ClusterState, clients::Clients};
 
 /// The most bytes of a request.
 const REQUEST_BYTES_MAX: usize = 64 << 10;
-/// How long to wait before accepting again, as when no file descriptor is free.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 /// How long the clients may take to remove their keys when the cluster stops.
 const CLIENTS_STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -121,24 +116,11 @@ impl Controls {
 
 async fn serve(listener: TcpListener, server: Arc<Server>) -> io::Result<()> {
     let listener = tokio::net::TcpListener::from_std(listener)?;
-    loop {
-        let Ok((stream, _)) = listener.accept().await else {
-            sleep(ACCEPT_PAUSE).await;
-            continue;
-        };
-        let server = Arc::clone(&server);
-        tokio::spawn(async move {
-            let service = service_fn(|request| {
-                let server = Arc::clone(&server);
-                async move { Ok::<_, Infallible>(server.respond(request).await) }
-            });
-            // An error only means that the browser has disconnected.
-            let _ = http1::Builder::new()
-                .timer(TokioTimer::new())
-                .serve_connection(TokioIo::new(stream), service)
-                .await;
-        });
-    }
+    page_server::serve(listener, server, |server, request| async move {
+        Some(server.respond(request).await)
+    })
+    .await;
+    Ok(())
 }
 
 impl Server {
