@@ -13,16 +13,17 @@ use command::{
 };
 use framework::level::ReadConsistency;
 use serde_json::{Value, json};
+use supervisor::own_nodes::{OwnNodes, with_folder};
 
-use super::{
-    own_cluster,
-    staleness_probe::{
-        NodePair, ReadStatistics, StalenessProbe, connect, exchange, format_duration,
-    },
+use super::staleness_probe::{
+    NodePair, ReadStatistics, StalenessProbe, connect, exchange, format_duration,
 };
 
 /// The write concerns: who must have a write before it is acknowledged.
 const ACKS: [&str; 3] = ["leader", "majority", "all"];
+
+/// How long a request may take with `--delay`.
+const DISTANT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Compare the latency and staleness of consistency levels.
 ///
@@ -85,16 +86,12 @@ pub(super) async fn run(options: &LevelsOptions) -> CommandResult {
     let Some(delay) = options.delay else {
         return compare(options, &options.cluster.cluster()?).await;
     };
-    let own_cluster = own_cluster::OwnCluster::new(delay)?;
-    let cluster = own_cluster.cluster();
-    let result = async {
-        own_cluster.wait_until_ready(&cluster).await?;
-        compare(options, &cluster).await
-    };
-    tokio::select! {
-        ended = own_cluster.run() => ended.and_then(|()| Err(CommandError::new(Exit::Refused, "Stopped."))),
-        result = result => result,
-    }
+    eprintln!("Three nodes are starting, with a delay of {} ms between them.", delay.as_millis());
+    with_folder(async |folder| {
+        let nodes = OwnNodes::start_distant_store(folder, delay).await?;
+        compare(options, &nodes.cluster().with_timeout(DISTANT_TIMEOUT)).await
+    })
+    .await
 }
 
 async fn compare(options: &LevelsOptions, cluster: &Cluster) -> CommandResult {

@@ -1,14 +1,13 @@
 //! `archipel store`: measures the cost of consistency on a running cluster.
 //!
 //! ```text
-//!   levels ─▶ own_cluster       with --delay: three nodes with a delay between them
+//!   levels ─▶ OwnNodes          with --delay: three nodes with a delay between them
 //!     └─────▶ staleness_probe   a growing number, which tells how stale a read is
 //!   cache ─────┘
 //! ```
 
 mod cache;
 mod levels;
-mod own_cluster;
 mod staleness_probe;
 
 use clap::Subcommand;

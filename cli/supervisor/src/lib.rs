@@ -7,7 +7,7 @@
 //!   folder        describes the cluster, and locks out a second `archipel up`
 //!   links         forwards the connections between the nodes, and can cut them
 //!   links_switch  restarts the nodes, so that their connections are forwarded
-//!   own_nodes     the temporary clusters of commands that compare systems
+//!   own_nodes     the temporary clusters of benchmarks
 //!   process       one node's process: start, stop, restart
 //!   supervisor    all processes, and the status of each node
 //!   view          a live table on a terminal, otherwise a line for each change
@@ -70,22 +70,14 @@ async fn run_alone(options: &UpOptions) -> CommandResult {
 
 /// Runs a cluster next to others until Ctrl-C. Prints a line for each change, which begins with `name`.
 pub fn run_with_prefix<'a>(name: &'a str, options: &'a UpOptions) -> ClusterFuture<'a> {
-    Box::pin(run_with_view(options, |supervisor| supervisor.with_prefix(name)))
+    Box::pin(run_among_others(name, options))
 }
 
-/// Runs a cluster until Ctrl-C without printing anything.
-pub fn run_silently(options: &UpOptions) -> ClusterFuture<'_> {
-    Box::pin(run_with_view(options, supervisor::Supervisor::silent))
-}
-
-async fn run_with_view(
-    options: &UpOptions,
-    set_view: impl FnOnce(supervisor::Supervisor) -> supervisor::Supervisor,
-) -> CommandResult<()> {
+async fn run_among_others(name: &str, options: &UpOptions) -> CommandResult<()> {
     let folder = folder::ClusterFolder::open(options)?;
     ports::check(&folder).await?;
     folder.save()?;
-    let mut supervisor = set_view(supervisor::Supervisor::new(folder, None, options)?);
+    let mut supervisor = supervisor::Supervisor::new(folder, None, options)?.with_prefix(name);
     let result = supervisor.run().await;
     supervisor.stop().await;
     result

@@ -1,17 +1,18 @@
-//! [`OwnNodes`]: five nodes of one system on this machine, whose links can be cut or slowed down.
+//! [`OwnNodes`]: the nodes of a benchmark on this machine, whose links can be cut or slowed down.
 
 use std::{
     collections::BTreeMap,
     env,
-    fs::{self, File},
+    fs::{File, Permissions},
     io,
     net::TcpListener,
+    os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
-    process::{self, Child},
+    process::Child,
     time::{Duration, Instant},
 };
 
-use client::{Cluster, Request};
+use client::{Cluster, Request, Response};
 use command::{
     exit::{CommandError, CommandResult, Exit},
     status,
@@ -27,7 +28,7 @@ use crate::spawn_node;
 /// The systems that are compared: one that needs a majority, and one that does not.
 pub const SYSTEMS: [&str; 2] = ["store", "dynamo"];
 
-/// The number of nodes.
+/// The number of nodes in a comparison of systems.
 pub const NODES: u16 = 5;
 
 /// The first nodes are on the smaller side of a cut.
@@ -40,17 +41,19 @@ const START_TIMEOUT: Duration = Duration::from_secs(60);
 pub async fn with_folder<T>(
     compare: impl AsyncFnOnce(&Path) -> CommandResult<T>,
 ) -> CommandResult<T> {
-    let folder = env::temp_dir().join(format!("archipel-compare-{}", process::id()));
-    host_io::create_private_folder(&folder).map_err(|error| {
-        CommandError::usage(format!("The folder {} cannot be created: {error}.", folder.display()))
-    })?;
     let mut stop_signals = StopSignals::listen()?;
-    let results = tokio::select! {
-        results = compare(&folder) => results,
+    let private = Permissions::from_mode(0o700);
+    let folder = tempfile::Builder::new().prefix("archipel-bench-").permissions(private).tempdir();
+    let folder = folder.map_err(|error| {
+        CommandError::usage(format!(
+            "No folder can be created in {}: {error}.",
+            env::temp_dir().display()
+        ))
+    })?;
+    tokio::select! {
+        results = compare(folder.path()) => results,
         _ = stop_signals.next() => Err(CommandError::new(Exit::Refused, "Stopped.")),
-    };
-    let _ = fs::remove_dir_all(&folder);
-    results
+    }
 }
 
 /// The results of all systems as one object.
@@ -61,6 +64,7 @@ pub fn by_system(results: impl Iterator<Item = Value>) -> Value {
 /// The nodes of one system. They end with this value.
 pub struct OwnNodes {
     nodes: Vec<OwnNode>,
+    count: u16,
     /// The first node's port for clients. The others have the next ones.
     port: u16,
     /// The links that can be cut, by sender and receiver. Other nodes are connected directly.
@@ -75,33 +79,69 @@ struct OwnNode {
 }
 
 impl OwnNodes {
-    /// Starts the nodes, with their data in `folder`. `has_link` chooses the pairs whose links can be cut.
+    /// Starts [`NODES`] nodes, with their data in `folder`. `has_link` chooses the pairs whose links can be cut.
     pub async fn start(
         system: &str,
         folder: &Path,
         has_link: fn(u16, u16) -> bool,
     ) -> CommandResult<Self> {
+        let own = Self::spawn(system, NODES, &[], folder, has_link)?;
+        let cluster = own.cluster();
+        for address in cluster.addresses() {
+            let probe = async || {
+                cluster.send_to(address, &Request::get("/ready"), START_TIMEOUT).await.ok()
+            };
+            wait_for_success(probe, &format!("The node at {address} does not start.")).await?;
+        }
+        Ok(own)
+    }
+
+    /// Starts three nodes of the store, which delay each message between them.
+    pub async fn start_distant_store(folder: &Path, delay: Duration) -> CommandResult<Self> {
+        let delay_ms = delay.as_millis();
+        // A candidate receives the votes after twice the delay.
+        let election_ms = 300 + 4 * delay_ms;
+        let options = [
+            format!("--simulated-latency={delay_ms}ms"),
+            format!("--min-election-timeout={election_ms}ms"),
+            format!("--max-election-timeout={}ms", 2 * election_ms),
+        ];
+        let own = Self::spawn("store", 3, &options, folder, |_, _| false)?;
+        // With a long delay, `/ready` gives up before the leader has responded.
+        let cluster = own.cluster().with_timeout(START_TIMEOUT);
+        let probe = async || cluster.send(&Request::get("/keys")).await.ok();
+        wait_for_success(probe, "The nodes elected no leader.").await?;
+        Ok(own)
+    }
+
+    fn spawn(
+        system: &str,
+        count: u16,
+        options: &[String],
+        folder: &Path,
+        has_link: fn(u16, u16) -> bool,
+    ) -> CommandResult<Self> {
         let is_free = |port: u16| TcpListener::bind(("127.0.0.1", port)).is_ok();
         let are_free = |first: &u16| {
-            (*first..first + NODES).all(|port| is_free(port) && is_free(port + PEER_PORT_OFFSET))
+            (*first..first + count).all(|port| is_free(port) && is_free(port + PEER_PORT_OFFSET))
         };
         let port = (4901..30_000).step_by(10).find(are_free);
         let port =
             port.ok_or_else(|| CommandError::usage("There are no free ports for the nodes."))?;
-        let mut own = Self { nodes: Vec::new(), port, links: BTreeMap::new() };
+        let mut own = Self { nodes: Vec::new(), count, port, links: BTreeMap::new() };
         let mut start = || {
-            for node in 0..NODES {
-                for peer in (0..NODES).filter(|peer| *peer != node && has_link(node, *peer)) {
+            for node in 0..count {
+                for peer in (0..count).filter(|peer| *peer != node && has_link(node, *peer)) {
                     own.links.insert((node, peer), Link::open(own.peer_port(peer))?);
                 }
-                let new = own.describe(system, node, folder);
+                let mut new = own.describe(system, node, folder);
+                new.args.extend_from_slice(options);
                 own.nodes.push(new);
                 own.restart(node)?;
             }
             Ok(())
         };
         start().map_err(start_error)?;
-        own.wait_until_ready().await?;
         Ok(own)
     }
 
@@ -115,7 +155,7 @@ impl OwnNodes {
                 self.links.get(&(node, peer)).map_or_else(|| self.peer_port(peer), |it| it.port);
             format!("node{}={}/{port}", peer + 1, self.address(peer))
         };
-        let peers: Vec<String> = (0..NODES).filter(|peer| *peer != node).map(peer).collect();
+        let peers: Vec<String> = (0..self.count).filter(|peer| *peer != node).map(peer).collect();
         let name = format!("{system}{}", node + 1);
         let args = vec![
             format!("--system={system}"),
@@ -139,24 +179,6 @@ impl OwnNodes {
         self.nodes[usize::from(node)].kill();
     }
 
-    async fn wait_until_ready(&self) -> CommandResult<()> {
-        let (deadline, cluster) = (Instant::now() + START_TIMEOUT, self.cluster());
-        for address in cluster.addresses() {
-            let is_ready = async || {
-                let reply = cluster.send_to(address, &Request::get("/ready"), START_TIMEOUT).await;
-                reply.is_ok_and(|reply| reply.status == 200)
-            };
-            while !is_ready().await {
-                if Instant::now() > deadline {
-                    let message = format!("The node at {address} does not start.");
-                    return Err(CommandError::new(Exit::Unavailable, message));
-                }
-                sleep(Duration::from_millis(50)).await;
-            }
-        }
-        Ok(())
-    }
-
     /// The address of a node for clients.
     pub fn address(&self, node: u16) -> String {
         format!("127.0.0.1:{}", self.port + node)
@@ -164,7 +186,7 @@ impl OwnNodes {
 
     /// A client for all nodes.
     pub fn cluster(&self) -> Cluster {
-        Cluster::new((0..NODES).map(|node| self.address(node)).collect())
+        Cluster::new((0..self.count).map(|node| self.address(node)).collect())
     }
 
     /// A node of each side: the smaller and the larger one.
@@ -186,7 +208,7 @@ impl OwnNodes {
     /// The leader, if the system has one.
     pub async fn leader(&self) -> Option<u16> {
         let cluster = self.cluster();
-        for node in 0..NODES {
+        for node in 0..self.count {
             let status = status::request_status(&cluster, &self.address(node)).await;
             if api::read::<api::node::NodeStatus>(&status).role == "leader" {
                 return Some(node);
@@ -194,6 +216,21 @@ impl OwnNodes {
         }
         None
     }
+}
+
+/// Repeats `probe` until its response has the status 200.
+async fn wait_for_success(
+    probe: impl AsyncFn() -> Option<Response>,
+    failure: &str,
+) -> CommandResult<()> {
+    let deadline = Instant::now() + START_TIMEOUT;
+    while probe().await.is_none_or(|response| response.status != 200) {
+        if Instant::now() > deadline {
+            return Err(CommandError::new(Exit::Unavailable, failure));
+        }
+        sleep(Duration::from_millis(50)).await;
+    }
+    Ok(())
 }
 
 /// True if the nodes are on different sides of a cut.

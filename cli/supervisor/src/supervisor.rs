@@ -93,11 +93,6 @@ impl Supervisor {
         Ok(new)
     }
 
-    /// Shows nothing.
-    pub(crate) fn silent(self) -> Self {
-        Self { view: self.view.silent(), ..self }
-    }
-
     /// Starts each line with `name`, for one of several clusters.
     pub(crate) fn with_prefix(self, name: &str) -> Self {
         Self { view: self.view.with_prefix(name), ..self }

@@ -55,8 +55,6 @@ impl NodeRow {
 #[derive(Debug)]
 pub(crate) struct View {
     is_terminal: bool,
-    /// True if nothing is shown.
-    is_silent: bool,
     /// The start of each line that is not part of a table.
     prefix: String,
     /// The address of the page for this cluster, with the access to its controls.
@@ -85,7 +83,6 @@ impl View {
         let system = folder.system();
         Self {
             is_terminal: stdout().is_terminal(),
-            is_silent: false,
             prefix: String::new(),
             page: format!("{scheme}://localhost:{}/cluster/#up={access}", folder.ports().client),
             folder: folder.path().display().to_string(),
@@ -106,16 +103,8 @@ impl View {
         Self { is_terminal: false, prefix: format!("{name}: "), ..self }
     }
 
-    /// Shows nothing.
-    pub(crate) fn silent(self) -> Self {
-        Self { is_terminal: false, is_silent: true, ..self }
-    }
-
     /// Reports an event.
     pub(crate) fn event(&mut self, sentence: &str) {
-        if self.is_silent {
-            return;
-        }
         if !self.is_terminal {
             print_line(&format!("{}{sentence}", self.prefix));
             return;
@@ -128,9 +117,6 @@ impl View {
 
     /// Shows the current state of the nodes, and which links are cut.
     pub(crate) fn show(&mut self, rows: &[NodeRow], cut_links: &[(&str, &str)]) {
-        if self.is_silent {
-            return;
-        }
         if !self.is_terminal {
             return self.print_when_ready(rows);
         }
