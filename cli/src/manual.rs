@@ -73,10 +73,10 @@ mod tests {
 
     #[test]
     fn every_command_has_a_page_with_all_its_options() {
-        let folder = std::env::temp_dir().join(format!("archipel-man-test-{}", std::process::id()));
+        let parent = harness::Folder::new("man");
+        let folder = parent.join("man");
         write_all(Arguments::command(), &folder).unwrap();
         let pages = count_pages(&folder, "archipel", &Arguments::command());
         assert!(pages > 40, "{pages} pages");
-        fs::remove_dir_all(&folder).unwrap();
     }
 }

@@ -6,13 +6,11 @@
 use std::{
     cell::RefCell,
     collections::VecDeque,
-    fs::{self, File},
-    hash::{BuildHasher, RandomState},
+    fs::File,
     io,
     ops::Range,
     os::unix::fs::FileExt,
     path::{Path, PathBuf},
-    process,
 };
 
 use bytes::BytesMut;
@@ -135,7 +133,7 @@ impl Files {
     fn push(&mut self, folder: &Path, mut bytes: &[u8]) -> io::Result<()> {
         while !bytes.is_empty() {
             if self.files.back().is_none_or(|(_, end)| *end == FILE_BYTES) {
-                self.files.push_back((create_unnamed_file(folder)?, 0));
+                self.files.push_back((tempfile::tempfile_in(folder)?, 0));
             }
             let (file, end) = self.files.back_mut().expect("it was just added");
             let room = usize::try_from(FILE_BYTES - *end).unwrap_or(usize::MAX);
@@ -147,15 +145,6 @@ impl Files {
         }
         Ok(())
     }
-}
-
-/// Creates a file without a name, so that nothing remains of it whatever happens.
-pub(crate) fn create_unnamed_file(folder: &Path) -> io::Result<File> {
-    let path =
-        folder.join(format!("archipel-import-{:x}", RandomState::new().hash_one(process::id())));
-    let file = host_io::private_options().read(true).write(true).create_new(true).open(&path)?;
-    fs::remove_file(&path)?;
-    Ok(file)
 }
 
 #[cfg(test)]

@@ -11,10 +11,7 @@ use std::{
 use command::exit::{CommandError, CommandResult};
 use rdb::snapshot::{HEADER_BYTES, Header};
 
-use crate::{
-    feed::{Feed, create_unnamed_file},
-    report::Report,
-};
+use crate::{feed::Feed, report::Report};
 
 /// How compressed files begin, and the programs that decompress them. They are started as `tar` starts them.
 const DECOMPRESSORS: [(&[u8], &str); 5] = [
@@ -71,13 +68,13 @@ pub(crate) fn open(
     }
     if !file.metadata().map_err(unreadable)?.is_file() {
         report.show_status(&format!("{name} is being read"));
-        let mut copy = create_unnamed_file(buffer_dir).map_err(unbuffered)?;
+        let mut copy = tempfile::tempfile_in(buffer_dir).map_err(unbuffered)?;
         io::copy(&mut start.chain(file), &mut copy).map_err(unbuffered)?;
         file = copy;
     }
     if let Some((_, program)) = decompressor {
         report.show_status(&format!("{name} is being decompressed"));
-        let mut plain = create_unnamed_file(buffer_dir).map_err(unbuffered)?;
+        let mut plain = tempfile::tempfile_in(buffer_dir).map_err(unbuffered)?;
         decompress(program, file, &mut plain).map_err(|error| {
             CommandError::usage(match error.kind() {
                 io::ErrorKind::NotFound => {

@@ -58,13 +58,10 @@ mod tests {
 
     #[test]
     fn addresses_are_read_as_they_were_written() {
-        let folder =
-            std::env::temp_dir().join(format!("archipel-addresses-{}", std::process::id()));
+        let folder = harness::Folder::new("addresses");
         assert_eq!(read(&folder), [""; 0]);
-        std::fs::create_dir_all(&folder).unwrap();
         let addresses = ["127.0.0.1:3001", "node2:3000"].map(str::to_owned);
         write(&folder, &addresses).unwrap();
         assert_eq!(read(&folder), addresses);
-        std::fs::remove_dir_all(&folder).unwrap();
     }
 }

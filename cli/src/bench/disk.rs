@@ -84,12 +84,10 @@ mod tests {
     #[test]
     fn each_write_has_its_own_offset_and_bytes() {
         const WRITES: usize = 20;
-        let name = format!("archipel-bench-test-{}", std::process::id());
-        let path = std::env::temp_dir().join(name);
-        let _ = fs::remove_file(&path);
+        let folder = harness::Folder::new("bench-disk");
+        let path = folder.join("writes");
         let times = measure_in(&path, WRITES as u64).unwrap();
         let file = fs::read(&path).unwrap();
-        fs::remove_file(&path).unwrap();
         assert_eq!(times.len(), WRITES as u64);
         assert_eq!(file.len(), WRITES * WRITE_BYTES, "the file was whole before it was measured");
         for (number, bytes) in (0u64..).zip(file.chunks(WRITE_BYTES)) {

@@ -72,7 +72,8 @@ mod tests {
 
     #[test]
     fn a_failure_is_added_once() {
-        let corpus = std::env::temp_dir().join(format!("archipel-bugs-{}", std::process::id()));
+        let parent = harness::Folder::new("bugs");
+        let corpus = parent.join("bugs");
         let found = |what: &str| FoundBug { kind: BugKind::Safety, description: what.to_owned() };
         let add = |found: &FoundBug| {
             add_bug(&corpus, &Scenario::from_seed(7), found).expect("the corpus can be written")
@@ -85,6 +86,5 @@ mod tests {
         assert_eq!(add(&found("two lead in term 9")), None);
         let other = add(&found("an entry is lost")).expect("it is new");
         assert!(other.ends_with("0002_an_entry_is_lost.bug"), "{}", other.display());
-        fs::remove_dir_all(&corpus).unwrap();
     }
 }

@@ -386,15 +386,16 @@ fn count(nodes: &str) -> u16 {
 
 #[cfg(test)]
 mod tests {
-    use std::{fs, path::PathBuf};
+    use std::fs;
 
+    use harness::Folder;
     use node::system::{self, System};
 
     use super::{ClusterFolder, ClusterPorts};
     use crate::UpOptions;
 
-    fn options(dir: &str, nodes: Option<&str>, port: Option<u16>) -> UpOptions {
-        let dir: PathBuf = std::env::temp_dir().join(format!("{dir}-{}", std::process::id()));
+    fn options(parent: &Folder, nodes: Option<&str>, port: Option<u16>) -> UpOptions {
+        let dir = parent.join("cluster");
         let nodes = nodes.map(str::to_owned);
         UpOptions {
             system: None,
@@ -414,25 +415,26 @@ mod tests {
 
     #[test]
     fn a_folder_keeps_its_token_node_count_and_port() {
-        let new = options("archipel-folder-same", Some("5"), Some(3101));
+        let parent = Folder::new("folder-same");
+        let new = options(&parent, Some("5"), Some(3101));
         let mut first = ClusterFolder::open(&new).unwrap();
         first.record_initialized("node1").unwrap();
         let token = first.token().to_owned();
         drop(first);
-        let reopened = ClusterFolder::open(&options("archipel-folder-same", None, None)).unwrap();
+        let reopened = ClusterFolder::open(&options(&parent, None, None)).unwrap();
         assert_eq!((reopened.nodes(), reopened.ports().client), (5, 3101));
         assert_eq!(reopened.token(), token);
         assert!(reopened.is_initialized("node1") && !reopened.is_initialized("node2"));
         drop(reopened);
         for (nodes, port) in [(Some("3"), None), (None, Some(3001))] {
-            assert!(ClusterFolder::open(&options("archipel-folder-same", nodes, port)).is_err());
+            assert!(ClusterFolder::open(&options(&parent, nodes, port)).is_err());
         }
-        fs::remove_dir_all(new.dir).unwrap();
     }
 
     #[test]
     fn all_ports_can_be_chosen_and_are_remembered() {
-        let mut options = options("archipel-folder-ports", None, Some(5001));
+        let parent = Folder::new("folder-ports");
+        let mut options = options(&parent, None, Some(5001));
         options.system = Some(system::by_name("store").unwrap());
         options.native_port = Some(5003);
         let message = ClusterFolder::open(&options).unwrap_err().message;
@@ -455,12 +457,12 @@ mod tests {
         options.peer_port = None;
         let ports = ClusterPorts { client: 5001, peer: 6001, native: Some(8379) };
         assert_eq!(ClusterFolder::open(&options).unwrap().ports(), ports);
-        fs::remove_dir_all(options.dir).unwrap();
     }
 
     #[test]
     fn a_folder_remembers_its_system() {
-        let mut options = options("archipel-folder-system", None, None);
+        let parent = Folder::new("folder-system");
+        let mut options = options(&parent, None, None);
         options.system = Some(system::by_name("queue").unwrap());
         let first = ClusterFolder::open(&options).unwrap();
         first.save().unwrap();
@@ -472,12 +474,12 @@ mod tests {
         options.system = Some(System::default());
         let message = ClusterFolder::open(&options).unwrap_err().message;
         assert!(message.contains("contains a cluster of the system queue"), "{message}");
-        fs::remove_dir_all(options.dir).unwrap();
     }
 
     #[test]
     fn a_folder_remembers_its_number_of_replicas() {
-        let mut options = options("archipel-folder-replicas", None, None);
+        let parent = Folder::new("folder-replicas");
+        let mut options = options(&parent, None, None);
         options.replicas = Some(5);
         let message = ClusterFolder::open(&options).unwrap_err().message;
         assert!(message.contains("choose --system dynamo"), "{message}");
@@ -488,26 +490,25 @@ mod tests {
         options.replicas = Some(3);
         let message = ClusterFolder::open(&options).unwrap_err().message;
         assert!(message.contains("created with --replicas 5"), "{message}");
-        fs::remove_dir_all(options.dir).unwrap();
     }
 
     #[test]
     fn a_folder_is_used_by_one_process_at_a_time() {
-        let options = options("archipel-folder-twice", None, None);
+        let parent = Folder::new("folder-twice");
+        let options = options(&parent, None, None);
         let first = ClusterFolder::open(&options).unwrap();
         let message = ClusterFolder::open(&options).unwrap_err().message;
         assert!(message.contains("Another `archipel up` runs"), "{message}");
         drop(first);
-        fs::remove_dir_all(options.dir).unwrap();
     }
 
     #[test]
     fn a_folder_with_other_files_is_refused() {
-        let options = options("archipel-folder-other", None, None);
+        let parent = Folder::new("folder-other");
+        let options = options(&parent, None, None);
         fs::create_dir_all(&options.dir).unwrap();
         fs::write(options.dir.join("thesis.tex"), "x").unwrap();
         let message = ClusterFolder::open(&options).unwrap_err().message;
         assert!(message.contains("thesis.tex"), "{message}");
-        fs::remove_dir_all(options.dir).unwrap();
     }
 }

@@ -15,13 +15,11 @@ use crate::{
 };
 
 /// A temporary folder for the files of one test.
-struct Folder(PathBuf);
+struct Folder(harness::Folder);
 
 impl Folder {
     fn new(test: &str) -> Self {
-        let path = std::env::temp_dir().join(format!("archipel-tls-{test}-{}", std::process::id()));
-        fs::create_dir_all(&path).unwrap();
-        Self(path)
+        Self(harness::Folder::new(&format!("tls-{test}")))
     }
 
     fn write(&self, name: &str, issued: &IssuedCertificate) -> (PathBuf, PathBuf) {
@@ -45,12 +43,6 @@ impl Folder {
         let issued = authority.0.for_node(name, &["192.0.2.1".to_owned()], days).unwrap();
         let (certificate, key) = self.write(name, &issued);
         CertificateFiles { authority: authority.1.clone(), certificate, key }
-    }
-}
-
-impl Drop for Folder {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
     }
 }
 

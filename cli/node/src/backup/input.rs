@@ -2,7 +2,7 @@
 
 use std::{
     cell::RefCell,
-    fs::{self, File},
+    fs::File,
     io::{self, IsTerminal, Read, Seek},
     os::fd::AsFd,
     path::Path,
@@ -160,13 +160,10 @@ impl RowReader {
 
 /// Copies a snapshot of etcd from a pipe to a temporary file, because it cannot be read in order.
 fn spool(name: &str, mut stream: impl Read) -> Result<Input, String> {
-    let path =
-        std::env::temp_dir().join(format!("archipel-restore-{:016x}", host_io::random_u64()));
+    let folder = std::env::temp_dir();
     let mut copy = || -> io::Result<File> {
-        let mut file =
-            host_io::private_options().read(true).write(true).create_new(true).open(&path)?;
         // A file without a name is gone when the process ends, even if it is killed.
-        fs::remove_file(&path)?;
+        let mut file = tempfile::tempfile_in(&folder)?;
         io::copy(&mut stream, &mut file)?;
         file.rewind()?;
         Ok(file)
@@ -174,7 +171,7 @@ fn spool(name: &str, mut stream: impl Read) -> Result<Input, String> {
     let file = copy().map_err(|error| {
         format!(
             "{name} cannot be copied to {}: {error}. Set TMPDIR to another folder.",
-            path.display()
+            folder.display()
         )
     })?;
     Input::read_etcd(name, file)
