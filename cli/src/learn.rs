@@ -186,7 +186,7 @@ fn find(name: &str, find_play_file: fn(&str) -> Option<ServedFile>) -> Option<Se
 /// A page with its commands as this reader has to type them. Programs and configuration files stay as they are.
 fn adapt_page(page: &str, mut invocation: Invocation) -> String {
     const KINDS: [&str; 6] = ["sh", "bash", "shell", "console", "powershell", "text"];
-    invocation.words = invocation.words.replace('&', "&amp;").replace('<', "&lt;");
+    invocation.words = notation::html::escape(&invocation.words);
     if cfg!(windows) {
         // The others are typed in the course's container.
         invocation.subcommands.retain(|name| book::WINDOWS_COMMANDS.contains(&name.as_str()));

@@ -4,9 +4,9 @@ use std::fmt::Write;
 
 use ::chaos::{NodeOutcomes, ScenarioReport, ScenarioVerdict, Violation};
 use clusters::page::BASE_STYLE;
+use notation::html::escape;
 
 use super::{files::HISTORY_PAGE, text, timeline::Timeline};
-use crate::check::escape;
 
 const STYLE: &str = include_str!("page.css");
 

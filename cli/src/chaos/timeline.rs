@@ -4,7 +4,7 @@ use std::{fmt::Write, time::Duration};
 
 use ::chaos::{Operation, Outcome, ScenarioReport, Violation};
 
-use crate::check::escape;
+use notation::html::escape;
 
 const WIDTH_MIN_PX: f64 = 1100.0;
 const SECOND_MIN_PX: f64 = 120.0;

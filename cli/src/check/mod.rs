@@ -18,7 +18,6 @@ use clap::Args;
 use command::exit::{CommandError, CommandResult, Exit};
 
 use history_file::RecordedHistory;
-pub(crate) use page::escape;
 
 /// Check how consistent a recorded history of client operations is.
 ///

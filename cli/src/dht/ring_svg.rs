@@ -50,7 +50,7 @@ fn dot(position: u8, radius: f64, colour: &str) -> String {
 
 fn label(position: u8, distance: f64, text: &str) -> String {
     let (x, y) = point(f64::from(position), distance);
-    let text = text.replace('&', "&amp;").replace('<', "&lt;");
+    let text = notation::html::escape(text);
     format!(
         "<text x=\"{x:.1}\" y=\"{y:.1}\" text-anchor=\"middle\" dominant-baseline=\"middle\">{text}</text>\n"
     )
@@ -69,7 +69,7 @@ mod tests {
     fn all_nodes_and_keys_are_drawn_and_keys_are_escaped() {
         let svg = draw(&SmallRing::new(&[100, 200]), &["hello".to_owned(), "<b>&".to_owned()]);
         assert_eq!(svg.matches("<circle").count(), 1 + 2 + 2);
-        assert!(svg.contains("&lt;b>&amp;") && !svg.contains("<b>"));
+        assert!(svg.contains("&lt;b&gt;&amp;") && !svg.contains("<b>"));
         assert!(svg.contains(">100</text>"));
     }
 }

@@ -2,10 +2,11 @@
 
 use std::sync::LazyLock;
 
+use notation::html::escape;
+
 use crate::{
     Language, Translated,
     figures::{caption, typeset},
-    markdown::escape,
     questions::{TomlError, tables, text},
 };
 

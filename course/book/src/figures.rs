@@ -2,9 +2,11 @@
 
 use std::{fmt::Write, sync::LazyLock};
 
+use notation::html::escape;
+
 use crate::{
     Language, RunReading, Translated,
-    markdown::{escape, keep_punctuation},
+    markdown::keep_punctuation,
     questions::{TomlError, tables, text, translated},
 };
 

@@ -2,12 +2,13 @@
 
 use std::borrow::Cow;
 
+use notation::html::escape;
 use player::address_hash;
 
 use crate::{
     Answers, Choice, Exercise, Language, Question, Task, Translated, choices, code, diagrams,
     exercises, figures, file, glossary, lab_inserts, load,
-    markdown::{escape, keep_punctuation, render_inline},
+    markdown::{keep_punctuation, render_inline},
     project_inserts, questions, sessions, walkthroughs, windows,
 };
 

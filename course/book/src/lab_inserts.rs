@@ -1,11 +1,10 @@
 //! The inserts of a lab's page: how to begin, and our solution.
 
 use labs::{CodeLanguage, Lab, SolutionLine, Version};
+use notation::html::escape;
 use tester::translate;
 
-use crate::{
-    CourseSession, Language, Translated, code::tabs, markdown::escape, starter_lines::indent,
-};
+use crate::{CourseSession, Language, Translated, code::tabs, starter_lines::indent};
 
 /// The editor, and the commands for a terminal.
 pub(crate) fn start(lab: &Lab, version: Version, language: Language, up: &str) -> String {

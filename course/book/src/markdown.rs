@@ -116,11 +116,6 @@ pub(crate) fn keep_punctuation(line: &str) -> String {
     parts.join("`")
 }
 
-/// Escapes a text for HTML, also within an attribute.
-pub(crate) fn escape(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
-}
-
 #[cfg(test)]
 mod tests {
     use super::{keep_punctuation, plain_text, render, render_inline};

@@ -7,13 +7,12 @@ use std::{
     sync::LazyLock,
 };
 
+use notation::html::escape;
 use tester::translate;
 
 use crate::{
-    Chapter, Contents, CourseSession, Language, Part, SessionPart,
-    markdown::{escape, insert_of},
-    pages::PAGES,
-    project_inserts, sessions,
+    Chapter, Contents, CourseSession, Language, Part, SessionPart, markdown::insert_of,
+    pages::PAGES, project_inserts, sessions,
 };
 
 /// The links of one page.

@@ -9,14 +9,11 @@
 
 use std::borrow::Cow;
 
+use notation::html::escape;
+
 use crate::{
-    Contents, CourseSession, Language,
-    contents::Chapter,
-    expand, file, files,
-    markdown::{escape, render},
-    navigation::Navigation,
-    search, sessions,
-    slides::View,
+    Contents, CourseSession, Language, contents::Chapter, expand, file, files, markdown::render,
+    navigation::Navigation, search, sessions, slides::View,
 };
 
 /// A file of the site.

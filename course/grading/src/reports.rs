@@ -199,8 +199,7 @@ pub fn junit(rows: &[Row], rubric: &Rubric, rules: TextRules) -> String {
 
 /// XML has no way to write U+FFFE or U+FFFF.
 pub(crate) fn escape_xml(text: &str) -> String {
-    let text = text.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}");
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
+    notation::html::escape(&text.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}"))
 }
 
 #[cfg(test)]

@@ -8,6 +8,7 @@ use ::checker::{
 };
 
 use clusters::page::BASE_STYLE;
+use notation::html::escape;
 
 use super::{describe, history_file::RecordedHistory, report};
 
@@ -165,18 +166,13 @@ fn evidence_cell(recorded: &RecordedHistory, finding: &ModelResult) -> String {
     }
 }
 
-/// Escapes a text for HTML.
-pub(crate) fn escape(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
-}
-
 #[cfg(test)]
 mod tests {
     use ::checker::{
         ConsistencyReport, Event, EventKind, History, Limits, OpInput, OpOutput, Process,
     };
 
-    use super::{RecordedHistory, draw, escape};
+    use super::{RecordedHistory, draw};
 
     fn recorded(found: Option<&[u8]>) -> RecordedHistory {
         let mut history = History::default();
@@ -214,10 +210,5 @@ mod tests {
     #[test]
     fn there_is_no_page_if_every_model_holds() {
         assert_eq!(page(Some(b"1")), None);
-    }
-
-    #[test]
-    fn html_is_escaped() {
-        assert_eq!(escape("<a href=\"x\">&"), "&lt;a href=&quot;x&quot;&gt;&amp;");
     }
 }

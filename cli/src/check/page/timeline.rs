@@ -9,7 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ::checker::{Counterexample, Evidence, OpEnd, Operation, Process};
 
-use super::escape;
+use notation::html::escape;
+
 use crate::check::{describe, history_file::RecordedHistory};
 
 const COLUMN_PX: usize = 48;

@@ -1,7 +1,9 @@
 //! A question or an exercise for a whole class. It is no form, so it neither stores nor shows anybody's progress.
 
+use notation::html::escape;
+
 use super::Slide;
-use crate::{Answers, Language, Task, exercises, inserts::inline, markdown::escape, questions};
+use crate::{Answers, Language, Task, exercises, inserts::inline, questions};
 
 /// The texts of a question or an exercise, in HTML.
 pub(super) struct Quiz {

@@ -1,5 +1,7 @@
 //! The HTML document around the data.
 
+use notation::html::escape;
+
 use super::{data, recorder::PageRecorder};
 
 /// The style sheet that all pages share.
@@ -93,8 +95,4 @@ fn trace_table(recorder: &PageRecorder) -> String {
 
 fn milliseconds(ns: u64) -> String {
     format!("{}.{:03}", ns / 1_000_000, ns / 1_000 % 1_000)
-}
-
-pub(super) fn escape(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
