@@ -68,7 +68,7 @@ impl ScenarioOptions {
     }
 }
 
-/// The value of an option as a scenario and its link have it. A duration may be typed in more ways.
+/// The value of an option as a scenario and its link have it: there a duration always has a unit.
 fn in_syntax_of_scenario(name: &str, value: &str) -> Result<String, String> {
     let kind = OVERRIDES.iter().find(|option| option.name == name).map(|option| option.kind);
     if !matches!(kind, Some(ValueKind::Milliseconds | ValueKind::Microseconds)) {

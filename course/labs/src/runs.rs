@@ -1,6 +1,6 @@
 //! The random runs of a manifest. Their keys are the options of `archipel lab test`, and have the same defaults.
 
-use std::{collections::BTreeSet, str::FromStr};
+use std::{collections::BTreeSet, str::FromStr, time::Duration};
 
 use tester::{
     MILLISECOND_NS, SECOND_NS,
@@ -181,13 +181,9 @@ fn parse_list<T>(text: &str, parse: fn(&str) -> Result<T, String>) -> Result<Vec
 
 /// Parses a duration into nanoseconds. A plain number has the unit `plain_ns`.
 fn parse_duration(text: &str, plain_ns: u64) -> Result<u64, String> {
-    let units = [("ms", MILLISECOND_NS), ("s", SECOND_NS), ("m", 60 * SECOND_NS), ("", plain_ns)];
-    let parse = |(suffix, unit_ns): (&str, u64)| {
-        let count: f64 = text.strip_suffix(suffix)?.trim_end().parse().ok()?;
-        (count.is_finite() && count >= 0.0).then(|| (count * unit_ns as f64).round() as u64)
-    };
-    let parsed = units.into_iter().find_map(parse);
-    parsed.ok_or_else(|| "write a duration, such as \"500ms\" or \"4s\"".to_owned())
+    let duration = notation::duration::parse(text, Some(Duration::from_nanos(plain_ns)))
+        .ok_or("write a duration, such as \"500ms\" or \"4s\"")?;
+    Ok(u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX))
 }
 
 /// Parses a number of clients, or a multiple of the nodes such as `2n`.

@@ -118,9 +118,8 @@ impl fmt::Display for WriteConcern {
     }
 }
 
-/// Parses a duration such as `500ms` or `2s`.
-#[must_use]
-pub fn parse_short_duration(text: &str) -> Option<Duration> {
+/// Parses the age in the name of a level. The OpenAPI document limits it to `[0-9]+m?s`.
+fn parse_short_duration(text: &str) -> Option<Duration> {
     let number = |text: &str| text.parse::<u32>().ok().map(u64::from);
     match text.strip_suffix("ms") {
         Some(text) => number(text).map(Duration::from_millis),

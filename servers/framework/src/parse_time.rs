@@ -1,5 +1,7 @@
 //! Parses times and durations as people write them.
 
+use notation::duration::{self, ceil_ms};
+
 /// One day in milliseconds.
 const DAY_MS: u64 = 86_400_000;
 
@@ -57,29 +59,9 @@ const FORMATS: &str = "write a time as 2026-12-24T18:00:00Z, as +1 day or +1h30m
 /// # Errors
 /// A text that says what is wrong.
 pub fn parse_duration(text: &str) -> Result<u64, String> {
-    let error = || format!("{text:?} is not a duration: write it as 90s, 1 day or 1h30m");
-    let (mut rest, mut sum) = (text.trim(), 0_u64);
-    if rest.is_empty() {
-        return Err(error());
-    }
-    while !rest.is_empty() {
-        let digits = rest.find(|c: char| !c.is_ascii_digit()).unwrap_or(rest.len());
-        let count: u64 = rest[..digits].parse().map_err(|_| error())?;
-        rest = rest[digits..].trim_start();
-        let letters = rest.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(rest.len());
-        let unit = match &rest[..letters] {
-            "ms" => 1,
-            "s" | "sec" | "second" | "seconds" => 1000,
-            "m" | "min" | "minute" | "minutes" => 60_000,
-            "h" | "hour" | "hours" => 3_600_000,
-            "d" | "day" | "days" => DAY_MS,
-            "w" | "week" | "weeks" => 7 * DAY_MS,
-            _ => return Err(error()),
-        };
-        sum = count.checked_mul(unit).and_then(|more| sum.checked_add(more)).ok_or_else(error)?;
-        rest = rest[letters..].trim_start();
-    }
-    Ok(sum)
+    duration::parse(text, None)
+        .map(ceil_ms)
+        .ok_or_else(|| format!("{text:?} is not a duration: write it as 90s, 1 day or 1h30m"))
 }
 
 /// Parses RFC 3339, with or without seconds. Returns milliseconds since 1970.
@@ -169,6 +151,7 @@ mod tests {
             "1797854400000",
             "+1 day",
             "+24h",
+            "+22.5h90m",
             "+ 23 hours 60min",
             "2026-12-21T12:00:00Z",
             "2026-12-21T12:00:00.000+00:00",
@@ -177,6 +160,7 @@ mod tests {
         ] {
             assert_eq!(parse_time(text, NOW), Ok(NOW + 86_400_000), "{text}");
         }
+        assert_eq!(parse_time("+1.5h", NOW), Ok(NOW + 5_400_000));
         assert_eq!(parse_time("2028-02-29T00:00:00Z", NOW), Ok(1_835_395_200_000));
     }
 
@@ -220,6 +204,7 @@ mod tests {
             ("17978544000000", "ten years"),
             ("2026-12-21T12:00:00", "zone"),
             ("tomorrow", "write a time as"),
+            ("+1e30w", "ten years"),
             ("+", "not a duration"),
             ("+1 fortnight", "not a duration"),
             ("2027-02-29T00:00:00Z", "is not a time"),

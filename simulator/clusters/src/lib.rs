@@ -63,7 +63,7 @@ pub use raft_node::RaftNode;
 pub use redb_disk::RedbDisk;
 pub use scenario::{
     OVERRIDES, OptionSpec, Override, Scenario, ScenarioError, SystemKind, ValueKind,
-    parse_duration, scenario_options,
+    scenario_options,
 };
 pub use search::{FinishedRun, RUN_TIMEOUT, Search, SearchTotals};
 pub use shrink::{RunSize, ShrinkResult, shrink};

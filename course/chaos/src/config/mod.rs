@@ -233,13 +233,9 @@ fn number(value: Option<&Spanned<i64>>, default: u16, range: RangeInclusive<u16>
 
 fn duration(value: Option<&Any>, default_s: u64) -> Checked<Duration> {
     let Some(value) = value else { return Ok(Duration::from_secs(default_s)) };
-    let text = value.get_ref().as_str().unwrap_or_default().trim();
-    let in_unit = |(unit, seconds): (&str, f64)| {
-        Some(text.strip_suffix(unit)?.trim().parse::<f64>().ok()? * seconds)
-    };
-    let seconds = [("ms", 0.001), ("s", 1.0), ("m", 60.0)].into_iter().find_map(in_unit);
-    let seconds = seconds.filter(|seconds| (0.01..=600.0).contains(seconds));
-    seconds.map(Duration::from_secs_f64).ok_or_else(|| {
+    let duration = value.get_ref().as_str().and_then(|text| notation::duration::parse(text, None));
+    let allowed = Duration::from_millis(10)..=Duration::from_secs(600);
+    duration.filter(|duration| allowed.contains(duration)).ok_or_else(|| {
         at(value, "Write a duration from 10ms to 10m in quotes, such as \"500ms\" or \"2s\".")
     })
 }
@@ -298,12 +294,22 @@ mod tests {
     use super::{Config, EXAMPLE, Path};
 
     #[test]
+    fn a_duration_is_written_as_on_the_command_line() {
+        for (text, ms) in [("1m30s", 90_000), ("1.5 min", 90_000), ("1e1ms", 10), ("10m", 600_000)]
+        {
+            let file = format!("recovery = {text:?}\n{EXAMPLE}");
+            assert_eq!(Config::parse(&file, Path::new(".")).unwrap().recovery.as_millis(), ms);
+        }
+    }
+
+    #[test]
     fn a_mistake_names_its_line() {
         assert_eq!(Config::parse(EXAMPLE, Path::new(".")).unwrap().node_count(), 3);
         for (old, new, advice) in [
             ("nodes = 3", "nodes = 30", "from 1 to 9"),
             ("nodes = 3", "node-count = 3", "unknown key `node-count`"),
             ("nodes = 3", "timeout = 3", "such as \"500ms\""),
+            ("nodes = 3", "timeout = '10m1s'", "from 10ms to 10m"),
             ("nodes = 3", "workload = \"queue\"", "lease = "),
             ("nodes = 3", "faults = [\"crash\"]", "not one of \"kill\""),
             ("nodes = 3", "node.n4.env.A = 1", "The nodes are n1, n2, n3."),

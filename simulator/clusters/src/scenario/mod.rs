@@ -14,7 +14,7 @@ use mutants::Mutant;
 pub use overrides::{OVERRIDES, Override};
 pub use system_kind::SystemKind;
 pub use text::{OptionSpec, ScenarioError, scenario_options};
-pub use value::{ValueKind, parse_duration};
+pub use value::ValueKind;
 
 use crate::{RaftCluster, System, dht, dynamo};
 

@@ -1,10 +1,10 @@
 //! [`ValueKind`]: how the value of an option is written: a number, a duration, a rate or a switch.
 
-use std::time::Duration;
+use notation::duration;
 
 use super::ScenarioError;
 
-/// The units of durations with their nanoseconds, the largest first.
+/// The units in which durations are written, with their nanoseconds, the largest first.
 const UNITS: [(&str, u64); 6] = [
     ("d", 86_400_000_000_000),
     ("h", 3_600_000_000_000),
@@ -94,29 +94,12 @@ impl ValueKind {
     }
 }
 
-/// Parses a duration such as `250us`, `500ms`, `1.5s`, `10m` or `1h30m`.
-///
-/// # Errors
-/// If it has no unit and is not 0, or is too long.
-pub fn parse_duration(text: &str) -> Result<Duration, ScenarioError> {
-    parse_ns(text).map(Duration::from_nanos)
-}
-
 fn parse_ns(text: &str) -> Result<u64, ScenarioError> {
-    let ns = if text == "0" { Some(0) } else { sum_parts(text) };
+    let ns =
+        duration::parse(text, None).and_then(|duration| u64::try_from(duration.as_nanos()).ok());
     ns.ok_or_else(|| {
         ScenarioError::new(format!("`{text}` is not a duration: try 250us, 500ms, 1.5s, 10m or 2h"))
     })
-}
-
-/// Adds up one or more numbers with their units.
-fn sum_parts(text: &str) -> Option<u64> {
-    let (number, rest) = text.split_at(text.find(|letter: char| letter.is_ascii_alphabetic())?);
-    let unit_len = rest.find(|digit: char| digit.is_ascii_digit()).unwrap_or(rest.len());
-    let (unit, rest) = rest.split_at(unit_len);
-    let (_, unit_ns) = UNITS.iter().find(|(name, _)| *name == unit)?;
-    let rest_ns = if rest.is_empty() { 0 } else { sum_parts(rest)? };
-    parse_decimal(number, *unit_ns)?.checked_add(rest_ns)
 }
 
 fn parse_rate(text: &str) -> Result<u64, ScenarioError> {
@@ -158,6 +141,7 @@ mod tests {
             (Milliseconds, "600s", 600_000, "10m"),
             (Milliseconds, "2h", 7_200_000, "2h"),
             (Milliseconds, "1h30m", 5_400_000, "90m"),
+            (Milliseconds, "1 min", 60_000, "1m"),
             (Milliseconds, "0", 0, "0"),
             (Microseconds, "0.25ms", 250, "250us"),
             (Rate, "2%", 20, "0.02"),
