@@ -7,6 +7,8 @@
 //! ```
 //! Reading a certificate does not make it trusted: rustls has verified it before.
 
+use jiff::civil::{Date, date};
+
 /// Tag of a list of values.
 const SEQUENCE: u8 = 0x30;
 const VERSION: u8 = 0xa0;
@@ -99,22 +101,14 @@ fn is_for_servers(extensions: &[u8]) -> Option<bool> {
 fn unix_seconds((tag, text): (u8, &[u8])) -> Option<u64> {
     let text = str::from_utf8(text).ok()?;
     let (year, rest) = text.split_at_checked(if tag == SHORT_TIME { 2 } else { 4 })?;
-    let year: u64 = year.parse().ok()?;
+    let year: u16 = year.parse().ok()?;
     // Two-digit years run from 1950 to 2049.
     let year = if tag == SHORT_TIME { year + if year < 50 { 2000 } else { 1900 } } else { year };
     let part = |offset: usize| rest.get(offset..offset + 2)?.parse::<u64>().ok();
-    let (month, day) = (part(0)?, part(2)?);
-    let days = days_before(year, month)?.checked_add(day)?.checked_sub(719_529)?;
+    let month = Date::new(year.try_into().ok()?, part(0)?.try_into().ok()?, 1).ok()?;
+    let days_before = month.duration_since(date(1970, 1, 1)).as_hours() / 24;
+    let days = part(2)?.checked_add_signed(days_before - 1)?;
     Some(((days * 24 + part(4)?) * 60 + part(6)?) * 60 + part(8)?)
-}
-
-/// Days from the start of year 0 to the start of a month.
-fn days_before(year: u64, month: u64) -> Option<u64> {
-    const BEFORE: [u64; 12] = [0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334];
-    let before = BEFORE.get(usize::try_from(month).ok()?.checked_sub(1)?)?;
-    // The leap day of a year counts only from March on.
-    let last = if month > 2 { year } else { year.checked_sub(1)? };
-    Some(year * 365 + last / 4 - last / 100 + last / 400 + before + 1)
 }
 
 #[cfg(test)]
@@ -128,6 +122,7 @@ mod tests {
         assert_eq!(long("20000301000000Z"), Some(951_868_800));
         assert_eq!(long("20240229120000Z"), Some(1_709_208_000));
         assert_eq!(unix_seconds((SHORT_TIME, b"261218145900Z")), Some(1_797_605_940));
+        assert_eq!(long("99991231235959Z"), Some(253_402_300_799), "no expiry");
         for wrong in ["", "2024", "20241301000000Z", "20240x01000000Z", "19690101000000Z"] {
             assert_eq!(long(wrong), None, "{wrong}");
         }

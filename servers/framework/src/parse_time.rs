@@ -1,5 +1,6 @@
 //! Parses times and durations as people write them.
 
+use jiff::civil::{Date, date};
 use notation::duration::{self, ceil_ms};
 
 /// One day in milliseconds.
@@ -65,6 +66,8 @@ pub fn parse_duration(text: &str) -> Result<u64, String> {
 }
 
 /// Parses RFC 3339, with or without seconds. Returns milliseconds since 1970.
+///
+/// The parser of jiff would refuse a space before the zone, and numbers without a leading zero.
 fn parse_rfc3339(text: &str) -> Result<u64, String> {
     let error = || format!("{text:?} is not a time: {FORMATS}");
     let (day, time) = text.split_once(['T', 't', ' ']).ok_or_else(error)?;
@@ -78,16 +81,11 @@ fn parse_rfc3339(text: &str) -> Result<u64, String> {
     let [hour, minute, second] = split_numbers::<3>(whole, ':')
         .or_else(|| split_numbers::<2>(whole, ':').map(|[hour, minute]| [hour, minute, 0]))
         .ok_or_else(error)?;
-    let is_date = (1970..=9999).contains(&year)
-        && (1..=12).contains(&month)
-        && (1..=days_in_month(year, month)).contains(&day)
-        && hour < 24
-        && minute < 60
-        && second < 61;
-    if !is_date {
+    if year < 1970 || hour > 23 || minute > 59 || second > 60 {
         return Err(error());
     }
-    let local = ((days_before(year, month, day) * 24 + hour) * 60 + minute) * 60 + second;
+    let local =
+        midnight_s(year, month, day).ok_or_else(error)? + (hour * 60 + minute) * 60 + second;
     let offset = match zone.split_at(1) {
         ("Z" | "z", "") => 0,
         (sign @ ("+" | "-"), offset) => {
@@ -117,24 +115,10 @@ fn split_numbers<const COUNT: usize>(text: &str, separator: char) -> Option<[i64
     parts.try_into().ok()
 }
 
-const fn is_leap(year: i64) -> bool {
-    year % 4 == 0 && (year % 100 != 0 || year % 400 == 0)
-}
-
-const fn days_in_month(year: i64, month: i64) -> i64 {
-    match month {
-        2 if is_leap(year) => 29,
-        2 => 28,
-        4 | 6 | 9 | 11 => 30,
-        _ => 31,
-    }
-}
-
-/// Days from 1970-01-01 to this date.
-fn days_before(year: i64, month: i64, day: i64) -> i64 {
-    let years: i64 = (1970..year).map(|year| 365 + i64::from(is_leap(year))).sum();
-    let months: i64 = (1..month).map(|month| days_in_month(year, month)).sum();
-    years + months + day - 1
+/// The start of a day in seconds since 1970, if the calendar has that day.
+fn midnight_s(year: i64, month: i64, day: i64) -> Option<i64> {
+    let day = Date::new(year.try_into().ok()?, month.try_into().ok()?, day.try_into().ok()?);
+    Some(day.ok()?.duration_since(date(1970, 1, 1)).as_secs())
 }
 
 #[cfg(test)]
@@ -157,10 +141,14 @@ mod tests {
             "2026-12-21T12:00:00.000+00:00",
             "2026-12-21 13:00+01:00",
             "2026-12-21t06:30:00-05:30",
+            "2026-12-21 13:00:00 +01:00",
+            "2026-12-21T11:59:60z",
+            "02026-012-21 13:0+1:0",
         ] {
             assert_eq!(parse_time(text, NOW), Ok(NOW + 86_400_000), "{text}");
         }
         assert_eq!(parse_time("+1.5h", NOW), Ok(NOW + 5_400_000));
+        assert_eq!(parse_time("2027-1-5 8:00Z", NOW), Ok(1_799_136_000_000));
         assert_eq!(parse_time("2028-02-29T00:00:00Z", NOW), Ok(1_835_395_200_000));
     }
 
