@@ -1,23 +1,18 @@
 //! Requests that are compressed with gzip (RFC 1952). Responses are never compressed, which gRPC leaves to the server.
 //!
-//! ```text
-//! message:  one or more members
-//! member:   1f 8b 08 | flags u8 | 6 bytes | optional fields | DEFLATE data | CRC-32 u32 | length u32    little-endian
-//! ```
+//! A message has one or more members of gzip, each of which ends with its length.
 //! The limits of size apply to a message both before and after decompression.
 
 use std::{
+    io::Read,
     pin::Pin,
     task::{Context, Poll, ready},
 };
 
 use bytes::{Bytes, BytesMut};
+use flate2::bufread::MultiGzDecoder;
 use http::HeaderMap;
 use hyper::body::{Body as HttpBody, Frame, Incoming};
-use miniz_oxide::inflate::{
-    TINFLStatus,
-    core::{self as inflate, DecompressorOxide, inflate_flags},
-};
 use tonic::{Code, Status, body::Body, metadata::MetadataValue};
 
 use super::{
@@ -30,23 +25,6 @@ pub(super) const ENCODING_HEADER: &str = "grpc-encoding";
 
 /// The most bytes of a short message, before and after decompression.
 const SHORT_BYTES_MAX: (usize, usize) = (4 << 10, 64 << 10);
-
-/// The flags of the optional fields.
-const HEADER_CRC: u8 = 0x02;
-const EXTRA: u8 = 0x04;
-const NAME: u8 = 0x08;
-const COMMENT: u8 = 0x10;
-
-/// The CRC-32 of each byte.
-const CRC_TABLE: [u32; 256] = {
-    let (mut table, mut step) = ([0; 256], 0_usize);
-    while step < 256 * 8 {
-        let crc = if step.is_multiple_of(8) { step as u32 / 8 } else { table[step / 8] };
-        table[step / 8] = if crc & 1 == 0 { crc >> 1 } else { (crc >> 1) ^ 0xedb8_8320 };
-        step += 1;
-    }
-    table
-};
 
 /// How the messages of a call are compressed. Each of them has a flag that says whether it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -112,72 +90,21 @@ pub(super) fn claimed_length(message: &[u8]) -> usize {
 
 /// Decompresses a message to at most `bytes_max`. It has its prefix before and after.
 pub(super) fn decompress(message: &[u8], bytes_max: usize) -> Result<Bytes, Status> {
-    let invalid =
-        || Status::internal("grpc: failed to decompress the message: it is not valid gzip");
-    let (mut input, mut output) = (&message[PREFIX_BYTES..], vec![0; PREFIX_BYTES]);
-    loop {
-        let start = output.len();
-        skip_header(&mut input).ok_or_else(invalid)?;
-        // One more byte shows that the message is too long.
-        let is_whole = inflate_member(&mut input, &mut output, PREFIX_BYTES + bytes_max + 1);
-        if output.len() > PREFIX_BYTES + bytes_max {
-            return Err(Status::resource_exhausted(format!(
-                "grpc: received message after decompression larger than max ({bytes_max})"
-            )));
-        }
-        let data = &output[start..];
-        let trailer = [crc32(data), data.len() as u32].map(u32::to_le_bytes);
-        if !is_whole || input.split_off(..8) != Some(trailer.as_flattened()) {
-            return Err(invalid());
-        }
-        if input.is_empty() {
-            let length =
-                u32::try_from(output.len() - PREFIX_BYTES).expect("it is within its limit");
-            output[1..PREFIX_BYTES].copy_from_slice(&length.to_be_bytes());
-            output.shrink_to_fit();
-            return Ok(output.into());
-        }
+    let mut output = vec![0; PREFIX_BYTES];
+    // One more byte shows that the message is too long.
+    let mut decoder = MultiGzDecoder::new(&message[PREFIX_BYTES..]).take(bytes_max as u64 + 1);
+    let length = decoder.read_to_end(&mut output).map_err(|_| {
+        Status::internal("grpc: failed to decompress the message: it is not valid gzip")
+    })?;
+    if length > bytes_max {
+        return Err(Status::resource_exhausted(format!(
+            "grpc: received message after decompression larger than max ({bytes_max})"
+        )));
     }
-}
-
-fn skip_header(input: &mut &[u8]) -> Option<()> {
-    let &[0x1f, 0x8b, 8, flags @ ..0x20, ..] = input.split_off(..10)? else {
-        return None;
-    };
-    if flags & EXTRA != 0 {
-        let length = u16::from_le_bytes(input.split_off(..2)?.try_into().ok()?);
-        input.split_off(..usize::from(length))?;
-    }
-    for text in [NAME, COMMENT] {
-        if flags & text != 0 {
-            input.split_off(..=input.iter().position(|byte| *byte == 0)?)?;
-        }
-    }
-    if flags & HEADER_CRC != 0 {
-        input.split_off(..2)?;
-    }
-    Some(())
-}
-
-/// Appends the DEFLATE data at the start of `input` until `output` has `bytes_max`. True if it has reached its end.
-fn inflate_member(input: &mut &[u8], output: &mut Vec<u8>, bytes_max: usize) -> bool {
-    const FLAGS: u32 = inflate_flags::TINFL_FLAG_USING_NON_WRAPPING_OUTPUT_BUF;
-    let (mut decompressor, start, mut length) = (DecompressorOxide::new(), output.len(), 0);
-    loop {
-        output.resize((start + 2 * length + 1024).min(bytes_max), 0);
-        let (status, read, written) =
-            inflate::decompress(&mut decompressor, input, &mut output[start..], length, FLAGS);
-        *input = &input[read..];
-        length += written;
-        if status != TINFLStatus::HasMoreOutput || output.len() == bytes_max {
-            output.truncate(start + length);
-            return status == TINFLStatus::Done;
-        }
-    }
-}
-
-fn crc32(bytes: &[u8]) -> u32 {
-    !bytes.iter().fold(!0, |crc, byte| CRC_TABLE[usize::from(crc as u8 ^ byte)] ^ (crc >> 8))
+    let length = u32::try_from(length).expect("it is within its limit");
+    output[1..PREFIX_BYTES].copy_from_slice(&length.to_be_bytes());
+    output.shrink_to_fit();
+    Ok(output.into())
 }
 
 struct DecompressedStream {
