@@ -1,5 +1,6 @@
 //! HTTP requests and their responses.
 
+pub use notation::percent::encode;
 use serde_json::Value;
 
 use crate::error::Error;
@@ -90,21 +91,6 @@ impl Reply {
         }
         Err(Error::refused(self.status, self.code(), self.error().to_owned()))
     }
-}
-
-/// Percent-encodes a text for a path or a query string.
-#[must_use]
-pub fn encode(text: &str) -> String {
-    let mut encoded = String::with_capacity(text.len());
-    for byte in text.bytes() {
-        match byte {
-            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'~' => {
-                encoded.push(char::from(byte));
-            }
-            _ => encoded.push_str(&format!("%{byte:02X}")),
-        }
-    }
-    encoded
 }
 
 #[cfg(test)]

@@ -132,7 +132,7 @@ fn unknown_key(command: &Command, key: &str, value: &Value) -> String {
     let wanted = key.to_lowercase().replace('_', "-");
     // `heartbeat` is closer to `heartbeat-interval` than to any short key.
     let distance = |name: &str| {
-        let edits = edit_distance(&wanted, name);
+        let edits = strsim::osa_distance(&wanted, name);
         if wanted.len() > 3 && name.contains(&wanted) {
             (edits.min(2), edits)
         } else {
@@ -145,24 +145,6 @@ fn unknown_key(command: &Command, key: &str, value: &Value) -> String {
          shows all.",
         closest.and_then(Arg::get_long).expect("a node has options")
     )
-}
-
-/// The edit distance: how many letters must be inserted, deleted, replaced or swapped with their neighbour.
-fn edit_distance(from: &str, to: &str) -> usize {
-    let (from, to): (Vec<char>, Vec<char>) = (from.chars().collect(), to.chars().collect());
-    let (mut before, mut above) = (Vec::new(), (0..=to.len()).collect::<Vec<_>>());
-    for (row, letter) in from.iter().enumerate() {
-        let mut current = vec![row + 1];
-        for (column, other) in to.iter().enumerate() {
-            let replaced = above[column] + usize::from(letter != other);
-            let edits = replaced.min(above[column + 1] + 1).min(current[column] + 1);
-            let is_swap =
-                row > 0 && column > 0 && from[row - 1] == *other && to[column - 1] == *letter;
-            current.push(if is_swap { edits.min(before[column - 1] + 1) } else { edits });
-        }
-        before = std::mem::replace(&mut above, current);
-    }
-    above[to.len()]
 }
 
 /// The flags for one key, or why its value is invalid.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use checker::{Event, EventKind, OpInput, OpOutput, Process};
+use data_encoding::HEXLOWER_PERMISSIVE as HEX;
 use serde_json::{Map, Value, json};
 
 use super::exact::{self, Numbers};
@@ -196,10 +197,7 @@ fn optional_to_json(bytes: Option<&Vec<u8>>) -> Value {
 fn to_json(bytes: &[u8]) -> Value {
     match str::from_utf8(bytes) {
         Ok(text) => text.into(),
-        Err(_) => {
-            let hex: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-            json!({ "hex": hex })
-        }
+        Err(_) => json!({ "hex": HEX.encode(bytes) }),
     }
 }
 
@@ -313,21 +311,13 @@ fn parse_bytes(
         Value::String(text) => numbers.bytes(text, false),
         Value::Number(number) => numbers.bytes(&number.to_string(), true),
         Value::Object(fields) if fields.len() == 1 => {
-            let bytes =
-                fields.get("hex").and_then(Value::as_str).and_then(parse_hex).ok_or_else(error)?;
+            let digits = fields.get("hex").and_then(Value::as_str).ok_or_else(error)?;
+            let bytes = HEX.decode(digits.as_bytes()).map_err(|_| error())?;
             String::from_utf8(bytes)
                 .map_or_else(|binary| Ok(binary.into_bytes()), |text| numbers.bytes(&text, false))
         }
         _ => Err(error()),
     }
-}
-
-fn parse_hex(text: &str) -> Option<Vec<u8>> {
-    let digits: Option<Vec<u32>> = text.chars().map(|digit| digit.to_digit(16)).collect();
-    let pairs = digits?;
-    let (pairs, rest) = pairs.as_chunks::<2>();
-    let byte = |[high, low]: &[u32; 2]| u8::try_from(high * 16 + low).ok();
-    if rest.is_empty() { pairs.iter().map(byte).collect() } else { None }
 }
 
 /// Describes the content of a field for an error message.

@@ -5,6 +5,7 @@ use std::net::{SocketAddr, SocketAddrV4, ToSocketAddrs as _};
 use command::exit::{CommandError, CommandResult};
 use dht::{Scope, swarm::FileId};
 use kernel::Endpoint;
+use notation::percent;
 
 use crate::{join::to_endpoint, key::parse_hex};
 
@@ -37,7 +38,7 @@ pub(crate) fn parse_file_link(text: &str) -> CommandResult<FileLink> {
     };
     let fields = link.split('&').filter_map(|field| field.split_once('='));
     let fields: Vec<(&str, String)> =
-        fields.map(|(name, value)| (name, percent_decode(value))).collect();
+        fields.map(|(name, value)| (name, percent::decode_lossy(value).into_owned())).collect();
     // A link may number several values of a field: xt.1, xt.2.
     let values_of = |expected: &str| {
         let is_match = |name: &str| {
@@ -91,18 +92,6 @@ pub fn magnet_link(id: FileId) -> String {
 fn without_prefix<'a>(text: &'a str, prefix: &str) -> Option<&'a str> {
     let (start, rest) = text.split_at_checked(prefix.len())?;
     start.eq_ignore_ascii_case(prefix).then_some(rest)
-}
-
-/// Decodes percent-encoded bytes. Invalid sequences stay as they are.
-fn percent_decode(text: &str) -> String {
-    let (mut decoded, mut rest) = (Vec::new(), text.as_bytes());
-    while let [byte, following @ ..] = rest {
-        let escaped = following.get(..2).filter(|_| *byte == b'%');
-        let decoded_byte = escaped.and_then(|digits| parse_hex::<1>(str::from_utf8(digits).ok()?));
-        decoded.push(decoded_byte.map_or(*byte, |[decoded_byte]| decoded_byte));
-        rest = if decoded_byte.is_some() { &following[2..] } else { following };
-    }
-    String::from_utf8_lossy(&decoded).into_owned()
 }
 
 #[cfg(test)]

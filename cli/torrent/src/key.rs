@@ -1,6 +1,7 @@
 //! Parses and formats ids and keys.
 
 use command::exit::{CommandError, CommandResult};
+use data_encoding::HEXLOWER_PERMISSIVE as HEX;
 use dht::Id;
 
 /// Parses an id of forty hexadecimal digits.
@@ -22,18 +23,12 @@ pub fn parse_secret(text: &str) -> CommandResult<[u8; 32]> {
 
 /// Formats bytes as hexadecimal digits.
 pub fn to_hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+    HEX.encode(bytes)
 }
 
 /// Parses `COUNT` bytes from twice as many hexadecimal digits.
 pub(crate) fn parse_hex<const COUNT: usize>(text: &str) -> Option<[u8; COUNT]> {
-    let digits = text.as_bytes();
-    if digits.len() != COUNT * 2 || !digits.iter().all(u8::is_ascii_hexdigit) {
-        return None;
-    }
-    let byte = |pair: &[u8]| u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok();
-    let bytes: Option<Vec<u8>> = digits.chunks(2).map(byte).collect();
-    bytes?.try_into().ok()
+    HEX.decode(text.as_bytes()).ok()?.try_into().ok()
 }
 
 #[cfg(test)]

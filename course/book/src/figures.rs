@@ -1,8 +1,9 @@
 //! The figures of `figures/*.toml`: simulated clusters with the names of their story, and the captions of widgets.
 
-use std::{fmt::Write, sync::LazyLock};
+use std::sync::LazyLock;
 
 use notation::html::escape;
+use notation::percent::encode_list;
 
 use crate::{
     Language, RunReading, Translated,
@@ -55,7 +56,7 @@ fn parse(kind: &'static str, table: &toml::Table) -> Result<Figure, TomlError> {
             let parts: Vec<String> = parts.filter_map(|table| text(table, name).ok()).collect();
             // Without names, a figure would draw clients that have no part in its story.
             if name == "names" || !parts.is_empty() {
-                story = format!("{story}&{name}={}", encode(&parts.join(",")));
+                story = format!("{story}&{name}={}", encode_list(&parts.join(",")));
             }
         }
         story
@@ -67,18 +68,6 @@ fn parse(kind: &'static str, table: &toml::Table) -> Result<Figure, TomlError> {
         run,
         story: Translated { english: story(Language::English), french: story(Language::French) },
         caption: translated(table, "caption")?,
-    })
-}
-
-/// Percent-encodes the value of a parameter.
-fn encode(value: &str) -> String {
-    value.bytes().fold(String::new(), |mut encoded, byte| {
-        if byte.is_ascii_alphanumeric() || b":,.-".contains(&byte) {
-            encoded.push(char::from(byte));
-        } else {
-            write!(encoded, "%{byte:02X}").expect("memory can be written to");
-        }
-        encoded
     })
 }
 

@@ -14,10 +14,10 @@ use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use framework::{
-    ClientInfo, body::NAME_BYTES_MAX, error::ApiError, memory::MemoryPool, percent,
-    response::ApiResponse,
+    ClientInfo, body::NAME_BYTES_MAX, error::ApiError, memory::MemoryPool, response::ApiResponse,
 };
 use hyper::{Method, StatusCode, http::request::Parts};
+use notation::percent;
 use serde_json::{Value, json};
 use tester::{language::Language, message::abbreviate, translate};
 use tokio::{task::spawn_blocking, time::timeout};

@@ -8,10 +8,11 @@ use base64::{Engine, prelude::BASE64_STANDARD};
 use bytes::Bytes;
 use hyper::{HeaderMap, header::HeaderValue};
 use kernel::{ClientId, Session};
+use notation::percent;
 use serde_json::{Map, Value, value::RawValue};
 use xxhash_rust::xxh3::xxh3_128;
 
-use crate::{client_info::ClientInfo, error::ApiError, fields, percent, route::Route};
+use crate::{client_info::ClientInfo, error::ApiError, fields, route::Route};
 
 /// A request with its complete body.
 #[derive(Debug)]

@@ -41,7 +41,6 @@ pub mod outcome;
 pub mod page_server;
 mod pages;
 pub mod parse_time;
-pub mod percent;
 pub mod process_usage;
 pub mod rate_limiter;
 mod recording;

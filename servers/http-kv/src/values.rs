@@ -4,10 +4,9 @@
 //! verify what it receives, and a cached copy never expires. They are stored as ordinary pairs, under `values/` and the
 //! key.
 
-use std::fmt::Write;
-
 use api::kv::{PutValue, ValueKey};
 use bytes::Bytes;
+use data_encoding::HEXLOWER;
 use hyper::StatusCode;
 use kv::{Command, Expect, Query};
 use sha2::{Digest, Sha256};
@@ -59,11 +58,7 @@ fn storage_key(digest: &str) -> Bytes {
 }
 
 fn sha256_hex(value: &[u8]) -> String {
-    let mut digits = String::with_capacity(64);
-    for byte in Sha256::digest(value) {
-        write!(digits, "{byte:02x}").expect("writing to a string never fails");
-    }
-    digits
+    HEXLOWER.encode(&Sha256::digest(value))
 }
 
 #[cfg(test)]

@@ -103,7 +103,7 @@ pub fn bump_of(node: &NodeOptions) -> u64 {
 /// Gives a cluster from a snapshot of etcd a token of its own, unless the options contain one.
 pub fn set_new_token(node: &mut NodeOptions, hash: &[u8]) {
     if node.cluster_token == CLUSTER_TOKEN {
-        let short: String = hash.iter().take(4).map(|byte| format!("{byte:02x}")).collect();
+        let short = data_encoding::HEXLOWER.encode(&hash[..hash.len().min(4)]);
         node.cluster_token = format!("restored-{short}");
     }
 }

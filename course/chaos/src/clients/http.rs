@@ -2,6 +2,8 @@
 
 use std::io::Write;
 
+use notation::percent;
+
 use super::{
     Call, Client, Context, REDIRECTS_MAX, Response, TimedReader, escape_for_json,
     responses::Received,
@@ -20,7 +22,7 @@ impl Client for Http {
             let (method, rest) = first_word(self.0.template(call));
             let (path, body) = first_word(rest);
             let (path, body) = (
-                self.0.fill(path, call, escape_for_url)?,
+                self.0.fill(path, call, percent::encode)?,
                 self.0.fill(body, call, escape_for_json)?,
             );
             let (call, received) = exchange(&self.0, call, Request::new(method, path).body(body))?;
@@ -34,16 +36,6 @@ fn first_word(text: &str) -> (&str, &str) {
     let (word, rest) =
         text.trim().split_once(char::is_whitespace).unwrap_or_else(|| (text.trim(), ""));
     (word, rest.trim())
-}
-
-pub(super) fn escape_for_url(text: &str) -> String {
-    let escape = |byte: u8| match byte {
-        b'0'..=b'9' | b'a'..=b'z' | b'A'..=b'Z' | b'-' | b'_' | b'.' | b'~' => {
-            char::from(byte).to_string()
-        }
-        _ => format!("%{byte:02X}"),
-    };
-    text.bytes().map(escape).collect()
 }
 
 /// Sends a request, and follows redirects to other nodes. Returns the call as the last node has got it.

@@ -10,6 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use notation::percent;
 use serde_json::Value;
 use tokio_tungstenite::tungstenite::{
     self, Message, client::IntoClientRequest, protocol::WebSocketConfig,
@@ -17,7 +18,6 @@ use tokio_tungstenite::tungstenite::{
 
 use super::{
     Call, Client, Context, RESPONSE_BYTES_MAX, Response, escape_for_json,
-    http::escape_for_url,
     responses::{self, Received},
 };
 use crate::{Outcome, config::Meaning};
@@ -67,7 +67,7 @@ impl WebSockets {
         let (context, config) = (&self.context, &self.context.config);
         let refused =
             |reason: String| call.end(Outcome::NotDone, format!("no WebSocket: {reason}"));
-        let path = context.fill(&config.path, call, escape_for_url)?;
+        let path = context.fill(&config.path, call, percent::encode)?;
         let url = format!(
             "ws://127.0.0.1:{}/{}",
             context.addresses.ports[call.node],

@@ -101,14 +101,7 @@ fn place(text: &str) -> Option<(PathBuf, usize)> {
 }
 
 fn decode_url_path(path: &str) -> PathBuf {
-    let mut parts = path.split('%');
-    let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
-    for part in parts {
-        let (digits, rest) = part.split_at_checked(2).unwrap_or(("", part));
-        bytes.extend(u8::from_str_radix(digits, 16));
-        bytes.extend(rest.bytes());
-    }
-    let path = String::from_utf8_lossy(&bytes);
+    let path = notation::percent::decode_lossy(path);
     // On Windows, a slash precedes the drive: `/C:/Users`.
     let with_drive = path.strip_prefix('/').filter(|rest| rest.get(1..3) == Some(":/"));
     with_drive.unwrap_or(&path).into()

@@ -188,21 +188,7 @@ pub(crate) fn is_misspelling(one: &str, other: &str) -> bool {
     one != other
         && !is_reply(one, other)
         && !is_reply(other, one)
-        && edit_distance(&first, &second) <= edits_max
-}
-
-/// Levenshtein's distance.
-fn edit_distance(first: &[char], second: &[char]) -> usize {
-    let mut row: Vec<usize> = (0..=second.len()).collect();
-    for (index, letter) in first.iter().enumerate() {
-        let mut diagonal = std::mem::replace(&mut row[0], index + 1);
-        for (column, other) in second.iter().enumerate() {
-            let best =
-                (diagonal + usize::from(letter != other)).min(row[column].min(row[column + 1]) + 1);
-            diagonal = std::mem::replace(&mut row[column + 1], best);
-        }
-    }
-    row[second.len()]
+        && strsim::generic_levenshtein(&first, &second) <= edits_max
 }
 
 #[cfg(test)]

@@ -5,8 +5,7 @@
 //! proof: the first 16 bytes of HMAC-SHA-256(secret, kind | 0 | message), hexadecimal
 //! ```
 
-use std::fmt::Write;
-
+use data_encoding::HEXLOWER_PERMISSIVE as HEX;
 use hmac::{Hmac, KeyInit, Mac};
 use sha2::Sha256;
 
@@ -39,20 +38,11 @@ pub(super) fn hmac_with_key(secret: &[u8]) -> Hmac<Sha256> {
 }
 
 pub(super) fn encode_hex(bytes: &[u8]) -> String {
-    let mut text = String::with_capacity(2 * bytes.len());
-    for byte in bytes {
-        write!(text, "{byte:02x}").expect("writing to a string does not fail");
-    }
-    text
+    HEX.encode(bytes)
 }
 
 pub(super) fn decode_hex(text: &str) -> Option<Vec<u8>> {
-    let digits = text.as_bytes();
-    if !digits.len().is_multiple_of(2) || !digits.iter().all(u8::is_ascii_hexdigit) {
-        return None;
-    }
-    let pairs = digits.chunks(2);
-    pairs.map(|pair| u8::from_str_radix(str::from_utf8(pair).ok()?, 16).ok()).collect()
+    HEX.decode(text.as_bytes()).ok()
 }
 
 #[cfg(test)]

@@ -20,12 +20,12 @@ use std::{
 
 use bytes::Bytes;
 use hmac::Mac;
+use notation::percent;
 
 use super::{
     AuthStatus, AuthenticatedUser,
     proof::{decode_hex, encode_hex, hmac_with_key, is_proof, prove},
 };
-use crate::percent;
 
 /// Lifetime of a token of version 0.1.
 const LIFETIME_V01: Duration = Duration::from_secs(300);

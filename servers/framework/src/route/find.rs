@@ -3,9 +3,10 @@
 use std::borrow::Cow;
 
 use hyper::{HeaderMap, Method, StatusCode};
+use notation::percent;
 
 use super::{Route, node};
-use crate::{error::ApiError, percent, system::HttpApi};
+use crate::{error::ApiError, system::HttpApi};
 
 /// A route with its path parameter.
 #[derive(Clone, Debug)]

@@ -1,6 +1,6 @@
 //! Our own parsers for HTTP: the frames and header blocks of HTTP/2, and escapes in paths.
 
-use framework::percent;
+use notation::percent;
 
 pub(super) fn run(data: &[u8]) {
     etcd::fuzzing::check_block(data);
