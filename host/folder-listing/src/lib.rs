@@ -7,7 +7,7 @@ use std::{
     ffi::OsStr,
     fs::{self, DirEntry},
     io,
-    path::Path,
+    path::{Path, PathBuf},
 };
 
 /// What macOS, Windows and KDE add to folders, archives and volumes, in small letters.
@@ -84,6 +84,17 @@ impl Iterator for Entries {
         };
         self.0.find(|entry| !entry.as_ref().is_ok_and(is_skipped))
     }
+}
+
+/// The paths that [`read_dir`] lists, in order.
+///
+/// # Errors
+/// If the folder cannot be read.
+pub fn sorted_paths(folder: impl AsRef<Path>) -> io::Result<Vec<PathBuf>> {
+    let paths = read_dir(folder)?.map(|entry| Ok(entry?.path()));
+    let mut paths = paths.collect::<io::Result<Vec<_>>>()?;
+    paths.sort();
+    Ok(paths)
 }
 
 #[cfg(test)]

@@ -164,6 +164,17 @@ fn rename(
     feed::add(tables, Event::Action { room: room.clone(), user: user.clone(), action })
 }
 
+/// The room, if this user's position in it is stored. That is done only for nicknames with a password, whose owner
+/// stays the same.
+fn room_for_position(
+    tables: &Tables,
+    room: &Bytes,
+    name: &Bytes,
+) -> Result<Option<rooms::Room>, FatalError> {
+    let has_password = nick_owners::find(tables, name)?.is_some_and(|it| !it.password.is_empty());
+    Ok(rooms::find(tables, room)?.filter(|_| has_password))
+}
+
 /// Stores where a user begins to read a room, unless a position is stored already. Without it, a user who was in a
 /// quiet room and then away would miss what was said meanwhile.
 fn save_first_position(
@@ -171,8 +182,7 @@ fn save_first_position(
     (room, name): (&Bytes, &Bytes),
     number: u64,
 ) -> Result<(), FatalError> {
-    let has_password = nick_owners::find(tables, name)?.is_some_and(|it| !it.password.is_empty());
-    let Some(stored_room) = rooms::find(tables, room)?.filter(|_| has_password) else {
+    let Some(stored_room) = room_for_position(tables, room, name)? else {
         return Ok(());
     };
     if positions::read_position(tables, room, stored_room.epoch, name)?.is_none() {
@@ -182,15 +192,13 @@ fn save_first_position(
     Ok(())
 }
 
-/// Stores the last message that a user has read. This is done only for nicknames with a password, whose owner stays the
-/// same.
+/// Stores the last message that a user has read.
 fn save_last_read(
     tables: &mut Tables,
     (room, name): (&Bytes, &Bytes),
     number: u64,
 ) -> Result<(), FatalError> {
-    let has_password = nick_owners::find(tables, name)?.is_some_and(|it| !it.password.is_empty());
-    let Some(stored_room) = rooms::find(tables, room)?.filter(|_| has_password) else {
+    let Some(stored_room) = room_for_position(tables, room, name)? else {
         return Ok(());
     };
     let number = number.min(stored_room.last);

@@ -340,9 +340,7 @@ fn text(text: &str) -> Bytes {
 #[test]
 fn all_golden_scripts_give_their_expected_output() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts");
-    let scripts = folder_listing::read_dir(folder).unwrap().map(|file| file.unwrap().path());
-    let mut scripts: Vec<_> = scripts.collect();
-    scripts.sort();
+    let scripts = folder_listing::sorted_paths(folder).expect("the folder of scripts");
     assert!(!scripts.is_empty(), "there are scripts");
     for script in scripts {
         println!("{}", script.display());

@@ -243,11 +243,7 @@ impl Script {
 #[test]
 fn every_script_gives_its_golden_output() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts");
-    let mut scripts: Vec<_> = folder_listing::read_dir(folder)
-        .expect("the folder of scripts")
-        .map(|file| file.expect("a script").path())
-        .collect();
-    scripts.sort();
+    let scripts = folder_listing::sorted_paths(folder).expect("the folder of scripts");
     assert!(!scripts.is_empty(), "there are scripts");
     for script in scripts {
         println!("{}", script.display());

@@ -13,9 +13,7 @@ use script::Script;
 
 fn run<const IS_ATOMIC: bool>(folder: &str) {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts").join(folder);
-    let scripts = folder_listing::read_dir(folder).expect("the folder exists");
-    let mut scripts: Vec<_> = scripts.map(|file| file.expect("a readable folder").path()).collect();
-    scripts.sort();
+    let scripts = folder_listing::sorted_paths(folder).expect("the folder of scripts");
     assert!(!scripts.is_empty(), "there are scripts");
     for script in scripts {
         println!("{}", script.display());

@@ -54,23 +54,27 @@ fn header() -> Option<ResponseHeader> {
     })
 }
 
-fn error(message: &str, code: u8) -> String {
-    format!(r#"{{"error":"{message}","message":"{message}","code":{code},"details":[]}}"#)
-}
-
-#[tokio::test]
-async fn a_range_response_is_as_in_etcd() {
-    let kv = KeyValue {
+/// The pair in those responses.
+fn key_value() -> KeyValue {
+    KeyValue {
         key: Bytes::from_static(b"foo"),
         create_revision: 2,
         mod_revision: 2,
         version: 1,
         value: Bytes::from_static(b"bar"),
         lease: 0,
-    };
+    }
+}
+
+fn error(message: &str, code: u8) -> String {
+    format!(r#"{{"error":"{message}","message":"{message}","code":{code},"details":[]}}"#)
+}
+
+#[tokio::test]
+async fn a_range_response_is_as_in_etcd() {
     let services = FakeServices::responding(&RangeResponse {
         header: header(),
-        kvs: vec![kv],
+        kvs: vec![key_value()],
         more: false,
         count: 1,
     });

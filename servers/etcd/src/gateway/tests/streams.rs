@@ -6,12 +6,12 @@ use etcd_messages::{
         LeaseKeepAliveRequest, LeaseKeepAliveResponse, SnapshotResponse, WatchRequest,
         WatchResponse, watch_request::RequestUnion,
     },
-    mvccpb::{Event, KeyValue},
+    mvccpb::Event,
 };
 use hyper::StatusCode;
 use tonic::Status;
 
-use super::{error, header, post, services::FakeServices};
+use super::{error, header, key_value, post, services::FakeServices};
 
 const HEADER: &str = concat!(
     r#""header":{"cluster_id":"324952591200643719","member_id":"3319814642761637952","#,
@@ -24,15 +24,7 @@ fn watch_response() -> WatchResponse {
 
 #[tokio::test]
 async fn a_watch_is_as_in_etcd() {
-    let kv = KeyValue {
-        key: Bytes::from_static(b"foo"),
-        create_revision: 2,
-        mod_revision: 2,
-        version: 1,
-        value: Bytes::from_static(b"bar"),
-        lease: 0,
-    };
-    let event = Event { kv: Some(kv), ..Event::default() };
+    let event = Event { kv: Some(key_value()), ..Event::default() };
     let services = FakeServices::responding(&WatchResponse { created: true, ..watch_response() })
         .then(&WatchResponse { events: vec![event], ..watch_response() });
     let body = r#"{"create_request":{"key":"Zm9v","start_revision":"1"}}"#;
