@@ -9,7 +9,11 @@ use std::{
     process::Command,
 };
 
-use harness::{Folder, Process, archipel, free_port, is_running, wait_for, wait_until};
+use harness::{
+    Folder, Process, TIMEOUT, archipel, free_port,
+    http::{exchange, text_of},
+    is_running, wait_for, wait_until,
+};
 use labs::{CodeLanguage, Lab, Version};
 use serde_json::{Value, json};
 
@@ -75,15 +79,10 @@ impl Learn {
 
 /// Sends a request to a host, and returns the status and the body.
 pub(super) fn send(host: &str, request_line: &str, headers: &str, body: &str) -> (u16, String) {
-    let mut stream = TcpStream::connect(host).unwrap();
-    let length = body.len();
-    let request = format!(
-        "{request_line} HTTP/1.1\r\n{headers}\r\nContent-Length: {length}\r\nConnection: close\r\n\r\n{body}"
-    );
-    stream.write_all(request.as_bytes()).unwrap();
-    let mut response = String::new();
-    stream.read_to_string(&mut response).unwrap();
-    (response[9..12].parse().unwrap(), response.split_once("\r\n\r\n").unwrap().1.to_owned())
+    let (method, path) = request_line.split_once(' ').unwrap();
+    let request = text_of(method, path, &format!("{headers}\r\n"), body);
+    let response = exchange(host, request.as_bytes(), TIMEOUT).unwrap();
+    (response.status, response.text)
 }
 
 /// Returns the process, its host and its secret.

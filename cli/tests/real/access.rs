@@ -9,12 +9,15 @@ use std::{
     time::{Duration, Instant},
 };
 
-use harness::{Folder, Process, TIMEOUT, Up, archipel, free_ports, is_ready, wait_for, wait_until};
+use harness::{
+    Folder, Process, TIMEOUT, Up, archipel, free_ports,
+    http::{get, post, put_key, raw, retry, send},
+    is_ready, wait_for, wait_until,
+};
 use serde_json::json;
 
 use crate::real::{
     cluster::{run, start_cluster, start_node, status, use_default_timeouts},
-    http::{get, post, put_key, raw, retry, send},
     users::{PASSWORD, ROOT_PASSWORD, auth_header, queue_user, request, with_users},
 };
 

@@ -2,13 +2,14 @@
 
 use std::fs;
 
-use harness::{Cluster, Node, wait_for, wait_until};
+use harness::{
+    Cluster, Node,
+    http::{get, post, put_key, read_key},
+    wait_for, wait_until,
+};
 use serde_json::Value;
 
-use crate::real::{
-    cluster::{run, start_node, use_default_timeouts},
-    http::{get, post, put_key, read_key},
-};
+use crate::real::cluster::{run, start_node, use_default_timeouts};
 
 fn erase(node: &mut Node) {
     node.kill();
@@ -57,7 +58,6 @@ fn grown_cluster(system: &str, nodes: usize) -> Cluster {
 /// Three first members, of which node2 and node3 have stored a key, and node1 has never run.
 fn cluster_without_node1() -> Cluster {
     let mut cluster = Cluster::new("late-founder", 3);
-    cluster.connect();
     start(&mut cluster, &[1, 2]);
     put_key(cluster.nodes[2].client_port, "a", "old");
     cluster

@@ -120,7 +120,7 @@ fn restart_with(nodes: &mut [Node], election_options: &[&str]) {
 
 /// Creates nodes with the ports that `archipel up` would give them.
 pub(crate) fn new_cluster(system: &str, count: u16, options: &[&str]) -> (Cluster, u16) {
-    let (mut cluster, first) = (Cluster::new(system, count.into()), free_ports(count));
+    let (mut cluster, first) = (Cluster::unconnected(system, count.into()), free_ports(count));
     let second_protocol = SECOND_PROTOCOLS.iter().find(|(name, ..)| *name == system);
     for (node, port) in cluster.nodes.iter_mut().zip(first..) {
         node.client_port = port;

@@ -2,13 +2,10 @@
 
 use std::fs;
 
-use harness::{Cluster, Folder, Up, free_ports, wait_for, wait_until};
+use harness::{Cluster, Folder, Up, free_ports, http::put_key, wait_for, wait_until};
 use serde_json::Value;
 
-use crate::real::{
-    cluster::{run, start_node},
-    http::put_key,
-};
+use crate::real::cluster::{run, start_node};
 
 /// The exit code, and the codes of the problems.
 fn doctor(args: &[&str]) -> (i32, Vec<String>) {

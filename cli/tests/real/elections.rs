@@ -7,12 +7,13 @@ use std::{
     time::Duration,
 };
 
-use harness::{TIMEOUT, holds_for, wait_until};
-
-use crate::real::{
-    cluster::{start_cluster, start_node, status},
+use harness::{
+    TIMEOUT, holds_for,
     http::{post, read_response, text_of},
+    wait_until,
 };
+
+use crate::real::cluster::{start_cluster, start_node, status};
 
 fn wait_for_two_candidates(port: u16) {
     let range = r#"{"key":"ZS8=","range_end":"ZTA="}"#;

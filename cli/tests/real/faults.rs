@@ -2,13 +2,14 @@
 
 use std::{fs, time::Duration};
 
-use harness::{Folder, Up, free_ports, holds_for, wait_for, wait_until};
+use harness::{
+    Folder, Up, free_ports, holds_for,
+    http::{self, get, put_key, retry},
+    wait_for, wait_until,
+};
 use serde_json::{Value, json};
 
-use crate::real::{
-    cluster::{run, status},
-    http::{self, get, put_key, retry},
-};
+use crate::real::cluster::{run, status};
 
 /// Longer than the pause before `up` restarts a node, and than an election.
 const WHILE: Duration = Duration::from_millis(1500);
@@ -125,12 +126,14 @@ impl Controls {
 
     /// Sends a request with these header lines.
     fn send(&self, line: &str, headers: &str, body: &str) -> http::Response {
-        let (port, length) = (self.port, body.len());
-        let text = format!(
-            "{line} HTTP/1.1\r\nhost: localhost:{port}\r\nconnection: close\r\n{headers}content-length: \
-             {length}\r\n\r\n{body}"
-        );
-        http::raw(port, text.as_bytes()).unwrap()
+        let (method, path) = line.split_once(' ').unwrap();
+        http::send(
+            self.port,
+            method,
+            path,
+            &format!("host: localhost:{}\r\n{headers}", self.port),
+            body,
+        )
     }
 
     fn with_token(&self, line: &str) -> http::Response {

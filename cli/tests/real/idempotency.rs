@@ -1,9 +1,8 @@
 //! Two different requests with the same idempotency key: every system refuses the second one.
 
-use crate::real::{
-    cluster::start_node,
-    http::{Response, send},
-};
+use harness::http::{Response, send};
+
+use crate::real::cluster::start_node;
 
 /// A system, and pairs of requests: the method, path and body of one that is executed and repeated, and of a different
 /// one with the same key.
@@ -90,7 +89,7 @@ fn a_write_whose_key_is_ignored_gets_a_warning() {
     let is_warned = |response: &Response| {
         response
             .header("warning")
-            .is_some_and(|text| text.contains("ignores x-client-id and x-serial"))
+            .is_some_and(|text| text.contains("ignores X-Client-Id and X-Serial"))
     };
     let (_node, port) = start_node("dynamo", &[]);
     let add = |headers, body| send(port, "POST", "/counter/c", headers, body);

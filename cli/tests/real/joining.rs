@@ -1,11 +1,12 @@
 //! Membership changes.
 
-use harness::{Process, archipel, free_ports, wait_until};
-
-use crate::real::{
-    cluster::{run, start_cluster},
+use harness::{
+    Process, archipel, free_ports,
     http::{get, post, put_key, read_key},
+    wait_until,
 };
+
+use crate::real::cluster::{run, start_cluster};
 
 #[test]
 fn a_fourth_node_joins_and_leaves() {

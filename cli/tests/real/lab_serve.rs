@@ -2,10 +2,12 @@
 
 use std::{fs, path::Path};
 
-use harness::{Folder, Process, archipel, free_ports, is_running, run, wait_until};
+use harness::{
+    Folder, Process, archipel, free_ports,
+    http::{post, retry},
+    is_running, run, wait_until,
+};
 use serde_json::json;
-
-use super::http::{post, retry};
 
 const PROBE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../course/serve/tests/served/probe.py");
 

@@ -18,9 +18,7 @@ use std::{
     process::Command,
 };
 
-use harness::{Folder, Process, archipel, command, foreign, free_ports, run};
-
-use super::http::post;
+use harness::{Folder, Process, archipel, command, foreign, free_ports, http::post, run};
 
 const SLIPS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/real/slips");
 /// Runs a program whose standard input is a terminal, in which the user presses Ctrl-D.

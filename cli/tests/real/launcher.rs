@@ -1,14 +1,12 @@
 //! `python -m archipel`, where the program is not on the path. `cargo xtask package --test` installs a real wheel.
 
-use std::{
-    fs,
-    io::{Write, read_to_string},
-    net::TcpStream,
-    os::unix::fs::symlink,
-    process::Command,
-};
+use std::{fs, os::unix::fs::symlink, process::Command};
 
-use harness::{Folder, Process, command, program, run};
+use harness::{
+    Folder, Process, TIMEOUT, command,
+    http::{exchange, text_of},
+    program, run,
+};
 
 /// A folder with the files that pip installs.
 fn install() -> Folder {
@@ -59,8 +57,7 @@ fn the_book_shows_commands_that_its_reader_can_type() {
     let learn =
         Process::watch(&mut shell(&folder, "exec python3 -m archipel learn --no-open --port 0"));
     let line = learn.wait_for_line("The course is at");
-    let mut stream = TcpStream::connect(line.split('/').nth(2).unwrap()).unwrap();
-    stream.write_all(b"GET /en/queue-labs/echo.html HTTP/1.0\r\nHost: localhost\r\n\r\n").unwrap();
-    let page = read_to_string(stream).unwrap();
+    let request = text_of("GET", "/en/queue-labs/echo.html", "host: localhost\r\n", "");
+    let page = exchange(line.split('/').nth(2).unwrap(), request.as_bytes(), TIMEOUT).unwrap().text;
     assert!(page.contains(" -m archipel lab new echo --python\n"), "{page}");
 }

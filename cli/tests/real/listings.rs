@@ -5,12 +5,14 @@ use std::{
     net::TcpStream,
 };
 
-use harness::{Folder, TIMEOUT};
+use harness::{
+    Folder, TIMEOUT,
+    http::{delete, get, post, put_key, send},
+};
 use serde_json::{Value, json};
 
 use crate::real::{
     cluster::start_node,
-    http::{delete, get, post, put_key, send},
     users::{PASSWORD, auth_header, queue_user, request, with_users},
 };
 

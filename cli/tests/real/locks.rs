@@ -6,9 +6,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use harness::{Process, Signal, archipel, is_running, wait_for, wait_until};
+use harness::{Process, Signal, archipel, http::get, is_running, wait_for, wait_until};
 
-use crate::real::{cluster::start_node, http::get};
+use crate::real::cluster::start_node;
 
 /// Waits for a lock and runs a shell command while it is held.
 fn lock(port: u16, command: &str) -> Process {

@@ -15,7 +15,6 @@ mod doctor;
 mod elections;
 mod faults;
 mod files;
-mod http;
 mod idempotency;
 mod irc;
 mod joining;

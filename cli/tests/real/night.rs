@@ -9,15 +9,13 @@ use std::{
 };
 
 use harness::{
-    Cluster, Folder, Process, Signal, Up, archipel, free_ports, is_ready, pause, program,
-    require_program, signal, wait_for, wait_until,
+    Cluster, Folder, Process, Signal, Up, archipel, free_ports,
+    http::{get, post, put_key, read_key, send},
+    is_ready, metric, pause, program, require_program, signal, wait_for, wait_until,
 };
 use serde_json::Value;
 
-use crate::real::{
-    cluster::{process_id, run, run_until_ok, start_cluster, start_node, status},
-    http::{get, metric, post, put_key, read_key, send},
-};
+use crate::real::cluster::{process_id, run, run_until_ok, start_cluster, start_node, status};
 
 /// Runs commands while the first node hangs, and returns the longest time that one has taken.
 fn run_commands_past_a_hanging_node() -> Duration {
@@ -96,7 +94,7 @@ fn work_past_a_hanging_node() -> Duration {
     let work = ["queue", "work", "--exec", "echo", "--json", "--cluster", &cluster.addresses()];
     let worker = Process::watch(archipel().args(work));
     let hanging = wait_for("the worker waits at a node", || {
-        let has_consumer = |port| metric(port, "queue_consumers_waiting") >= Some(1.0);
+        let has_consumer = |port| metric(port, "archipel_queue_consumers_waiting") >= Some(1.0);
         cluster.client_ports().into_iter().position(has_consumer)
     });
     change_past_a_hanging_node(&cluster, hanging, &["queue", "put", "x"], &worker, "taskId")
@@ -261,7 +259,9 @@ fn flushes_of_the_log_are_measured_in_seconds() {
     let (_node, port) = start_node("kv", &[]);
     post(port, "/kv", r#"{"key":"a","value":"1"}"#);
     let metrics = get(port, "/metrics").text;
-    let value = |name: &str| metric(port, name).unwrap_or_else(|| panic!("{name} is missing"));
+    let value = |name: &str| {
+        metric(port, &format!("archipel_{name}")).unwrap_or_else(|| panic!("{name} is missing"))
+    };
     let seconds = value("log_flush_seconds_sum");
     assert!(seconds > 0.0 && seconds <= start.elapsed().as_secs_f64(), "{seconds}");
     assert!(value("log_flush_seconds_count") >= 1.0);

@@ -2,11 +2,13 @@
 
 use std::fs;
 
-use harness::{Folder, Process, archipel, free_ports};
+use harness::{
+    Folder, Process, archipel, free_ports,
+    http::{put_key, read_key},
+};
 
 use crate::real::{
     cluster::{run, start_node, status},
-    http::{put_key, read_key},
     users::{PASSWORD, with_users},
 };
 

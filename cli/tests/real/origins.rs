@@ -6,11 +6,14 @@ use std::{
     net::TcpStream,
 };
 
-use harness::{TIMEOUT, wait_until};
+use harness::{
+    TIMEOUT,
+    http::{Response, send},
+    wait_until,
+};
 
 use crate::real::{
     cluster::start_node,
-    http::{Response, raw, send},
     rights::{ENTRY_POINTS, SYSTEMS},
     users::{ROOT_PASSWORD, auth_header, with_users},
 };
@@ -21,10 +24,7 @@ const APP: &str = "https://app.example.org";
 
 /// Sends a request with this `Host` header.
 fn request(port: u16, host: &str, method: &str, path: &str, headers: &str) -> Response {
-    let text = format!(
-        "{method} {path} HTTP/1.1\r\nhost: {host}\r\nconnection: close\r\n{headers}content-length: 2\r\n\r\n{{}}"
-    );
-    raw(port, text.as_bytes()).expect("a node that listens gives an answer")
+    send(port, method, path, &format!("host: {host}\r\n{headers}"), "{}")
 }
 
 #[test]
@@ -123,7 +123,7 @@ fn allowed_origins_and_host_names_are_served() {
         assert_eq!(response.status, 204, "{response:?}");
         for (name, value) in [
             ("access-control-allow-origin", APP),
-            ("access-control-allow-methods", "put"),
+            ("access-control-allow-methods", "PUT"),
             ("access-control-allow-headers", "content-type, x-serial"),
             ("access-control-allow-credentials", "true"),
         ] {

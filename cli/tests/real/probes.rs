@@ -5,12 +5,13 @@ use std::{
     process::Stdio,
 };
 
-use harness::{Folder, Process, archipel, free_ports, wait_until};
-
-use crate::real::{
-    cluster::{start_node, status},
+use harness::{
+    Folder, Process, archipel, free_ports,
     http::{get, post, put_key},
+    wait_until,
 };
+
+use crate::real::cluster::{start_node, status};
 
 #[test]
 fn a_node_survives_a_closed_standard_error() {

@@ -7,12 +7,9 @@ use std::{
     process::Stdio,
 };
 
-use harness::{Process, archipel, is_running, wait_for, wait_until};
+use harness::{Process, archipel, http::get, is_running, wait_for, wait_until};
 
-use crate::real::{
-    cluster::{run, start_node},
-    http::get,
-};
+use crate::real::cluster::{run, start_node};
 
 /// Runs `archipel queue`, and returns the exit code and output.
 fn queue(port: u16, args: &[&str]) -> (i32, String) {

@@ -2,12 +2,12 @@
 
 use std::fs;
 
-use harness::wait_until;
-
-use crate::real::{
-    cluster::start_node,
-    http::{get, metric, post, send},
+use harness::{
+    http::{get, post, send},
+    metric, wait_until,
 };
+
+use crate::real::cluster::start_node;
 
 /// The quota in MiB, which the test fills.
 const QUOTA_MIB: usize = 20;
@@ -22,7 +22,7 @@ fn deleting_keys_frees_quota_without_a_restart() {
     let full = QUOTA_MIB * 4;
     assert!((full - 4..=full + 1).contains(&taken), "{taken} values of a quarter of a MiB");
     assert_eq!(put(0), 507);
-    let reached = || metric(port, r#"limit_reached{limit="quota_bytes"}"#);
+    let reached = || metric(port, r#"archipel_limit_reached{limit="quota_bytes"}"#);
     wait_until("the quota is reported", || reached() == Some(1.0));
 
     let request = |path: &str, body: &str| {

@@ -7,7 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use harness::{Folder, wait_until};
+use harness::{Folder, http::put_key, metric, wait_until};
 use host_io::{FlightRecorder, RecordedNode};
 use kernel::{
     ClusterTime, EntryId, HardState, Incarnation, Index, Input, Instant, Member, Membership, Node,
@@ -16,10 +16,7 @@ use kernel::{
 use raft::{Config, Message, MessageBody, Raft};
 use serde_json::Value;
 
-use crate::real::{
-    cluster::{run, start_cluster},
-    http::{metric, put_key},
-};
+use crate::real::cluster::{run, start_cluster};
 
 const ME: PeerId = PeerId { node: NodeId(1), incarnation: Incarnation(1) };
 
@@ -168,9 +165,9 @@ fn a_node_that_stops_on_a_broken_invariant_writes_a_replay_file() {
     node.start();
     (0..30).for_each(|number| put_key(leader, &format!("k{number}"), "v"));
     node.wait_until_ready();
-    let last = metric(leader, "raft_last_index").unwrap();
+    let last = metric(leader, "archipel_raft_last_index").unwrap();
     wait_until("node3 has acknowledged them all", || {
-        metric(leader, r#"raft_peer_matched_index{peer="node3"}"#) >= Some(last)
+        metric(leader, r#"archipel_raft_peer_matched_index{peer="node3"}"#) >= Some(last)
     });
     assert_eq!(node.stop().code(), Some(0));
     fs::remove_dir_all(&node.folder).unwrap();

@@ -6,12 +6,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-use harness::{Cluster, TIMEOUT, wait_for, wait_until};
-
-use crate::real::{
-    cluster::{process_id, start_cluster, start_node},
-    http::{delete, get, metric, post, put_key, raw, read_response, send},
+use harness::{
+    Cluster, TIMEOUT,
+    http::{delete, get, post, put_key, raw, read_response, send},
+    metric, wait_for, wait_until,
 };
+
+use crate::real::cluster::{process_id, start_cluster, start_node};
 
 #[test]
 fn every_invalid_request_gets_a_clear_error() {
@@ -58,7 +59,7 @@ fn every_invalid_request_gets_a_clear_error() {
         assert!(sentence.ends_with('.') || sentence.ends_with('?'), "{sentence}");
     }
     let allow = send(port, "PUT", "/kv", "", "{}");
-    assert_eq!(allow.header("allow"), Some("get, head, post, delete"));
+    assert_eq!(allow.header("allow"), Some("GET, HEAD, POST, DELETE"));
     assert_eq!(get(port, "/kv").body["items"].as_array().map(Vec::len), Some(0));
     assert!(raw(port, b"this is not HTTP\r\n\r\n").is_none_or(|response| response.status == 400));
     // Two different requests with the same serial: the second must not get the response of the first.
@@ -165,7 +166,9 @@ fn unread_responses_do_not_stay_in_memory() {
     let mut deaf = send_in_time(port, &b"GET /kv/a HTTP/1.1\r\nhost: x\r\n\r\n".repeat(3));
     deaf.read_exact(&mut [0]).expect("a response begins");
     // The one that is left asks for the metrics.
-    wait_until("the connection is given up", || metric(port, "http_connections") == Some(1.0));
+    wait_until("the connection is given up", || {
+        metric(port, "archipel_http_connections") == Some(1.0)
+    });
 }
 
 /// Asks a node whose peers are paused, and returns how long it takes to refuse a write and a read.

@@ -9,12 +9,11 @@ use std::{
 };
 
 use client::Entry;
-use harness::{Folder, TIMEOUT, holds_for, wait_until};
+use harness::{Folder, TIMEOUT, holds_for, metric, wait_until};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::real::{
     cluster::{run, start_node, start_up_with_tls},
-    http::metric,
     users::{PASSWORD, ROOT_PASSWORD, auth_header, queue_user, request, with_users},
 };
 
@@ -137,7 +136,7 @@ fn consumers_get_no_task_after_a_permission_is_revoked() {
     let ann = auth_header("ann", PASSWORD);
     let waits =
         thread::spawn(move || request(port, &ann, "GET", "/dequeue?queue=mail&wait=300", ""));
-    wait_until("she waits", || metric(port, "queue_consumers_waiting") == Some(1.0));
+    wait_until("she waits", || metric(port, "archipel_queue_consumers_waiting") == Some(1.0));
     queue_user(&file, &["role", "workers", "read:other"], "");
     let response = waits.join().unwrap();
     assert_eq!((response.status, response.code()), (403, "auth"), "{}", response.text);
@@ -176,7 +175,7 @@ fn watchers_get_no_event_after_a_permission_is_revoked() {
     let (_node, port) = start_node("kv", &[]);
     with_users(port);
     let (ann, root) = (auth_header("ann", PASSWORD), auth_header("root", ROOT_PASSWORD));
-    let requests = || metric(port, "requests_total").unwrap();
+    let requests = || metric(port, "archipel_requests_total").unwrap();
     let before = requests();
     let by_http = {
         let ann = ann.clone();

@@ -4,7 +4,8 @@ use std::{fs, path::Path};
 
 use client::Entry;
 use harness::{
-    Folder, Process, TIMEOUT, Up, archipel, free_ports, run_with_input, wait_for, wait_until,
+    Folder, Process, TIMEOUT, Up, archipel, free_ports, http::get, run_with_input, wait_for,
+    wait_until,
 };
 use tokio::{
     io::{AsyncBufRead, AsyncBufReadExt, AsyncWriteExt, BufStream},
@@ -12,10 +13,7 @@ use tokio::{
     time::timeout,
 };
 
-use crate::real::{
-    cluster::{run, run_until_ok, start_up_with_tls},
-    http::get,
-};
+use crate::real::cluster::{run, run_until_ok, start_up_with_tls};
 
 /// A cluster with TLS, and the files that its clients need.
 struct Secure {

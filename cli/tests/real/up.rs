@@ -2,12 +2,13 @@
 
 use std::{fs, net::TcpListener};
 
-use harness::{Folder, Signal, Up, free_ports, signal, wait_until};
-
-use crate::real::{
-    cluster::{process_id, run, start_node, status},
+use harness::{
+    Folder, Signal, Up, free_ports,
     http::{get, put_key, read_key, retry},
+    signal, wait_until,
 };
+
+use crate::real::cluster::{process_id, run, start_node, status};
 
 #[test]
 fn a_value_written_on_one_node_is_read_on_all_and_is_there_after_a_restart() {

@@ -7,13 +7,14 @@ use std::{
 };
 
 use client::Entry;
-use harness::{Cluster, Folder, archipel, wait_for, wait_until};
+use harness::{
+    Cluster, Folder, archipel,
+    http::{Response, get, post, send},
+    wait_for, wait_until,
+};
 use serde_json::Value;
 
-use crate::real::{
-    cluster::{process_id, run, start_cluster, start_node},
-    http::{Response, get, post, send},
-};
+use crate::real::cluster::{process_id, run, start_cluster, start_node};
 
 /// The port of the Redis protocol, relative to the HTTP port.
 const TO_REDIS: u16 = 6379 - 3001;
@@ -87,7 +88,7 @@ fn the_users_of_the_store_also_apply_to_http() {
         let response = post(port + 1, "/kv", &pair("ann/1"));
         (response.status == 401).then_some(response)
     });
-    assert!(nobody.header("www-authenticate").unwrap().starts_with("basic"), "{nobody:?}");
+    assert!(nobody.header("www-authenticate").unwrap().starts_with("Basic"), "{nobody:?}");
     assert_eq!(request(port + 1, &ann, "POST", "/kv", &pair("ann/1")).status, 200);
     assert_eq!(request(port + 2, &ann, "GET", "/kv/ann%2F1", "").status, 200);
     assert_eq!(request(port, &ann, "POST", "/kv", &pair("other")).status, 403);

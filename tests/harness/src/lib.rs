@@ -6,7 +6,7 @@
 //!   folder    kept if the test fails            up        `archipel up`
 //!   program   the binary under test             foreign   third-party programs and libraries
 //!   pasted    commands that people copy         os        what differs between systems
-//!   sweep     all cases, or a fixed sample
+//!   sweep     all cases, or a fixed sample      http      requests, also invalid ones
 //! ```
 //! A test does not depend on the speed of the machine. It waits for a condition, and [`TIMEOUT`] only ends a test that
 //! would otherwise hang.
@@ -17,6 +17,8 @@
 mod cluster;
 mod folder;
 mod foreign;
+#[cfg(unix)]
+pub mod http;
 #[cfg(unix)]
 mod node;
 #[cfg_attr(unix, path = "unix/mod.rs")]
@@ -44,7 +46,7 @@ pub use run::{CommandResult, run, run_with_input, run_within};
 pub use wait::{TIMEOUT, holds_for, wait_for, wait_for_within, wait_until};
 #[cfg(unix)]
 pub use {
-    cluster::Cluster,
+    cluster::{Cluster, LONG_ELECTION_TIMEOUT, SHORT_REQUEST_TIMEOUT},
     node::Node,
     os::{command_line, is_paused, is_running, pause, require_open_files, signal},
     ports::{free_port, free_ports},

@@ -43,6 +43,36 @@ impl Up {
         Self { process, port, nodes }
     }
 
+    /// Starts a cluster whose ports and nodes are set by `arguments` or by a stored folder. If the ports are in use,
+    /// for example by the same test in another checkout, it waits for them.
+    #[must_use]
+    pub fn start_on_fixed_ports(folder: &Path, port: u16, nodes: u16, arguments: &[&str]) -> Self {
+        let process = wait_for("the ports are free", || {
+            let mut up =
+                Process::watch(archipel().args(["up", "--dir"]).arg(folder).args(arguments));
+            let ended = wait_for("all nodes serve", || match up.exit_status() {
+                None => up.output().contains("All nodes are up.").then_some(None),
+                ended => Some(ended),
+            });
+            let Some(status) = ended else { return Some(up) };
+            let is_port_taken = up.wait_for_output().contains("Address already in use");
+            assert!(is_port_taken, "`up` ended with {status}");
+            None
+        });
+        Self { process, port, nodes }
+    }
+
+    /// The HTTP addresses of all nodes.
+    #[must_use]
+    pub fn addresses(&self) -> Vec<String> {
+        self.ports().map(|port| format!("127.0.0.1:{port}")).collect()
+    }
+
+    /// Stops the cluster, and waits until its files are complete.
+    pub fn stop(mut self) {
+        self.process.stop();
+    }
+
     /// The HTTP ports of all nodes.
     #[must_use]
     pub fn ports(&self) -> Range<u16> {

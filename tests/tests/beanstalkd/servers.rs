@@ -2,7 +2,7 @@
 
 use std::{env, net::TcpStream};
 
-use harness::{Cluster, Node, Process, command, free_port, require_program, wait_until};
+use harness::{Cluster, Process, command, free_port, require_program, wait_until};
 
 /// The largest job that ours accepts. beanstalkd is configured to accept it too.
 const JOB_BYTES_MAX: u32 = 1 << 20;
@@ -43,17 +43,11 @@ impl Server {
     /// Starts a cluster of `count` nodes.
     pub(crate) fn archipel(count: usize) -> Self {
         let mut cluster = Cluster::new("beanstalkd", count);
-        cluster.connect();
         cluster.add_options(&["--system", "queue", "--client-timeout-ms", "3600000"]);
         // A busy machine seldom causes an election, and requests wait for its end.
         cluster.add_options(&["--election-min-ms", "1000", "--election-max-ms", "2000"]);
         cluster.add_options(&["--request-timeout-ms", "60000"]);
-        let add_port = |node: &mut Node| {
-            let port = free_port();
-            node.add_options(&["--beanstalkd-address", &format!("127.0.0.1:{port}")]);
-            port
-        };
-        let ports: Vec<u16> = cluster.nodes.iter_mut().map(add_port).collect();
+        let ports = cluster.add_ports("--beanstalkd-address");
         cluster.start_all();
         cluster.wait_for_latest_format();
         ports.iter().copied().for_each(wait_until_it_listens);

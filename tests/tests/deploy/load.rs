@@ -1,8 +1,6 @@
 //! Clients that write and read while the cluster changes. None of their requests may fail.
 
 use std::{
-    io::{self, Read, Write},
-    net::TcpStream,
     sync::{
         Arc,
         atomic::{AtomicBool, AtomicU64, Ordering},
@@ -11,7 +9,11 @@ use std::{
     time::Duration,
 };
 
-use harness::{TIMEOUT, wait_for, wait_until};
+use harness::{
+    TIMEOUT,
+    http::{exchange, text_of},
+    wait_for, wait_until,
+};
 
 const CLIENTS: usize = 3;
 const PAUSE: Duration = Duration::from_millis(5);
@@ -91,29 +93,16 @@ impl Client {
     /// once.
     fn request(&mut self, what: &str, body: &str) -> String {
         self.serial += 1;
-        let request = format!(
-            "{what} HTTP/1.1\r\nhost: archipel\r\nconnection: close\r\nx-client-id: load{}\r\nx-serial: {}\r\n\
-             content-length: {}\r\n\r\n{body}",
-            self.number,
-            self.serial,
-            body.len()
-        );
+        let (method, path) = what.split_once(' ').expect("a method and a path");
+        let headers = format!("x-client-id: load{}\r\nx-serial: {}\r\n", self.number, self.serial);
+        let request = text_of(method, path, &headers, body);
         let response = wait_for("a node responds", || {
             let address = &self.addresses[self.current % self.addresses.len()];
-            let response = exchange(address, &request).ok().filter(|text| !text.is_empty());
+            let response = exchange(address, request.as_bytes(), TIMEOUT);
             self.current += usize::from(response.is_none());
             response
         });
-        assert!(response.starts_with("HTTP/1.1 200"), "{what}: {response}");
-        response.split_once("\r\n\r\n").expect("an answer has a head").1.to_owned()
+        assert_eq!(response.status, 200, "{what}: {response:?}");
+        response.text
     }
-}
-
-fn exchange(address: &str, request: &str) -> io::Result<String> {
-    let mut stream = TcpStream::connect(address)?;
-    stream.set_read_timeout(Some(TIMEOUT))?;
-    stream.write_all(request.as_bytes())?;
-    let mut response = String::new();
-    stream.read_to_string(&mut response)?;
-    Ok(response)
 }

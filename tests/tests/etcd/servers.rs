@@ -4,9 +4,7 @@ use std::{collections::BTreeMap, env, ops::Deref, path::PathBuf, process::Comman
 
 use client::{Entry, Request};
 use etcd_messages::etcdserverpb::{RangeRequest, kv_client::KvClient};
-use harness::{
-    Folder, Node, Process, TIMEOUT, archipel, command, require_program, run, wait_until,
-};
+use harness::{Node, Process, TIMEOUT, archipel, command, require_program, run, wait_until};
 use tokio::{runtime::Builder, time::timeout};
 use tonic::transport::Endpoint;
 
@@ -80,9 +78,7 @@ impl Cluster {
 
     /// Creates members with these names. None is running yet.
     pub(crate) fn with_names(program: Program, names: impl Iterator<Item = String>) -> Self {
-        let folder = Folder::new("etcd");
-        let nodes = names.map(|name| Node::new(&folder, &name)).collect();
-        let mut members = harness::Cluster { nodes, folder };
+        let mut members = harness::Cluster::with_names("etcd", names);
         if program == Program::Archipel {
             members.connect();
             members.add_options(&TIMING);

@@ -6,14 +6,14 @@ use std::{
 };
 
 use client::Value;
-use harness::{Folder, Process, archipel, free_ports, run};
+use harness::{Folder, Process, Up, archipel, free_ports, run};
 use kernel::FormatVersion;
 
 use crate::promises::{
     is_promising,
     packed::{pack, unpack},
+    requests::request,
     stored::{KINDS, Kind, StoredResponses, first_difference, without_varying_fields},
-    up::{Up, request},
 };
 
 /// The first format with backups of all systems.
@@ -50,7 +50,7 @@ fn restore(kind: &Kind, packed: &Path) {
         for (line, stored) in
             stored.iter().filter(|(line, _)| *name == "backup" || !line.starts_with("SERIAL"))
         {
-            let found = request(&up.addresses[0], line);
+            let found = request(&up.addresses()[0], line);
             assert_eq!(
                 first_difference(stored, &found),
                 None,
@@ -65,15 +65,15 @@ fn start(kind: &Kind, data: &Path, node_options: &[&str]) -> Up {
     let port = free_ports(kind.nodes);
     let (first, nodes) = (port.to_string(), kind.nodes.to_string());
     let options = ["--system", kind.system, "--port", &first, "--nodes", &nodes, "--"];
-    Up::start(data, port, kind.nodes, &[&options, node_options].concat())
+    Up::start_on_fixed_ports(data, port, kind.nodes, &[&options, node_options].concat())
 }
 
 /// Packs a backup of this build with the responses of its cluster.
 fn create(kind: &Kind, packed: &Path) {
     let (data, files) = (Folder::new("backup-source"), Folder::new("backup-made"));
     let up = start(kind, &data, &[]);
-    let lines = (kind.fill)(&up.addresses[0]).into_iter().filter(|line| *line != "GET /members");
-    let respond = |line| without_epochs(without_varying_fields(request(&up.addresses[0], line)));
+    let lines = (kind.fill)(&up.addresses()[0]).into_iter().filter(|line| *line != "GET /members");
+    let respond = |line| without_epochs(without_varying_fields(request(&up.addresses()[0], line)));
     let stored: StoredResponses = lines.map(|line| (line.to_owned(), respond(line))).collect();
     up.stop();
     let stored = serde_json::to_vec_pretty(&stored).expect("it is JSON");

@@ -12,9 +12,9 @@ use client::{
     Cluster, Connection, Entry, Error, Login, NewTask, NoAnswer, Queue, Reply, Request, Response,
     Stream, Task, Value, Wants, Worker, address, encode, json, said,
 };
-use harness::{Folder, TIMEOUT, free_ports};
+use harness::{Folder, TIMEOUT, Up, free_ports};
 
-use crate::promises::up::{Up, run};
+use crate::promises::requests::run;
 
 const WAIT: Duration = TIMEOUT;
 
@@ -23,13 +23,13 @@ fn a_program_written_against_b6905e9_works() {
     let folder = Folder::new("library");
     let port = free_ports(1);
     let words = ["--system", "queue", "--nodes", "1", "--port", &port.to_string()];
-    let up = Up::start(&folder.join("data"), port, 1, &words);
+    let up = Up::start_on_fixed_ports(&folder.join("data"), port, 1, &words);
     run(async {
-        let cluster = Cluster::at(&up.addresses[0]).expect("it is an address");
+        let cluster = Cluster::at(&up.addresses()[0]).expect("it is an address");
         talk(&cluster).await.expect("the node answers");
         produce_and_take(&Queue::of(cluster.clone())).await.expect("the queue answers");
-        work(&Queue::at(&up.addresses[0]).expect("it is an address")).await.expect("all is done");
-        enter(&up.addresses[0]).await.expect("the node is there");
+        work(&Queue::at(&up.addresses()[0]).expect("it is an address")).await.expect("all is done");
+        enter(&up.addresses()[0]).await.expect("the node is there");
     });
 }
 

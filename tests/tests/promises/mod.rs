@@ -3,7 +3,7 @@
 //! ```text
 //! stored     folders that earlier builds wrote, opened     packed   a folder in a small file
 //! commands   the command line       ┐                      made     what a new format's folder holds
-//! http       routes and fields      ├─ held to list        up       a cluster to open them with
+//! http       routes and fields      ├─ held to list        requests each written as one line
 //! library    the Rust client        ┘
 //! backups    backups that earlier builds wrote, restored
 //! recorded   requests and commands, with the outcomes that each release gave
@@ -17,9 +17,9 @@ mod library;
 mod list;
 mod packed;
 mod recorded;
+mod requests;
 mod sample_data;
 mod stored;
-mod up;
 
 /// Whether to add everything new to the promises.
 fn is_promising() -> bool {

@@ -9,7 +9,11 @@ use std::{
 };
 
 use client::Value;
-use harness::{Cluster, TIMEOUT, archipel, free_port, run, wait_for, wait_until};
+use harness::{
+    Cluster, TIMEOUT, archipel, free_port,
+    http::{Response, text_of},
+    run, wait_for, wait_until,
+};
 
 /// The outcome of what a release did not offer yet.
 const NOT_OFFERED: &str = "-";
@@ -184,35 +188,30 @@ impl Server {
     fn send(&self, case: &str) -> String {
         let mut words = case.split(' ').peekable();
         let mut word = || words.next().expect("a request has a method and a path");
-        let mut head = format!("{} {} HTTP/1.1\r\nconnection: close\r\n", word(), word());
+        let (method, path, mut headers) = (word(), word(), String::new());
         while let Some(header) = words.next_if(|word| word.starts_with('+')) {
-            head += &format!("{}\r\n", header[1..].replace('~', " "));
+            headers += &format!("{}\r\n", header[1..].replace('~', " "));
         }
         let body = words.collect::<Vec<_>>().join(" ");
-        for (name, value) in [("host", "localhost"), ("content-length", &body.len().to_string())] {
-            if !head.contains(&format!("\n{name}:")) {
-                head += &format!("{name}:{value}\r\n");
-            }
+        if !case.contains("+host:") {
+            headers += "host: localhost\r\n";
         }
         let mut stream = TcpStream::connect(self.0.nodes[0].address()).expect("the node serves");
         stream.set_read_timeout(Some(TIMEOUT)).expect("the timeout is not zero");
         // A node may refuse a request and close the connection before it has read everything.
         let mut response = Vec::new();
-        let _ = stream.write_all(format!("{head}\r\n{body}").as_bytes());
+        let _ = stream.write_all(text_of(method, path, &headers, &body).as_bytes());
         if case.contains("+content-length:") {
             // Otherwise the node waits for the announced body, to discard it.
             let _ = stream.shutdown(Shutdown::Write);
         }
         let _ = stream.read_to_end(&mut response);
-        let response = String::from_utf8_lossy(&response);
-        let (head, body) = response.split_once("\r\n\r\n").expect("the node responds");
-        let status = head.split(' ').nth(1).expect("a response has a status");
-        let body: Value = serde_json::from_str(body).unwrap_or_default();
+        let Response { status, body, .. } = Response::parse(&response).expect("the node responds");
         match &body["code"] {
             Value::String(code) if code == "no_such_route" => NOT_OFFERED.to_owned(),
             Value::String(code) => format!("{status} {code}"),
             Value::Number(code) => format!("{status} {code}"),
-            _ => status.to_owned(),
+            _ => status.to_string(),
         }
     }
 }

@@ -9,9 +9,9 @@ use std::{
 };
 
 use client::{Value, json};
-use harness::{Folder, wait_until};
+use harness::{Folder, Up, wait_until};
 
-use crate::promises::up::{IRC, REDIS, Up, request, talk};
+use crate::promises::requests::{IRC, REDIS, request, talk};
 
 /// Writes with a serial. Later builds repeat them, which must have no effect.
 const ONE_PUT: &str = r#"SERIAL 1 POST /kv {"key":"once","value":"1"}"#;
@@ -274,9 +274,9 @@ pub(crate) fn fill_shop(address: &str) -> Vec<&'static str> {
     let folder = Folder::new("bank-of-shop");
     let port = BANK_PORT.to_string();
     let args = ["--system", "bank", "--port", &port, "--nodes", "1"];
-    let bank = Up::start(&folder.join("data"), BANK_PORT, 1, &args);
-    open_card(&bank.addresses[0]);
-    let endpoint = json!({ "at": bank.addresses[0], "posts": true });
+    let bank = Up::start_on_fixed_ports(&folder.join("data"), BANK_PORT, 1, &args);
+    open_card(&bank.addresses()[0]);
+    let endpoint = json!({ "at": bank.addresses()[0], "posts": true });
     request(address, &format!("PUT /bank {endpoint}"));
     order_animals(address);
     bank.stop();

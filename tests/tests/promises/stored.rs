@@ -4,17 +4,17 @@
 use std::{collections::BTreeMap, fs, path::PathBuf};
 
 use client::Value;
-use harness::Folder;
+use harness::{Folder, Up};
 use kernel::FormatVersion;
 
 use crate::promises::{
     is_promising,
     packed::{pack, unpack},
+    requests::request,
     sample_data::{
         Fill, fill_bank, fill_chat, fill_dynamo, fill_kv, fill_market, fill_queue, fill_shop,
         fill_store,
     },
-    up::{Up, request},
 };
 
 /// The kind of cluster in a folder. Members know each other by their ports, so these are fixed.
@@ -91,8 +91,8 @@ fn open_all(kind: &Kind) {
         let folder = Folder::new(&format!("{}-{format}", kind.system));
         let data = folder.join("data");
         unpack(&packed, &data);
-        let up = Up::start(&data, kind.port, kind.nodes, &[]);
-        for address in &up.addresses {
+        let up = Up::start_on_fixed_ports(&data, kind.port, kind.nodes, &[]);
+        for address in &up.addresses() {
             for (line, stored) in &stored {
                 let found = request(address, line);
                 let missing = first_difference(stored, &found);
@@ -122,11 +122,11 @@ fn create(format: u16, kind: &Kind) {
     // With so small a cache, the keys of the store are in a sorted run.
     let args =
         ["--system", kind.system, "--port", &port, "--nodes", &nodes, "--", "--cache-mib", "1"];
-    let up = Up::start(&data, kind.port, kind.nodes, &args);
-    let requests = (kind.fill)(&up.addresses[0]);
+    let up = Up::start_on_fixed_ports(&data, kind.port, kind.nodes, &args);
+    let requests = (kind.fill)(&up.addresses()[0]);
     let stored: StoredResponses = requests
         .into_iter()
-        .map(|line| (line.to_owned(), without_varying_fields(request(&up.addresses[0], line))))
+        .map(|line| (line.to_owned(), without_varying_fields(request(&up.addresses()[0], line))))
         .collect();
     up.stop();
     let packed_file = packed_path(format, kind);

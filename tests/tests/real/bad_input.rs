@@ -6,13 +6,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use harness::TIMEOUT;
+use harness::{Cluster, TIMEOUT, http::Response};
 use serde_json::json;
-
-use crate::real::{
-    client::{Response, read_response},
-    cluster::Cluster,
-};
 
 const KEY_BYTES_MAX: usize = 4096;
 const VALUE_BYTES_MAX: usize = 1 << 20;
@@ -71,7 +66,7 @@ fn keys_and_values_have_limits() {
     let far_too_large = client.put("a", &"v".repeat(20 * VALUE_BYTES_MAX)).unwrap();
     assert_eq!(far_too_large.error(), (413, "body_too_large".to_owned()));
     let too_long = client.get(&format!("/kv/{longest_key}k")).unwrap();
-    assert_eq!(too_long.status, 413, "{}", too_long.text());
+    assert_eq!(too_long.status, 413, "{}", too_long.text);
     assert_eq!(client.get("/kv/a").unwrap().status, 404);
 }
 
@@ -214,7 +209,7 @@ fn connect(cluster: &Cluster) -> TcpStream {
 /// Reads the response after which the node closes the connection.
 fn last_answer(stream: TcpStream) -> Response {
     let mut stream = BufReader::new(stream);
-    let response = read_response(&mut stream, false).unwrap();
+    let response = Response::read(&mut stream).unwrap();
     assert_eq!(response.header("connection"), Some("close"));
     assert_eq!(stream.read(&mut [0]).unwrap(), 0);
     response

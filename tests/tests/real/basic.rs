@@ -2,10 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use harness::wait_for;
+use harness::{Cluster, wait_for};
 use serde_json::{Value, json};
-
-use crate::real::cluster::Cluster;
 
 #[test]
 fn what_is_written_through_any_node_is_read_from_every_node() {
@@ -141,7 +139,7 @@ fn every_node_reports_its_health() {
         assert_eq!(status["node"]["name"], cluster.nodes[index].name.as_str());
         assert_eq!(status["role"] == "leader", index == leader);
         assert_eq!(status["members"].as_array().map(Vec::len), Some(3));
-        let metrics = client.get("/metrics").unwrap().text();
+        let metrics = client.get("/metrics").unwrap().text;
         assert!(metrics.contains("\narchipel_raft_voters 3\n"), "{metrics}");
     }
 }

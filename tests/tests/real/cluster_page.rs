@@ -5,10 +5,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use harness::{holds_for, wait_for, wait_until};
+use harness::{Cluster, holds_for, wait_for, wait_until};
 use serde_json::Value;
-
-use crate::real::cluster::Cluster;
 
 /// How many people watch at the same time.
 const VIEWERS: usize = 100;

@@ -2,10 +2,10 @@
 
 use std::fs;
 
-use harness::{CommandResult, Folder, free_port};
+use harness::{Cluster, CommandResult, Folder, free_port};
 use serde_json::Value;
 
-use crate::real::cluster::{Cluster, archipel};
+use crate::real::archipel;
 
 #[test]
 fn keys_are_written_and_read_from_a_shell() {

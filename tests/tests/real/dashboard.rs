@@ -3,14 +3,11 @@
 use std::fs;
 
 use etcd_messages::etcdserverpb::{PutRequest, kv_client::KvClient};
-use harness::{Process, command, free_port, require_program, wait_for};
+use harness::{Cluster, Process, command, free_port, http::Client, require_program, wait_for};
 use serde_json::{Value, json};
 use tonic::transport::Endpoint;
 
-use crate::real::{
-    client::Client,
-    cluster::{Cluster, archipel},
-};
+use crate::real::archipel;
 
 const DASHBOARD: &str = include_str!("../../../deploy/grafana.json");
 const ALERTS: &str = include_str!("../../../deploy/alerts.yml");

@@ -2,13 +2,10 @@
 
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use harness::{wait_for, wait_until};
+use harness::{Cluster, SHORT_REQUEST_TIMEOUT, wait_for, wait_until};
 use serde_json::json;
 
-use crate::{
-    real::cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
-    redis::resp::{Connection, Reply, ok},
-};
+use crate::redis::resp::{Connection, Reply, ok};
 
 /// The error of time that the manual allows if all nodes have the same clock.
 const ERROR_MS: u128 = 150;
@@ -110,7 +107,7 @@ fn a_lease_ends_although_no_leader_lives_as_long_as_it() {
         let leader = cluster.wait_for_leader();
         cluster.nodes[leader].kill();
         cluster.start_all();
-        !post(&cluster, "/v3/lease/leases", json!({})).text().contains(&id)
+        !post(&cluster, "/v3/lease/leases", json!({})).text.contains(&id)
     });
     assert!(has_ended && start.elapsed() >= Duration::from_secs(8), "{:?}", start.elapsed());
 }

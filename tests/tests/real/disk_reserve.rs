@@ -3,14 +3,13 @@
 
 use std::{fs, os::unix::fs::MetadataExt, time::Duration};
 
-use harness::{wait_for_within, wait_until};
+use harness::{Cluster, http::Response, wait_for_within, wait_until};
 use kernel::Rng;
 use serde_json::json;
 
 use crate::{
     real::{
-        client::Response,
-        cluster::{Cluster, archipel},
+        archipel,
         full_disk::{OPTIONS, SmallDisk},
         report::report,
     },
@@ -299,7 +298,7 @@ fn a_full_queue_completes_and_purges_tasks() {
             let taken = taken.json();
             let path = format!("/{how}/{}", taken["id"].as_str().unwrap());
             let ended = client.post(&path, &json!({ "lease": taken["lease"] })).unwrap();
-            assert_eq!(ended.status, 200, "{}", ended.text());
+            assert_eq!(ended.status, 200, "{}", ended.text);
         }
         assert_eq!(client.delete("/dead").unwrap().status, 200);
         wait_for_flushes("the tables return their space", || nodes.tables_mib() < 16);
@@ -323,7 +322,7 @@ fn a_full_store_without_a_leader_deletes_on_all_replicas() {
     let mut client = nodes.cluster.client(1);
     for number in 0..count {
         let deleted = client.delete(&format!("/key/k{number}?w=3")).unwrap();
-        assert_eq!(deleted.status, 200, "{}", deleted.text());
+        assert_eq!(deleted.status, 200, "{}", deleted.text);
     }
     nodes.wait_for_room();
     wait_until("a write", || put(0).status == 200);

@@ -10,13 +10,15 @@ use std::{
     time::{Duration, Instant},
 };
 
-use harness::{wait_for, wait_until};
+use harness::{
+    Cluster,
+    http::{Client, RequestError},
+    wait_for, wait_until,
+};
 use kernel::Rng;
 use serde_json::{Value, json};
 
 use crate::real::{
-    client::{Client, RequestError},
-    cluster::Cluster,
     load::Load,
     members::joiner,
     report::{number, report, seed},
@@ -320,14 +322,14 @@ fn the_metrics_count_writes_that_are_discarded_where_the_last_one_wins() {
     let mut client = cluster.client_without_retries(0);
     let mut put = |path: &str, body: Value| {
         let response = client.request("PUT", path, &[], body.to_string().as_bytes()).unwrap();
-        assert_eq!(response.status, 200, "{}", response.text());
+        assert_eq!(response.status, 200, "{}", response.text);
         response.json()
     };
     put("/bucket/sessions", json!({ "lastWriteWins": true }));
     for value in ["first", "second", "third"] {
         assert_eq!(put("/key/sessions/ann", json!({ "value": value }))["value"], value);
     }
-    let metrics = client.get("/metrics").unwrap().text();
+    let metrics = client.get("/metrics").unwrap().text;
     assert!(metrics.contains("\narchipel_dynamo_writes_discarded_total 2\n"), "{metrics}");
 }
 

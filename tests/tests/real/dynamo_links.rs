@@ -1,12 +1,9 @@
 //! The store without a leader with a link that stays cut, while both of its ends reach the other nodes.
 
-use harness::{wait_for, wait_until};
+use harness::{Cluster, http::Client, wait_for, wait_until};
 use serde_json::json;
 
-use crate::real::{
-    client::Client,
-    cluster::{Cluster, archipel},
-};
+use crate::real::archipel;
 
 fn put(client: &mut Client, path: &str) -> bool {
     let body = json!({ "value": "milk" }).to_string();
@@ -60,7 +57,7 @@ fn a_strict_delete_without_a_context_deletes_what_was_written_beyond_a_cut_link(
             wait_for("a deletion", || remover.delete(&path).ok().filter(|it| it.status == 200));
         assert_eq!(response.json()["deleted"], true);
         let read = wait_for("a read", || writer.get(&path).ok().filter(|it| it.status < 500));
-        assert_eq!(read.status, 404, "{}", read.text());
+        assert_eq!(read.status, 404, "{}", read.text);
         deleted += 1;
     }
     assert!(deleted > 0, "no write has succeeded");

@@ -2,14 +2,10 @@
 
 use std::fs;
 
-use harness::{Folder, Up, free_ports, status, wait_for, wait_until};
+use harness::{Cluster, Folder, Up, free_ports, http::Client, status, wait_for, wait_until};
 use serde_json::{Value, json};
 
-use crate::real::{
-    client::Client,
-    cluster::{Cluster, archipel},
-    damage::data_folder::copy,
-};
+use crate::real::{archipel, damage::data_folder::copy};
 
 const SYSTEM: &[&str] = &["--system", "dynamo"];
 

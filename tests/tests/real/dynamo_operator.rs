@@ -2,14 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use harness::{wait_for, wait_until};
+use harness::{Cluster, http::Client, wait_for, wait_until};
 use serde_json::{Value, json};
 
-use crate::real::{
-    client::Client,
-    cluster::{Cluster, archipel},
-    members::joiner,
-};
+use crate::real::{archipel, members::joiner};
 
 /// Repeats a request until its status is 200, and returns the body.
 fn send(client: &mut Client, method: &str, path: &str, body: &Value) -> Value {

@@ -1,9 +1,7 @@
 //! The store without a leader: a key that grows by merging.
 
-use harness::{wait_for, wait_until};
+use harness::{Cluster, wait_for, wait_until};
 use serde_json::{Value, json};
-
-use crate::real::cluster::Cluster;
 
 const VALUE_BYTES: usize = 250_000;
 

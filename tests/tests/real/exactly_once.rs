@@ -1,19 +1,14 @@
 //! A request that is repeated with the same client id and serial takes effect once.
 
-use harness::wait_for;
+use harness::{Cluster, SHORT_REQUEST_TIMEOUT, http::Response, wait_for};
 use serde_json::{Value, json};
-
-use crate::real::{
-    client::Response,
-    cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
-};
 
 #[test]
 fn a_repeat_through_another_node_and_after_a_kill_takes_effect_once() {
     let mut cluster = Cluster::start("once", 3, &SHORT_REQUEST_TIMEOUT);
 
     let first = create(&cluster, 0, "client", 1);
-    assert_eq!(first.status, 200, "{}", first.text());
+    assert_eq!(first.status, 200, "{}", first.text);
     assert_eq!(cluster.client(2).put("a", "2").unwrap().status, 200);
 
     // If the request ran again, its condition would fail; if it ran twice, it would overwrite the second write.

@@ -5,10 +5,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use harness::wait_for;
+use harness::{Cluster, SHORT_REQUEST_TIMEOUT, wait_for};
 
 use crate::real::{
-    cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
     load::{Load, read_everything, wait_for_writes},
     recorder::Recorder,
     report::{is_long, report, times},

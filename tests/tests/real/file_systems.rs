@@ -3,10 +3,9 @@
 
 use std::{collections::BTreeMap, thread, time::Duration};
 
-use harness::{command, run, wait_for, wait_until};
+use harness::{Cluster, command, run, wait_for, wait_until};
 
 use crate::real::{
-    cluster::Cluster,
     full_disk::{OPTIONS, RETRY_LATER, SmallDisk, VALUE_BYTES, start_on_a_full_disk},
     report::report,
 };

@@ -8,13 +8,12 @@ use std::{
     time::{Duration, Instant},
 };
 
-use harness::{command, run, wait_for, wait_until};
-
-use crate::real::{
-    client::Response,
-    cluster::{Cluster, LONG_ELECTION_TIMEOUT, SHORT_REQUEST_TIMEOUT, archipel},
-    report::report,
+use harness::{
+    Cluster, LONG_ELECTION_TIMEOUT, SHORT_REQUEST_TIMEOUT, command, http::Response, run, wait_for,
+    wait_until,
 };
+
+use crate::real::{archipel, report::report};
 
 /// More pieces than fit on a small disk, and few enough not to fill a normal one.
 const PIECES_MAX: u32 = 16_384;
@@ -213,7 +212,7 @@ fn one_full_disk_of_three_keeps_voting_and_nothing_is_lost() {
         let key = format!("more{number}");
         // The full node refuses writes, and so do the others for as long as it leads.
         let response = put(&cluster, number % 3, &key);
-        assert!([200, 503, 504, 507].contains(&response.status), "{}", response.text());
+        assert!([200, 503, 504, 507].contains(&response.status), "{}", response.text);
         if response.status == 200 {
             written.push(key);
         }

@@ -5,14 +5,12 @@ use std::{
     time::{Duration, Instant},
 };
 
-use harness::{Process, command, holds_for, require_program, run, wait_until};
+use harness::{
+    Cluster, Process, SHORT_REQUEST_TIMEOUT, command, holds_for, require_program, run, wait_until,
+};
 use serde_json::json;
 
-use crate::real::{
-    cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
-    full_disk::SmallDisk,
-    report::report,
-};
+use crate::real::{full_disk::SmallDisk, report::report};
 
 /// How long a disk hangs, which is several election timeouts.
 const HANGS_FOR: Duration = Duration::from_secs(6);

@@ -5,9 +5,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use harness::wait_until;
+use harness::{Cluster, wait_until};
 
-use crate::real::{cluster::Cluster, report::report};
+use crate::real::report::report;
 
 /// The number of connections to open.
 const CONNECTIONS: u64 = 10_000;

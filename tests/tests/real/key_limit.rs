@@ -1,10 +1,10 @@
 //! A node whose stored idempotency keys have reached their limit says so, and refuses as little as it can.
 
-use harness::wait_until;
+use harness::{Cluster, wait_until};
 use serde_json::{Value, json};
 
 use crate::real::{
-    cluster::{Cluster, archipel},
+    archipel,
     full_disk::{OPTIONS, SmallDisk},
 };
 
@@ -24,7 +24,7 @@ fn the_limit_of_keys_is_reported_and_stops_neither_deletions_nor_the_command_lin
     let swap = json!({ "key": "YQ==", "value": "x".repeat(5200), "prev_kv": true });
     let mut responses = (0..3000).map(|id| send_as(&id.to_string(), "POST", "/v3/kv/put", &swap));
     let refused = responses.find(|response| response.status == 429).expect("the keys have a limit");
-    assert!(refused.text().contains("too many idempotency keys"), "{}", refused.text());
+    assert!(refused.text.contains("too many idempotency keys"), "{}", refused.text);
     let refused = send_as("writer", "POST", "/kv", &json!({ "key": "a", "value": "1" }));
     assert_eq!(refused.error(), (503, "busy".to_owned()));
 

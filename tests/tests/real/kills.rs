@@ -2,11 +2,10 @@
 
 use std::{sync::Arc, thread, time::Duration};
 
+use harness::{Cluster, SHORT_REQUEST_TIMEOUT, http::Client};
 use kernel::Rng;
 
 use crate::real::{
-    client::Client,
-    cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
     load::{Load, read_everything, wait_for_writes},
     recorder::Recorder,
     report::{number, report, seed},

@@ -13,7 +13,7 @@ use std::{
 use etcd_messages::etcdserverpb::{
     LeaseGrantRequest, LeaseKeepAliveRequest, LeaseLeasesRequest, lease_client::LeaseClient,
 };
-use harness::{wait_for, wait_until};
+use harness::{Cluster, SHORT_REQUEST_TIMEOUT, wait_for, wait_until};
 use tokio::{sync::mpsc, time::interval};
 use tokio_stream::{StreamExt, wrappers::UnboundedReceiverStream};
 use tonic::{
@@ -21,10 +21,7 @@ use tonic::{
     transport::{Channel, Endpoint},
 };
 
-use crate::real::{
-    cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
-    report::{is_long, number, report},
-};
+use crate::real::report::{is_long, number, report};
 
 /// The time to live in the benchmark, in seconds.
 const SHORT_TTL_S: i64 = 10;

@@ -9,13 +9,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use harness::{TIMEOUT, free_port, wait_until};
+use harness::{Cluster, TIMEOUT, free_port, wait_until};
 
-use crate::real::{
-    cluster::{Cluster, archipel},
-    memory::peak_kib,
-    report::report,
-};
+use crate::real::{archipel, memory::peak_kib, report::report};
 
 /// The memory limit, in MiB.
 const MEMORY_MIB: u64 = 256;

@@ -10,14 +10,14 @@ use std::{
 };
 
 use checker::{EventKind, OpInput, OpOutput, Process};
-use harness::{wait_for, wait_until};
+use harness::{
+    http::{self, Client, RequestError},
+    wait_for, wait_until,
+};
 use kernel::Rng;
 use serde_json::{Value, json};
 
-use crate::real::{
-    client::{self, Client, HttpClient, RequestError},
-    recorder::Recorder,
-};
+use crate::real::recorder::Recorder;
 
 /// The pause of a client after each response. It gives enough load for faults to hit requests in flight, and histories
 /// that are small enough to check.
@@ -28,6 +28,25 @@ const EPOCH: Duration = Duration::from_millis(1500);
 const KEYS: u64 = 5;
 /// The number of keys that are never replaced.
 const LASTING_KEYS: u64 = 2;
+
+/// A client that sends requests to nodes.
+pub(crate) trait HttpClient {
+    /// Returns a client that uses the node with this index in `ports` first.
+    fn of(ports: &[u16], index: usize) -> Self;
+
+    /// Sends a request and returns its response.
+    fn request(&mut self, method: &str, path: &str, body: &[u8]) -> http::Outcome;
+}
+
+impl HttpClient for Client {
+    fn of(ports: &[u16], index: usize) -> Self {
+        Self::new(ports[index % ports.len()])
+    }
+
+    fn request(&mut self, method: &str, path: &str, body: &[u8]) -> http::Outcome {
+        Self::request(self, method, path, &[], body)
+    }
+}
 
 /// Running clients, until they are stopped or this value is dropped.
 #[derive(Debug)]
@@ -191,12 +210,12 @@ fn fresh_value() -> Vec<u8> {
 }
 
 /// Converts a response or its absence into an event of the history.
-fn event_of(call: &OpInput, outcome: client::Outcome) -> EventKind {
+fn event_of(call: &OpInput, outcome: http::Outcome) -> EventKind {
     let response = match outcome {
         Ok(response) => response,
         // A lost read has changed nothing.
-        Err(RequestError::Lost { .. }) if *call != OpInput::Read => return EventKind::Info,
-        Err(RequestError::Lost { .. } | RequestError::NotSent { .. }) => return EventKind::Fail,
+        Err(RequestError::Lost(_)) if *call != OpInput::Read => return EventKind::Info,
+        Err(RequestError::Lost(_) | RequestError::NotSent(_)) => return EventKind::Fail,
     };
     match (call, response.status) {
         (OpInput::Read, 200) => EventKind::Ok(OpOutput::Found(field(&response.json(), "value"))),
@@ -210,7 +229,7 @@ fn event_of(call: &OpInput, outcome: client::Outcome) -> EventKind {
         // A mismatch reports the current revision and not the value, which the checker would need.
         (OpInput::CompareAndSet { .. }, 409) | (_, 503 | 507) => EventKind::Fail,
         (_, 504) if *call != OpInput::Read => EventKind::Info,
-        _ => panic!("an answer that no client should get to {call:?}: {}", response.text()),
+        _ => panic!("an answer that no client should get to {call:?}: {}", response.text),
     }
 }
 

@@ -2,11 +2,11 @@
 
 use std::{fs, path::Path, sync::Arc};
 
-use harness::{Node, wait_for, wait_until};
+use harness::{Cluster, Node, wait_for, wait_until};
 use serde_json::{Value, json};
 
 use crate::real::{
-    cluster::{Cluster, archipel},
+    archipel,
     load::{Load, read_everything, wait_for_writes},
     recorder::Recorder,
     report::report,
@@ -64,7 +64,7 @@ fn a_learner_has_the_data_and_no_vote_until_it_is_promoted() {
     assert_eq!(wrong.error(), (404, "no_such_member".to_owned()));
     wait_for("the promotion", || {
         let response = client.post("/members/node4/promote", &json!({})).unwrap();
-        assert!([200, 409, 503].contains(&response.status), "{}", response.text());
+        assert!([200, 409, 503].contains(&response.status), "{}", response.text);
         (response.status == 200).then_some(())
     });
     wait_for_role(&cluster, 2, "node4", "voter");
@@ -155,7 +155,7 @@ fn a_node_that_lagged_far_behind_gets_a_snapshot_and_the_log_stays_small() {
     });
     cluster.start_all();
     assert_eq!(cluster.wait_until_replicas_agree().len(), VALUES);
-    let metrics = cluster.client(2).get("/metrics").unwrap().text();
+    let metrics = cluster.client(2).get("/metrics").unwrap().text;
     assert!(metrics.contains("\narchipel_snapshots_received_total 1\n"), "{metrics}");
     cluster.kill_all();
     cluster.start_all();

@@ -12,7 +12,7 @@ use etcd_messages::etcdserverpb::{
     watch_client::WatchClient, watch_request::RequestUnion,
 };
 use futures_util::future::join_all;
-use harness::{TIMEOUT, wait_until};
+use harness::{Cluster, TIMEOUT, wait_until};
 use tokio::time::timeout;
 use tokio_stream::StreamExt;
 use tonic::{
@@ -20,10 +20,7 @@ use tonic::{
     transport::{Channel, Endpoint},
 };
 
-use crate::real::{
-    cluster::Cluster,
-    report::{is_long, report},
-};
+use crate::real::report::{is_long, report};
 
 /// The memory limit, in MiB.
 const MEMORY_MIB: u64 = 256;

@@ -1,17 +1,11 @@
 //! Tests with clusters of real processes: nodes are killed with `kill -9`, isolated by proxies and given damaged disks.
 //! What clients saw is recorded, and the history is checked.
 //!
-//! ```text
-//!   cluster   the harness's cluster, with clients      network   links that can be cut
-//!   client    HTTP over one connection                 load      clients that record all
-//! ```
 //! `ARCHIPEL_KILLS=100` sets the number of kills, and `ARCHIPEL_SEED` their seed; `ARCHIPEL_LONG=1` makes the other
 //! tests longer.
 #![expect(clippy::unwrap_used, reason = "what a test cannot have fails it")]
 
 mod chat;
-mod client;
-mod cluster;
 mod load;
 mod recorder;
 mod report;
@@ -57,3 +51,9 @@ mod traces;
 mod up;
 mod upgrade;
 mod wrong_clock;
+
+/// Runs `archipel` with these arguments to its end.
+#[track_caller]
+fn archipel(arguments: &[&str]) -> harness::CommandResult {
+    harness::run(harness::archipel().args(arguments))
+}

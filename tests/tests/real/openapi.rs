@@ -3,12 +3,9 @@
 
 use std::time::Duration;
 
-use harness::{command, foreign, run_within};
+use harness::{Cluster, command, foreign, run_within};
 
-use crate::real::{
-    cluster::Cluster,
-    report::{is_long, seed},
-};
+use crate::real::report::{is_long, seed};
 
 /// The excluded checks, with reasons.
 const SETTINGS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/foreign/schemathesis.toml");

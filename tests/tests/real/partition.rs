@@ -6,11 +6,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-use harness::{TIMEOUT, holds_for, wait_for};
+use harness::{
+    Cluster, SHORT_REQUEST_TIMEOUT, TIMEOUT, holds_for,
+    http::{Client, Outcome},
+    wait_for,
+};
 
 use crate::real::{
-    client::{Client, Outcome},
-    cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
     load::{Load, read_everything, wait_for_writes},
     recorder::Recorder,
     report::report,
@@ -99,7 +101,7 @@ fn refuses(cluster: &Cluster, index: usize, limit: Duration) {
     assert_eq!(refused.error(), (503, "no_leader".to_owned()));
     assert!(refused.header("retry-after").is_some(), "{refused:?}");
     let read = in_time(|client| client.get("/kv/shared"));
-    assert_eq!(read.status, 503, "{}", read.text());
+    assert_eq!(read.status, 503, "{}", read.text);
     assert!(read.header("retry-after").is_some(), "{read:?}");
     assert_eq!(in_time(|client| client.get("/ready")).status, 503);
     let stale = in_time(|client| client.get("/kv/shared?consistency=stale"));

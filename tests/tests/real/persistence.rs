@@ -1,6 +1,6 @@
 //! All nodes are stopped and restarted, and nothing is lost. The tests in `chaos` kill them all under load.
 
-use crate::real::cluster::Cluster;
+use harness::Cluster;
 
 #[test]
 fn nothing_is_lost_when_all_nodes_are_asked_to_stop() {

@@ -6,9 +6,7 @@ use std::{
     thread,
 };
 
-use harness::{TIMEOUT, free_port, wait_until};
-
-use crate::real::cluster::Cluster;
+use harness::{Cluster, TIMEOUT, free_port, wait_until};
 
 /// Without turns, the node serves a thousand pipelined requests or more before it polls other sockets.
 const REQUESTS_PER_TURN_MAX: u64 = 300;

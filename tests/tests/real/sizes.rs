@@ -1,8 +1,6 @@
 //! Clusters of one, two, four and five nodes serve, survive a restart, and need a majority.
 
-use harness::wait_for;
-
-use crate::real::cluster::{Cluster, SHORT_REQUEST_TIMEOUT};
+use harness::{Cluster, SHORT_REQUEST_TIMEOUT, wait_for};
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]

@@ -8,10 +8,8 @@ use std::{
     thread,
 };
 
-use harness::wait_for;
+use harness::{Cluster, wait_for};
 use serde_json::Value;
-
-use crate::real::cluster::Cluster;
 
 const TRACE: &str = "0af7651916cd43dd8448eb211c80319c";
 

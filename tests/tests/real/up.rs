@@ -2,9 +2,9 @@
 
 use std::{fs, net::TcpListener};
 
-use harness::{Folder, Process, Signal, free_ports, signal, wait_for, wait_until};
+use harness::{Folder, Process, Signal, free_ports, http::Client, signal, wait_for, wait_until};
 
-use crate::real::{client::Client, cluster::archipel};
+use crate::real::archipel;
 
 /// Starts `archipel up` with these arguments.
 fn start(arguments: &[&str]) -> Process {

@@ -11,13 +11,16 @@ use std::{
     },
 };
 
-use harness::{program, wait_for, wait_until};
+use harness::{
+    Cluster,
+    http::{Client, Outcome, RequestError},
+    program, wait_for, wait_until,
+};
 use serde_json::json;
 
 use crate::real::{
-    client::{Client, HttpClient, Outcome, RequestError},
-    cluster::{Cluster, archipel},
-    load::{Load, read_everything, wait_for_writes},
+    archipel,
+    load::{HttpClient, Load, read_everything, wait_for_writes},
     recorder::Recorder,
     report::report,
 };
@@ -50,7 +53,7 @@ fn soak_an_upgrade_of_a_store_loses_and_refuses_no_write() {
 /// The hash over all revisions in a node's tables, with the last revision.
 fn history_hash(cluster: &Cluster, index: usize) -> String {
     let response = cluster.client(index).post("/v3/maintenance/hashkv", &json!({})).unwrap();
-    assert_eq!(response.status, 200, "{}", response.text());
+    assert_eq!(response.status, 200, "{}", response.text);
     let body = response.json();
     format!("{} at {}", body["hash"], body["hash_revision"])
 }
@@ -123,7 +126,7 @@ impl HttpClient for FailoverClient {
             let index = self.current % self.clients.len();
             let error = match self.clients[index].request(method, path, &session, body) {
                 Ok(response) => {
-                    assert!(response.status < 500, "{method} {path} failed: {}", response.text());
+                    assert!(response.status < 500, "{method} {path} failed: {}", response.text);
                     return Some(Ok(response));
                 }
                 Err(error) => error,
@@ -131,7 +134,7 @@ impl HttpClient for FailoverClient {
             self.current += 1;
             // Taking a task has no such protection: the task may have been delivered, and returns when its lease
             // expires.
-            if path.starts_with("/dequeue") && matches!(error, RequestError::Lost { .. }) {
+            if path.starts_with("/dequeue") && matches!(error, RequestError::Lost(_)) {
                 LOST_TAKES.fetch_add(1, Ordering::Relaxed);
                 return Some(Err(error));
             }

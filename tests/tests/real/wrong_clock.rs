@@ -2,10 +2,8 @@
 
 use std::{fs, os::unix::fs::PermissionsExt, path::PathBuf};
 
-use harness::{Cluster, command, program, run};
+use harness::{Cluster, command, http::Client, program, run};
 use serde_json::json;
-
-use crate::real::client::Client;
 
 /// Makes a program that runs a node with a shifted wall clock.
 fn shifted_program(cluster: &Cluster, years: i32) -> PathBuf {

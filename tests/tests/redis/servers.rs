@@ -104,7 +104,6 @@ impl Server {
     /// Starts a cluster with one node for each of these programs.
     pub(crate) fn archipel_programs(programs: &[&Path], options: &[&str]) -> Self {
         let mut cluster = Cluster::new("redis", programs.len());
-        cluster.connect();
         cluster.add_options(&["--system", "store"]);
         cluster.add_options(options);
         for option in DEFAULT_OPTIONS.iter().filter(|[name, _]| !options.contains(name)) {

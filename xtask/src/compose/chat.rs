@@ -1,11 +1,12 @@
 //! The chat behind one address: users continue to write while nodes are killed, and the room has each message once.
 
 use std::{
-    io::{BufRead, BufReader, Read, Write},
+    io::{BufRead, BufReader, Write},
     net::TcpStream,
     time::Duration,
 };
 
+use harness::http::{exchange, text_of};
 use serde_json::Value;
 
 use super::{
@@ -26,9 +27,7 @@ pub(super) const TALK: Exercise = Exercise {
 };
 
 fn talk(cluster: &Cluster<'_>) -> Result<(), String> {
-    let page = wait_until("the page is there", || {
-        Ok(get("/", "text/html").ok().filter(|it| !it.is_empty()))
-    })?;
+    let page = wait_until("the page is there", || Ok(get("/", "text/html")))?;
     ensure(page.contains("<!doctype html>"), || format!("the response is not a page: {page}"))?;
     let removal = cluster.execute(1, &["member", "remove", "node3", "--cluster", "3000"])?;
     ensure(removal.exit == 5, || format!("a visitor is not refused: {}", removal.text))?;
@@ -39,7 +38,7 @@ fn talk(cluster: &Cluster<'_>) -> Result<(), String> {
         cluster.docker("start", node)?;
         cluster.wait_for_health(node, "healthy")?;
     }
-    let room = get("/rooms/den/messages", "application/json").map_err(|error| error.to_string())?;
+    let room = get("/rooms/den/messages", "application/json").ok_or("the room cannot be read")?;
     let room: Value = serde_json::from_str(&room).map_err(|error| format!("{error}: {room}"))?;
     let lines = room["messages"].as_array().into_iter().flatten();
     let lines: Vec<&str> = lines.filter_map(|line| line["content"].as_str()).collect();
@@ -75,14 +74,10 @@ fn send_line(number: u32) -> std::io::Result<()> {
     lines.get_mut().write_all(b"QUIT\r\n")
 }
 
-/// The body of a response through the load balancer.
-fn get(path: &str, accept: &str) -> std::io::Result<String> {
-    let mut stream = TcpStream::connect(("127.0.0.1", PAGE))?;
-    stream.set_read_timeout(Some(TIMEOUT))?;
-    let host = format!("host: localhost:{PAGE}\r\naccept: {accept}\r\nconnection: close");
-    stream.write_all(format!("GET {path} HTTP/1.1\r\n{host}\r\n\r\n").as_bytes())?;
-    let mut response = String::new();
-    stream.read_to_string(&mut response)?;
-    let (head, body) = response.split_once("\r\n\r\n").unwrap_or_default();
-    Ok(if head.contains(" 200 ") { body.to_owned() } else { String::new() })
+/// The body of a successful response through the load balancer.
+fn get(path: &str, accept: &str) -> Option<String> {
+    let request =
+        text_of("GET", path, &format!("host: localhost:{PAGE}\r\naccept: {accept}\r\n"), "");
+    let response = exchange(("127.0.0.1", PAGE), request.as_bytes(), TIMEOUT)?;
+    (response.status == 200).then_some(response.text)
 }

@@ -1,12 +1,9 @@
 //! The shop and its bank: an order is paid once, although the shop's leader is killed during the checkout, and is still
 //! there after a power cut.
 
-use std::{
-    io::{Read, Write},
-    net::TcpStream,
-    time::Duration,
-};
+use std::time::Duration;
 
+use harness::http::{exchange, text_of};
 use serde_json::{Value, json};
 
 use super::{
@@ -65,17 +62,8 @@ fn ask(method: &str, path: &str, authorization: &str, body: &Value) -> Option<Va
         "" => String::new(),
         text => format!("authorization: {text}\r\n"),
     };
-    let mut stream = TcpStream::connect(("127.0.0.1", PAGE)).ok()?;
-    stream.set_read_timeout(Some(TIMEOUT)).ok()?;
-    let request = format!(
-        "{method} {path} HTTP/1.1\r\nhost: localhost:{PAGE}\r\nconnection: close\r\n{authorization}content-length: \
-         {}\r\n\r\n{body}",
-        body.len()
-    );
-    stream.write_all(request.as_bytes()).ok()?;
-    let mut response = String::new();
-    stream.read_to_string(&mut response).ok()?;
-    let (head, body) = response.split_once("\r\n\r\n")?;
-    let status = head.split(' ').nth(1)?;
-    if status.starts_with('2') { serde_json::from_str(body).ok() } else { None }
+    let request =
+        text_of(method, path, &format!("host: localhost:{PAGE}\r\n{authorization}"), &body);
+    let response = exchange(("127.0.0.1", PAGE), request.as_bytes(), TIMEOUT)?;
+    (response.status / 100 == 2 && !response.body.is_null()).then_some(response.body)
 }

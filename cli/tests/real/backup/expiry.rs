@@ -2,10 +2,10 @@
 
 use std::{net::TcpStream, thread};
 
-use harness::{Cluster, Node, free_port, wait_for, wait_until};
+use harness::{Cluster, Node, free_port, http::retry, wait_for, wait_until};
 
 use super::{TO_REDIS, redis, run_ok};
-use crate::real::{cluster::start_node, http::retry};
+use crate::real::cluster::start_node;
 
 #[test]
 fn no_read_finds_a_key_or_a_field_whose_date_has_passed_since_the_backup() {
@@ -21,7 +21,6 @@ fn no_read_finds_a_key_or_a_field_whose_date_has_passed_since_the_backup() {
 
     // The first node cannot be elected alone, so the reads wait for the first moment with a leader.
     let (mut new, redis_port) = (Cluster::new("expired", 2), free_port());
-    new.connect();
     new.add_options(&["--system", "store", "--restore", &file]);
     new.nodes[0].add_options(&["--redis-address", &format!("127.0.0.1:{redis_port}")]);
     new.nodes.iter_mut().for_each(Node::start);

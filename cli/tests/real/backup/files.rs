@@ -7,13 +7,14 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use harness::{Cluster, Node, archipel, run_with_input, wait_until};
+use harness::{
+    Cluster, Node, archipel,
+    http::{begin, get, put_key},
+    run_with_input, wait_until,
+};
 
 use super::{back_up, call, pipe_backup};
-use crate::real::{
-    cluster::{run, start_node},
-    http::{begin, get, put_key},
-};
+use crate::real::cluster::{run, start_node};
 
 #[test]
 fn a_piped_backup_restores_and_a_damaged_one_leaves_no_data() {
@@ -88,7 +89,6 @@ fn a_restored_node_keeps_later_writes_and_sends_its_data_to_a_new_member() {
 fn nodes_that_were_restored_differently_refuse_each_other() {
     let (old, _) = start_node("bank", &[]);
     let mut new = Cluster::new("restored-differently", 2);
-    new.connect();
     new.add_options(&["--system", "bank", "--restore", &back_up(&old)]);
     new.nodes[1].add_options(&["--restore-bump", "7"]);
     new.nodes.iter_mut().for_each(Node::start);

@@ -1,13 +1,10 @@
 //! Backups of the store without a leader.
 
-use harness::Cluster;
+use harness::{Cluster, http::get};
 use serde_json::json;
 
 use super::{back_up, call, run_ok};
-use crate::real::{
-    cluster::{run, start_node},
-    http::get,
-};
+use crate::real::cluster::{run, start_node};
 
 const KEYS: usize = 40;
 

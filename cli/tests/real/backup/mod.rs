@@ -22,13 +22,13 @@ use std::{
     path::Path,
 };
 
-use harness::{Cluster, Folder, Node, Process, Up, archipel, free_port, free_ports};
-use serde_json::Value;
-
-use crate::real::{
-    cluster::{run, start_cluster, start_node},
+use harness::{
+    Cluster, Folder, Node, Process, Up, archipel, free_port, free_ports,
     http::{post, put_key, read_key, retry},
 };
+use serde_json::Value;
+
+use crate::real::cluster::{run, start_cluster, start_node};
 
 /// The port of the Redis protocol, relative to the HTTP port.
 const TO_REDIS: u16 = 6379 - 3001;

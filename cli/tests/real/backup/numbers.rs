@@ -3,14 +3,14 @@
 use std::fs;
 
 use client::{Chat, Cluster};
-use harness::wait_for;
+use harness::{
+    http::{get, post, put_key, send},
+    wait_for,
+};
 use serde_json::{Value, json};
 
 use super::{back_up, call, call_with, pipe_backup, run, run_ok};
-use crate::real::{
-    cluster::start_node,
-    http::{get, post, put_key, send},
-};
+use crate::real::cluster::start_node;
 
 fn number(text: &Value) -> u64 {
     text.as_str().unwrap().parse().unwrap()

@@ -1,12 +1,13 @@
 //! Nodes that begin with different data never form a cluster.
 
-use harness::{Cluster, Node, wait_until};
+use harness::{
+    Cluster, Node,
+    http::{put_key, read_key},
+    wait_until,
+};
 
 use super::{back_up, options_of, run, run_ok};
-use crate::real::{
-    cluster::start_node,
-    http::{put_key, read_key},
-};
+use crate::real::cluster::start_node;
 
 #[test]
 fn nodes_from_different_snapshots_of_etcd_refuse_each_other_despite_one_token() {
@@ -18,7 +19,6 @@ fn nodes_from_different_snapshots_of_etcd_refuse_each_other_despite_one_token() 
     run_ok(&["backup", &tuesday, "--cluster", &old.addresses()]);
 
     let mut new = Cluster::new("two-days", 3);
-    new.connect();
     new.add_options(&["--cluster-token", "same"]);
     let create = |command: &str, file: &str, node: &Node| {
         let mut create = harness::archipel();
@@ -42,7 +42,6 @@ fn nodes_from_different_snapshots_of_etcd_refuse_each_other_despite_one_token() 
 fn an_imported_node_refuses_one_that_began_empty() {
     let (old, _) = start_node("kv", &[]);
     let mut new = Cluster::new("imported-and-empty", 2);
-    new.connect();
     new.nodes[0].add_options(&["--import", &back_up(&old)]);
     new.nodes.iter_mut().for_each(Node::start);
     wait_until("a node says why", || new.nodes[0].lines().contains("the same backup and bump"));

@@ -1,12 +1,15 @@
 //! A restored cluster is protected as the old one was, or the restore warns.
 
-use harness::{Cluster, Node, Up, archipel, free_ports, wait_until};
+use harness::{
+    Cluster, Node, Up, archipel, free_ports,
+    http::{put_key, retry},
+    wait_until,
+};
 use serde_json::Value;
 
 use super::{back_up, call, call_with, options_of, run_ok};
 use crate::real::{
     cluster::start_node,
-    http::{put_key, retry},
     users::{ROOT_PASSWORD, auth_header, queue_user},
 };
 
@@ -40,7 +43,6 @@ fn read_anonymously(node: &Node) -> u16 {
 fn authentication_is_on_from_the_first_request_and_stays_as_root_sets_it() {
     let (_old, file) = snapshot_with_auth();
     let mut new = Cluster::new("keep-auth", 3);
-    new.connect();
     new.add_options(&["--cluster-token", "new"]);
     for (command, node) in ["restore", "import"].into_iter().zip(&new.nodes) {
         let output = create(&[command, &file, "--keep-auth"], node);

@@ -7,13 +7,14 @@ use std::{
     time::Duration,
 };
 
-use harness::{Process, Signal, archipel, holds_for, metric, run_with_input, wait_until};
+use harness::{
+    Process, Signal, archipel, holds_for,
+    http::{begin, get},
+    metric, run_with_input, wait_until,
+};
 
 use super::{TO_REDIS, call, start_with_values};
-use crate::real::{
-    cluster::start_node,
-    http::{begin, get},
-};
+use crate::real::cluster::start_node;
 
 /// So many values are more than the buffers of a connection hold.
 const MANY_VALUES: usize = 40;

@@ -5,14 +5,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use harness::{Folder, wait_until};
+use harness::{Folder, metric, wait_until};
 use serde_json::{Value, json};
 
 use super::run_ok;
-use crate::real::{
-    cluster::{run, start_node},
-    http::metric,
-};
+use crate::real::cluster::{run, start_node};
 
 /// The arguments of the systemd service and of the CronJob, changed to keep two backups in `folder`.
 fn scheduled_commands(folder: &str) -> [String; 2] {
@@ -43,7 +40,7 @@ fn record_of(backup: &Path) -> PathBuf {
 #[test]
 fn the_schedules_keep_the_last_backups_and_set_the_metric() {
     let (folder, (mut cluster, port)) = (Folder::new("rotation"), start_node("queue", &[]));
-    let last_backup = || metric(port, "last_backup_timestamp_seconds").unwrap();
+    let last_backup = || metric(port, "archipel_last_backup_timestamp_seconds").unwrap();
     assert!(last_backup() < 1.0);
     let others = ["queue-monday", "chat-20200101T000000.000Z", "queue-20200101T000000.000Z"];
     let mut kept = others.map(|name| folder.join(format!("{name}.backup"))).to_vec();
@@ -132,7 +129,7 @@ fn what_a_killed_run_has_left_is_deleted_before_the_next_one_needs_its_room() {
 fn a_backup_comes_from_the_cluster_of_most_addresses_and_counts_only_there() {
     let (folder, (_real, real)) = (Folder::new("two-clusters"), start_node("bank", &[]));
     let (_other, other) = start_node("bank", &["--cluster-token=other"]);
-    let has_backup = |port| metric(port, "last_backup_timestamp_seconds").unwrap() > 1.0;
+    let has_backup = |port| metric(port, "archipel_last_backup_timestamp_seconds").unwrap() > 1.0;
     let addresses = format!("127.0.0.1:{other},127.0.0.1:{real},localhost:{real}");
     let mut has_used_other = false;
     // A node that responds slowly comes last.

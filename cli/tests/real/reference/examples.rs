@@ -10,11 +10,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use base64::{Engine, engine::general_purpose::STANDARD};
-use harness::wait_for;
+use harness::{http::retry, wait_for};
 use serde_json::Value;
 
 use super::read;
-use crate::real::http::retry;
 
 /// The longest line of an example.
 const COLUMNS: usize = 118;

@@ -15,8 +15,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::real::{cluster::start_node, http::get, rights::SYSTEMS};
 use examples::Examples;
+use harness::http::get;
+
+use crate::real::{cluster::start_node, rights::SYSTEMS};
 
 /// The line below which a page is generated.
 const MARKER: &str =

@@ -15,13 +15,12 @@ use std::{
     time::{Duration, Instant},
 };
 
-use harness::{Folder, TIMEOUT};
+use harness::{Folder, TIMEOUT, http::begin};
 use queue::protocol::COMMAND_NAMES;
 use serde_json::Value;
 
 use crate::real::{
     cluster::{run, start_node},
-    http::begin,
     root::start_node_for_root,
     users::{PASSWORD, ROOT_PASSWORD, auth_header, queue_user, request, with_users},
 };

@@ -135,10 +135,7 @@ fn only_allowed_pages_and_host_names_reach_the_program() {
     let preflight = from(ALLOWED) + "access-control-request-method: PUT\r\n";
     assert_eq!(node.send("OPTIONS /key/a", &preflight, "").status, 204);
     let response = node.send("POST /echo", &from(ALLOWED), "");
-    assert!(
-        response.head.contains(&format!("access-control-allow-origin: {ALLOWED}")),
-        "{response:?}"
-    );
+    assert!(response.header("access-control-allow-origin") == Some(ALLOWED), "{response:?}");
     assert_eq!(response.body["got"]["id"], 1, "only `init` came before");
     assert!(open(&node, Some(ALLOWED)).is_ok());
 }

@@ -127,8 +127,18 @@ fn a_peer_that_breaks_a_rule_is_named_and_its_state_is_shown() {
 #[test]
 fn only_a_browser_gets_the_page() {
     let node = Served::start(|_| {});
-    assert!(node.send("GET /", "accept: text/html,*/*\r\n", "").head.contains("location: /page/"));
-    assert!(node.send("GET /page/", "", "").head.contains("frame-ancestors 'none'"));
+    assert!(
+        node.send("GET /", "accept: text/html,*/*\r\n", "")
+            .header("location")
+            .unwrap()
+            .starts_with("/page/")
+    );
+    assert!(
+        node.send("GET /page/", "", "")
+            .header("content-security-policy")
+            .unwrap()
+            .contains("frame-ancestors 'none'")
+    );
     assert_eq!(node.send("GET /", "accept: */*\r\n", "").body["node"], "n0");
 }
 

@@ -15,7 +15,11 @@ use std::{
 
 use archipel_serve::{Config, Page, Peer, ServeError, serve};
 use framework::{Limits, origin::Origins};
-use harness::{Folder, TIMEOUT, free_port, wait_for};
+use harness::{
+    Folder, TIMEOUT, free_port,
+    http::{Response, text_of},
+    wait_for,
+};
 use runner::Program;
 use serde_json::Value;
 use tokio::sync::oneshot;
@@ -29,14 +33,6 @@ struct Served {
     stop: Option<oneshot::Sender<()>>,
     thread: Option<JoinHandle<Result<(), ServeError>>>,
     _folder: Folder,
-}
-
-/// A response.
-#[derive(Debug)]
-struct Response {
-    status: u16,
-    head: String,
-    body: Value,
 }
 
 impl Served {
@@ -82,13 +78,9 @@ impl Served {
 
     fn send(&self, request_line: &str, headers: &str, body: &str) -> Response {
         let host = if headers.contains("host:") { "" } else { "host: localhost\r\n" };
-        let length = body.len();
-        let head = format!("{host}connection: close\r\n{headers}content-length: {length}\r\n");
-        let text =
-            exchange(self.connect(), &format!("{request_line} HTTP/1.1\r\n{head}\r\n{body}"));
-        let (head, body) = text.split_once("\r\n\r\n").unwrap();
-        let (status, body) = (head[9..12].parse().unwrap(), serde_json::from_str(body));
-        Response { status, head: head.to_owned(), body: body.unwrap_or_default() }
+        let (method, path) = request_line.split_once(' ').unwrap();
+        let request = text_of(method, path, &format!("{host}{headers}"), body);
+        Response::parse(exchange(self.connect(), &request).as_bytes()).unwrap()
     }
 
     fn post(&self, kind: &str, body: &Value) -> Response {

@@ -1,11 +1,11 @@
 //! The JSON gateway and the plain HTTP pages, which share a port with gRPC.
 
-use std::{
-    io::{BufRead, BufReader, Read, Write},
-    net::TcpStream,
-};
+use std::io::{BufRead, BufReader, Read};
 
-use harness::TIMEOUT;
+use harness::{
+    TIMEOUT,
+    http::{Response, open, send, text_of},
+};
 use serde_json::{Value, json};
 
 use crate::etcd::servers::{Cluster, Program};
@@ -15,68 +15,9 @@ fn start() -> Cluster {
     Cluster::start(Program::under_test(), 1)
 }
 
-/// A response.
-#[derive(Debug)]
-pub(super) struct Response {
-    pub(super) status: u16,
-    pub(super) body: String,
-}
-
-impl Response {
-    fn json(&self) -> Value {
-        serde_json::from_str(&self.body).unwrap_or_else(|error| panic!("{error}: {self:?}"))
-    }
-}
-
 /// Sends a request, and reads until the server closes the connection.
 fn request(cluster: &Cluster, method: &str, path: &str, body: &str) -> Response {
-    read_response(send(cluster, method, path, body))
-}
-
-pub(super) fn read_response(mut response: BufReader<TcpStream>) -> Response {
-    let (status, is_chunked) = read_head(&mut response);
-    let mut body = String::new();
-    response.read_to_string(&mut body).unwrap();
-    Response { status, body: if is_chunked { without_chunks(&body) } else { body } }
-}
-
-fn send(cluster: &Cluster, method: &str, path: &str, body: &str) -> BufReader<TcpStream> {
-    send_with_head(cluster, &format!("{method} {path} HTTP/1.1"), body)
-}
-
-/// `head` is the request line, perhaps with header lines after it.
-pub(super) fn send_with_head(cluster: &Cluster, head: &str, body: &str) -> BufReader<TcpStream> {
-    let mut stream = TcpStream::connect(("127.0.0.1", cluster.nodes[0].client_port)).unwrap();
-    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
-    let length = body.len();
-    let request = format!(
-        "{head}\r\nHost: test\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n{body}"
-    );
-    stream.write_all(request.as_bytes()).unwrap();
-    BufReader::new(stream)
-}
-
-/// Reads the status, and whether the body is chunked.
-fn read_head(response: &mut BufReader<TcpStream>) -> (u16, bool) {
-    let lines: Vec<String> =
-        response.by_ref().lines().map(Result::unwrap).take_while(|line| !line.is_empty()).collect();
-    let status = lines[0].split(' ').nth(1).unwrap().parse().unwrap();
-    let is_chunked = |line: &String| line.to_lowercase() == "transfer-encoding: chunked";
-    (status, lines.iter().any(is_chunked))
-}
-
-fn without_chunks(body: &str) -> String {
-    let mut rest = body;
-    let mut text = String::new();
-    while let Some((length, after)) = rest.split_once("\r\n") {
-        let length = usize::from_str_radix(length, 16).unwrap();
-        text.push_str(&after[..length]);
-        rest = &after[(length + 2).min(after.len())..];
-        if length == 0 {
-            break;
-        }
-    }
-    text
+    send(cluster.nodes[0].client_port, method, path, "", body)
 }
 
 fn post(cluster: &Cluster, path: &str, body: &Value) -> Value {
@@ -161,8 +102,11 @@ fn a_watch_is_a_stream_of_results() {
     let cluster = start();
     post(&cluster, "/v3/kv/put", &json!({"key": "YQ==", "value": "MQ=="}));
     let create = json!({"create_request": {"key": "YQ==", "start_revision": 2}}).to_string();
-    let mut response = send(&cluster, "POST", "/v3/watch", &create);
-    assert_eq!(read_head(&mut response), (200, true));
+    let watch = text_of("POST", "/v3/watch", "", &create);
+    let mut response =
+        BufReader::new(open(cluster.nodes[0].address(), watch.as_bytes(), TIMEOUT).unwrap());
+    let head = Response::read_head(&mut response).unwrap();
+    assert_eq!((head.status, head.is_chunked()), (200, true));
     let mut results = response
         .lines()
         .map(Result::unwrap)
@@ -183,7 +127,7 @@ fn the_cluster_and_the_member_report_their_identity() {
     let version = request(&cluster, "GET", "/version", "").json();
     assert!(version["etcdserver"].is_string() && version["etcdcluster"].is_string(), "{version}");
     assert_eq!(request(&cluster, "GET", "/health", "").json()["health"], "true");
-    let metrics = request(&cluster, "GET", "/metrics", "").body;
+    let metrics = request(&cluster, "GET", "/metrics", "").text;
     for name in [
         "etcd_server_has_leader",
         "etcd_server_is_leader",

@@ -8,14 +8,12 @@ use etcd_messages::etcdserverpb::{
     kv_client::KvClient, lease_client::LeaseClient, watch_client::WatchClient,
     watch_request::RequestUnion,
 };
+use harness::http::send;
 use tokio::{sync::mpsc, time::timeout};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Request, Status, Streaming, transport::Channel};
 
-use super::{
-    gateway::{read_response, send_with_head},
-    with_leader,
-};
+use super::with_leader;
 use crate::etcd::servers::{Cluster, Program, block_on};
 
 /// How much longer a stream that does not require a leader must stay open.
@@ -61,9 +59,9 @@ fn clients_that_require_a_leader_get_an_error_without_one() {
         let range = RangeRequest { key: Bytes::from_static(b"k"), ..Default::default() };
         let refused = KvClient::new(channel.clone()).range(with_leader(range)).await;
         assert_no_leader(&refused.unwrap_err());
-        let head = "POST /v3/maintenance/status HTTP/1.1\r\nGrpc-Metadata-hasleader: true";
-        let refused = read_response(send_with_head(&cluster, head, "{}"));
-        assert!(refused.status == 503 && refused.body.contains("no leader"), "{refused:?}");
+        let (port, header) = (cluster.nodes[0].client_port, "Grpc-Metadata-hasleader: true\r\n");
+        let refused = send(port, "POST", "/v3/maintenance/status", header, "{}");
+        assert!(refused.status == 503 && refused.text.contains("no leader"), "{refused:?}");
         assert!(
             timeout(STILL_OPEN_AFTER, patient.message()).await.is_err(),
             "who can wait still waits"

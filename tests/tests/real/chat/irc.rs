@@ -7,7 +7,7 @@ use std::{
 };
 
 use futures_util::{SinkExt, StreamExt};
-use harness::TIMEOUT;
+use harness::{Cluster, TIMEOUT};
 use serde_json::json;
 use tokio::time::timeout;
 use tokio_tungstenite::{
@@ -16,7 +16,6 @@ use tokio_tungstenite::{
 };
 
 use super::{SYSTEM, websocket_client::WebSocketClient};
-use crate::real::cluster::Cluster;
 
 /// An IRC client.
 pub(super) struct IrcClient(BufReader<TcpStream>);

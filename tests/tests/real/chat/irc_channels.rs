@@ -6,10 +6,9 @@ use std::{
     time::Duration,
 };
 
-use harness::{TIMEOUT, holds_for, is_ready, wait_for, wait_until};
+use harness::{Cluster, TIMEOUT, holds_for, is_ready, wait_for, wait_until};
 
 use super::irc::{IrcClient, start, start_with_irc};
-use crate::real::cluster::Cluster;
 
 impl IrcClient {
     /// Sends a line and returns all responses before the answer to a `PING` that follows. By then the client has also

@@ -7,10 +7,9 @@ use std::{
     process::Stdio,
 };
 
-use harness::{Process, command, require_program, wait_for, wait_until};
+use harness::{Cluster, Process, command, require_program, wait_for, wait_until};
 
 use super::irc::{IrcClient, start};
-use crate::real::cluster::Cluster;
 
 /// An IRC user who is in the room before the program joins, and talks with it.
 struct ProgramTest {

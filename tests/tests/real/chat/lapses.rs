@@ -1,13 +1,12 @@
 //! A lapse frees a name and hides messages, and deletes nothing. All protocols show a user the same history.
 
-use harness::{Folder, wait_until};
+use harness::{Cluster, Folder, wait_until};
 use serde_json::{Value, json};
 
 use super::{
     irc::{IrcClient, start_with_irc},
     websocket_client::WebSocketClient,
 };
-use crate::real::cluster::Cluster;
 
 const PASSWORD: &str = "sesame-seed";
 /// With this retention a room is reviewed every four seconds, and not every hour.

@@ -17,7 +17,7 @@ mod removed_users;
 mod under_kills;
 pub(super) mod websocket_client;
 
-use crate::real::cluster::Cluster;
+use harness::Cluster;
 
 /// Options for nodes that run the chat.
 const SYSTEM: [&str; 2] = ["--system", "chat"];

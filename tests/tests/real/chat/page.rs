@@ -1,16 +1,16 @@
 //! The chat page, and the API that it uses.
 
+use harness::http::Client;
 use serde_json::json;
 
 use super::{start, start_current, websocket_client::WebSocketClient};
-use crate::real::client::Client;
 
 #[tokio::test]
 async fn a_browser_gets_the_page_and_a_program_the_rooms() {
     let cluster = start("chat-page");
     let mut client: Client = cluster.client(0);
     let response = client.request("GET", "/", &[("accept", "text/html")], b"").unwrap();
-    assert!(response.text().starts_with("<!doctype html>"), "{}", response.text());
+    assert!(response.text.starts_with("<!doctype html>"), "{}", response.text);
     let policy = response.header("content-security-policy").unwrap();
     assert!(policy.contains("default-src 'none'"), "{policy}");
 

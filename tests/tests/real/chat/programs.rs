@@ -6,12 +6,12 @@ use std::{
 };
 
 use client::Chat;
-use harness::{Process, TIMEOUT, run_with_input, wait_until};
+use harness::{Cluster, Process, TIMEOUT, run_with_input, wait_until};
 use serde_json::json;
 use tokio::time::timeout;
 
 use super::{SYSTEM, start, start_current, websocket_client::WebSocketClient};
-use crate::real::{cluster::Cluster, scripts::script};
+use crate::real::scripts::script;
 
 /// The messages of a room, as a node has stored them.
 fn said(cluster: &Cluster, room: &str) -> Vec<String> {

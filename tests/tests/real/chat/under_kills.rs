@@ -9,12 +9,11 @@ use std::{
     time::Duration,
 };
 
-use harness::{TIMEOUT, wait_until};
+use harness::{Cluster, TIMEOUT, wait_until};
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 
 use super::{SYSTEM, websocket_client::WebSocketClient};
-use crate::real::cluster::Cluster;
 
 const PEOPLE: usize = 99;
 /// The number of messages from each user.

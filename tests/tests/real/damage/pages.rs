@@ -7,15 +7,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use harness::{Node, run, wait_for, wait_until};
+use harness::{Cluster, Node, http::Client, run, wait_for, wait_until};
 use kernel::Rng;
 
 use super::data_folder::copy;
-use crate::real::{
-    client::Client,
-    cluster::{Cluster, archipel},
-    report::report,
-};
+use crate::real::{archipel, report::report};
 
 const DAMAGED: i32 = 6;
 const ADVICE: &str = "To replace this node, put its data folder aside";

@@ -2,11 +2,10 @@
 
 use std::{fs, sync::Arc};
 
-use harness::wait_for;
+use harness::{Cluster, wait_for};
 
 use super::data_folder::flip_a_bit_at;
 use crate::real::{
-    cluster::Cluster,
     load::{Load, read_everything, wait_for_writes},
     members::{joiner, wait_for_role},
     recorder::Recorder,

@@ -7,10 +7,9 @@ use std::{
     path::Path,
 };
 
-use harness::{Node, run};
+use harness::{Cluster, Node, run};
 
 use super::data_folder::{copy, cut, flip_a_bit_at, flip_a_bit_in, overwrite, segment};
-use crate::real::cluster::Cluster;
 
 /// Exit codes, as listed by `archipel --help`.
 const USAGE: i32 = 2;

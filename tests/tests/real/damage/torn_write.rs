@@ -4,14 +4,13 @@
 
 use std::{fs, path::Path, time::Duration};
 
-use harness::{holds_for, wait_for};
+use harness::{Cluster, holds_for, wait_for};
 use kernel::{
     Bytes, ClusterId, DiskId, Entry, EntryHead, EntryId, EntryKind, GroupId, Index, NodeId, Record,
 };
 use log::{DiskOperation, Identity, Limits, Log, Recovery, SegmentNumber};
 
 use super::data_folder::{overwrite, segment};
-use crate::real::cluster::Cluster;
 
 const SECTOR_BYTES: usize = 512;
 const GROUP: GroupId = GroupId(1);

@@ -28,7 +28,7 @@ fn compact(trial: &Trial) -> Result<(), DiskFull> {
     if response.status == 429 {
         return Err(DiskFull);
     }
-    let text = response.text();
+    let text = response.text;
     assert!(response.status == 200 || text.contains("has been compacted"), "{text}");
     Ok(())
 }

@@ -11,12 +11,11 @@ mod queue;
 mod shop;
 mod store;
 
-use harness::{wait_for_within, wait_until};
+use harness::{http::Client, wait_for_within, wait_until};
 use kernel::Rng;
 use serde_json::Value;
 
 use crate::real::{
-    client::Client,
     disk_reserve::{FLUSH_WAIT_MAX, ROOM, SmallCluster},
     full_disk::OPTIONS,
     report::{number, report, seed},
@@ -106,8 +105,8 @@ impl Trial {
             204 => Ok(Value::Null),
             200..300 => Ok(response.json()),
             507 => Err(DiskFull),
-            429 if response.text().contains("database space exceeded") => Err(DiskFull),
-            status => panic!("{method} {path}: {status} {}", response.text()),
+            429 if response.text.contains("database space exceeded") => Err(DiskFull),
+            status => panic!("{method} {path}: {status} {}", response.text),
         }
     }
 

@@ -55,7 +55,7 @@ impl Workload for Queue {
                 if response.status == 507 { Err(DiskFull) } else { Ok(response) }
             });
             // The dead letters are gone already.
-            assert!([200, 404].contains(&response.status), "{}", response.text());
+            assert!([200, 404].contains(&response.status), "{}", response.text);
             trial.kill_sometimes(Self::STEPS_PER_KILL);
         }
     }

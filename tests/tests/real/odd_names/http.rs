@@ -3,10 +3,10 @@
 use std::fs;
 
 use client::encode;
+use harness::http::Client;
 use serde_json::{Value, json};
 
 use super::{assert_unharmed, names, start};
-use crate::real::client::Client;
 
 /// The examples of the reference. They are valid, so that a request is not refused for something other than the name.
 const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../cli/tests/real/reference/examples");
@@ -106,7 +106,7 @@ impl Request {
         let headers: Vec<_> = self.headers.iter().map(|(key, it)| (&key[..], &it[..])).collect();
         let body = self.body.as_ref().map(Value::to_string).unwrap_or_default();
         let response = client.request(&self.method, &path, &headers, body.as_bytes());
-        let result = response.map(|response| (response.status, response.text()));
+        let result = response.map(|response| (response.status, response.text));
         let method = &self.method;
         assert!(matches!(result, Ok((..500, _))), "{method} {path:.400} {body:.400}: {result:?}");
     }

@@ -4,7 +4,7 @@
 mod http;
 mod sockets;
 
-use crate::real::cluster::Cluster;
+use harness::Cluster;
 
 /// Lengths around the limits of the systems, and around those of one and two bytes.
 const LENGTHS: [usize; 9] = [0, 33, 65, 200, 255, 256, 300, 4097, 65_536];

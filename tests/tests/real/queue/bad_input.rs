@@ -1,10 +1,9 @@
 //! Invalid requests get a clear error and change nothing.
 
-use harness::{free_port, run};
+use harness::{Cluster, free_port, run};
 use serde_json::json;
 
 use super::{email, put, start};
-use crate::real::cluster::Cluster;
 
 #[test]
 fn wrong_tasks_are_refused_with_a_reason() {
@@ -79,7 +78,7 @@ fn wrong_paths_parameters_and_leases_are_refused() {
         let path = path.replace("/1", &format!("/{id}"));
         let response = client.request(method, &path, &[], body.as_bytes()).unwrap();
         let (status, code) = expected;
-        assert_eq!(response.status, status, "{method} {path}: {}", response.text());
+        assert_eq!(response.status, status, "{method} {path}: {}", response.text);
         if method != "HEAD" {
             assert_eq!(response.error().1, code, "{method} {path}");
         }

@@ -6,11 +6,10 @@ use std::{
     time::{Duration, Instant, UNIX_EPOCH},
 };
 
-use harness::{wait_for, wait_until};
+use harness::{http::Client, wait_for, wait_until};
 use serde_json::json;
 
 use super::{HOUR_MS, dequeue, email, end, get, put, start, take, waiting_consumers};
-use crate::real::client::Client;
 
 #[test]
 fn a_task_goes_from_its_producer_to_its_result() {
@@ -233,7 +232,7 @@ fn a_queue_has_settings_and_can_be_full_or_paused() {
     let settings = json!({ "maxLength": 2, "leaseMs": 5000, "maxRetries": 1 });
     let body = settings.to_string();
     let response = client.request("PUT", "/queues/print", &[], body.as_bytes()).unwrap();
-    assert_eq!(response.status, 200, "{}", response.text());
+    assert_eq!(response.status, 200, "{}", response.text);
     let mut task = email("x");
     task["queue"] = json!("print");
     put(&mut other, &task);

@@ -6,11 +6,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use harness::{Process, wait_for, wait_until};
+use harness::{Process, http::Client, wait_for, wait_until};
 use serde_json::{Value, json};
 
 use super::{STALL, STEADY_LEASE, dequeue, email, end, get, put, start, take};
-use crate::real::client::Client;
 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]

@@ -2,11 +2,11 @@
 
 use std::{path::Path, process::Command, time::Duration};
 
-use harness::{Process, Signal, command, example, run, wait_for_within, wait_until};
+use harness::{Cluster, Process, Signal, command, example, run, wait_for_within, wait_until};
 use serde_json::{Value, json};
 
 use super::{email, get, put, start};
-use crate::real::{cluster::Cluster, report::report, scripts::script};
+use crate::real::{report::report, scripts::script};
 
 /// The number of workers for each language.
 const WORKERS: usize = 2;

@@ -5,14 +5,11 @@ use std::{
     net::TcpStream,
 };
 
-use harness::{TIMEOUT, wait_for, wait_until};
+use harness::{Cluster, TIMEOUT, wait_for, wait_until};
 use serde_json::json;
 
 use super::{SYSTEM, email, end, get, put, take};
-use crate::real::{
-    cluster::Cluster,
-    full_disk::{OPTIONS, SmallDisk, VALUE_BYTES},
-};
+use crate::real::full_disk::{OPTIONS, SmallDisk, VALUE_BYTES};
 
 #[test]
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]

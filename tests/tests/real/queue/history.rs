@@ -15,9 +15,10 @@ use checker::{
         TakenTask, Task, check_queue,
     },
 };
+use harness::http::{Outcome, RequestError};
 use serde_json::{Value, json};
 
-use crate::real::client::{HttpClient, Outcome, RequestError};
+use crate::real::load::HttpClient;
 
 const MILLISECOND: u64 = 1_000_000;
 
@@ -212,10 +213,10 @@ fn read_outcome(outcome: Outcome) -> Result<Value, NoResult> {
             204 => Ok(Value::Null),
             503 => Err(NoResult::NotDone),
             504 => Err(NoResult::Unknown),
-            _ => panic!("an answer that makes no sense here: {}", response.text()),
+            _ => panic!("an answer that makes no sense here: {}", response.text),
         },
-        Err(RequestError::NotSent { .. }) => Err(NoResult::NotDone),
-        Err(RequestError::Lost { .. }) => Err(NoResult::Unknown),
+        Err(RequestError::NotSent(_)) => Err(NoResult::NotDone),
+        Err(RequestError::Lost(_)) => Err(NoResult::Unknown),
     }
 }
 

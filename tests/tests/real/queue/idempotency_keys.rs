@@ -1,7 +1,8 @@
 //! The idempotency keys of short connections do not pile up.
 
+use harness::Cluster;
+
 use super::{SYSTEM, full_disk::reply_to};
-use crate::real::cluster::Cluster;
 
 const USED: &str = r#"archipel_limit_used{limit="idempotency_key_bytes"}"#;
 

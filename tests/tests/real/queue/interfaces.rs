@@ -6,11 +6,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use harness::{TIMEOUT, wait_until};
+use harness::{Cluster, TIMEOUT, wait_until};
 use serde_json::json;
 
 use super::{SYSTEM, dequeue, email, end, get, put, take, waiting_consumers};
-use crate::real::cluster::Cluster;
 
 /// Starts a cluster of three nodes with a steady leader, and returns each node's beanstalkd port.
 fn start_with_beanstalkd(test: &str) -> (Cluster, Vec<u16>) {

@@ -12,7 +12,7 @@ use std::{
 };
 
 use client::{Error, NewTask, Queue, Task, Value, Wants, json};
-use harness::{TIMEOUT, wait_for, wait_until};
+use harness::{Cluster, SHORT_REQUEST_TIMEOUT, TIMEOUT, wait_for, wait_until};
 use tokio::{
     runtime::Builder,
     sync::Notify,
@@ -20,10 +20,7 @@ use tokio::{
 };
 
 use super::{STALL, STEADY_LEASE, SYSTEM, get, start};
-use crate::real::{
-    cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
-    load::SetOnDrop,
-};
+use crate::real::load::SetOnDrop;
 
 const SHORT: Duration = Duration::from_secs(1);
 

@@ -6,10 +6,9 @@ use std::{
     thread,
 };
 
-use harness::TIMEOUT;
+use harness::{Cluster, TIMEOUT};
 
 use super::SYSTEM;
-use crate::real::cluster::Cluster;
 
 const JOB_BYTES: usize = 1_000_000;
 const CLIENTS: usize = 16;

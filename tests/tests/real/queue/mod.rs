@@ -17,10 +17,8 @@ mod upgrade;
 
 use std::time::Duration;
 
-use harness::wait_for;
+use harness::{Cluster, http::Client, wait_for};
 use serde_json::{Value, json};
-
-use crate::real::{client::Client, cluster::Cluster};
 
 /// Options for nodes that run the queue.
 const SYSTEM: [&str; 2] = ["--system", "queue"];
@@ -48,7 +46,7 @@ fn waiting_consumers(cluster: &Cluster, index: usize) -> u64 {
 #[track_caller]
 fn put(client: &mut Client, task: &Value) -> String {
     let response = client.post("/task", task).unwrap();
-    assert_eq!(response.status, 202, "{}", response.text());
+    assert_eq!(response.status, 202, "{}", response.text);
     response.json()["taskId"].as_str().unwrap().to_owned()
 }
 
@@ -64,7 +62,7 @@ fn dequeue(client: &mut Client, query: &str) -> Option<Value> {
     match response.status {
         200 => Some(response.json()),
         204 => None,
-        _ => panic!("{}", response.text()),
+        _ => panic!("{}", response.text),
     }
 }
 
@@ -84,6 +82,6 @@ fn end(client: &mut Client, how: &str, task: &Value, body: Value) -> u16 {
 /// The details of a task.
 fn get(client: &mut Client, id: &str) -> Value {
     let response = client.get(&format!("/task/{id}")).unwrap();
-    assert_eq!(response.status, 200, "{}", response.text());
+    assert_eq!(response.status, 200, "{}", response.text);
     response.json()
 }

@@ -2,11 +2,11 @@
 
 use std::fs;
 
-use harness::{CommandResult, Process, Signal, signal, wait_for, wait_until};
+use harness::{Cluster, CommandResult, Process, Signal, signal, wait_for, wait_until};
 use serde_json::{Value, json};
 
 use super::{email, get, put, start, waiting_consumers};
-use crate::real::cluster::{Cluster, archipel};
+use crate::real::archipel;
 
 /// Runs `archipel queue` with these arguments against `cluster`.
 fn queue(cluster: &Cluster, args: &[&str]) -> CommandResult {

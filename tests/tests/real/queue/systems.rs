@@ -5,13 +5,10 @@ use std::{
     net::TcpStream,
 };
 
-use harness::{Folder, Node, TIMEOUT, Up, free_ports, run};
+use harness::{Cluster, Folder, Node, TIMEOUT, Up, free_ports, http::Client, run};
 
 use super::{SYSTEM, email, put};
-use crate::real::{
-    client::Client,
-    cluster::{Cluster, archipel},
-};
+use crate::real::archipel;
 
 #[test]
 fn a_data_folder_belongs_to_one_system() {

@@ -6,14 +6,12 @@ use std::{
     time::Duration,
 };
 
-use harness::{wait_for, wait_until};
+use harness::{Cluster, SHORT_REQUEST_TIMEOUT, http::Client, wait_for, wait_until};
 use kernel::Rng;
 
 use super::{SYSTEM, history::Recorder};
 use crate::real::{
-    client::{Client, HttpClient},
-    cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
-    load::SetOnDrop,
+    load::{HttpClient, SetOnDrop},
     report::{is_long, report, seed},
 };
 

@@ -10,7 +10,7 @@ mod teams;
 
 use std::path::Path;
 
-use crate::real::client::Client;
+use harness::http::Client;
 use services::ShopAndBank;
 
 /// Requests from other sites are refused, whatever host name they use.

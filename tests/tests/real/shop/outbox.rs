@@ -6,11 +6,10 @@ use std::{
     thread,
 };
 
-use harness::{wait_for, wait_until};
+use harness::{Cluster, http::Client, wait_for, wait_until};
 use serde_json::{Value, json};
 
 use super::{script::number, services::Service};
-use crate::real::{client::Client, cluster::Cluster};
 
 /// More than the shop sends at once.
 const UNDECIDED_ORDERS: u64 = 70;

@@ -3,11 +3,14 @@
 use std::{fs, path::Path};
 
 use checker::accounting::{AccountRecords, Card, Order, OrderStatus, Payment};
-use harness::{Folder, Process, free_ports, wait_for};
+use harness::{
+    Folder, Process, free_ports,
+    http::{Client, Outcome, Response},
+    wait_for,
+};
 use serde_json::{Value, json};
 
 use super::script::CARD_PREFIX;
-use crate::real::client::{Client, Outcome, Response};
 
 /// The address of a service.
 #[derive(Clone, Debug)]
@@ -194,8 +197,8 @@ impl ShopAndBank {
     pub(super) fn expect_no_numbers(&self, numbers: &[String]) {
         for index in [&self.shop, &self.bank] {
             let metrics = Client::new(index.port).get(&format!("{}/metrics", index.prefix));
-            let text = metrics.map(|response| response.body).unwrap_or_default();
-            expect_none(&text, numbers, "metrics");
+            let text = metrics.map(|response| response.text).unwrap_or_default();
+            expect_none(text.as_bytes(), numbers, "metrics");
         }
         expect_none(self.output().as_bytes(), numbers, "the output");
         let mut searched = 0;

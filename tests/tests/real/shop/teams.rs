@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
-use harness::{Folder, Process, free_port, wait_for};
+use harness::{Folder, Process, free_port, http::Client, wait_for};
 
 use super::{
     play,
     services::{Service, ShopAndBank},
 };
-use crate::real::{client::Client, scripts::script};
+use crate::real::scripts::script;
 
 /// Starts a service in another language, and returns its port once it is open.
 fn start(services: &mut ShopAndBank, name: &str) -> Service {

@@ -2,14 +2,14 @@
 
 use std::thread;
 
-use harness::{wait_for, wait_until};
+use harness::{
+    Cluster, SHORT_REQUEST_TIMEOUT,
+    http::{Client, Response},
+    wait_for, wait_until,
+};
 use serde_json::json;
 
 use super::{SYSTEM, put};
-use crate::real::{
-    client::{Client, Response},
-    cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
-};
 
 #[test]
 fn an_isolated_node_serves_what_each_consistency_level_allows() {

@@ -3,10 +3,9 @@
 use std::time::{Duration, Instant};
 
 use client::{Error, Store, StoreReply};
-use harness::{TIMEOUT, wait_for};
+use harness::{Cluster, TIMEOUT, wait_for};
 
 use super::SYSTEM;
-use crate::real::cluster::Cluster;
 
 #[test]
 fn the_client_cache_is_invalidated_by_writes_on_any_node() {

@@ -3,13 +3,12 @@
 mod levels;
 mod library;
 
-use harness::{wait_for, wait_until};
-use serde_json::{Value, json};
-
-use crate::real::{
-    client::{Client, Response},
-    cluster::{Cluster, SHORT_REQUEST_TIMEOUT},
+use harness::{
+    Cluster, SHORT_REQUEST_TIMEOUT,
+    http::{Client, Response},
+    wait_for, wait_until,
 };
+use serde_json::{Value, json};
 
 const SYSTEM: [&str; 2] = ["--system", "store"];
 
@@ -22,7 +21,7 @@ fn put(client: &mut Client, path: &str, value: &Value) -> Response {
 fn the_session_of_the_chapter_gets_the_documented_responses() {
     let cluster = Cluster::start_steady("store-course", 1, &SYSTEM);
     let mut client = cluster.client(0);
-    let text_of = |response: Response| response.text().trim_end().to_owned();
+    let text_of = |response: Response| response.text.trim_end().to_owned();
     assert_eq!(
         text_of(put(&mut client, "name", &json!("Alice"))),
         r#"{"success":true,"key":"name","value":"Alice"}"#

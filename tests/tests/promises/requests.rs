@@ -1,47 +1,17 @@
-//! Runs `archipel up` and sends requests to its nodes.
+//! Sends requests, each written as one line, to a node.
 
 use std::{
-    io::{BufRead, BufReader, Read, Write},
+    io::{BufRead, BufReader, Write},
     net::{SocketAddr, TcpStream, ToSocketAddrs},
-    path::Path,
 };
 
 use client::{Cluster, Request, Value};
-use harness::{Process, TIMEOUT, archipel, wait_for, wait_until};
+use harness::{
+    TIMEOUT,
+    http::{exchange, text_of},
+    wait_for, wait_until,
+};
 use tokio::runtime::Builder;
-
-/// A cluster on this machine. Unlike [`harness::Up`], it can take its ports and nodes from a stored folder.
-pub(crate) struct Up {
-    process: Process,
-    /// The client addresses of its nodes.
-    pub(crate) addresses: Vec<String>,
-}
-
-impl Up {
-    /// Starts a cluster in `folder` with `nodes` nodes, whose ports begin at `port`, and waits until all of them serve.
-    /// If the ports are in use, for example by this test in another checkout, it waits for them.
-    pub(crate) fn start(folder: &Path, port: u16, nodes: u16, arguments: &[&str]) -> Self {
-        let process = wait_for("the ports are free", || {
-            let mut up =
-                Process::watch(archipel().args(["up", "--dir"]).arg(folder).args(arguments));
-            let ended = wait_for("all nodes serve", || match up.exit_status() {
-                None => up.output().contains("All nodes are up.").then_some(None),
-                ended => Some(ended),
-            });
-            let Some(status) = ended else { return Some(up) };
-            let is_port_taken = up.wait_for_output().contains("Address already in use");
-            assert!(is_port_taken, "`up` ended with {status}");
-            None
-        });
-        let addresses = (port..port + nodes).map(|port| format!("127.0.0.1:{port}")).collect();
-        Self { process, addresses }
-    }
-
-    /// Stops the cluster, and waits until its files are complete.
-    pub(crate) fn stop(mut self) {
-        self.process.stop();
-    }
-}
 
 /// Another protocol: the difference between its port and the HTTP port, and its reply to an echo of the word that
 /// follows.
@@ -82,17 +52,13 @@ fn request_with(address: &str, headers: &str, line: &str) -> Value {
     let mut parts = line.splitn(3, ' ');
     let mut part = || parts.next().unwrap_or_default();
     let (method, path, body) = (part(), part(), part());
-    let head = format!("{method} {path} HTTP/1.0\r\n{headers}");
-    let request = format!("{head}\r\ncontent-length: {}\r\n\r\n{body}", body.len());
-    let output = wait_for(line, || {
-        let (mut stream, mut output) = (connect(address), String::new());
-        stream.write_all(request.as_bytes()).expect("the node takes it");
-        stream.read_to_string(&mut output).expect("the node answers");
-        (output.split(' ').nth(1) != Some("503")).then_some(output)
+    let request = text_of(method, path, &format!("host: localhost\r\n{headers}\r\n"), body);
+    let response = wait_for(line, || {
+        let response = exchange(address, request.as_bytes(), TIMEOUT).expect("the node responds");
+        (response.status != 503).then_some(response)
     });
-    let (head, body) = output.split_once("\r\n\r\n").expect("a head comes first");
-    assert!(head.contains(" 20"), "{line}: {output}");
-    serde_json::from_str(body).expect("it is JSON")
+    assert_eq!(response.status / 100, 2, "{line}: {response:?}");
+    response.json()
 }
 
 /// Sends a request about the chat room `room` as a user who has joined it, because it is secret in some folders.
