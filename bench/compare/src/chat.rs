@@ -3,7 +3,7 @@
 
 use std::{
     fs,
-    path::{Path, PathBuf},
+    path::Path,
     process::{Command, Stdio},
     thread,
     time::Duration,
@@ -16,24 +16,11 @@ use crate::{
         Member, archipel_commands, create_empty_folder, killed_with_parent, new_member,
         redis_command, start_members,
     },
-    options::{Options, split},
+    options::{ListOption, SharedOptions, count, one_of, parse, split},
     process,
     speed::{Sample, Speed},
     table::{Table, number},
 };
-
-const HELP: &str = "\
-archipel-compare chat measures the chat beside ngircd and Redis, each in turn, by `archipel bench chat`.
-
-  --contestants A,B    of ngircd, redis, one (ours, one node) and three (ours, three nodes); all by default
-  --people N           connected users (10000)
-  --room N             users in the room (1000)
-  --speakers N         users who post messages there (50)
-  --seconds N          how long each step takes (5)
-  --rounds N           rounds of measurements (1)
-  --archipel FILE      our program (archipel)
-  --folder FOLDER      where the data goes (target/versus)
-  --json               print the result as JSON";
 
 /// The CPU time per message that somebody has received, over the whole run, which includes the logins.
 const CPU_TIME: &str = "/cpuMicrosecondsPerMessage";
@@ -48,47 +35,47 @@ const START: Duration = Duration::from_millis(300);
 const CONTESTANTS: [&str; 4] = ["ngircd", "redis", "one", "three"];
 
 /// What to measure.
-struct Plan {
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:
+  archipel-compare chat --contestants one,ngircd --people 200 --room 100")]
+pub(crate) struct Plan {
+    /// The servers; one and three are ours, with that many nodes
+    #[arg(long, list(), default_values = CONTESTANTS, value_parser = one_of(&CONTESTANTS, |name| name))]
     contestants: Vec<&'static str>,
-    /// Options for `archipel bench chat`.
-    load: Vec<String>,
+    /// Connected users
+    #[arg(long, value_name = "N", default_value_t = 10_000)]
+    people: u32,
+    /// Users in the room
+    #[arg(long, value_name = "N", default_value_t = 1000)]
+    room: u32,
+    /// Users who post messages there
+    #[arg(long, value_name = "N", default_value_t = 50)]
     speakers: usize,
-    /// How long each step takes.
+    /// How long each step takes
+    #[arg(long, value_name = "N", default_value_t = 5, value_parser = count::<u64>)]
     seconds: u64,
+    /// Rounds of measurements
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = count::<u32>)]
     rounds: u32,
-    archipel: PathBuf,
-    folder: PathBuf,
-    json: bool,
+    #[command(flatten)]
+    shared: SharedOptions,
 }
 
-/// Parses the command line.
-fn parse_args(args: &[String]) -> Result<Plan, String> {
-    let options = Options::parse(HELP, args)?;
-    let (people, room) =
-        (options.number("--people", 10_000_u32)?, options.number("--room", 1000_u32)?);
-    let (speakers, seconds) = (options.number("--speakers", 50)?, options.duration(5)?.as_secs());
-    Ok(Plan {
-        contestants: options.choices("--contestants", &CONTESTANTS, |name| name)?,
-        load: split(&format!(
-            "--people {people} --room {room} --speakers {speakers} --seconds {seconds}"
-        )),
-        speakers,
-        seconds,
-        rounds: options.count("--rounds", 1)?,
-        archipel: options.archipel(),
-        folder: options.folder(),
-        json: options.has("--json"),
-    })
+impl Plan {
+    /// The options for `archipel bench chat`.
+    fn load(&self) -> Vec<String> {
+        let Self { people, room, speakers, seconds, .. } = self;
+        split(&format!("--people {people} --room {room} --speakers {speakers} --seconds {seconds}"))
+    }
 }
 
-/// Measures what the arguments ask for.
+/// Measures what the plan asks for.
 ///
 /// # Errors
-/// If an argument is wrong or a contestant cannot be measured.
-pub(crate) fn run(args: &[String]) -> Result<(), String> {
-    let plan = parse_args(args)?;
-    let results = measure_all(&plan)?;
-    if plan.json {
+/// If a contestant cannot be measured.
+pub(crate) fn run(plan: &Plan) -> Result<(), String> {
+    let results = measure_all(plan)?;
+    if plan.shared.json {
         let entries =
             results.iter().map(|(name, result)| json!({"server": name, "measured": result}));
         println!("{}", entries.collect::<Value>());
@@ -103,7 +90,7 @@ fn measure_all(plan: &Plan) -> Result<Vec<(&'static str, Value)>, String> {
     for round in 1..=plan.rounds {
         for name in &plan.contestants {
             crate::report_round(round, plan.rounds, name);
-            results.push((*name, measure(plan, name, &plan.archipel)?));
+            results.push((*name, measure(plan, name, &plan.shared.archipel)?));
         }
     }
     Ok(results)
@@ -115,7 +102,7 @@ fn measure_all(plan: &Plan) -> Result<Vec<(&'static str, Value)>, String> {
 /// # Errors
 /// As for [`run`].
 pub(crate) fn samples(args: &[String], clients: &Path) -> Result<Vec<Sample>, String> {
-    let plan = parse_args(args)?;
+    let plan: Plan = parse(args)?;
     let result = measure(&plan, plan.contestants[0], clients)?;
     let figure = |path: &str| result.pointer(path).and_then(Value::as_f64).unwrap_or(f64::NAN);
     let speed = |step: usize| Speed {
@@ -129,7 +116,7 @@ pub(crate) fn samples(args: &[String], clients: &Path) -> Result<Vec<Sample>, St
 }
 
 fn measure(plan: &Plan, name: &str, clients: &Path) -> Result<Value, String> {
-    let folder = create_empty_folder(&plan.folder, &format!("chat-{name}"))?;
+    let folder = create_empty_folder(&plan.shared.folder, &format!("chat-{name}"))?;
     let count = if name == "three" { 3 } else { 1 };
     let members = (1..=count).map(|number| new_member(&folder, number));
     let mut members = members.collect::<Result<Vec<Member>, _>>()?;
@@ -140,7 +127,7 @@ fn measure(plan: &Plan, name: &str, clients: &Path) -> Result<Value, String> {
             command.args(["--maxclients", "15000"]);
             vec![command]
         }
-        _ => archipel_commands(&plan.archipel, &members, ["chat", "--irc-address"])?,
+        _ => archipel_commands(&plan.shared.archipel, &members, ["chat", "--irc-address"])?,
     };
     let result = start_members(&mut members, commands, name).and_then(|()| {
         thread::sleep(if count > 1 { ELECTION } else { START });
@@ -170,7 +157,7 @@ fn run_benchmark(
         members.iter().map(|member| format!("127.0.0.1:{}", member.client_port)).collect();
     let option = if name == "redis" { "--redis" } else { "--irc" };
     let mut bench = Command::new(program);
-    bench.args(["bench", "chat", "--json", option, &addresses.join(",")]).args(&plan.load);
+    bench.args(["bench", "chat", "--json", option, &addresses.join(",")]).args(plan.load());
     let output = bench.stderr(Stdio::inherit()).output();
     let output = output.map_err(|error| format!("{} did not start: {error}", program.display()))?;
     let text = String::from_utf8_lossy(&output.stdout);
@@ -220,15 +207,7 @@ fn table(measured: &[(&str, Value)]) -> Table {
 mod tests {
     use serde_json::json;
 
-    use super::{parse_args, split, table};
-
-    #[test]
-    fn a_plan_is_parsed_from_arguments() {
-        let plan =
-            parse_args(&split("--contestants one,ngircd --people 70 --seconds 2 --json")).unwrap();
-        assert_eq!((plan.contestants.len(), plan.json), (2, true));
-        assert_eq!(plan.load.join(" "), "--people 70 --room 1000 --speakers 50 --seconds 2");
-    }
+    use super::table;
 
     #[test]
     fn missing_numbers_are_dashes() {

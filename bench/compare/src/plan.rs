@@ -4,67 +4,48 @@ use std::{path::PathBuf, time::Duration};
 
 use crate::{
     contestant::ContestantKind,
-    options::Options,
+    options::{ListOption, SharedOptions, count, one_of, parse, seconds},
     outcome::LoadResult,
     rounds,
     speed::{Sample, Speed},
 };
 
-const HELP: &str = "\
-archipel-compare compares servers, each in turn, on the same disk.
-
-  --contestants A,B    of etcd, archipel and null; all by default
-  --rounds N           rounds of measurements (2)
-  --seconds N          how long each load lasts (10)
-  --members N          members of a cluster (3)
-  --keys N             keys for memory and restart (1000000); 0 leaves both out
-  --share N            clients that share a connection, as in etcd's own benchmarks (10)
-  --watchers N         watchers of one key (1000); 0 leaves them out
-  --archipel FILE      our program (archipel)
-  --etcd FILE          the program of etcd (etcd)
-  --folder FOLDER      where the data goes (target/versus)
-  --json               print the result as JSON
-  --plot FILE          draw the result as an SVG file";
-
 /// What to measure.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, clap::Args)]
+#[command(after_help = "Examples:
+  archipel-compare --contestants etcd,archipel --seconds 3 --plot kv.svg
+  archipel-compare all --only kv,queue")]
 pub(crate) struct Plan {
+    /// The servers; null does almost nothing
+    #[arg(long, list(), default_values = ContestantKind::ALL.map(ContestantKind::name))]
+    #[arg(value_parser = one_of(&ContestantKind::ALL, ContestantKind::name))]
     pub(crate) contestants: Vec<ContestantKind>,
+    /// Rounds of measurements
+    #[arg(long, value_name = "N", default_value_t = 2, value_parser = count::<u32>)]
     pub(crate) rounds: u32,
-    /// How long each load lasts.
+    /// How long each load lasts
+    #[arg(long = "seconds", value_name = "N", default_value = "10", value_parser = seconds)]
     pub(crate) duration: Duration,
+    /// Members of a cluster
+    #[arg(long, value_name = "N", default_value_t = 3, value_parser = count::<u16>)]
     pub(crate) members: u16,
+    /// Keys for memory and restart; 0 leaves both out
+    #[arg(long, value_name = "N", default_value_t = 1_000_000)]
     pub(crate) keys: u64,
+    /// Watchers of one key; 0 leaves them out
+    #[arg(long, value_name = "N", default_value_t = 1000)]
     pub(crate) watchers: usize,
-    /// How many clients share a connection to each member.
+    /// Clients that share a connection to each member, as in etcd's own benchmarks
+    #[arg(long = "share", value_name = "N", default_value_t = 10, value_parser = count::<usize>)]
     pub(crate) clients_per_connection: usize,
-    pub(crate) archipel: PathBuf,
+    /// The program of etcd
+    #[arg(long, value_name = "FILE", default_value = "etcd")]
     pub(crate) etcd: PathBuf,
-    pub(crate) folder: PathBuf,
-    pub(crate) json: bool,
+    /// Draw the result as an SVG file
+    #[arg(long, value_name = "FILE")]
     pub(crate) plot: Option<PathBuf>,
-}
-
-/// Parses the command line.
-///
-/// # Errors
-/// If an argument is wrong, or the help text if it was requested.
-pub(crate) fn read(args: &[String]) -> Result<Plan, String> {
-    let options = Options::parse(HELP, args)?;
-    Ok(Plan {
-        contestants: options.choices("--contestants", &ContestantKind::ALL, |kind| kind.name())?,
-        rounds: options.count("--rounds", 2)?,
-        duration: options.duration(10)?,
-        members: options.count("--members", 3)?,
-        keys: options.number("--keys", 1_000_000)?,
-        watchers: options.number("--watchers", 1000)?,
-        clients_per_connection: options.count("--share", 10)?,
-        archipel: options.archipel(),
-        etcd: options.path("--etcd", "etcd"),
-        folder: options.folder(),
-        json: options.has("--json"),
-        plot: options.text("--plot").map(PathBuf::from),
-    })
+    #[command(flatten)]
+    pub(crate) shared: SharedOptions,
 }
 
 /// Measures the cluster that the arguments name, for the table of all systems.
@@ -76,18 +57,5 @@ pub(crate) fn samples(args: &[String]) -> Result<Vec<Sample>, String> {
         let speed = Speed::of(&result.measured, result.member_cpu_times.iter().sum());
         Sample::new(result.load.kind.name(), result.load.clients, speed)
     };
-    Ok(rounds::run(&read(args)?)?.results[0].loads.iter().map(sample).collect())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{ContestantKind, read};
-    use crate::options::split;
-
-    #[test]
-    fn a_plan_is_parsed_from_arguments() {
-        let plan = read(&split("--contestants etcd,null --seconds 3 --json")).unwrap();
-        assert_eq!(plan.contestants, [ContestantKind::Etcd, ContestantKind::Null]);
-        assert!(plan.duration.as_secs() == 3 && plan.json);
-    }
+    Ok(rounds::run(&parse(args)?)?.results[0].loads.iter().map(sample).collect())
 }

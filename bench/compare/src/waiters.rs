@@ -4,7 +4,8 @@
 use crate::{
     contestant::{Contestant, ContestantKind},
     load::{self, Load, LoadKind},
-    plan::{self, Plan},
+    options::parse,
+    plan::Plan,
     rounds::terms_after_start,
     speed::{Sample, Speed},
     store,
@@ -36,7 +37,7 @@ pub(crate) fn sample(
     (what, waiters): (&'static str, Waiters),
     is_ours: bool,
 ) -> Result<Sample, String> {
-    let plan = Plan { members: 1, ..plan::read(args)? };
+    let plan = Plan { members: 1, ..parse(args)? };
     let speed = match waiters {
         Waiters::Pops(count) => store::write_beside_pops(&plan, is_ours, count)?,
         _ => put_beside(&plan, is_ours, waiters)?,

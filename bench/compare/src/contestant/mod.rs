@@ -86,11 +86,11 @@ impl Contestant {
     /// # Errors
     /// If it cannot be started.
     pub(crate) fn start(plan: &Plan, kind: ContestantKind) -> Result<Self, String> {
-        let folder = create_empty_folder(&plan.folder, kind.name())?;
+        let folder = create_empty_folder(&plan.shared.folder, kind.name())?;
         let count = if kind == ContestantKind::Null { 1 } else { plan.members };
         let members =
             (1..=count).map(|number| new_member(&folder, number)).collect::<Result<_, _>>()?;
-        let program = if kind == ContestantKind::Etcd { &plan.etcd } else { &plan.archipel };
+        let program = if kind == ContestantKind::Etcd { &plan.etcd } else { &plan.shared.archipel };
         let mut contestant = Self { kind, members, program: program.clone(), folder };
         contestant.start_all()?;
         Ok(contestant)
@@ -105,8 +105,8 @@ impl Contestant {
         system: [&str; 2],
         options: &[&str],
     ) -> Result<Self, String> {
-        let folder = create_empty_folder(&plan.folder, system[0])?;
-        let (members, program) = (vec![new_member(&folder, 1)?], plan.archipel.clone());
+        let folder = create_empty_folder(&plan.shared.folder, system[0])?;
+        let (members, program) = (vec![new_member(&folder, 1)?], plan.shared.archipel.clone());
         let mut commands = archipel_commands(&program, &members, system)?;
         commands[0].args(options);
         let mut node = Self { kind: ContestantKind::Archipel, members, program, folder };

@@ -8,21 +8,27 @@ mod cases;
 use serde_json::{Value, json};
 
 use crate::{
-    options::Options,
-    plan::{self, Plan},
+    options::{ListOption, SharedOptions, one_of, parse},
+    plan::Plan,
     table::{Table, number, ratio},
 };
-use cases::{CASES, Cost};
+use cases::{CASES, Case, Cost};
 
-const HELP: &str = "\
-archipel-compare growth measures time and memory with some number of keys, members, connections, watchers and rooms, and
-with ten times as many. All of it takes about twenty minutes, and ten gigabytes of disk.
-
-  --only A,B           of store-keys, kv-keys, set-members, cluster-members, connections, watchers and rooms
-  --divide N           divide the numbers by N, for a quick run (1)
-  --archipel FILE      our program (archipel)
-  --folder FOLDER      where the data goes (target/versus)
-  --json               print the result as JSON";
+/// What to measure.
+#[derive(clap::Args)]
+#[command(after_help = "Examples:
+  archipel-compare growth --only kv-keys,watchers --divide 100")]
+pub(crate) struct Settings {
+    /// The kinds of items
+    #[arg(long = "only", list(), default_values = CASES.map(|case| case.name))]
+    #[arg(value_parser = one_of(&CASES.each_ref(), |case| case.name))]
+    cases: Vec<&'static Case>,
+    /// Divide the numbers by N, for a quick run
+    #[arg(long = "divide", value_name = "N", default_value_t = 1)]
+    divisor: u64,
+    #[command(flatten)]
+    shared: SharedOptions,
+}
 
 /// A smaller cluster has no replication to measure.
 const SIZE_MIN: u64 = 3;
@@ -38,16 +44,12 @@ struct Row {
 /// Measures what the arguments ask for.
 ///
 /// # Errors
-/// If an argument is wrong or a case cannot be measured.
-pub(crate) fn run(args: &[String]) -> Result<(), String> {
-    let options = Options::parse(HELP, args)?;
-    let cases = options.choices("--only", &CASES.each_ref(), |case| case.name)?;
-    let divisor = options.number("--divide", 1_u64)?.max(1);
-    let (archipel, folder) = (options.archipel(), options.folder());
-    let plan = Plan { members: 1, archipel, folder, ..plan::read(&[])? };
+/// If a case cannot be measured.
+pub(crate) fn run(Settings { cases, divisor, shared }: Settings) -> Result<(), String> {
+    let plan = Plan { members: 1, shared, ..parse(&[])? };
     let mut rows = Vec::new();
     for case in cases {
-        let small = (case.size / divisor).max(SIZE_MIN);
+        let small = (case.size / divisor.max(1)).max(SIZE_MIN);
         let measure = |size| {
             eprintln!("{}: {size}", case.name);
             (case.measure)(&plan, size).map_err(|error| format!("{}, {size}: {error}", case.name))
@@ -60,7 +62,7 @@ pub(crate) fn run(args: &[String]) -> Result<(), String> {
         };
         rows.extend(measure(small)?.into_iter().zip(measure(10 * small)?).map(row));
     }
-    if options.has("--json") {
+    if plan.shared.json {
         println!("{}", rows.iter().map(json_row).collect::<Value>());
     } else {
         print!("{}", table(&rows));

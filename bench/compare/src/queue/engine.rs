@@ -81,7 +81,7 @@ impl Engine {
     /// # Errors
     /// If it cannot be started.
     pub(crate) fn start(plan: &Plan, kind: EngineKind) -> Result<Self, String> {
-        let folder = create_empty_folder(&plan.folder, kind.name())?;
+        let folder = create_empty_folder(&plan.shared.folder, kind.name())?;
         let count = if kind == EngineKind::Three { 3 } else { 1 };
         let members =
             (1..=count).map(|number| new_member(&folder, number)).collect::<Result<_, _>>()?;
@@ -108,9 +108,11 @@ impl Engine {
             EngineKind::Nats => {
                 self.members.iter().map(|member| nats_command(&plan.nats, member)).collect()
             }
-            EngineKind::One | EngineKind::Three => {
-                archipel_commands(&plan.archipel, &self.members, ["queue", "--beanstalkd-address"])
-            }
+            EngineKind::One | EngineKind::Three => archipel_commands(
+                &plan.shared.archipel,
+                &self.members,
+                ["queue", "--beanstalkd-address"],
+            ),
         }
     }
 }

@@ -17,24 +17,25 @@ mod redis;
 mod rounds;
 mod worker;
 
-use crate::speed::Sample;
+pub(crate) use plan::Plan;
+
+use crate::{options::parse, speed::Sample};
 
 /// Measures the queue that the arguments name, for the table of all systems.
 ///
 /// # Errors
 /// As for [`run`].
 pub(crate) fn samples(args: &[String]) -> Result<Vec<Sample>, String> {
-    Ok(rounds::run(&plan::read(args)?)?.samples())
+    Ok(rounds::run(&parse(args)?)?.samples())
 }
 
-/// Measures what the arguments ask for.
+/// Measures what the plan asks for.
 ///
 /// # Errors
-/// If an argument is wrong or a queue cannot be measured.
-pub(crate) fn run(args: &[String]) -> Result<(), String> {
-    let plan = plan::read(args)?;
-    let outcome = rounds::run(&plan)?;
-    if plan.json {
+/// If a queue cannot be measured.
+pub(crate) fn run(plan: &Plan) -> Result<(), String> {
+    let outcome = rounds::run(plan)?;
+    if plan.shared.json {
         println!("{}", outcome.json());
     } else {
         println!("{}", outcome.table());

@@ -19,19 +19,18 @@ mod template;
 use benchmark::Load;
 pub(crate) use blocked::write_beside_pops;
 use outcome::Outcome;
-use plan::Plan;
+pub(crate) use plan::Plan;
 use server::{Server, ServerKind};
 
-use crate::speed::Sample;
+use crate::{options::parse, speed::Sample};
 
-/// Measures what the arguments ask for.
+/// Measures what the plan asks for.
 ///
 /// # Errors
 /// If an argument is wrong or a server cannot be measured.
-pub(crate) fn run(args: &[String]) -> Result<(), String> {
-    let plan = plan::read(args)?;
-    let outcome = measure(&plan)?;
-    if plan.json {
+pub(crate) fn run(plan: &Plan) -> Result<(), String> {
+    let outcome = measure(plan)?;
+    if plan.shared.json {
         println!("{}", outcome.json());
     } else {
         [outcome.table()]
@@ -47,7 +46,7 @@ pub(crate) fn run(args: &[String]) -> Result<(), String> {
 /// # Errors
 /// As for [`run`].
 pub(crate) fn samples(args: &[String]) -> Result<Vec<Sample>, String> {
-    let plan = plan::read(args)?;
+    let plan: Plan = parse(args)?;
     Ok(measure(&plan)?.samples(plan.contestants[0]))
 }
 
@@ -57,12 +56,12 @@ pub(crate) fn mix_names() -> Vec<&'static str> {
 }
 
 fn measure(plan: &Plan) -> Result<Outcome, String> {
-    let mut outcome = Outcome::default();
+    let (loads, mut outcome) = (plan.loads()?, Outcome::default());
     for round in 1..=plan.rounds {
         for kind in &plan.contestants {
             crate::report_round(round, plan.rounds, kind.name());
-            let start = || Server::start((&plan.archipel, &plan.folder), *kind);
-            let loads: Vec<_> = plan.loads.iter().filter(|load| load.applies_to(*kind)).collect();
+            let start = || Server::start((&plan.shared.archipel, &plan.shared.folder), *kind);
+            let loads: Vec<_> = loads.iter().filter(|load| load.applies_to(*kind)).collect();
             // Each application has a server of its own. The loads of `redis-benchmark` read each other's keys.
             for loads in loads.chunk_by(|load, _| load.mix.is_none()) {
                 let server = start()?;

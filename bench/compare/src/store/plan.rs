@@ -1,100 +1,100 @@
 //! The command line: what to measure.
 
-use std::{path::PathBuf, time::Duration};
+use std::time::Duration;
 
-use super::{benchmark::Load, mixes::MIXES, server::ServerKind};
-use crate::options::Options;
-
-const HELP: &str = "\
-archipel-compare store compares the replicated store with Redis and Valkey, each in turn, on the same disk.
-
-  --contestants A,B    of redis, valkey, replica (Redis with a replica and WAIT 1 after each write), one (ours, one
-                       node) and three (ours, three nodes); all by default
-  --clients A,B        numbers of connections (1,16,64,256)
-  --pipelines A,B      numbers of requests that each sends at a time (1,16)
-  --tests A,B          of set, get, incr, lpush, rpop, zadd, mset, lrange_100, eval and script; all by default
-  --pipelined          instead of --clients and --pipelines: long runs of 16 clients over 100000 keys, with 32 requests
-                       at a time for set, get and zadd, and 16 for mset, lrange_100 and eval
-  --mixes              instead of those: the commands of applications. The tests are then celery, rq, sidekiq, django,
-                       limits, window, hset-hgetall, zadd-zrange, multi-incr, set-publish and set-publish-receive
-  --rounds N           rounds of measurements (2)
-  --seconds N          how long each load lasts (3); redis-benchmark gets a number of requests for about that time
-  --keys N             new keys of 256 bytes for an empty server, with its memory and disk (2000000); 0 leaves it out
-  --archipel FILE      our program (archipel)
-  --folder FOLDER      where the data goes (target/versus)
-  --json               print the result as JSON";
+use super::{benchmark::Load, mix_names, mixes::MIXES, server::ServerKind};
+use crate::options::{ListOption, SharedOptions, count, one_of, seconds};
 
 /// What to measure.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Plan {
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:
+  archipel-compare store --contestants one,redis --clients 1,64 --tests set,get
+  archipel-compare store --mixes --tests rq,sidekiq --keys 0")]
+pub(crate) struct Plan {
+    /// The servers; one and three are ours, with that many nodes, and replica is Redis with a replica and WAIT 1 after
+    /// each write
+    #[arg(long, list(), default_values = ServerKind::ALL.map(ServerKind::name))]
+    #[arg(value_parser = one_of(&ServerKind::ALL, ServerKind::name))]
     pub(super) contestants: Vec<ServerKind>,
-    pub(super) loads: Vec<Load>,
+    /// Rounds of measurements
+    #[arg(long, value_name = "N", default_value_t = 2, value_parser = count::<u32>)]
     pub(super) rounds: u32,
-    /// How long each load lasts.
+    /// How long each load lasts; redis-benchmark gets a number of requests for about that time
+    #[arg(long = "seconds", value_name = "N", default_value = "3", value_parser = seconds)]
     pub(super) duration: Duration,
+    /// New keys of 256 bytes for an empty server, with its memory and disk; 0 leaves it out
+    #[arg(long, value_name = "N", default_value_t = 2_000_000)]
     pub(super) keys: u64,
-    pub(super) archipel: PathBuf,
-    pub(super) folder: PathBuf,
-    pub(super) json: bool,
+    /// Numbers of connections
+    #[arg(long, list(), default_value = "1,16,64,256")]
+    clients: Vec<usize>,
+    /// Numbers of requests that each sends at a time
+    #[arg(long, list(), default_value = "1,16")]
+    pipelines: Vec<usize>,
+    #[arg(long, list(), help = format!("Some of {}; all by default", Load::TESTS.join(", ")))]
+    tests: Vec<String>,
+    /// Instead of --clients and --pipelines: long runs of 16 clients over 100000 keys, with 32 requests at a time for
+    /// set, get and zadd, and 16 for mset, lrange_100 and eval
+    #[arg(long)]
+    pipelined: bool,
+    #[arg(long, help = format!("Run the commands of applications. The tests are then {}", mix_names().join(", ")))]
+    mixes: bool,
+    #[command(flatten)]
+    pub(super) shared: SharedOptions,
 }
 
-/// Parses the command line.
-///
-/// # Errors
-/// If an argument is wrong, or the help text if it was requested.
-pub(super) fn read(args: &[String]) -> Result<Plan, String> {
-    let options = Options::parse(HELP, args)?;
-    Ok(Plan {
-        contestants: options.choices("--contestants", &ServerKind::ALL, |kind| kind.name())?,
-        loads: read_loads(&options)?,
-        rounds: options.count("--rounds", 2)?,
-        duration: options.duration(3)?,
-        keys: options.number("--keys", 2_000_000)?,
-        archipel: options.archipel(),
-        folder: options.folder(),
-        json: options.has("--json"),
-    })
-}
-
-fn read_loads(options: &Options<'_>) -> Result<Vec<Load>, String> {
-    if options.has("--mixes") {
-        return options.choices("--tests", &MIXES.each_ref().map(Load::of_mix), |load| load.test);
-    }
-    if options.has("--pipelined") {
-        // `get` reads what `set` has written, in whichever order they are named.
-        let chosen = options.choices("--tests", &Load::pipelined(), |load| load.test)?;
-        return Ok(Load::pipelined().into_iter().filter(|load| chosen.contains(load)).collect());
-    }
-    let tests = options.choices("--tests", &Load::TESTS, |test| test)?;
-    let (clients, mut loads) = (options.numbers("--clients", "1,16,64,256")?, Vec::new());
-    for pipeline in options.numbers("--pipelines", "1,16")? {
-        for clients in &clients {
-            loads.extend(tests.iter().map(|test| Load::new(test, *clients, pipeline)));
+impl Plan {
+    /// The loads that each server gets.
+    ///
+    /// # Errors
+    /// If `--tests` names one that this kind of run lacks.
+    pub(super) fn loads(&self) -> Result<Vec<Load>, String> {
+        if self.mixes {
+            return self.choose(&MIXES.each_ref().map(Load::of_mix), |load| load.test);
         }
+        if self.pipelined {
+            // `get` reads what `set` has written, in whichever order they are named.
+            let chosen = self.choose(&Load::pipelined(), |load| load.test)?;
+            return Ok(Load::pipelined()
+                .into_iter()
+                .filter(|load| chosen.contains(load))
+                .collect());
+        }
+        let (tests, mut loads) = (self.choose(&Load::TESTS, |test| test)?, Vec::new());
+        for pipeline in &self.pipelines {
+            for clients in &self.clients {
+                loads.extend(tests.iter().map(|test| Load::new(test, *clients, *pipeline)));
+            }
+        }
+        loads.extend(self.clients.iter().copied().map(Load::waiting));
+        Ok(loads)
     }
-    loads.extend(clients.into_iter().map(Load::waiting));
-    Ok(loads)
+
+    /// Those of `all` that `--tests` names, in its order.
+    fn choose<T: Clone>(&self, all: &[T], name_of: fn(&T) -> &str) -> Result<Vec<T>, String> {
+        let find = |name: &String| {
+            all.iter().find(|one| name_of(one) == name).cloned().ok_or_else(|| {
+                let names: Vec<_> = all.iter().map(name_of).collect();
+                format!("--tests has no `{name}`. Choose from {}.", names.join(", "))
+            })
+        };
+        if self.tests.is_empty() { Ok(all.to_vec()) } else { self.tests.iter().map(find).collect() }
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{HELP, MIXES, ServerKind, read};
-    use crate::options::split;
+    use super::{MIXES, Plan};
+    use crate::options::{parse, split};
 
     #[test]
-    fn a_plan_is_parsed_from_arguments() {
-        let plan =
-            read(&split("--contestants one,redis --clients 1,64 --tests set --keys 7 --json"))
-                .unwrap();
-        assert_eq!(plan.contestants, [ServerKind::One, ServerKind::Redis]);
+    fn the_kind_of_run_decides_which_tests_there_are() {
+        let loads = |line| parse::<Plan>(&split(line)).unwrap().loads();
         // Both numbers of clients with both pipelines, and each once with `WAIT`.
-        assert!(plan.loads.len() == 6 && plan.keys == 7 && plan.json);
-        let pipelined = read(&split("--pipelined --tests mset,get")).unwrap();
-        assert!(pipelined.loads.iter().map(|load| load.pipeline).eq([32, 16]));
-        assert!(
-            read(&split("--tests get,incr --pipelined")).is_err_and(|text| text.contains("`incr`"))
-        );
-        assert_eq!(read(&split("--mixes")).unwrap().loads.len(), MIXES.len());
-        assert!(MIXES.iter().all(|mix| HELP.contains(mix.name)));
+        assert_eq!(loads("--clients 1,64 --tests set").unwrap().len(), 6);
+        let pipelined = loads("--pipelined --tests mset,get").unwrap();
+        assert!(pipelined.iter().map(|load| load.pipeline).eq([32, 16]));
+        assert!(loads("--tests get,incr --pipelined").is_err_and(|text| text.contains("`incr`")));
+        assert_eq!(loads("--mixes").unwrap().len(), MIXES.len());
     }
 }

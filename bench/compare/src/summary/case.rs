@@ -1,43 +1,14 @@
 //! [`Case`]: the loads that a server gets in one turn. The other comparisons measure them.
 
-use std::path::Path;
-
-use super::row::Side;
+use super::{Settings, row::Side};
 use crate::{
     chat,
-    options::{Options, split},
+    options::split,
     plan, queue,
     speed::Sample,
     store,
     waiters::{self, Waiters},
 };
-
-/// What the command line says about all cases.
-pub(super) struct Settings<'a> {
-    pub(super) rounds: u32,
-    pub(super) keys: u64,
-    pub(super) earlier: Option<&'a str>,
-    seconds: u64,
-    mixes: Vec<&'static str>,
-    options: &'a Options<'a>,
-}
-
-impl<'a> Settings<'a> {
-    pub(super) fn read(options: &'a Options<'a>) -> Result<Self, String> {
-        let (rounds, earlier) = (options.count("--rounds", 5)?, options.text("--earlier"));
-        if let Some(path) = earlier.filter(|path| !Path::new(path).is_file()) {
-            return Err(format!("--earlier: there is no file {path}."));
-        }
-        Ok(Self {
-            rounds,
-            keys: options.number("--keys", 2_000_000)?,
-            earlier,
-            seconds: options.duration(4)?.as_secs(),
-            mixes: options.choices("--mixes", &store::mix_names(), |name| name)?,
-            options,
-        })
-    }
-}
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Case {
@@ -51,7 +22,7 @@ pub(super) enum Case {
 }
 
 impl Case {
-    pub(super) fn of_part(part: &str, settings: &Settings<'_>) -> Vec<Self> {
+    pub(super) fn of_part(part: &str, settings: &Settings) -> Vec<Self> {
         match part {
             "kv" => vec![Self::Kv],
             "store" => vec![Self::Store],
@@ -83,17 +54,13 @@ impl Case {
     }
 
     /// Measures one server once. The loads are in the same order for all servers.
-    pub(super) fn measure(
-        self,
-        side: Side,
-        settings: &Settings<'_>,
-    ) -> Result<Vec<Sample>, String> {
+    pub(super) fn measure(self, side: Side, settings: &Settings) -> Result<Vec<Sample>, String> {
         let args = self.args(side, settings);
         match self {
             Self::Kv => plan::samples(&args),
             Self::Store | Self::Pipelines | Self::Mix(_) => store::samples(&args),
             Self::Queue => queue::samples(&args),
-            Self::Chat => chat::samples(&args, &settings.options.archipel()),
+            Self::Chat => chat::samples(&args, &settings.shared.archipel),
             Self::Waiters(case) => Ok(vec![waiters::sample(&args, case, side != Side::Peer)?]),
         }
     }
@@ -102,7 +69,7 @@ impl Case {
     fn args(
         self,
         side: Side,
-        Settings { keys, seconds, options, .. }: &Settings<'_>,
+        Settings { keys, seconds, earlier, etcd, shared, .. }: &Settings,
     ) -> Vec<String> {
         let has_etcd = matches!(self, Self::Kv | Self::Waiters(_));
         let server = match side {
@@ -123,16 +90,14 @@ impl Case {
             Self::Waiters(_) => "",
         };
         let mut args = split(&format!("{own} --rounds 1 --seconds {seconds}"));
-        for (name, value) in [
-            ("--contestants", (!matches!(self, Self::Waiters(_))).then_some(server)),
-            (
-                "--archipel",
-                options.text(if side == Side::Earlier { "--earlier" } else { "--archipel" }),
-            ),
-            ("--folder", options.text("--folder")),
-            ("--etcd", options.text("--etcd").filter(|_| has_etcd)),
-        ] {
-            args.extend(value.into_iter().flat_map(|value| [name, value]).map(String::from));
+        if !matches!(self, Self::Waiters(_)) {
+            args.extend(["--contestants", server].map(String::from));
+        }
+        let archipel =
+            earlier.as_ref().filter(|_| side == Side::Earlier).unwrap_or(&shared.archipel);
+        let paths = [("--folder", &shared.folder), ("--archipel", archipel)];
+        for (name, path) in paths.into_iter().chain(has_etcd.then_some(("--etcd", etcd))) {
+            args.extend([name.to_owned(), path.display().to_string()]);
         }
         args
     }
@@ -140,18 +105,17 @@ impl Case {
 
 #[cfg(test)]
 mod tests {
-    use super::{Case, Options, Settings, Side, split};
-    use crate::summary::HELP;
+    use super::{Case, Side, split};
+    use crate::options::parse;
 
     #[test]
     fn each_side_gets_its_own_server() {
-        let args = split("--archipel new --earlier Cargo.toml --etcd e");
-        let options = Options::parse(HELP, &args).unwrap();
-        let settings = Settings::read(&options).unwrap();
+        let args = split("--archipel new --earlier Cargo.toml --etcd e --folder f");
+        let settings = parse(&args).unwrap();
         for (case, side, end) in [
-            (Case::Kv, Side::Ours, "--contestants archipel --archipel new --etcd e"),
-            (Case::Queue, Side::Earlier, "--contestants one --archipel Cargo.toml"),
-            (Case::Mix("rq"), Side::Peer, "--contestants redis --archipel new"),
+            (Case::Kv, Side::Ours, "--contestants archipel --folder f --archipel new --etcd e"),
+            (Case::Queue, Side::Earlier, "--contestants one --folder f --archipel Cargo.toml"),
+            (Case::Mix("rq"), Side::Peer, "--contestants redis --folder f --archipel new"),
         ] {
             assert!(case.args(side, &settings).join(" ").ends_with(end), "{end}");
         }

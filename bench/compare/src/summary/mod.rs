@@ -10,29 +10,52 @@ mod case;
 mod row;
 mod tables;
 
+use std::path::{Path, PathBuf};
+
 use serde_json::Value;
 
-use crate::options::Options;
-use case::{Case, Settings};
+use crate::{
+    options::{ListOption, SharedOptions, count, one_of},
+    store::mix_names,
+};
+use case::Case;
 use row::{Row, Side};
 
-const HELP: &str = "\
-archipel-compare all compares each system with its peer: the key/value store with etcd (three nodes each), the
-replicated store with Redis and Valkey, the work queue with beanstalkd and the chat with ngircd (one node each). The
-tables have the medians of the rounds, with their range.
+/// What to measure.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:
+  archipel-compare all --only kv,mixes --mixes rq,sidekiq --rounds 3")]
+pub(crate) struct Settings {
+    /// Rounds of measurements
+    #[arg(long, value_name = "N", default_value_t = 5, value_parser = count::<u32>)]
+    rounds: u32,
+    /// How long each load lasts; redis-benchmark gets a number of requests for about that time
+    #[arg(long, value_name = "N", default_value_t = 4, value_parser = count::<u64>)]
+    seconds: u64,
+    /// The parts; pipelines are those of the store, mixes are the commands of applications, and waiters are writes
+    /// beside idle clients
+    #[arg(long = "only", list(), default_values = PARTS, value_parser = one_of(&PARTS, |name| name))]
+    parts: Vec<&'static str>,
+    /// The mixes to measure
+    #[arg(long, list(), default_values = mix_names(), value_parser = one_of(&mix_names(), |name| name))]
+    mixes: Vec<&'static str>,
+    /// New keys for an empty server, after the pipelines; 0 leaves it out
+    #[arg(long, value_name = "N", default_value_t = 2_000_000)]
+    keys: u64,
+    /// Also measure an earlier program of ours, and fail if a rate has fallen by more than its range;
+    /// `cargo xtask versus` also accepts a commit, which it builds
+    #[arg(long, value_name = "FILE", value_parser = existing_file)]
+    earlier: Option<PathBuf>,
+    /// The program of etcd
+    #[arg(long, value_name = "FILE", default_value = "etcd")]
+    etcd: PathBuf,
+    #[command(flatten)]
+    shared: SharedOptions,
+}
 
-  --rounds N           rounds of measurements (5)
-  --seconds N          how long each load lasts (4); redis-benchmark gets a number of requests for about that time
-  --only A,B           of kv, store, queue, chat, pipelines (of the store), mixes (the commands of applications) and
-                       waiters (writes beside idle clients); all by default
-  --mixes A,B          the mixes to measure, such as rq,sidekiq; all by default
-  --keys N             new keys for an empty server, after the pipelines (2000000); 0 leaves it out
-  --archipel FILE      our program (archipel)
-  --earlier FILE       also measure an earlier program of ours, and fail if a rate has fallen by more than its range;
-                       `cargo xtask versus` also accepts a commit, which it builds
-  --etcd FILE          the program of etcd (etcd)
-  --folder FOLDER      where the data goes (target/versus)
-  --json               print the result as JSON";
+fn existing_file(path: &str) -> Result<PathBuf, &'static str> {
+    Path::new(path).is_file().then(|| path.into()).ok_or("there is no such file")
+}
 
 const PARTS: [&str; 7] = ["kv", "store", "queue", "chat", "pipelines", "mixes", "waiters"];
 
@@ -42,21 +65,20 @@ const SYSTEMS: [&str; 4] = ["kv", "store", "queue", "chat"];
 /// Measures what the arguments ask for. A case that fails does not keep the others from being printed.
 ///
 /// # Errors
-/// If an argument is wrong, a server cannot be measured, or a rate has fallen.
-pub(crate) fn run(args: &[String]) -> Result<(), String> {
-    let options = Options::parse(HELP, args)?;
-    let (parts, settings) =
-        (options.choices("--only", &PARTS, |part| part)?, Settings::read(&options)?);
+/// If a server cannot be measured, or a rate has fallen.
+pub(crate) fn run(settings: &Settings) -> Result<(), String> {
     let (mut all_rows, mut errors) = (Vec::new(), Vec::new());
-    for parts in parts.chunk_by(|part, next| SYSTEMS.contains(part) && SYSTEMS.contains(next)) {
+    for parts in
+        settings.parts.chunk_by(|part, next| SYSTEMS.contains(part) && SYSTEMS.contains(next))
+    {
         let mut rows = Vec::new();
-        for case in parts.iter().flat_map(|part| Case::of_part(part, &settings)) {
-            match measure(case, &settings) {
+        for case in parts.iter().flat_map(|part| Case::of_part(part, settings)) {
+            match measure(case, settings) {
                 Ok(more) => rows.extend(more),
                 Err(error) => errors.push(format!("{}: {error}", case.name())),
             }
         }
-        if !options.has("--json") && !rows.is_empty() {
+        if !settings.shared.json && !rows.is_empty() {
             for table in tables::of_part(parts[0], &rows, settings.keys) {
                 println!("{table}");
             }
@@ -64,7 +86,7 @@ pub(crate) fn run(args: &[String]) -> Result<(), String> {
         all_rows.extend(rows);
     }
     errors.extend(all_rows.iter().filter_map(Row::describe_fall));
-    if options.has("--json") {
+    if settings.shared.json {
         println!("{}", all_rows.iter().flat_map(Row::json).collect::<Value>());
     } else if settings.earlier.is_some() && errors.is_empty() {
         println!("No rate has fallen by more than its range since the earlier build.");
@@ -73,9 +95,9 @@ pub(crate) fn run(args: &[String]) -> Result<(), String> {
 }
 
 /// Measures all rounds of a case.
-fn measure(case: Case, settings: &Settings<'_>) -> Result<Vec<Row>, String> {
+fn measure(case: Case, settings: &Settings) -> Result<Vec<Row>, String> {
     let (mut rows, mut sides) = (Vec::new(), vec![Side::Peer, Side::Ours]);
-    sides.extend(settings.earlier.map(|_| Side::Earlier));
+    sides.extend(settings.earlier.as_ref().map(|_| Side::Earlier));
     sides.extend(matches!(case, Case::Pipelines).then_some(Side::Valkey));
     for round in 1..=settings.rounds {
         for side in &sides {
