@@ -25,13 +25,18 @@ const WATCHED: &str = "--cfg fuzzing -Cpasses=sancov-module -Cllvm-args=-sanitiz
 const INPUT_SECONDS_MAX: u32 = 10;
 
 /// What to run, and for how long.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:
+  cargo xtask fuzz krpc --minutes 30
+  cargo xtask fuzz krpc target/fuzz/found/FILE")]
 pub(crate) struct Plan {
-    /// Only this target.
+    /// Run only this target
     target: Option<String>,
-    /// Only this input, to reproduce a finding.
+    /// Run only the input in this file, to reproduce a finding
     input: Option<PathBuf>,
-    /// The total duration for all targets.
+    /// The total duration for all targets
+    #[arg(long = "minutes", value_name = "N", default_value = "2")]
+    #[arg(value_parser = |text: &str| text.parse().map(|count: u32| Duration::from_mins(count.into())))]
     length: Duration,
 }
 
@@ -40,29 +45,6 @@ impl Plan {
     pub(crate) const fn all(length: Duration) -> Self {
         Self { target: None, input: None, length }
     }
-}
-
-/// Parses `[TARGET [FILE]] [--minutes N]`; the default is two minutes.
-pub(crate) fn plan(args: &[&str]) -> Result<Plan, String> {
-    let mut plan = Plan::all(Duration::from_secs(120));
-    let mut args = args.iter();
-    while let Some(arg) = args.next() {
-        match *arg {
-            "--minutes" => {
-                let minutes = args.next().and_then(|text| text.parse::<u32>().ok());
-                let minutes = minutes.ok_or("--minutes takes a number, as in `--minutes 5`.")?;
-                plan.length = Duration::from_secs(60) * minutes;
-            }
-            name if plan.target.is_none() && !name.starts_with('-') => {
-                plan.target = Some(name.to_owned());
-            }
-            file if plan.input.is_none() && !file.starts_with('-') => {
-                plan.input = Some(file.into());
-            }
-            _ => return Err("fuzz takes a target, a file for it, and --minutes N.".into()),
-        }
-    }
-    Ok(plan)
 }
 
 /// Checks that the fuzzer can be built, which needs a C++ compiler.
@@ -191,20 +173,7 @@ fn last_count(output: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{Plan, last_count, plan};
-    use std::time::Duration;
-
-    #[test]
-    fn a_plan_is_read_from_words() {
-        let minutes = |count: u64| Duration::from_secs(60 * count);
-        assert_eq!(plan(&[]), Ok(Plan::all(minutes(2))));
-        let one = Plan { target: Some("log".into()), input: None, length: minutes(7) };
-        assert_eq!(plan(&["log", "--minutes", "7"]), Ok(one));
-        let again =
-            Plan { target: Some("log".into()), input: Some("x".into()), length: minutes(2) };
-        assert_eq!(plan(&["log", "x"]), Ok(again));
-        assert!(plan(&["--minutes"]).is_err() && plan(&["--hours", "1"]).is_err());
-    }
+    use super::last_count;
 
     #[test]
     fn the_summary_is_read_from_the_last_progress_line() {

@@ -15,32 +15,47 @@ use serde_json::Value;
 
 use crate::{foreign, output_of, python, succeed::succeed};
 
-const USAGE: &str = "Usage: cargo xtask lab-times [--program FILE] [--rounds N] \
-                     [--python] [--typescript] [--go] [LAB...]";
-/// The flag and the name of each language.
-const LANGUAGES: [(&str, &str); 3] =
-    [("--python", "Python"), ("--typescript", "TypeScript"), ("--go", "Go")];
+/// What to measure.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:
+  cargo xtask lab-times echo --python --rounds 1")]
+pub(crate) struct Plan {
+    /// The labs; all by default
+    labs: Vec<String>,
+    /// Measure a program that is already built
+    #[arg(long, value_name = "FILE")]
+    program: Option<String>,
+    /// Rounds of measurements
+    #[arg(long, value_name = "N", default_value = "5")]
+    rounds: NonZero<usize>,
+    /// Measure Python; all languages if none is named
+    #[arg(long)]
+    python: bool,
+    /// Measure TypeScript
+    #[arg(long)]
+    typescript: bool,
+    /// Measure Go
+    #[arg(long)]
+    go: bool,
+}
+
+impl Plan {
+    /// The flag and the name of each language to measure.
+    fn languages(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
+        let all = [("--python", "Python"), ("--typescript", "TypeScript"), ("--go", "Go")];
+        let named = [self.python, self.typescript, self.go];
+        let chosen = if named.contains(&true) { named } else { [true; 3] };
+        all.into_iter().zip(chosen).filter_map(|(it, is_chosen)| is_chosen.then_some(it))
+    }
+}
 
 /// Prints the table of `docs/speed.md`.
 ///
 /// # Errors
 /// If an argument is wrong, an interpreter is missing, or a solution does not pass.
-pub(crate) fn run(root: &Path, mut args: &[&str]) -> Result<(), String> {
-    let (mut program, mut rounds, mut labs, mut languages) = (None, 5, Vec::new(), Vec::new());
-    while let [first, rest @ ..] = args {
-        args = rest;
-        match *first {
-            "--program" => program = Some(*args.split_off_first().ok_or(USAGE)?),
-            "--rounds" => {
-                let count = args.split_off_first().and_then(|text| text.parse().ok());
-                rounds = count.map(NonZero::<usize>::get).ok_or(USAGE)?;
-            }
-            lab if !lab.starts_with('-') => labs.push(lab.to_owned()),
-            flag => languages
-                .push(LANGUAGES.into_iter().find(|(known, _)| *known == flag).ok_or(USAGE)?),
-        }
-    }
-    let learner = Learner::new(root, program)?;
+pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
+    let Plan { labs, program, rounds, .. } = plan;
+    let learner = Learner::new(root, program.as_deref())?;
     let all = learner.labs()?;
     if let Some(unknown) = labs.iter().find(|lab| !all.contains(lab)) {
         return Err(format!("There is no lab `{unknown}`. The labs are {}.", all.join(", ")));
@@ -49,10 +64,8 @@ pub(crate) fn run(root: &Path, mut args: &[&str]) -> Result<(), String> {
         "| lab | language | last failure, s | any written scene, s | whole check, s |\n|---|---|---|---|---|"
     );
     for lab in all.iter().filter(|lab| labs.is_empty() || labs.contains(lab)) {
-        for (flag, name) in
-            LANGUAGES.into_iter().filter(|it| languages.is_empty() || languages.contains(it))
-        {
-            if let Some(columns) = learner.measure(lab, flag, rounds)? {
+        for (flag, name) in plan.languages() {
+            if let Some(columns) = learner.measure(lab, flag, rounds.get())? {
                 println!("| {lab} | {name} | {} |", columns.map(summarize).join(" | "));
             }
         }

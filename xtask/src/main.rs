@@ -1,4 +1,4 @@
-//! `cargo xtask`: the project's development tasks. [`HELP`] lists them.
+//! `cargo xtask`: the project's development tasks. [`Task`] lists them.
 
 mod bom;
 mod book;
@@ -35,6 +35,7 @@ mod simulate;
 mod site;
 mod soak;
 mod succeed;
+mod task;
 mod tidy;
 mod upgrade;
 mod versus;
@@ -48,109 +49,15 @@ use std::{
     process::{Command, ExitCode},
 };
 
-const HELP: &str = "\
-Development tasks of this project.
-
-  cargo xtask tidy             check the house rules
-  cargo xtask tidy --stats     lengths of files and functions, and assertions, for each crate
-  cargo xtask ci               the quick level of checks, before a merge: lints, `cargo test`, and samples of the long
-                               tests; `-- COMMAND` replaces `cargo test`
-  cargo xtask ci --full        the full level, before a release: all long tests, the released program, its packages
-                               and images; it skips steps that have passed on the same sources
-  cargo xtask ci --full --shard NAME
-                               one part of the full level, as a machine of GitHub runs it
-  cargo xtask ci --list        the steps of both levels
-  cargo xtask ci --only STEP [TEST...]
-                               one step, or some of its tests; `--only real,pages` runs several steps side by side
-  cargo xtask ci --install STEP,STEP
-                               only install the third-party programs that these steps need
-  cargo xtask soak             a hundred kills, clients that stay connected for ten minutes, tests that measure time, an
-                               upgrade, the exhaustive sweeps, all known bugs, then the fuzzer and new seeds, whose
-                               failures are recorded in simulator/regressions/:
-                               --hours N, --minutes N, --kills N, --no-trials, --no-zoo
-  cargo xtask soak --upgrade   upgrade clusters from b6905e9 to this version, node by node, under load;
-                               ARCHIPEL_OLD names an earlier program that is already built
-  cargo xtask fuzz             run a fuzzer on the decoders in docs/fuzzing.md: [TARGET] [--minutes N], or TARGET FILE
-                               to reproduce a failure
-  cargo xtask zoo              add known bugs, which the simulator must find: [NAME...] [--seeds N]
-                               [--first N] [--jobs N] [--json]
-  cargo xtask zoo --carry COMMIT [NAMES]
-                               update the patches with these bugs after the code has changed since COMMIT; NAMES is
-                               a file with a line for each renamed name: the old one, a tab, the new one
-  cargo xtask foreign          compare ours with etcd, beanstalkd and Redis, and test third-party clients and peers,
-                               which are installed first: --against etcd, --members N, --seeds N, --quick
-  cargo xtask package          write wheels, npm packages, archives and .deb files to target/packages: --target all or
-                               a triple, --profile NAME, --url URL where they will be, --test; or name built programs
-  cargo xtask check-tag TAG    fail unless a tag, such as v1.2.3, names the version in Cargo.toml
-  cargo xtask repository URL   set the address of the repository on GitHub, and write the links to the site and the
-                               downloads
-  cargo xtask windows          build the program for Windows, and test the course under Wine: [--program FILE]
-                               [TEST...], such as Labs or Solutions.test_echo_python
-  cargo xtask bom              write the bill of materials of the released program, as a CycloneDX document
-  cargo xtask protocol         generate the Rust types of etcd's messages from the proto files
-  cargo xtask compose          build the images, start the compose files and run the course's exercises, which needs
-                               a Docker engine: --build-in-docker; --course PROGRAM tries only those for learners
-  cargo xtask versus           all systems beside their peers, with ratios of requests per second, of the 99th
-                               percentile and of CPU time: --only kv,mixes, --rounds N, --earlier COMMIT; see --help
-  cargo xtask versus etcd      benchmark ours, etcd and a server that does almost nothing, in turns, on this
-                               machine: --rounds N, --seconds N, --json, --plot FILE; see --help
-  cargo xtask versus queue     benchmark our work queue, beanstalkd, Redis and NATS, in turns: --rounds N,
-                               --seconds N, --backlog N, --json; see --help
-  cargo xtask versus redis     benchmark our replicated store, Redis and Valkey with redis-benchmark: --rounds N,
-                               --clients A,B, --tests A,B, --pipelined, --mixes, --json; see --help
-  cargo xtask versus chat      benchmark our chat, ngircd and Redis' publish/subscribe, in turns: --people N,
-                               --room N, --json; see --help
-  cargo xtask versus growth    time and memory with ten times the keys, members, connections, watchers and rooms:
-                               --only A,B, --divide N, --json; see --help
-  cargo xtask lab-times        how long `archipel lab check` takes in each lab and language: [LAB...], --rounds N,
-                               --program FILE, --python, --typescript, --go
-  cargo xtask play             build the cluster of `archipel play` and the labs for browsers; programs that are built
-                               afterwards include them
-  cargo xtask site [FOLDER]    build the whole course for any web server, by default in target/site
-  cargo xtask book             build the course with mdBook, and check its links
-  cargo xtask picture          convert a page that a browser test has recorded to an animated SVG";
+use clap::Parser;
+use task::Task;
 
 fn main() -> ExitCode {
-    let arguments: Vec<String> = env::args().skip(1).collect();
-    let args: Vec<&str> = arguments.iter().map(String::as_str).collect();
-    let root = workspace_root();
-    let result = match args.as_slice() {
-        ["tidy"] => tidy::check(&root),
-        ["tidy", "--stats"] => tidy::print_statistics(&root),
-        ["ci", rest @ ..] => ci::run(&root, rest),
-        ["soak", rest @ ..] => soak::plan(rest).and_then(|plan| soak::run(&root, plan)),
-        ["fuzz", rest @ ..] => fuzz::plan(rest).and_then(|plan| fuzz::run(&root, &plan)),
-        ["zoo", "--carry", commit] => zoo::carry(&root, commit, None),
-        ["zoo", "--carry", commit, names] => zoo::carry(&root, commit, Some(names)),
-        ["zoo", rest @ ..] => zoo::plan(rest).and_then(|plan| zoo::run(&root, &plan)),
-        ["foreign", rest @ ..] => foreign::plan(rest).and_then(|plan| foreign::run(&root, &plan)),
-        ["package", rest @ ..] => package::run(&root, rest),
-        ["windows", rest @ ..] => windows::run(&root, rest),
-        ["check-tag", tag] => package::check_tag(tag),
-        ["repository", url] => repository_url::set(&root, url),
-        ["bom"] => bom::run(&root),
-        ["protocol"] => protocol::write(&root),
-        ["compose", "--course", program] => compose::course::check(&root, Path::new(program)),
-        ["compose", rest @ ..] => compose::plan(rest).and_then(|built| compose::run(&root, built)),
-        ["versus", "etcd", rest @ ..] => versus::etcd(&root, rest),
-        ["versus", "queue", rest @ ..] => versus::queue(&root, rest),
-        ["versus", "redis", rest @ ..] => versus::redis(&root, rest),
-        ["versus", "chat", rest @ ..] => versus::chat(&root, rest),
-        ["versus", "growth", rest @ ..] => versus::growth(&root, rest),
-        ["versus", rest @ ..] => versus::all(&root, rest),
-        ["lab-times", rest @ ..] => lab_times::run(&root, rest),
-        ["play"] => play::build(&root),
-        ["site"] => site::build(&root, None),
-        ["site", folder] if !folder.starts_with('-') => site::build(&root, Some(folder)),
-        ["book"] => book::run(&root),
-        ["picture"] => std::io::read_to_string(std::io::stdin())
-            .map(|screen| print!("{}", picture::draw(&screen)))
-            .map_err(|error| format!("standard input could not be read: {error}")),
-        [] | ["help" | "--help" | "-h"] => {
-            println!("{HELP}");
-            Ok(())
-        }
-        _ => Err(format!("`{}` is not a command.\n\n{HELP}", args.join(" "))),
+    let help = (env::args_os().len() == 1).then(|| "--help".into());
+    let result = match Task::try_parse_from(env::args_os().chain(help)) {
+        Ok(task) => task.run(&workspace_root()),
+        Err(error) if error.use_stderr() => Err(error.to_string().trim_end().to_owned()),
+        Err(help) => help.exit(),
     };
     match result {
         Ok(()) => ExitCode::SUCCESS,

@@ -3,10 +3,7 @@
 //! This uses cargo-deny. Compiling it would take longer than most CI steps, so a prebuilt program is installed. `cargo
 //! deny check` gives the same result.
 
-use std::{
-    path::Path,
-    process::{Command, Stdio},
-};
+use std::{path::Path, process::Command};
 
 use crate::{python, succeed::succeed};
 
@@ -45,7 +42,7 @@ pub(crate) fn check(root: &Path) -> Result<(), String> {
 /// If it cannot be downloaded.
 pub(crate) fn needs_advisories(root: &Path) -> Result<(), String> {
     needs(root)?;
-    let fetched = command(root).args(["fetch", "db"]).stderr(Stdio::null()).status();
+    let fetched = command(root).args(["fetch", "db"]).status();
     if fetched.is_ok_and(|status| status.success()) {
         return Ok(());
     }

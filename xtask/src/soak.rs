@@ -18,7 +18,7 @@ use crate::{
     play, release,
     simulate::{SYSTEMS, WITH_SERVICES, simulate},
     succeed::succeed,
-    upgrade, windows, zoo,
+    task, upgrade, windows, zoo,
 };
 
 /// The maximum duration of one run of the simulator.
@@ -31,80 +31,68 @@ const FUZZ_SHARE: u32 = 10;
 const YEAR_MS: u64 = 31_557_600_000;
 
 /// What to run.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:
+  cargo xtask soak --hours 8
+  cargo xtask soak --minutes 5 --kills 0 --no-trials --no-zoo")]
 pub(crate) struct Plan {
-    /// How long the simulator and the fuzzer run after the other tests.
-    simulate: Duration,
-    /// The number of kills and restarts of real processes.
+    /// How long the simulator and the fuzzer run after the other tests
+    #[arg(long, value_name = "N", default_value_t = 10)]
+    minutes: u32,
+    /// The same in hours
+    #[arg(long, value_name = "N", overrides_with = "minutes")]
+    hours: Option<u32>,
+    /// The number of kills and restarts of real processes
+    #[arg(long, value_name = "N", default_value_t = 100)]
     kills: u32,
-    /// Includes clients that keep leases and logins for ten minutes each, and the tests that CI leaves out or samples.
-    trials: bool,
-    /// Includes an upgrade of clusters from b6905e9.
+    /// Leave out the clients that keep leases and logins for ten minutes, and the tests that CI leaves out or samples
+    #[arg(long)]
+    no_trials: bool,
+    /// Leave out the check that the simulator finds all known bugs
+    #[arg(long)]
+    no_zoo: bool,
+    /// Only upgrade clusters from b6905e9, node by node, under load. ARCHIPEL_OLD names an earlier program that is
+    /// already built
+    #[arg(long, exclusive = true)]
     upgrade: bool,
-    /// Includes a check that the simulator finds all known bugs.
-    zoo: bool,
 }
 
-/// Parses `[--hours N] [--minutes N] [--kills N] [--no-trials] [--no-zoo]`. The default is ten minutes, a hundred
-/// kills, the trials, the upgrade and the whole zoo. `--upgrade` runs only the upgrade.
-pub(crate) fn plan(args: &[&str]) -> Result<Plan, String> {
-    if args == ["--upgrade"] {
-        let simulate = Duration::ZERO;
-        return Ok(Plan { simulate, kills: 0, trials: false, upgrade: true, zoo: false });
+impl Plan {
+    fn search_time(&self) -> Duration {
+        Duration::from_mins(
+            self.hours.map_or_else(|| self.minutes.into(), |hours| 60 * u64::from(hours)),
+        )
     }
-    let simulate = Duration::from_secs(600);
-    let mut plan = Plan { simulate, kills: 100, trials: true, upgrade: true, zoo: true };
-    let mut args = args.iter();
-    while let Some(arg) = args.next() {
-        let mut number = || {
-            let text = args.next().ok_or_else(|| format!("{arg} takes a number."))?;
-            text.parse::<u32>().map_err(|_| format!("`{text}` is not a number: try `{arg} 1`."))
-        };
-        match *arg {
-            "--hours" => plan.simulate = Duration::from_secs(3600) * number()?,
-            "--minutes" => plan.simulate = Duration::from_secs(60) * number()?,
-            "--kills" => plan.kills = number()?,
-            "--no-trials" => plan.trials = false,
-            "--no-zoo" => plan.zoo = false,
-            _ => {
-                return Err(
-                    "soak takes --hours N, --minutes N, --kills N, --no-trials and --no-zoo, or \
-                            --upgrade alone."
-                        .into(),
-                );
-            }
-        }
-    }
-    Ok(plan)
 }
 
 /// Runs everything in the plan.
 ///
 /// # Errors
 /// The failures, after everything has run.
-pub(crate) fn run(root: &Path, plan: Plan) -> Result<(), String> {
+pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
+    if plan.upgrade {
+        return upgrade::run(root);
+    }
     let mut wrong = Vec::new();
     if plan.kills > 0 {
         println!("soak: {} kills and restarts of real processes under load", plan.kills);
         wrong.extend(kill(root, plan.kills).err());
     }
-    if plan.trials {
+    if !plan.no_trials {
         println!("soak: clients that stay connected for ten minutes, and tests that measure time");
         wrong.extend(trials(root).err());
         println!("soak: the sweeps of which the full level runs a sample");
         wrong.extend(sweeps(root).err());
-        wrong.extend(windows::run(root, &["Solutions"]).err());
+        wrong.extend(windows::run(root, None, &["Solutions"]).err());
     }
-    if plan.upgrade {
-        println!("soak: upgrades of clusters from b6905e9, under load");
-        wrong.extend(upgrade::run(root).err());
-    }
-    if plan.zoo {
+    println!("soak: upgrades of clusters from b6905e9, under load");
+    wrong.extend(upgrade::run(root).err());
+    if !plan.no_zoo {
         println!("soak: all known bugs");
-        wrong.extend(zoo::plan(&[]).and_then(|all| zoo::run(root, &all)).err());
+        wrong.extend(task::parse(&[]).and_then(|all| zoo::run(root, &all)).err());
     }
-    if !plan.simulate.is_zero() {
-        wrong.extend(search(root, plan.simulate)?);
+    if !plan.search_time().is_zero() {
+        wrong.extend(search(root, plan.search_time())?);
     }
     if wrong.is_empty() { Ok(()) } else { Err(wrong.join("\n")) }
 }
@@ -230,23 +218,7 @@ fn tests_of_release(root: &Path, filter: &str) -> Result<Command, String> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Plan, Summary, plan};
-    use std::time::Duration;
-
-    #[test]
-    fn a_plan_is_read_from_words() {
-        let parsed = plan(&["--hours", "2", "--kills", "7", "--no-zoo"]);
-        let simulate = Duration::from_secs(7200);
-        let all = Plan { simulate, kills: 7, trials: true, upgrade: true, zoo: true };
-        assert_eq!(parsed, Ok(Plan { zoo: false, ..all }));
-        let simulate = Duration::from_secs(600);
-        assert_eq!(plan(&[]), Ok(Plan { simulate, kills: 100, ..all }));
-        let simulate = Duration::ZERO;
-        let alone = Plan { simulate, kills: 0, trials: false, upgrade: true, zoo: false };
-        assert_eq!(plan(&["--upgrade"]), Ok(alone));
-        assert!(plan(&["--hours"]).is_err() && plan(&["--hours", "many"]).is_err());
-        assert!(plan(&["--days", "1"]).is_err());
-    }
+    use super::Summary;
 
     #[test]
     fn results_of_runs_are_added() {

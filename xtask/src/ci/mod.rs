@@ -32,47 +32,72 @@ use passed_steps::PassedSteps;
 pub(crate) use steps::sampled_tests;
 use steps::{ADVISORIES, Level, STEPS, Step, TOOLS, Work};
 
-use crate::succeed::{succeed, succeed_with_output};
+use crate::{
+    succeed::{succeed, succeed_with_output},
+    task::as_strs,
+};
 
 /// The exit code of a step whose requirements are missing, as in Automake.
 const NOT_RUN: i32 = 77;
 
 const README_TESTS: &[&str] = &["cargo", "test"];
 
-/// Runs `cargo xtask ci` with these arguments.
+/// What to run; by default the quick level.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:
+  cargo xtask ci
+  cargo xtask ci -- cargo test --offline
+  cargo xtask ci --full --shard course
+  cargo xtask ci --only real,pages
+  cargo xtask ci --only chores task::tests::the_examples_in_the_help_are_accepted")]
+pub(crate) struct Plan {
+    /// Run the full level: all long tests, the released program, its packages and images. Steps that have passed on the
+    /// same sources are skipped
+    #[arg(long)]
+    full: bool,
+    /// Run one part of the full level, as a machine of GitHub does
+    #[arg(long, value_name = "NAME", requires = "full", conflicts_with = "command")]
+    shard: Option<String>,
+    /// List the steps of both levels
+    #[arg(long, exclusive = true)]
+    list: bool,
+    /// Run one step, or some of its tests; or several steps, with commas between them, side by side
+    #[arg(long, num_args = 1.., value_names = ["STEP", "TEST"], exclusive = true)]
+    #[arg(allow_hyphen_values = true)]
+    only: Vec<String>,
+    /// Only install the third-party programs that these steps need
+    #[arg(long, value_name = "STEP,STEP", exclusive = true)]
+    install: Option<String>,
+    /// The command of the step `test`
+    #[arg(last = true, default_values = README_TESTS)]
+    command: Vec<String>,
+}
+
+/// Runs `cargo xtask ci`.
 ///
 /// # Errors
-/// What has failed, or a wrong argument.
-pub(crate) fn run(root: &Path, args: &[&str]) -> Result<(), String> {
-    match args {
-        ["--list"] => {
-            print!("{}", list());
-            Ok(())
-        }
-        ["--install", names] => install(root, &find_all(names)?),
-        ["--only", names] if names.contains(',') => {
+/// What has failed, or a wrong name.
+pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
+    if plan.list {
+        print!("{}", list());
+        return Ok(());
+    }
+    if let Some(names) = &plan.install {
+        return install(root, &find_all(names)?);
+    }
+    let command = as_strs(&plan.command);
+    match (plan.only.as_slice(), &plan.shard) {
+        ([names], _) if names.contains(',') => {
             let mut steps = find_all(names)?;
             if !steps.iter().any(|step| step.name == TOOLS) {
                 steps.insert(0, find(TOOLS)?);
             }
-            run_all(root, &steps, README_TESTS, None)
+            run_all(root, &steps, &command, None)
         }
-        ["--only", name, tests @ ..] => run_one(root, find(name)?, tests),
-        ["--full", "--shard", name] => run_full(root, &shards::steps(name)?, README_TESTS),
-        ["--full", rest @ ..] => run_full(root, &Level::Full.steps(), test_command(rest)?),
-        rest => run_all(root, &Level::Quick.steps(), test_command(rest)?, None),
-    }
-}
-
-/// The command of the step `test`.
-fn test_command<'a>(args: &'a [&'a str]) -> Result<&'a [&'a str], String> {
-    match args {
-        [] => Ok(README_TESTS),
-        ["--", command @ ..] if !command.is_empty() => Ok(command),
-        _ => Err(format!(
-            "ci does not take `{}`. It takes --full [--shard NAME], --list, --only STEP [TEST...] or --only STEP,STEP.",
-            args.join(" ")
-        )),
+        ([name, tests @ ..], _) => run_one(root, find(name)?, &as_strs(tests)),
+        ([], Some(shard)) => run_full(root, &shards::steps(shard)?, &command),
+        ([], None) if plan.full => run_full(root, &Level::Full.steps(), &command),
+        ([], None) => run_all(root, &Level::Quick.steps(), &command, None),
     }
 }
 
@@ -92,7 +117,7 @@ fn run_all(
 ) -> Result<(), String> {
     let reports = schedule::run(root, steps, tests, passed_steps)?;
     print!("{}", summary::table(&reports));
-    summary::verdict(&reports)
+    summary::verdict(&reports, env::var_os("GITHUB_ACTIONS").is_some_and(|it| it == "true"))
 }
 
 /// Runs one step, or only the named tests of it, after installing what it needs.
@@ -174,7 +199,8 @@ mod tests {
     use super::{only, run};
 
     fn error(args: &[&str]) -> String {
-        run(Path::new("."), args).expect_err("the arguments are wrong")
+        let result = crate::task::parse(args).and_then(|plan| run(Path::new("."), &plan));
+        result.expect_err("the arguments are wrong")
     }
 
     #[test]
@@ -187,8 +213,8 @@ mod tests {
 
     #[test]
     fn wrong_arguments_start_no_run() {
-        assert!(error(&["--ful"]).contains("It takes --full"));
-        assert!(error(&["--full", "real"]).contains("does not take `real`"));
+        assert!(error(&["--ful"]).contains("'--full'"));
+        assert!(error(&["--full", "real"]).contains("unexpected argument 'real'"));
         assert!(error(&["--full", "--shard", "rael"]).contains("the shards are: sources, "));
         assert!(error(&["--only", "format", "tidy"]).contains("has no tests"));
     }

@@ -12,7 +12,7 @@ use crate::{
 pub(super) const TEST: &str = "test";
 /// The step that installs what the other steps of a run need. Alone, it installs what any step needs.
 pub(super) const TOOLS: &str = "tools";
-/// The only step that may be left out, because it needs the internet.
+/// The only step that may be left out, except on GitHub, because it needs the internet.
 pub(super) const ADVISORIES: &str = "advisories";
 
 type Action = fn(&Path) -> Result<(), String>;

@@ -60,12 +60,15 @@ pub(super) fn table(reports: &[Report]) -> String {
     text
 }
 
-/// A run passes if all steps have run and passed. Only the advisories may be left out.
+/// A run passes if all steps have run and passed. Only the advisories may be left out, on a machine without the
+/// internet. On GitHub they must run, because a release follows.
 ///
 /// # Errors
 /// Each failure, with the command that repeats it alone.
-pub(super) fn verdict(reports: &[Report]) -> Result<(), String> {
-    let failures: Vec<String> = reports.iter().flat_map(failures).collect();
+pub(super) fn verdict(reports: &[Report], is_on_github: bool) -> Result<(), String> {
+    let counts =
+        |it: &&Report| is_on_github || it.name != ADVISORIES || it.outcome != Outcome::NotRun;
+    let failures: Vec<String> = reports.iter().filter(counts).flat_map(failures).collect();
     if failures.is_empty() { Ok(()) } else { Err(format!("\n{}", failures.join("\n"))) }
 }
 
@@ -79,7 +82,6 @@ fn failures(Report { name, outcome, .. }: &Report) -> Vec<String> {
     };
     match outcome {
         Outcome::Passed | Outcome::PassedEarlier | Outcome::Skipped => Vec::new(),
-        Outcome::NotRun if *name == ADVISORIES => Vec::new(),
         Outcome::NotRun => {
             vec![format!("The step {name} could not run. See why with:\n    {step}")]
         }
@@ -107,12 +109,21 @@ mod tests {
 
     #[test]
     fn a_step_that_could_not_run_fails_the_run_unless_it_needs_the_internet() {
-        let beside_format =
-            |name, outcome| verdict(&[report("format", Outcome::Passed), report(name, outcome)]);
+        let beside_format = |name, outcome| {
+            verdict(&[report("format", Outcome::Passed), report(name, outcome)], false)
+        };
         assert_eq!(beside_format("advisories", Outcome::NotRun), Ok(()));
         assert!(beside_format("advisories", failed(&[])).is_err());
         let error = beside_format("compose", Outcome::NotRun).expect_err("it fails");
         assert!(error.contains("The step compose could not run."), "{error}");
+    }
+
+    #[test]
+    fn on_github_the_advisories_must_run() {
+        let on_github = |outcome| verdict(&[report("advisories", outcome)], true);
+        assert_eq!(on_github(Outcome::Passed), Ok(()));
+        let error = on_github(Outcome::NotRun).expect_err("it fails");
+        assert!(error.contains("The step advisories could not run."), "{error}");
     }
 
     #[test]
@@ -122,7 +133,7 @@ mod tests {
             report("real", failed(&["real::up::starts"])),
             report("test", failed(&["client/src/lib.rs - (line 5)"])),
         ];
-        let error = verdict(&reports).expect_err("it fails");
+        let error = verdict(&reports, false).expect_err("it fails");
         let commands: Vec<&str> =
             error.lines().filter_map(|line| line.strip_prefix("    ")).collect();
         let expected = [

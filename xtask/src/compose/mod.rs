@@ -37,15 +37,6 @@ pub(crate) enum ProgramSource {
     DockerBuild,
 }
 
-/// Parses `[--build-in-docker]`.
-pub(crate) fn plan(args: &[&str]) -> Result<ProgramSource, String> {
-    match args {
-        [] => Ok(ProgramSource::LocalCargo),
-        ["--build-in-docker"] => Ok(ProgramSource::DockerBuild),
-        _ => Err("compose takes --build-in-docker, or nothing.".into()),
-    }
-}
-
 /// Checks the requirements.
 ///
 /// # Errors
@@ -124,16 +115,4 @@ fn play(
         println!("compose: {}: {}", exercise.name, exercise.shows);
     }
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{ProgramSource, plan};
-
-    #[test]
-    fn a_plan_is_read_from_words() {
-        assert_eq!(plan(&[]), Ok(ProgramSource::LocalCargo));
-        assert_eq!(plan(&["--build-in-docker"]), Ok(ProgramSource::DockerBuild));
-        assert!(plan(&["--fast"]).is_err());
-    }
 }

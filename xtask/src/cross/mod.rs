@@ -56,10 +56,6 @@ impl Target {
         if env::consts::ARCH == "aarch64" { Self::LinuxArm } else { Self::LinuxX86 }
     }
 
-    pub(crate) fn from_triple(triple: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|target| target.triple() == triple)
-    }
-
     /// Its name for rustc.
     pub(crate) const fn triple(self) -> &'static str {
         match self {
@@ -87,6 +83,16 @@ impl Target {
     /// The name of a variable that build scripts read for this target, such as `CC`.
     fn variable(self, name: &str) -> String {
         format!("{name}_{}", self.triple().replace('-', "_"))
+    }
+}
+
+impl clap::ValueEnum for Target {
+    fn value_variants<'a>() -> &'a [Self] {
+        &Self::ALL
+    }
+
+    fn to_possible_value(&self) -> Option<clap::builder::PossibleValue> {
+        Some(self.triple().into())
     }
 }
 

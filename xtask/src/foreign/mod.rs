@@ -16,57 +16,30 @@ use crate::{
     long::{FOREIGN, UPGRADE},
     nextest::{self, NOT_IN_CI, Tests},
     succeed::succeed,
+    task,
 };
-
-/// The number of histories with a thousand operations, normally and in a quick run.
-const SEEDS: u32 = 40;
-const SEEDS_QUICK: u32 = 3;
 
 /// Tests with third-party programs among those of the step `real`: Prometheus, IRC clients, ngircd and schemathesis.
 const AMONG_REAL: &str = "test(/dashboard|the_program_|beside_ngircd|openapi/) & test(/^real::/)";
 
 /// What to run.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:
+  cargo xtask foreign --quick
+  cargo xtask foreign --against etcd --members 1 --seeds 5")]
 pub(crate) struct Plan {
-    /// The program under test: `archipel`, or `etcd` to check the tests themselves.
+    /// The program under test; etcd checks the tests themselves
+    #[arg(long, value_name = "NAME", default_value = "archipel", value_parser = ["archipel", "etcd"])]
     against: String,
-    /// The number of members of its cluster in the differential test.
+    /// The number of members of its cluster in the differential test
+    #[arg(long, value_name = "N", default_value_t = 3)]
     members: u32,
+    /// The number of histories with a thousand operations
+    #[arg(long, value_name = "N", default_value_t = 40, default_value_if("is_long", "false", "3"))]
     seeds: u32,
-    /// Includes the tests of all other third-party programs, and makes some tests longer.
+    /// Run three histories and shorter tests, and leave out Prometheus, schemathesis and the programs for IRC
+    #[arg(long = "quick", action = clap::ArgAction::SetFalse)]
     is_long: bool,
-}
-
-/// Parses `[--against etcd|archipel] [--members N] [--seeds N] [--quick]`.
-pub(crate) fn plan(args: &[&str]) -> Result<Plan, String> {
-    let against = "archipel".to_owned();
-    let mut plan = Plan { against, members: 3, seeds: SEEDS, is_long: true };
-    let mut args = args.iter();
-    while let Some(arg) = args.next() {
-        let mut value = || args.next().ok_or_else(|| format!("{arg} takes a value."));
-        let number = |text: &str| {
-            text.parse().map_err(|_| format!("`{text}` is not a number: try `{arg} 3`."))
-        };
-        match *arg {
-            "--quick" => (plan.seeds, plan.is_long) = (SEEDS_QUICK, false),
-            "--members" => plan.members = number(value()?)?,
-            "--seeds" => plan.seeds = number(value()?)?,
-            "--against" => plan.against = program(value()?)?,
-            _ => {
-                return Err(
-                    "foreign takes --against etcd, --members N, --seeds N and --quick.".into()
-                );
-            }
-        }
-    }
-    Ok(plan)
-}
-
-fn program(name: &str) -> Result<String, String> {
-    match name {
-        "etcd" | "archipel" => Ok(name.to_owned()),
-        _ => Err(format!("`{name}` cannot be tested here: use archipel or etcd.")),
-    }
 }
 
 /// Installs what is missing.
@@ -105,7 +78,7 @@ pub(crate) fn install(root: &Path) -> Result<(), String> {
 /// # Errors
 /// If a build fails.
 pub(crate) fn short_tests(root: &Path) -> Result<Command, String> {
-    tests(root, &plan(&["--quick"])?)
+    tests(root, &task::parse(&["--quick"])?)
 }
 
 /// Installs what is missing and runs the tests.
@@ -137,19 +110,4 @@ fn tests(root: &Path, plan: &Plan) -> Result<Command, String> {
         tests.env("ARCHIPEL_LONG", "1");
     }
     Ok(tests)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::plan;
-
-    #[test]
-    fn a_plan_is_read_from_words() {
-        let output =
-            plan(&["--against", "etcd", "--quick", "--members", "1"]).expect("it is a plan");
-        assert_eq!((output.against.as_str(), output.members, output.seeds), ("etcd", 1, 3));
-        assert!(!output.is_long);
-        assert!(plan(&["--against", "zookeeper"]).is_err() && plan(&["--seeds"]).is_err());
-        assert!(plan(&["--fast"]).is_err());
-    }
 }

@@ -27,6 +27,7 @@ use std::{
     process::{Command, Stdio},
 };
 
+use clap::builder::PossibleValuesParser;
 use harness::Folder;
 use program::Program;
 pub(crate) use steps::{check, needs};
@@ -36,68 +37,61 @@ use crate::{cross::Target, output_of, release};
 /// The version of all crates, including the program.
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-const USAGE: &str = "package takes --target NAME, --profile NAME, --url URL, --test and programs.";
-
 /// What the command line asks for.
-#[derive(Debug, PartialEq, Eq)]
-struct Plan<'a> {
-    profile: &'a str,
-    /// The programs to build.
-    targets: Vec<Target>,
-    /// The programs that are built already.
-    built: Vec<&'a str>,
-    /// The folder on the web that will have the packages.
-    url: Option<&'a str>,
-    /// Whether to install and try the packages for this machine.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:
+  cargo xtask package --test
+  cargo xtask package --target all --url https://example.com/downloads
+  cargo xtask package target/release/archipel")]
+pub(crate) struct Plan {
+    /// Programs that are built already
+    #[arg(value_name = "PROGRAM")]
+    built: Vec<PathBuf>,
+    /// Build the program for this target; by default for Linux on this machine's processor
+    #[arg(long, value_parser = PossibleValuesParser::new(Target::ALL.map(Target::triple).into_iter().chain(["all"])))]
+    target: Vec<String>,
+    /// Cargo's profile for the builds
+    #[arg(long, value_name = "NAME", default_value = release::PROFILE)]
+    profile: String,
+    /// The folder on the web that will have the packages
+    #[arg(long, value_parser = parse_url)]
+    url: Option<String>,
+    /// Install and try the packages for this machine, which must find each other as files
+    #[arg(long = "test", conflicts_with = "url")]
     tests: bool,
 }
 
-fn plan<'a>(mut args: &[&'a str]) -> Result<Plan<'a>, String> {
-    let mut plan =
-        Plan { profile: release::PROFILE, targets: vec![], built: vec![], url: None, tests: false };
-    while let [first, rest @ ..] = args {
-        let has_value = first.starts_with('-') && *first != "--test";
-        args = rest.get(usize::from(has_value)..).unwrap_or_default();
-        match (*first, rest.first().copied()) {
-            ("--test", _) => plan.tests = true,
-            ("--profile", Some(name)) => plan.profile = name,
-            ("--url", Some(url)) if url.contains("://") => plan.url = Some(url),
-            ("--target", Some("all")) => plan.targets.extend(Target::ALL),
-            ("--target", Some(triple)) => {
-                let target = Target::from_triple(triple).ok_or_else(|| {
-                    format!("the targets are: all, {}", Target::ALL.map(Target::triple).join(", "))
-                })?;
-                plan.targets.extend([target, learners::linux_for(target)]);
-            }
-            (file, _) if !file.starts_with('-') => plan.built.push(file),
-            _ => return Err(USAGE.to_owned()),
+impl Plan {
+    /// The programs to build. Each target brings the one for its containers.
+    fn targets(&self) -> Vec<Target> {
+        if self.target.is_empty() && self.built.is_empty() {
+            return vec![Target::linux_of_this_machine()];
         }
+        let is_named =
+            |it: &Target| self.target.iter().any(|name| name == "all" || name == it.triple());
+        let named = Target::ALL.into_iter().filter(is_named);
+        let needed: Vec<Target> = named.flat_map(|it| [it, learners::linux_for(it)]).collect();
+        Target::ALL.into_iter().filter(|it| needed.contains(it)).collect()
     }
-    if plan.tests && plan.url.is_some() {
-        return Err(
-            "--test needs packages that find each other as files: leave out --url.".to_owned()
-        );
-    }
-    if plan.targets.is_empty() && plan.built.is_empty() {
-        plan.targets.push(Target::linux_of_this_machine());
-    }
-    plan.targets = Target::ALL.into_iter().filter(|it| plan.targets.contains(it)).collect();
-    Ok(plan)
+}
+
+fn parse_url(text: &str) -> Result<String, &'static str> {
+    text.contains("://").then(|| text.to_owned()).ok_or("it needs a scheme, such as https://")
 }
 
 /// Writes the packages to the folder `packages` in the target folder.
 ///
 /// # Errors
-/// If an argument is wrong, or something cannot be built or written.
-pub(crate) fn run(root: &Path, args: &[&str]) -> Result<(), String> {
-    let plan = plan(args)?;
+/// If something cannot be built or written.
+pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
     let work = Folder::new("programs");
-    let built = plan.built.iter().map(|file| Ok(PathBuf::from(file)));
-    let new = plan.targets.iter().map(|target| release::program_for(root, *target, plan.profile));
+    let built = plan.built.iter().cloned().map(Ok);
+    let new =
+        plan.targets().into_iter().map(|target| release::program_for(root, target, &plan.profile));
     let programs = built.chain(new).map(|path| Program::strip(&path?, &work));
     let programs = programs.collect::<Result<Vec<_>, _>>()?;
     let into = crate::target_folder(root).join("packages");
-    let files = write(root, &programs, plan.url, &into)?;
+    let files = write(root, &programs, plan.url.as_deref(), &into)?;
     for file in &files {
         let bytes = fs::metadata(file).map_err(|error| format!("{}: {error}", file.display()))?;
         println!("{:>6} KiB  {}", bytes.len() / 1024, file.display());
@@ -203,7 +197,8 @@ fn succeed(command: &mut Command) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Target, VERSION, check_tag, plan};
+    use super::{Plan, Target, VERSION, check_tag};
+    use crate::task::parse;
 
     #[test]
     fn a_tag_is_the_version_after_a_v() {
@@ -213,14 +208,14 @@ mod tests {
 
     #[test]
     fn a_target_brings_the_program_for_its_containers() {
-        let targets = |args| plan(args).map(|plan| plan.targets);
+        let targets = |args: &[&str]| parse::<Plan>(args).map(|plan| plan.targets());
         assert_eq!(targets(&[]), Ok(vec![Target::linux_of_this_machine()]));
         let mac = ["--target", "aarch64-apple-darwin", "--test"];
         assert_eq!(targets(&mac), Ok(vec![Target::LinuxArm, Target::MacArm]));
         assert_eq!(targets(&["--target", "all", "--target", "all"]), Ok(Target::ALL.to_vec()));
         assert_eq!(targets(&["--test", "built/archipel"]), Ok(vec![]));
         for wrong in [&["--target"][..], &["--target", "mac"], &["--url", "here"], &["--fast"]] {
-            assert!(plan(wrong).is_err(), "{wrong:?}");
+            assert!(targets(wrong).is_err(), "{wrong:?}");
         }
     }
 }

@@ -60,19 +60,17 @@ pub(crate) fn step(root: &Path) -> Result<(), String> {
         .env("CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER", "wine");
     tests.envs(wine(root).get_envs().filter_map(|(name, value)| Some((name, value?))));
     succeed_with_pipes(tests)?;
-    run(root, &SAMPLE)
+    run(root, None, &SAMPLE)
 }
 
-/// Runs the task with its arguments: `[--program FILE] [TEST...]`.
+/// Runs these tests, or all if there is none. The program is built unless one is named.
 ///
 /// # Errors
 /// If the program cannot be built, or a test fails.
-pub(crate) fn run(root: &Path, args: &[&str]) -> Result<(), String> {
-    let (program, tests) = match args {
-        ["--program", file, tests @ ..] => {
-            (Path::new(file).canonicalize().map_err(|error| format!("{file}: {error}"))?, tests)
-        }
-        tests => (release::program_for(root, Target::Windows, release::UNOPTIMIZED)?, tests),
+pub(crate) fn run(root: &Path, program: Option<&str>, tests: &[&str]) -> Result<(), String> {
+    let program = match program {
+        Some(file) => Path::new(file).canonicalize().map_err(|error| format!("{file}: {error}"))?,
+        None => release::program_for(root, Target::Windows, release::UNOPTIMIZED)?,
     };
     needs_wine(root)?;
     let mut python = wine(root);

@@ -62,40 +62,30 @@ impl Subject {
 }
 
 /// The command line options.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:
+  cargo xtask zoo b08 b42
+  cargo xtask zoo unmutated_queue --seeds 40000
+  cargo xtask zoo --carry HEAD~1")]
 pub(crate) struct Plan {
-    /// The beginnings of names; all mutants if there are none.
+    /// The beginnings of names; all mutants if there are none
     names: Vec<String>,
+    /// The number of seeds within which a bug must be found
+    #[arg(long, value_name = "N", default_value_t = SEEDS_MAX)]
     seeds: u64,
+    /// The first seed
+    #[arg(long, value_name = "N", default_value_t = 0)]
     first: u64,
+    /// How many seeds run at a time
+    #[arg(long, value_name = "N")]
+    #[arg(default_value_t = std::thread::available_parallelism().map_or(1, |count| count.get() as u64))]
     jobs: u64,
-    /// How long the run that finds a bug is shrunk, in seconds.
+    /// How long the run that finds a bug is shrunk, in seconds
+    #[arg(long, value_name = "N", default_value_t = 10)]
     shrink_s: u64,
+    /// Print the result as JSON
+    #[arg(long)]
     json: bool,
-}
-
-/// Parses `[NAME...] [--seeds N] [--first N] [--jobs N] [--shrink-s N] [--json]`.
-pub(crate) fn plan(args: &[&str]) -> Result<Plan, String> {
-    let jobs = std::thread::available_parallelism().map_or(1, |count| count.get() as u64);
-    let names = Vec::new();
-    let mut plan = Plan { names, seeds: SEEDS_MAX, first: 0, jobs, shrink_s: 10, json: false };
-    let mut args = args.iter();
-    while let Some(arg) = args.next() {
-        let mut number = || {
-            let text = args.next().ok_or_else(|| format!("{arg} takes a number."))?;
-            text.parse().map_err(|_| format!("`{text}` is not a number: try `{arg} 100`."))
-        };
-        match *arg {
-            "--seeds" => plan.seeds = number()?,
-            "--first" => plan.first = number()?,
-            "--jobs" => plan.jobs = number()?,
-            "--shrink-s" => plan.shrink_s = number()?,
-            "--json" => plan.json = true,
-            flag if flag.starts_with('-') => return Err(format!("zoo does not know `{flag}`.")),
-            name => plan.names.push(name.to_owned()),
-        }
-    }
-    Ok(plan)
 }
 
 /// Runs the mutants and prints the matrix.
@@ -178,7 +168,7 @@ fn examine(workspace: &MutantWorkspace, subject: &Subject, plan: &Plan) -> Resul
 
 #[cfg(test)]
 mod tests {
-    use super::{plan, unmutated_system};
+    use super::unmutated_system;
 
     #[test]
     fn the_unmodified_code_has_a_name_for_each_system() {
@@ -186,14 +176,5 @@ mod tests {
         assert_eq!(unmutated_system("unmutated_queue"), Some("queue"));
         assert_eq!(unmutated_system("unmutated_chess"), None);
         assert_eq!(unmutated_system("b08"), None);
-    }
-
-    #[test]
-    fn a_plan_is_read_from_words() {
-        let parsed = plan(&["b08", "--seeds", "7", "--jobs", "1", "--json"]).expect("it is a plan");
-        assert_eq!((parsed.names, parsed.seeds, parsed.jobs), (vec!["b08".to_owned()], 7, 1));
-        assert!(parsed.json);
-        assert!(plan(&["--seeds"]).is_err() && plan(&["--seeds", "many"]).is_err());
-        assert!(plan(&["--fast"]).is_err());
     }
 }
