@@ -9,6 +9,11 @@ on:
 permissions:
   contents: read
 
+# A new commit cancels the run of the one before.
+concurrency:
+  group: ci-${{ github.ref }}
+  cancel-in-progress: true
+
 jobs:
   checks:
     runs-on: ubuntu-latest
@@ -17,14 +22,17 @@ jobs:
     container:
       image: rust:1.95-bookworm
       options: --privileged --init --shm-size 6g
+      volumes:
+        - /usr/local/lib/android:/unused/android
+        - /usr/share/dotnet:/unused/dotnet
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           # Some checks read earlier commits.
           fetch-depth: 0
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
-      - run: git config --global --add safe.directory "$PWD"
+      - uses: ./.github/actions/prepare
       - run: rustup component add clippy rustfmt
       - run: .ci/run
+      - name: Print the use of the disk
+        if: ${{ !cancelled() }}
+        run: df --human-readable . && du --human-readable --max-depth 1 target

@@ -20,15 +20,20 @@ jobs:
     container:
       image: rust:1.95-bookworm
       options: --privileged --init --shm-size 6g
-      volumes: [/var/lib/docker]
+      volumes:
+        - /usr/local/lib/android:/unused/android
+        - /usr/share/dotnet:/unused/dotnet
+        - /var/lib/docker
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           # Some checks read earlier commits.
           fetch-depth: 0
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: ./.github/actions/prepare
         with:
-          init-shell: none
-      - run: git config --global --add safe.directory "$PWD"
+          cpython: ${{ matrix.shard == 'release' || matrix.shard == 'platforms' || matrix.shard == 'course' }}
       - run: rustup component add clippy rustfmt
       - run: .ci/with-docker cargo xtask ci --full --shard ${{ matrix.shard }}
+      - name: Print the use of the disk
+        if: ${{ !cancelled() }}
+        run: df --human-readable . && du --human-readable --max-depth 1 target
