@@ -39,6 +39,7 @@ mod locks;
 mod names;
 mod night;
 mod node;
+mod open_files;
 mod origins;
 mod probes;
 mod queue;
