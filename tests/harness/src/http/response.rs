@@ -32,8 +32,15 @@ impl Response {
     /// # Errors
     /// If the stream fails or ends before, or has something else than HTTP.
     pub fn read_head(stream: &mut impl BufRead) -> io::Result<Self> {
-        let mut lines = stream.lines();
-        let mut next_line = || lines.next().ok_or(io::ErrorKind::UnexpectedEof)?;
+        let mut next_line = || {
+            let mut line = String::new();
+            stream.read_line(&mut line)?;
+            if line.ends_with('\n') {
+                Ok(line)
+            } else {
+                Err(io::Error::from(io::ErrorKind::UnexpectedEof))
+            }
+        };
         let line = next_line()?;
         let status = line.split(' ').nth(1).and_then(|status| status.parse().ok());
         let status = status.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, line))?;
