@@ -178,13 +178,14 @@ fn advice_on_power_cuts_names_the_lost_file_and_its_last_flush() {
 /// The advice for a project's solution with an edit that still passes the stage.
 #[cfg(target_os = "linux")]
 fn advice_after_edit(name: &str, stage: &str, old: &str, new: &str) -> String {
-    let project = Project::named(name).unwrap();
-    let index = project.stages.iter().position(|it| it.name == stage).unwrap();
+    let project = Project::named(name).expect("the project exists");
+    let index = project.stages.iter().position(|it| it.name == stage).expect("the stage exists");
     let mut files = project.solution_files(Python, English);
     for (_, text) in &mut files {
         *text = text.replace(old, new);
     }
-    let server = &Server::from_files(&files, super::interpreter(Python).as_deref()).unwrap();
+    let server = &Server::from_files(&files, super::interpreter(Python).as_deref())
+        .expect("Python is installed");
     let check = Check { server, partner: None, language: English, gives_advice: true, logs: None };
     let result = project.check(index, &check);
     assert_eq!(result.verdict, StageVerdict::Passed, "{name}: {}", result.story);
