@@ -38,7 +38,7 @@ mod tests {
     /// What follows `prefix` in the lines of all workflows, their action and `.ci/run`.
     fn after(prefix: &str) -> Vec<String> {
         let root = workspace_root();
-        let workflows = folder_listing::read_dir(&root.join(".github/workflows")).unwrap();
+        let workflows = folder_listing::read_dir(root.join(".github/workflows")).unwrap();
         let others = [".github/actions/prepare/action.yml", ".ci/run"].map(|it| root.join(it));
         let paths = workflows.map(|entry| entry.unwrap().path()).chain(others);
         let text: String = paths.map(|path| fs::read_to_string(path).unwrap()).collect();

@@ -2,7 +2,7 @@
 
 use std::{
     env, fs,
-    io::{Read, Write},
+    io::Write,
     net::{TcpListener, TcpStream},
     os::unix::fs::symlink,
     path::PathBuf,

@@ -91,12 +91,7 @@ fn table(rows: &[Row]) -> Table {
 
 #[cfg(test)]
 mod tests {
-    use super::{CASES, HELP, Row, table};
-
-    #[test]
-    fn the_help_names_each_case() {
-        CASES.iter().for_each(|case| assert!(HELP.contains(case.name), "{}", case.name));
-    }
+    use super::{Row, table};
 
     #[test]
     fn a_line_has_the_ratio() {

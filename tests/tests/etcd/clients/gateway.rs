@@ -1,6 +1,6 @@
 //! The JSON gateway and the plain HTTP pages, which share a port with gRPC.
 
-use std::io::{BufRead, BufReader, Read};
+use std::io::{BufRead, BufReader};
 
 use harness::{
     TIMEOUT,

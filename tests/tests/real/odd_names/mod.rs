@@ -36,7 +36,7 @@ fn start(system: &str, port_option: Option<&str>) -> (Cluster, u16) {
 }
 
 #[track_caller]
-pub(crate) fn assert_unharmed(cluster: &harness::Cluster) {
+pub(crate) fn assert_unharmed(cluster: &Cluster) {
     let log = cluster.nodes[0].lines();
     assert_eq!(log.lines().find(|line| line.contains("panicked")), None);
     assert!(cluster.status(0).is_some(), "the node is still there");
