@@ -109,19 +109,7 @@ pub(crate) fn read(
     if let Some(key) = manifest.lists.keys().next() {
         return Err(format!("{path}: the key `{key}` is unknown."));
     }
-    let stages =
-        manifest.stages.into_iter().zip(functions).map(|(entry, (_, play))| ProjectStage {
-            name: entry.name,
-            title: entry.title.translated(),
-            hints: entry
-                .hints
-                .iter()
-                .map(|it| Hint { text: it.translated(), step: it.step })
-                .collect(),
-            steps: entry.steps.iter().map(Text::translated).collect(),
-            is_optional: entry.optional,
-            play: *play,
-        });
+    let stages = manifest.stages.into_iter().zip(functions);
     let folder = as_lab_folder(name, &files);
     Ok(Project {
         name: name.to_owned(),
@@ -131,12 +119,23 @@ pub(crate) fn read(
         library_of: manifest.library_of,
         main_edits: manifest.main_edits,
         has_partner: manifest.partner,
-        stages: stages.collect(),
+        stages: stages.map(|(entry, (_, play))| to_stage(entry, *play)).collect(),
         comments: Comments::read(&folder).map_err(|error| error.to_string())?,
         system: System::of_project(&folder).map_err(|error| error.to_string())?,
         needs,
         files,
     })
+}
+
+fn to_stage(entry: StageEntry, play: StageFn) -> ProjectStage {
+    ProjectStage {
+        name: entry.name,
+        title: entry.title.translated(),
+        hints: entry.hints.iter().map(|it| Hint { text: it.translated(), step: it.step }).collect(),
+        steps: entry.steps.iter().map(Text::translated).collect(),
+        is_optional: entry.optional,
+        play,
+    }
 }
 
 /// The files that are read like those of a lab.
