@@ -311,8 +311,8 @@ fn parse_bytes(
         Value::String(text) => numbers.bytes(text, false),
         Value::Number(number) => numbers.bytes(&number.to_string(), true),
         Value::Object(fields) if fields.len() == 1 => {
-            let digits = fields.get("hex").and_then(Value::as_str).ok_or_else(error)?;
-            let bytes = HEX.decode(digits.as_bytes()).map_err(|_| error())?;
+            let digits = fields.get("hex").and_then(Value::as_str);
+            let bytes = digits.and_then(|it| HEX.decode(it.as_bytes()).ok()).ok_or_else(error)?;
             String::from_utf8(bytes)
                 .map_or_else(|binary| Ok(binary.into_bytes()), |text| numbers.bytes(&text, false))
         }

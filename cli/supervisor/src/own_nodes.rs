@@ -12,7 +12,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use client::{Cluster, Request, Response};
+use client::{Cluster, Reply, Request};
 use command::{
     exit::{CommandError, CommandResult, Exit},
     status,
@@ -220,11 +220,11 @@ impl OwnNodes {
 
 /// Repeats `probe` until its response has the status 200.
 async fn wait_for_success(
-    probe: impl AsyncFn() -> Option<Response>,
+    probe: impl AsyncFn() -> Option<Reply>,
     failure: &str,
 ) -> CommandResult<()> {
     let deadline = Instant::now() + START_TIMEOUT;
-    while probe().await.is_none_or(|response| response.status != 200) {
+    while probe().await.is_none_or(|reply| reply.status != 200) {
         if Instant::now() > deadline {
             return Err(CommandError::new(Exit::Unavailable, failure));
         }

@@ -161,7 +161,7 @@ pub(crate) fn answer_address(run: &RunReading, up: &str) -> String {
 mod tests {
     use std::collections::BTreeSet;
 
-    use super::{FIGURES, caption, encode};
+    use super::{FIGURES, caption, encode_list};
     use crate::{Language, pages::PAGES};
 
     #[test]
@@ -204,6 +204,6 @@ mod tests {
 
     #[test]
     fn a_name_cannot_end_its_parameter() {
-        assert_eq!(encode("1:R&D = \"é\""), "1:R%26D%20%3D%20%22%C3%A9%22");
+        assert_eq!(encode_list("1:R&D = \"é\""), "1:R%26D%20%3D%20%22%C3%A9%22");
     }
 }
