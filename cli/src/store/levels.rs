@@ -7,7 +7,7 @@ use client::{Cluster, Request, encode};
 use command::{
     cluster::ClusterOptions,
     duration::{self, MILLISECOND, MINUTE, SECOND},
-    exit::{CommandError, CommandResult, Exit},
+    exit::{CommandResult, Exit},
     progress::Progress,
     table::{Table, print_json},
 };
