@@ -1,12 +1,12 @@
 //! Why a request is refused, and why a node must stop.
 
-use alloc::string::String;
+use alloc::{format, string::String};
 use core::fmt;
 
 use crate::{
     codec::{DecodeError, Reader, Wire, Writer},
     format::FormatVersion,
-    ids::{Index, NodeId},
+    ids::{EntryId, Index, NodeId},
     space::{DiskLimits, DiskSpace},
 };
 
@@ -135,6 +135,17 @@ pub enum FatalError {
     TooMuchWork,
     /// The view was revoked, because it kept old data on a disk that is nearly full. Only its reader fails.
     ViewRevoked,
+}
+
+impl FatalError {
+    /// The error for a command of an unknown kind. A newer replica may execute it, so this one must stop.
+    #[must_use]
+    pub fn unknown_command(entry: EntryId, kind: u8) -> Self {
+        Self::StateMachine(format!(
+            "entry {entry} is a command of kind {kind}, which this build does not know; run the build that the other \
+             members run"
+        ))
+    }
 }
 
 impl fmt::Display for FatalError {

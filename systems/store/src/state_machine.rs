@@ -354,11 +354,7 @@ const fn start_tracking(tables: &mut StoreTables<'_>, now: ClusterTime) -> u64 {
 /// replicas, so this one must stop.
 fn read(entry: &Entry) -> Result<Command, FatalError> {
     if let Some(kind) = command::unknown_kind(entry.data()) {
-        return Err(FatalError::StateMachine(format!(
-            "entry {} is a command of kind {kind}, which this build does not know; run the build that the other \
-             members run",
-            entry.id()
-        )));
+        return Err(FatalError::unknown_command(entry.id(), kind));
     }
     Ok(Command::from_bytes(entry.data().clone()).unwrap_or(Command::Batch(Batch::default())))
 }

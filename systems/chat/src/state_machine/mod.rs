@@ -24,7 +24,7 @@ mod roles;
 mod rooms;
 mod time;
 
-use alloc::{boxed::Box, format, string::String};
+use alloc::{boxed::Box, string::String};
 
 use bytes::Bytes;
 use kernel::{
@@ -142,11 +142,7 @@ impl StateMachine for ChatMachine {
 /// it. If not, a newer version may know it, so this replica must stop.
 fn respond_to_malformed(entry: &Entry) -> Result<Response, FatalError> {
     match command::unknown_kind(entry.data()) {
-        Some(kind) => Err(FatalError::StateMachine(format!(
-            "entry {} is a command of kind {kind}, which this build does not know; run the build \
-             that the other members run",
-            entry.id()
-        ))),
+        Some(kind) => Err(FatalError::unknown_command(entry.id(), kind)),
         None => Ok(Response::Invalid(Invalid::Malformed)),
     }
 }

@@ -18,7 +18,7 @@ mod put_take;
 mod queues;
 mod time;
 
-use alloc::{format, string::String};
+use alloc::string::String;
 
 use bytes::Bytes;
 use kernel::{
@@ -117,11 +117,7 @@ impl QueueMachine {
 /// newer replica may execute the command, so this one must stop.
 fn reject_malformed(entry: &Entry) -> Result<Response, FatalError> {
     match command::unknown_kind(entry.data()) {
-        Some(kind) => Err(FatalError::StateMachine(format!(
-            "entry {} is a command of kind {kind}, which this build does not know; run the build \
-             that the other members run",
-            entry.id()
-        ))),
+        Some(kind) => Err(FatalError::unknown_command(entry.id(), kind)),
         None => Ok(Response::Invalid(Invalid::Malformed)),
     }
 }
