@@ -78,3 +78,25 @@ fn cargo(root: &Path) -> Command {
     command.current_dir(root);
     command
 }
+
+#[cfg(test)]
+mod tests {
+    use std::{collections::BTreeSet, path::Path};
+
+    /// Each package that has features when these packages are selected, with its features.
+    fn features(selection: &[&str]) -> BTreeSet<String> {
+        let mut tree = super::cargo(&Path::new(env!("CARGO_MANIFEST_DIR")).join(".."));
+        tree.args(["tree", "--color", "never", "--prefix", "none", "--format", "{p} [{f}]"]);
+        let output = crate::output_of(tree.args(selection)).unwrap();
+        let lines = output.lines().map(|line| line.trim_end_matches(" (*)"));
+        lines.filter(|line| !line.is_empty() && !line.ends_with("[]")).map(str::to_owned).collect()
+    }
+
+    #[test]
+    fn test_crate_has_the_features_of_cargo_test() {
+        let (all, unified) = (features(&[]), features(&["--package", "archipel-features"]));
+        assert!(all.iter().any(|line| line.starts_with("bytes ")), "{all:#?}");
+        let missing: Vec<_> = all.difference(&unified).collect();
+        assert!(missing.is_empty(), "tests/features/Cargo.toml must enable exactly {missing:#?}");
+    }
+}
