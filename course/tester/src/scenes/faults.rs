@@ -3,6 +3,8 @@
 //! Each scene has a random subset of them, as in swarm testing (Groce and others, 2012), because one fault can hide
 //! another: a late copy makes up for a lost message. The long scene of a check has all.
 
+use std::collections::VecDeque;
+
 use kernel::Rng;
 use serde_json::{Value, json};
 
@@ -16,12 +18,17 @@ const OUTAGE_TURNS_MAX: usize = 1_000;
 const SHORT_OUTAGE_MS: u64 = 70_000;
 const SHORT_OUTAGE_TURNS_MAX: usize = 150;
 const SHORT_OUTAGES_MAX: u64 = 2;
+/// Each lies just above a usual timeout, so the replies to a request and to its repetitions all arrive.
+const LAGS_MS: [u64; 6] = [60, 150, 320, 550, 1100, 2100];
+const PEER_DOWNTIMES_MS: [u64; 4] = [5, 5, 120, 700];
 
 /// A step of a generated scene that the tester takes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SceneFault {
     /// Links are cut, become slow, or work again.
     Link,
+    /// All messages of some peers take the same long time.
+    Lag,
     /// The next few messages of some types are lost or held back, on every link.
     Burst,
     /// The current losses go on for up to a minute.
@@ -67,18 +74,30 @@ impl Swarm {
     }
 }
 
+/// A value that Python's `==` takes for this one. It is the same if there is no other.
+fn lookalike(value: &Value) -> Value {
+    match value {
+        Value::Bool(flag) => json!(u8::from(*flag)),
+        Value::Number(_) if *value == 0 || *value == 1 => json!(*value == 1),
+        Value::Array(items) => items.iter().map(lookalike).collect(),
+        Value::Object(fields) => fields.iter().map(|(name, it)| (name, lookalike(it))).collect(),
+        _ => value.clone(),
+    }
+}
+
 impl Play<'_, '_> {
     /// A value to write: a new one, a recent one, or one that a careless test takes for none or for the last.
     pub fn draw_value(&mut self) -> Value {
         let Swarm { has_repeated_values, has_empty_values, values, .. } = &self.swarm;
         let value = match self.rng.below(4) {
-            2 if values.last().is_some_and(|last| *last == 0) => json!(false),
-            2 if values.last().is_some_and(|last| *last == false) => json!(0),
+            2 if values.last().is_some_and(|last| lookalike(last) != *last) => {
+                lookalike(&values[values.len() - 1])
+            }
             0 if *has_repeated_values && !values.is_empty() => {
                 values[pick_recent(&mut self.rng, values.len())].clone()
             }
             1 if *has_empty_values => {
-                let odd = json!([null, null, 0, 0, "", false, [], {}, { "a": [1] }]);
+                let odd = json!([null, null, null, 0, 0, 1, "", false, [], {}, { "a": [1] }, { "b": null }, -0.5, "é"]);
                 self.pick(odd.as_array().map_or(&[], Vec::as_slice))
             }
             _ => json!(format!("v{}", self.rng.below(1000))),
@@ -105,6 +124,12 @@ impl Play<'_, '_> {
         has_bursts
     }
 
+    /// Begins a [`SceneFault::Lag`] on the link to this peer.
+    pub fn begin_lag(&mut self, peer: &str) {
+        let milliseconds = self.pick(&LAGS_MS);
+        self.stage.set_lag(peer, milliseconds);
+    }
+
     fn change_links(&mut self) {
         let peers = self.stage.peers();
         let changed = match self.rng.below(6) {
@@ -127,6 +152,13 @@ impl SceneFault {
     pub fn strike<P: Peers>(self, peers: &mut P, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         match self {
             Self::Link => play.change_links(),
+            Self::Lag => {
+                for peer in play.stage.peers() {
+                    if play.rng.ratio(2, 3) {
+                        play.begin_lag(&peer);
+                    }
+                }
+            }
             Self::Burst => _ = play.begin_bursts(),
             Self::Late | Self::Copy => {
                 if !deliver_old_message(self, peers, play) {
@@ -190,6 +222,40 @@ pub(super) fn follow_loss<P: Peers>(peers: &mut P, play: &mut Play<'_, '_>) {
             deliver_old_message(fault, peers, play);
         }
     }
+}
+
+pub(super) fn take_down<P: Peers>(
+    peers: &mut P,
+    play: &mut Play<'_, '_>,
+    peer: &str,
+) -> Result<(), Stop> {
+    tell!(play, "{peer} crashed.", "{peer} est tombé en panne.");
+    play.stage.set_link(peer, Link::Cut);
+    let downtime_ms = play.pick(&PEER_DOWNTIMES_MS);
+    peers.wait_until(play, downtime_ms, |_, _| false)?;
+    play.stage.set_link(peer, Link::Works);
+    tell!(play, "{peer} started again.", "{peer} a redémarré.");
+    Ok(())
+}
+
+/// Like `Stage::receive_turn`, but the messages of lagging links arrive meanwhile.
+pub(super) fn receive_turn<P: Peers>(
+    peers: &mut P,
+    play: &mut Play<'_, '_>,
+    deadline_ns: u64,
+) -> Result<Option<VecDeque<(usize, Message)>>, Stop> {
+    while let Some(&(due_ns, _)) =
+        play.stage.network.lagging.front().filter(|it| it.0 <= deadline_ns)
+    {
+        if let Some(messages) = play.stage.receive_turn(due_ns)? {
+            return Ok(Some(messages));
+        }
+        play.stage.network.disturbed_ns = Some(play.stage.now_ns());
+        if let Some((_, message)) = play.stage.network.lagging.pop_front() {
+            peers.deliver_late(play, message);
+        }
+    }
+    play.stage.receive_turn(deadline_ns)
 }
 
 pub(super) fn sit_out<P: Peers>(peers: &mut P, play: &mut Play<'_, '_>) -> Result<(), Stop> {

@@ -61,6 +61,14 @@ pub trait Peers: Sized + 'static {
     /// The peers of a node that has just answered `init`.
     fn new(play: &mut Play<'_, '_>) -> Self;
 
+    /// Before the first step: disturbs what a node does only once.
+    ///
+    /// # Errors
+    /// If the node breaks a rule.
+    fn prepare(&mut self, _play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        Ok(())
+    }
+
     /// Takes a message of the node, which the model has accepted. What it tells is about that message.
     ///
     /// # Errors
@@ -90,8 +98,24 @@ pub trait Peers: Sized + 'static {
     ///
     /// # Errors
     /// If the node breaks a rule.
-    fn restart_peer(&mut self, play: &mut Play<'_, '_>, _peer: &str) -> Result<(), Stop> {
-        play.skip()
+    fn restart_peer(&mut self, play: &mut Play<'_, '_>, peer: &str) -> Result<(), Stop> {
+        self.take_down(play, peer)
+    }
+
+    /// Lets a peer crash, and returns when it runs again.
+    ///
+    /// # Errors
+    /// If the node breaks a rule.
+    fn take_down(&mut self, play: &mut Play<'_, '_>, peer: &str) -> Result<(), Stop> {
+        faults::take_down(self, play, peer)
+    }
+
+    /// Cuts the power of the node now, and calls [`Self::recover`].
+    ///
+    /// # Errors
+    /// If the node breaks a rule.
+    fn restart_node(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        cut_power(self, play)
     }
 
     /// True if this message says something that must survive a power cut. It is asked before [`Self::hear`].
@@ -311,7 +335,7 @@ fn hear_turn<P: Peers>(
     play: &mut Play<'_, '_>,
     deadline_ns: u64,
 ) -> Result<Option<bool>, Stop> {
-    let Some(messages) = play.stage.receive_turn(deadline_ns)? else { return Ok(None) };
+    let Some(messages) = faults::receive_turn(peers, play, deadline_ns)? else { return Ok(None) };
     let mut has_promised = false;
     for (position, message) in messages {
         has_promised |= peers.is_promise(play, &message);
@@ -348,9 +372,14 @@ fn cut_power_keeping<P: Peers>(
     let downtime_ms = play.pick(P::DOWNTIMES_MS);
     play.stage.cut_power_for(downtime_ms, kept)?;
     play.power_cuts += 1;
-    play.may_cut_power = false;
+    // A node may rewrite its records as soon as it has loaded them.
+    play.stage.wait_for_message(play.stage.now_ns())?;
+    if play.should_cut_bare_disk() {
+        play.stage.cut_power()?;
+    }
+    let may_cut_power = std::mem::take(&mut play.may_cut_power);
     peers.recover(play)?;
-    play.may_cut_power = true;
+    play.may_cut_power = may_cut_power;
     Ok(())
 }
 
@@ -381,6 +410,7 @@ fn play_steps<P: Peers>(stage: &mut Stage<'_>) -> Result<(), Stop> {
     // Some types of messages are only sent at the beginning.
     play.begin_bursts();
     let mut peers = P::new(&mut play);
+    peers.prepare(&mut play)?;
     for step in steps.unwrap_or_else(|| (1..=P::STEPS).collect()) {
         if play.stage.turn_count() > TURNS_MAX || play.stage.is_nearly_full() {
             break;

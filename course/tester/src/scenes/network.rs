@@ -3,7 +3,7 @@
 //! A lab asks [`Stage::passes`] about each message that may be lost or late. A written scene chooses the faults, and
 //! a generated one draws them (see `faults`). The story tells a fault when it strikes a message.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 use kernel::{Rng, checksum::crc32c};
 
@@ -64,6 +64,10 @@ pub(super) fn pick_recent(rng: &mut Rng, length: usize) -> usize {
 pub(super) struct Network {
     /// A peer that is missing here has a link that works.
     links: BTreeMap<String, Link>,
+    /// For some slow links: after how many milliseconds each message arrives.
+    lags_ms: BTreeMap<String, u64>,
+    /// The messages on these links, in the order of their times of arrival.
+    pub(super) lagging: VecDeque<(u64, Message)>,
     /// For each type: what happens to its next messages, and to how many.
     bursts: BTreeMap<String, (Link, u64)>,
     /// While it is set, each type draws a burst when it first appears.
@@ -129,6 +133,7 @@ impl Network {
         for list in archives.chain([&mut self.held]) {
             list.retain(|it| it.dest == name && it.body.get("in_reply_to").is_none());
         }
+        self.lagging.clear();
         self.streaks.clear();
     }
 }
@@ -149,6 +154,13 @@ impl Stage<'_> {
     /// Changes the link to a peer.
     pub fn set_link(&mut self, peer: &str, link: Link) {
         self.network.links.insert(peer.to_owned(), link);
+        self.network.lags_ms.remove(peer);
+    }
+
+    /// In a generated scene: makes a link slow, so that each message of the peer takes this long.
+    pub fn set_lag(&mut self, peer: &str, milliseconds: u64) {
+        self.set_link(peer, Link::Slow);
+        self.network.lags_ms.insert(peer.to_owned(), milliseconds);
     }
 
     /// Changes the links to all peers.
@@ -171,6 +183,7 @@ impl Stage<'_> {
     pub fn heal(&mut self) {
         self.end_bursts();
         self.network.links.clear();
+        self.network.lags_ms.clear();
         if std::mem::take(&mut self.network.streaks).values().any(|(link, _)| *link == Link::Cut) {
             tell!(self, "The network worked again.", "Le réseau s'est rétabli.");
         }
@@ -221,7 +234,10 @@ impl Stage<'_> {
             return true;
         }
         self.network.disturbed_ns = Some(self.now_ns());
-        if link == Link::Slow && !self.network.held.contains(message) {
+        if let Some(lag_ms) = self.network.lags_ms.get(&message.src) {
+            let (due_ns, lagging) = (self.after_ms(*lag_ms), &mut self.network.lagging);
+            lagging.insert(lagging.partition_point(|it| it.0 <= due_ns), (due_ns, message.clone()));
+        } else if link == Link::Slow && !self.network.held.contains(message) {
             keep(&mut self.network.held, message);
         }
         let streak = self.network.streaks.entry(key).or_insert((link, 0));

@@ -320,7 +320,7 @@ impl<'a> Stage<'a> {
         Ok(self.sent.pop_front().map(|(_, message)| message))
     }
 
-    fn wait_for_message(&mut self, deadline_ns: u64) -> Result<(), Stop> {
+    pub(super) fn wait_for_message(&mut self, deadline_ns: u64) -> Result<(), Stop> {
         while self.sent.is_empty() {
             let arrival_ns = self.deliveries.keys().next().map(|(arrival_ns, _)| *arrival_ns);
             let next_ns = arrival_ns.into_iter().chain(self.wake_ns).min();
