@@ -45,6 +45,17 @@ struct Forward {
     reply: Value,
 }
 
+/// The node as a request has found it.
+#[derive(Clone, Copy, Default)]
+struct Arrival {
+    reached: usize,
+    records: usize,
+}
+
+fn is_same_write(one: &Value, other: &Value) -> bool {
+    one["key"] == other["key"] && one["value"] == other["value"]
+}
+
 pub(super) struct Replica {
     seen: Vec<Seen>,
     /// The three bounds are indexes of `seen`.
@@ -54,8 +65,10 @@ pub(super) struct Replica {
     /// The states before this index are a second old, or older than the last power cut.
     aged_count: usize,
     requests: Requests,
-    /// For the id of each open request: `reached` when it arrived.
-    reached_at: BTreeMap<usize, usize>,
+    /// By the id of each open request.
+    arrivals: BTreeMap<usize, Arrival>,
+    /// The id of the last write that it has applied as a leader.
+    last_applied: Option<usize>,
     forwards: Vec<Forward>,
     /// The writes that it has received.
     writes: Vec<Value>,
@@ -73,7 +86,8 @@ impl Replica {
             highest: 0,
             aged_count: 0,
             requests: Requests::default(),
-            reached_at: BTreeMap::new(),
+            arrivals: BTreeMap::new(),
+            last_applied: None,
             forwards: Vec::new(),
             writes: Vec::new(),
             timers: Timers::new(at),
@@ -83,6 +97,10 @@ impl Replica {
 
     fn state(&self, index: usize) -> &State {
         &self.seen[index].state
+    }
+
+    pub(super) fn highest(&self) -> &State {
+        self.state(self.highest)
     }
 
     /// This state and those that can replace it, the last seen first. A leader that crashes may announce different
@@ -107,7 +125,13 @@ impl Replica {
             let is_new = state.leader != at.name
                 && !state.is_behind(self.state(self.highest))
                 && state != *self.state(self.highest);
-            let records = at.appended + usize::from(is_new);
+            let before = &self.seen[self.reached];
+            let is_takeover = state.leader == at.name && self.highest().epoch < state.epoch;
+            let records = (at.appended + usize::from(is_new)).max(if is_takeover {
+                before.records + 1
+            } else {
+                0
+            });
             self.seen.push(Seen { state, event: Some(at.event), at_ns: at.now_ns, records });
             self.reached = self.raise(self.reached, index);
             self.highest = self.raise(self.highest, index);
@@ -132,8 +156,8 @@ impl Replica {
 
     /// True if `state` has the data of `base`, after at most one of the open writes.
     fn has_data_of(&self, state: &State, base: &State) -> bool {
-        let is_same = |other: &State| state.number == other.number && state.values == other.values;
-        is_same(base) || self.requests.of_kind("write").any(|it| is_same(&base.after(&it.body)))
+        base.has_same_data(state)
+            || self.requests.of_kind("write").any(|it| base.leads_to(&it.body, state))
     }
 
     fn judge_heartbeat(&self, at: &Moment, state: &State) -> Result<(), RuleViolation> {
@@ -219,27 +243,119 @@ impl Replica {
             ));
         };
         self.judge_heartbeat(at, &state)?;
-        self.timers.send(at, &message.dest, self.state(self.reached).leader == at.name);
+        let is_change = self.states_from(self.saved).all(|known| *known != state);
+        if is_change {
+            self.judge_application(at, &state)?;
+        }
+        self.timers.send(at, &message.dest, self.state(self.reached).leader == at.name, is_change);
         self.note(at, state);
         Ok(())
     }
 
-    /// A write that a leader may have applied must not be forwarded again.
-    fn judge_forward(&self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
-        let is_same =
-            |body: &Value| ["key", "value"].iter().all(|name| body[name] == message.body[name]);
-        let earlier = self.forwards.iter().filter(|it| {
-            is_same(&it.message.body) && !error_code(&it.reply).is_some_and(code::is_definite)
+    fn arrival_count(&self, write: &Value) -> usize {
+        self.writes.iter().filter(|it| is_same_write(it, write)).count()
+    }
+
+    /// The events in which this write was forwarded and not refused, unless it has arrived more often than that.
+    fn forwards_in_effect(&self, write: &Value) -> Option<Vec<usize>> {
+        let forwards = self.forwards.iter().filter(|it| {
+            is_same_write(&it.message.body, write)
+                && !error_code(&it.reply).is_some_and(code::is_definite)
         });
-        let earlier: Vec<usize> = earlier.map(|it| it.event).collect();
-        if earlier.len() < self.writes.iter().filter(|it| is_same(it)).count().max(1) {
+        let events: Vec<usize> = forwards.map(|it| it.event).collect();
+        (events.len() >= self.arrival_count(write).max(1)).then_some(events)
+    }
+
+    /// A write goes to the leader, and not again if a leader may have applied it.
+    fn judge_forward(&self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
+        if let Some(earlier) = self.forwards_in_effect(&message.body) {
+            return Err(violation!(at, WRITE,
+                "But you had already forwarded it, and it had not been refused. A leader may apply both, and so undo a \
+                 write in between.",
+                "Or vous l'aviez déjà transmise, et elle n'avait pas été refusée. Un leader peut appliquer les deux, \
+                 et annuler ainsi une écriture faite entre-temps.").citing(earlier));
+        }
+        let request =
+            self.requests.of_kind("write").find(|it| is_same_write(&it.body, &message.body));
+        match request.map(|it| self.arrivals[&it.id].reached) {
+            Some(bound) if self.states_from(bound).all(|it| it.leader != message.dest) => {
+                let Seen { state: State { leader, .. }, event, .. } = &self.seen[bound];
+                Err(violation!(
+                    at,
+                    WRITE,
+                    "But the leader was {leader}.",
+                    "Or le leader était {leader}."
+                )
+                .citing(*event))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Judges the write that has led to a new state of the leader, if one has.
+    fn judge_application(&mut self, at: &Moment, state: &State) -> Result<(), RuleViolation> {
+        if self.states_from(self.saved).any(|base| base.has_same_data(state)) {
             return Ok(());
         }
-        Err(violation!(at, WRITE,
-            "But you had already forwarded it, and it had not been refused. A leader may apply both, and so undo a \
-             write in between.",
-            "Or vous l'aviez déjà transmise, et elle n'avait pas été refusée. Un leader peut appliquer les deux, et \
-             annuler ainsi une écriture faite entre-temps.").citing(earlier))
+        let is_cause = |write: &&Request| {
+            self.states_from(self.saved).any(|base| base.leads_to(&write.body, state))
+        };
+        let causes: Vec<&Request> = self.requests.of_kind("write").filter(is_cause).collect();
+        let forwards: Option<Vec<_>> =
+            causes.iter().map(|it| self.forwards_in_effect(&it.body)).collect();
+        if let Some(forwards) = forwards {
+            return Err(violation!(at, WRITE,
+                "That applies a write which you had forwarded, and which had not been refused. So it may take effect \
+                 twice.",
+                "Cela applique une écriture que vous aviez transmise, et qui n'avait pas été refusée. Elle peut donc \
+                 prendre effet deux fois.").citing(forwards.concat()));
+        }
+        // A write that has reached a follower may come back from its leader after later ones.
+        let may_be_late = |write: &&Request| {
+            self.states_from(self.arrivals[&write.id].reached).any(|it| it.leader != at.name)
+        };
+        if causes.iter().any(may_be_late) {
+            return Ok(());
+        }
+        let Some(next) = causes.iter().find(|it| Some(it.id) > self.last_applied) else {
+            let violation = violation!(
+                at,
+                SERVE,
+                "But you had already applied that write, or one that had arrived after it.",
+                "Or vous aviez déjà appliqué cette écriture, ou une autre arrivée après elle."
+            );
+            return Err(violation.citing(causes.iter().map(|it| it.id)).citing(self.last_applied));
+        };
+        self.last_applied = Some(next.id);
+        Ok(())
+    }
+
+    /// Error 11 promises that a write has no effect.
+    fn judge_refusal(&self, at: &Moment, write: &Value) -> Result<(), RuleViolation> {
+        let Some(forwards) = self.forwards_in_effect(write) else { return Ok(()) };
+        let violation = violation!(
+            at,
+            WRITE,
+            "That error promises that nothing has changed. But you had forwarded the write, and that attempt had not \
+             been refused.",
+            "Cette erreur promet que rien n'a changé. Or vous aviez transmis l'écriture, et cette tentative n'avait \
+             pas été refusée."
+        );
+        Err(violation.citing(forwards))
+    }
+
+    fn check_timers(&self, at: &Moment) -> Result<(), RuleViolation> {
+        if !is_timed(at) {
+            return Ok(());
+        }
+        let Seen { state, event, .. } = &self.seen[self.reached];
+        let is_surely_leader = state.leader == at.name && !state.is_behind(self.highest());
+        let result = if is_surely_leader {
+            self.timers.check_leader(at)
+        } else {
+            self.timers.check_follower(at)
+        };
+        result.map_err(|violation| violation.citing(*event))
     }
 
     fn judge_write(
@@ -247,12 +363,12 @@ impl Replica {
         at: &Moment,
         request: &Request,
         reply: &Value,
-        bound: usize,
+        Arrival { reached: bound, records }: Arrival,
     ) -> Result<(), RuleViolation> {
         let (write, error) = (&request.body, error_code(reply));
         let is_passed_on = self.forwards.iter().any(|forward| {
             forward.event > request.id
-                && ["key", "value"].iter().all(|name| forward.message.body[name] == write[name])
+                && is_same_write(&forward.message.body, write)
                 && (error == Some(code::TIMEOUT)
                     || forward.reply["type"] == reply["type"]
                         && error_code(&forward.reply) == error)
@@ -261,7 +377,11 @@ impl Replica {
             && at.names.contains(&request.src)
             && self.states_from(bound).any(|state| state.leader != at.name);
         if is_passed_on || is_refused {
-            return Ok(());
+            return if error.is_some_and(code::is_definite) {
+                self.judge_refusal(at, write)
+            } else {
+                Ok(())
+            };
         }
         let applied = self.seen.iter().position(|Seen { state, event, .. }| {
             *event > Some(request.id)
@@ -271,6 +391,7 @@ impl Replica {
         });
         if let Some(index) = applied {
             self.saved = self.raise(self.saved, index);
+            self.seen[index].records = self.seen[index].records.max(records + 1);
             return request.expect_ok(at, reply, WRITE);
         }
         let Seen { state: State { leader, .. }, event, .. } = &self.seen[bound];
@@ -325,9 +446,10 @@ impl Replica {
         request: &Request,
         reply: &Value,
     ) -> Result<(), RuleViolation> {
-        let bound = self.reached_at.remove(&request.id).unwrap_or_default();
+        let arrival = self.arrivals.remove(&request.id).unwrap_or_default();
+        let bound = arrival.reached;
         match request.kind() {
-            "write" => self.judge_write(at, request, reply, bound),
+            "write" => self.judge_write(at, request, reply, arrival),
             "read" => self.judge_read(at, request, reply, bound),
             _ => {
                 let epoch = request.field(at, (reply, "epoch"), FORMAT, integer)?;
@@ -356,7 +478,8 @@ impl Model for Replica {
             }
             "read" | "write" | "who_leads" => {
                 self.writes.extend((message.kind() == "write").then(|| message.body.clone()));
-                self.reached_at.insert(self.requests.receive(at, message).id, self.reached);
+                let arrival = Arrival { reached: self.reached, records: at.appended };
+                self.arrivals.insert(self.requests.receive(at, message).id, arrival);
             }
             _ => {
                 let mut forwards = self.forwards.iter_mut();
@@ -376,6 +499,7 @@ impl Model for Replica {
         }
         match message.kind() {
             "heartbeat" => {
+                self.check_timers(at)?;
                 self.send_heartbeat(at, message).map_err(|it| it.about_sent(at, message))
             }
             "write" => {
@@ -401,21 +525,13 @@ impl Model for Replica {
             self.aged_count += 1;
         }
         self.seems_unsaved = at.durable < self.seen[self.saved].records;
-        let Seen { state, event, .. } = &self.seen[self.reached];
-        let is_surely_leader =
-            state.leader == at.name && !state.is_behind(self.state(self.highest));
-        let result = if is_surely_leader {
-            self.timers.check_leader(at)
-        } else {
-            self.timers.check_follower(at)
-        };
-        result.map_err(|violation| violation.citing(*event))
+        self.check_timers(at)
     }
 
     fn restart(&mut self, at: &Moment) {
         (self.reached, self.aged_count) = (self.saved, self.seen.len());
         self.requests.open.clear();
-        self.reached_at.clear();
+        self.arrivals.clear();
         self.forwards.clear();
         self.writes.clear();
         self.seen[self.saved].records = 0;

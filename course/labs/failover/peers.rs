@@ -18,6 +18,15 @@ use crate::shared::{
 };
 
 const KEYS: [&str; 3] = ["a", "b", ""];
+/// A field of the state, and one that every object has in JavaScript.
+const ODD_KEYS: [&str; 2] = ["epoch", "constructor"];
+/// More changes and keys than a program is likely to have before it compacts its disk, or meets a limit.
+const CROWD: usize = 140;
+/// A move cuts the power only in a scene that has had fewer cuts.
+const POWER_CUTS_MAX: u64 = 6;
+/// A little longer than a flush may be put off, and than any election timeout.
+const SAVED_MS: u64 = 1050;
+const SILENCE_MS: u64 = HEARTBEAT_COUNT * HEARTBEAT_MS;
 
 pub(crate) struct Cluster {
     clients: Clients,
@@ -28,11 +37,20 @@ pub(crate) struct Cluster {
 }
 
 fn draw_write(play: &mut Play<'_, '_>) -> Value {
-    write(play.pick(&KEYS), play.draw_value())
+    let key = if play.rng.ratio(1, 12) { play.pick(&ODD_KEYS) } else { play.pick(&KEYS) };
+    write(key, play.draw_value())
 }
 
 fn draw_query(play: &mut Play<'_, '_>) -> Value {
-    if play.rng.ratio(1, 3) { who_leads() } else { read(play.pick(&KEYS)) }
+    if play.rng.ratio(1, 3) {
+        who_leads()
+    } else {
+        read(play.pick(&[&KEYS[..], &KEYS, &ODD_KEYS].concat()))
+    }
+}
+
+fn leads(play: &Play<'_, '_>) -> bool {
+    play.model::<Replica>().highest().leader == play.stage.name()
 }
 
 impl Cluster {
@@ -63,6 +81,90 @@ impl Cluster {
         self.query(play)
     }
 
+    /// A leader has been busy where nobody heard it. Then a peer with far fewer writes begins the next epoch.
+    fn outrank_busy_leader(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        let latest = play.model::<Replica>().highest().clone();
+        let mut names = play.stage.peers();
+        names.sort_by_key(|name| *name == latest.leader);
+        let first = latest.taken_over_by(&names[0]);
+        let key = format!("busy-{}", first.epoch);
+        let mut busy = first.after(&write(&key, 1));
+        busy.number += play.pick(&[9, 1_000, 2_000_000]);
+        self.announce(play, busy.clone());
+        self.wait(play, 20)?;
+        self.announce(play, first.taken_over_by(&names[1]));
+        play.transmit(Message::new(&busy.leader, play.stage.name(), busy.heartbeat()));
+        self.rest(play)?;
+        self.begin(play, read(&key))
+    }
+
+    /// Nothing changes until the state must be on the disk, and a power cut may show whether it is. The long scene
+    /// keeps its process, so that it has many takeovers.
+    fn rest(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        self.sleep(play, SAVED_MS)?;
+        if play.is_long || play.power_cuts >= POWER_CUTS_MAX || play.rng.ratio(1, 2) {
+            return Ok(());
+        }
+        self.restart_node(play)
+    }
+
+    /// A rival's heartbeat or a write arrives while the node flushes its takeover.
+    fn interrupt_takeover(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        if leads(play) {
+            return play.skip();
+        }
+        let (before, began_ns) = (play.model::<Replica>().highest().clone(), play.stage.now_ns());
+        self.wait_until(play, SILENCE_MS, |_, play| leads(play))?;
+        play.tell_time_since(began_ns);
+        let rival = play.pick(&play.stage.peers());
+        if rival == before.leader {
+            self.write(play)?;
+        } else {
+            self.announce(play, before.taken_over_by(&rival));
+        }
+        self.rest(play)
+    }
+
+    /// Clients and followers write at the same moment, and go on during the flush.
+    fn write_together(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        let followers = self.peers.iter().filter(|(_, state)| state.leader == play.stage.name());
+        let mut senders: Vec<String> = followers.map(|(name, _)| name.clone()).collect();
+        senders.extend(["c1", "c2", "c3"].map(String::from));
+        for count in [play.pick(&[2, 3, 5, 20]), 1] {
+            let writes = (0..count).map(|_| (play.pick(&senders), draw_write(play))).collect();
+            self.clients.send_together(play, writes);
+            self.wait(play, 4)?;
+        }
+        self.wait_for_replies(play, 0)
+    }
+
+    /// The node follows for a minute, and then leads for longer. It stores many keys in each role.
+    fn endure(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        let latest = play.model::<Replica>().highest().clone();
+        let name =
+            play.stage.peers().into_iter().find(|it| *it != latest.leader).unwrap_or_default();
+        let (mut state, turns_max) = (latest.taken_over_by(&name), play.stage.turn_count() + 2_000);
+        for number in 0..CROWD {
+            state = state.after(&write(&number.to_string(), 0));
+            self.announce(play, state.clone());
+            self.wait(play, if play.stage.turn_count() < turns_max { HEARTBEAT_MS } else { 10 })?;
+        }
+        self.sleep_until(play, play.stage.after_ms(SAVED_MS))?;
+        self.restart_node(play)?;
+        self.sleep_until(play, play.stage.after_ms(SILENCE_MS))?;
+        self.sleep(play, 70_000)?;
+        for number in 0..CROWD {
+            self.ask(play, write(&number.to_string(), 1))?;
+        }
+        self.restart_node(play)?;
+        self.sleep(play, SAVED_MS)
+    }
+
+    fn show_state(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        self.ask(play, who_leads())?;
+        KEYS.into_iter().try_for_each(|key| self.ask(play, read(key)))
+    }
+
     /// Two peers take over from the same state, and then nothing changes for longer than a flush may be put off.
     fn take_over_together(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let states = self.peers.iter().map(|(_, state)| state);
@@ -81,9 +183,24 @@ impl Cluster {
                 keys.push(key);
             }
         }
-        self.sleep(play, 1050)?;
+        self.rest(play)?;
         keys.iter().try_for_each(|key| self.begin(play, read(key)))?;
         self.query(play)
+    }
+
+    /// If this peer leads, it steps down for another one. The node may not have heard of that yet.
+    fn depose(&mut self, play: &mut Play<'_, '_>, peer: &str) {
+        let (state, rival) = (self.state_of(peer), play.pick(&play.stage.peers()));
+        if state.leader != peer || rival == peer || state.is_behind(&self.state_of(&rival)) {
+            return;
+        }
+        let next = state.taken_over_by(&rival);
+        for (_, own) in self.peers.iter_mut().filter(|(name, _)| name == peer || *name == rival) {
+            own.clone_from(&next);
+        }
+        if play.rng.ratio(1, 2) {
+            self.announce(play, next);
+        }
     }
 
     fn state_of(&self, peer: &str) -> State {
@@ -150,14 +267,14 @@ impl Cluster {
             let body = draw_write(play);
             self.clients.send(play, body);
             self.sleep(play, HEARTBEAT_MS)?;
+            self.clients.send(play, who_leads());
         }
         play.stage.heal();
         Ok(())
     }
 
     fn pause(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let milliseconds =
-            play.pick(&[700, 1100, HEARTBEAT_COUNT * HEARTBEAT_MS, HEARTBEAT_COUNT * HEARTBEAT_MS]);
+        let milliseconds = play.pick(&[700, 1100, SILENCE_MS, SILENCE_MS]);
         self.sleep(play, milliseconds)?;
         self.query(play)
     }
@@ -172,10 +289,14 @@ impl Peers for Cluster {
         (2, Self::repeat_heartbeat),
         (4, Self::query),
         (6, Self::write),
+        (2, Self::write_together),
+        (1, Self::outrank_busy_leader),
+        (2, Self::interrupt_takeover),
         (3, Self::pause),
     ];
     const FAULTS: &'static [(u64, SceneFault)] = &[
         (3, SceneFault::Link),
+        (1, SceneFault::Lag),
         (2, SceneFault::Burst),
         (4, SceneFault::Late),
         (3, SceneFault::Copy),
@@ -191,6 +312,12 @@ impl Peers for Cluster {
     fn new(play: &mut Play<'_, '_>) -> Self {
         let peers = play.stage.peers().into_iter().map(|name| (name, State::first())).collect();
         Self { clients: Clients::default(), peers, announced: Vec::new() }
+    }
+
+    /// A node may hear from nobody after its start.
+    fn prepare(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        self.ask(play, read(ODD_KEYS[1]))?;
+        if play.stage.name() == "n2" { self.sleep(play, SILENCE_MS) } else { Ok(()) }
     }
 
     /// A leader could not tell the copy of a forwarded write from a new one. A client's retry is a new write.
@@ -222,14 +349,17 @@ impl Peers for Cluster {
         );
         self.announce(play, saved.after(&write(KEYS[0], "after the crash")));
         if play.rng.ratio(1, 2) {
-            self.sleep(play, 1050)?;
+            self.rest(play)?;
         }
         self.ask(play, read(&lost_key))?;
-        self.finish(play)
+        self.show_state(play)
     }
 
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {
         self.clients.hear(play, message);
+        if message.kind() == "write" && play.rng.ratio(1, 6) {
+            self.depose(play, &message.dest);
+        }
         let peer = self.peers.iter_mut().find(|(name, _)| *name == message.dest);
         let Some((name, own)) = peer.filter(|_| play.stage.passes(message)) else { return Ok(()) };
         let reply = match (message.kind(), State::parse(&message.body)) {
@@ -241,6 +371,10 @@ impl Peers for Cluster {
                 let next = own.after(&message.body);
                 self.announce(play, next);
                 json!({ "type": "write_ok" })
+            }
+            // This peer has forwarded it in turn, and has had no reply.
+            ("write", _) if play.rng.ratio(1, 4) => {
+                json!({ "type": "error", "code": code::TIMEOUT })
             }
             ("write", _) => json!({ "type": "error", "code": code::TEMPORARILY_UNAVAILABLE }),
             _ => return Ok(()),
@@ -260,12 +394,15 @@ impl Peers for Cluster {
     fn recover(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.clients.open.clear();
         self.clients.tell_repetitions_once();
-        self.finish(play)
+        self.show_state(play)?;
+        // A takeover shows the whole state, and that the timer runs.
+        if play.rng.ratio(1, 2) { self.sleep(play, SILENCE_MS) } else { Ok(()) }
     }
 
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        self.ask(play, who_leads())?;
-        KEYS.into_iter().try_for_each(|key| self.ask(play, read(key)))
+        self.show_state(play)?;
+        self.sleep(play, SILENCE_MS)?;
+        if play.is_long { self.endure(play) } else { Ok(()) }
     }
 }
 

@@ -51,6 +51,15 @@ impl State {
         next
     }
 
+    pub(super) fn has_same_data(&self, other: &Self) -> bool {
+        self.number == other.number && self.values == other.values
+    }
+
+    /// True if this `write` gives the data of `next`.
+    pub(super) fn leads_to(&self, write: &Value, next: &Self) -> bool {
+        self.number + 1 == next.number && self.after(write).has_same_data(next)
+    }
+
     /// The value of the key that a request names.
     pub(super) fn value_for(&self, request: &Value) -> Option<&Value> {
         self.values.get(key_of(request))

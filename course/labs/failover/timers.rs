@@ -10,6 +10,7 @@ use super::{HEARTBEAT, TIMEOUT};
 use crate::shared::requests::{PROMPT_NS, SLACK_NS};
 
 const HEARTBEAT_INTERVAL_MAX_NS: u64 = SECOND_NS / 2 + SLACK_NS;
+const ANNOUNCEMENT_MAX_NS: u64 = 100 * MILLISECOND_NS;
 const TIMEOUT_MIN_NS: u64 = SECOND_NS - PROMPT_NS;
 const TIMEOUT_MAX_NS: u64 = 3 * SECOND_NS + SLACK_NS;
 
@@ -29,6 +30,8 @@ pub(super) struct Timers {
     may_take_over_until_ns: u64,
     /// For each node: since when a leader has sent it nothing.
     sent_ns: Vec<u64>,
+    /// For each node: since when it has had no heartbeat although the state has changed.
+    owed_ns: Vec<Option<u64>>,
 }
 
 impl Timers {
@@ -39,6 +42,7 @@ impl Timers {
             accepted: None,
             may_take_over_until_ns: 0,
             sent_ns: vec![at.now_ns; at.names.len()],
+            owed_ns: vec![None; at.names.len()],
         }
     }
 
@@ -54,7 +58,12 @@ impl Timers {
     }
 
     /// The node sends a heartbeat.
-    pub(super) fn send(&mut self, at: &Moment, dest: &str, was_leader: bool) {
+    pub(super) fn send(&mut self, at: &Moment, dest: &str, was_leader: bool, is_change: bool) {
+        for (name, owed_ns) in at.names.iter().zip(&mut self.owed_ns) {
+            let since_ns =
+                owed_ns.filter(|_| was_leader).or_else(|| is_change.then_some(at.now_ns));
+            *owed_ns = since_ns.filter(|_| name != dest && *name != at.name);
+        }
         (self.earliest_start_ns, self.latest_start_ns) = (at.now_ns, at.now_ns);
         for (name, sent_ns) in at.names.iter().zip(&mut self.sent_ns) {
             if name == dest || !was_leader {
@@ -83,7 +92,15 @@ impl Timers {
     }
 
     pub(super) fn check_leader(&self, at: &Moment) -> Result<(), RuleViolation> {
-        for (peer, sent_ns) in at.names.iter().zip(&self.sent_ns) {
+        for ((peer, sent_ns), owed_ns) in at.names.iter().zip(&self.sent_ns).zip(&self.owed_ns) {
+            if owed_ns.is_some_and(|ns| at.now_ns > ns + ANNOUNCEMENT_MAX_NS) {
+                return Err(violation!(
+                    at,
+                    HEARTBEAT,
+                    "Your state had changed, but you did not send it to {peer} right away.",
+                    "Votre état avait changé, mais vous ne l'avez pas aussitôt envoyé à {peer}."
+                ));
+            }
             if *peer != at.name && at.now_ns > sent_ns + HEARTBEAT_INTERVAL_MAX_NS {
                 return Err(violation!(
                     at,

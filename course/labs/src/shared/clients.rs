@@ -26,6 +26,7 @@ pub(crate) struct Clients {
     pub(crate) open: Vec<Message>,
     /// Each sender counts by itself, so two requests may have the same `msg_id`.
     last_ids: BTreeMap<String, u64>,
+    restart_count: u64,
     /// True while requests and replies are left out of the story.
     is_quiet: bool,
     told: BTreeSet<String>,
@@ -55,6 +56,27 @@ impl Clients {
         }
         self.open.push(Message::new(src, play.stage.name(), body.clone()));
         if self.is_quiet { play.stage.send(src, body) } else { play.send_and_tell(src, body) }
+    }
+
+    /// Sends requests at the same moment. Those of different senders have the same `msg_id`s.
+    pub(crate) fn send_together(
+        &mut self,
+        play: &mut Play<'_, '_>,
+        requests: Vec<(String, Value)>,
+    ) {
+        let highest = self.last_ids.values().copied().max().unwrap_or_default();
+        self.last_ids.extend(requests.iter().map(|(src, _)| (src.clone(), highest)));
+        for (src, mut body) in requests {
+            body["msg_id"] =
+                json!(self.last_ids.entry(src.clone()).and_modify(|id| *id += 1).or_default());
+            self.send_from(play, &src, body);
+        }
+    }
+
+    /// A peer has started again. As with the library, its `msg_id`s are new, but may be lower than before.
+    pub(crate) fn renumber(&mut self, peer: &str) {
+        self.restart_count += 1;
+        self.last_ids.insert(peer.to_owned(), (1000 - self.restart_count) * 10_000);
     }
 
     /// The body of the open request that this message answers.
