@@ -1,6 +1,6 @@
 //! [`Cache`]: the model of a cache. Each answer needs a `fetch` whose lease had not ended when the read arrived.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tester::{
     message::Message,
@@ -9,7 +9,7 @@ use tester::{
 };
 
 use super::{
-    BUDGET, FRESH, INVALIDATE, LATE_FILL, LEASE, SERVE, STAMPEDE,
+    BUDGET, FRESH, INVALIDATE, LATE_FILL, LEASE, RETRY, SERVE, STAMPEDE,
     messages::{LEASE_MS, elapsed_ms, key_of_call, tolerance_ms},
 };
 use crate::shared::{
@@ -23,6 +23,10 @@ const PROMPT_MS: u64 = 100;
 const FETCHES_MAX: usize = 3;
 /// One timer for all retries may repeat a fetch that has just been sent.
 const OPEN_FETCHES_MAX: usize = 2;
+/// The fetches of one key in a second that the shortest timeout explains, and one more.
+const ATTEMPTS_MAX: usize = 7;
+/// The longest timeout, for a cache that polls its timers.
+const SILENCE_MS_MAX: u64 = 1_500;
 
 struct Fetch {
     key: String,
@@ -44,6 +48,8 @@ pub(super) struct Cache {
     first_arrivals: BTreeMap<String, usize>,
     /// For each key, the last event of an invalidation. The limits on fetches count from there.
     invalidated: BTreeMap<String, usize>,
+    /// The keys for which a reply has arrived.
+    filled: BTreeSet<String>,
     /// In a scene: the `msg_id` and the value of each reply before the last crash. Its copy answers no new fetch.
     old_replies: Vec<(Option<u64>, String)>,
 }
@@ -120,6 +126,35 @@ impl Cache {
         Ok(())
     }
 
+    /// Judges the timeout, by a key about which the store has never said anything.
+    fn check_retry(&self, at: &Moment, key: &str) -> Result<(), RuleViolation> {
+        let attempts = || self.fetches.iter().rev().filter(|it| it.key == key).take(ATTEMPTS_MAX);
+        if !at.is_scene()
+            || at.is_real_time
+            || self.invalidated.contains_key(key)
+            || self.filled.contains(key)
+        {
+            return Ok(());
+        }
+        let ages_ms: Vec<u64> = attempts().map(|it| elapsed_ms(it.sent_ns, at.now_ns)).collect();
+        let violation = match ages_ms[..] {
+            [ms, ..] if ms > SILENCE_MS_MAX => violation!(
+                at,
+                RETRY,
+                "You repeated the `fetch` of {key} only after {ms} ms without a reply.",
+                "Vous n'avez renvoyé le `fetch` de {key} qu'après {ms} ms sans réponse."
+            ),
+            [.., ms] if ms < 1000 && ages_ms.len() == ATTEMPTS_MAX => violation!(
+                at,
+                RETRY,
+                "You repeated the `fetch` of {key} {ATTEMPTS_MAX} times within {ms} ms.",
+                "Vous avez renvoyé le `fetch` de {key} {ATTEMPTS_MAX} fois en {ms} ms."
+            ),
+            _ => return Ok(()),
+        };
+        Err(violation.citing(attempts().map(|it| it.event)))
+    }
+
     /// Judges whether the store should be asked for this key once more.
     fn check_load(&self, at: &Moment, key: &str) -> Result<(), RuleViolation> {
         let age_ms = |fetch: &Fetch| elapsed_ms(fetch.sent_ns, at.now_ns);
@@ -176,6 +211,7 @@ impl Model for Cache {
                 let msg_id = message.in_reply_to();
                 if let Some(fetch) = self.fetches.iter_mut().find(|it| it.msg_id == msg_id) {
                     fetch.replies.push((at.event, text(&message.body["value"])));
+                    self.filled.insert(fetch.key.clone());
                     fetch.is_prompt |= elapsed_ms(fetch.sent_ns, at.now_ns) < PROMPT_MS;
                 }
             }
@@ -191,6 +227,7 @@ impl Model for Cache {
         }
         let Some(key) = key_of_call(at, message, "fetch")? else { return Ok(()) };
         self.check_load(at, &key)?;
+        self.check_retry(at, &key)?;
         self.fetches.push(Fetch {
             key,
             msg_id: message.body["msg_id"].as_u64(),

@@ -31,6 +31,12 @@ pub(super) struct Parties {
     values: BTreeMap<String, Value>,
     /// Each sender numbers its own requests.
     pub(super) last_ids: BTreeMap<String, u64>,
+    /// The sender of the next reads and writes. Without one, each comes from a new client.
+    pub(super) client: Option<&'static str>,
+    /// The requests of peers that the network has not delivered.
+    undelivered: Vec<Message>,
+    /// The time and the key of each `fetch` from or to the node.
+    pub(super) fetches: Vec<(u64, String)>,
 }
 
 fn deliver(stage: &mut Stage<'_>, Message { src, body, .. }: Message) {
@@ -52,7 +58,33 @@ impl Parties {
         let message = self.number(stage, src, body);
         if stage.passes(&message) {
             self.begin(stage, message);
+        } else {
+            self.undelivered.push(message);
         }
+    }
+
+    /// A request that arrives late needs its reply too.
+    pub(super) fn deliver_late(&mut self, stage: &mut Stage<'_>, message: Message) {
+        if let Some(index) = self.undelivered.iter().position(|it| *it == message) {
+            self.open.push((stage.now_ns(), self.undelivered.remove(index)));
+        }
+        stage.send_late(message);
+    }
+
+    /// Delivers all that is held back.
+    pub(super) fn release_all(&mut self, stage: &mut Stage<'_>) {
+        let released = self.undelivered.extract_if(.., |it| stage.held().contains(it));
+        self.open.extend(released.map(|request| (stage.now_ns(), request)));
+        stage.release_all();
+    }
+
+    fn note_fetch(&mut self, stage: &Stage<'_>, message: &Message) {
+        let key = message.body["key"].as_str().filter(|_| message.kind() == "fetch");
+        self.fetches.extend(key.map(|key| (stage.now_ns(), key.to_owned())));
+    }
+
+    fn next_client(&self, stage: &mut Stage<'_>) -> String {
+        self.client.map_or_else(|| stage.new_client(), str::to_owned)
     }
 
     fn number(&mut self, stage: &Stage<'_>, src: &str, mut body: Value) -> Message {
@@ -64,18 +96,19 @@ impl Parties {
 
     fn begin(&mut self, stage: &mut Stage<'_>, request: Message) {
         self.open.push((stage.now_ns(), request.clone()));
+        self.note_fetch(stage, &request);
         deliver(stage, request);
     }
 
     pub(super) fn read(&mut self, stage: &mut Stage<'_>, key: &str) {
-        let client = stage.new_client();
+        let client = self.next_client(stage);
         self.send(stage, &client, request("read", key));
     }
 
     /// A client writes at the store. If the node is a cache, the store sends it an invalidation.
     pub(super) fn write(&mut self, stage: &mut Stage<'_>, key: &str, value: Value) {
         if stage.name() == STORE {
-            let client = stage.new_client();
+            let client = self.next_client(stage);
             return self.send(
                 stage,
                 &client,
@@ -112,6 +145,7 @@ impl Parties {
             );
         }
         tell!(stage, "You sent {text} to {dest}.", "Vous avez envoyé {text} à {dest}.");
+        self.note_fetch(stage, message);
         let reply = message.reply(match (message.kind(), message.body["key"].as_str()) {
             ("fetch", Some(key)) => json!({ "type": "fetch_ok", "value": self.values.get(key) }),
             ("invalidate", _) => json!({ "type": "invalidate_ok" }),

@@ -9,20 +9,30 @@ use tester::{
 };
 
 use super::{
-    messages::{KEYS, STORE, elapsed_ms, request},
+    messages::{KEYS, LEASE_MS, STORE, elapsed_ms, request},
     parties::{Parties, RECOVERY_MS, REPLY_MS},
 };
-use crate::shared::requests::SLACK_NS;
+use crate::shared::{clients::pick_recent, requests::SLACK_NS};
 
 /// With more open requests, a node that handles them one by one could not catch up in time.
 const OPEN_MAX: usize = 6;
 /// More leases than a store is likely to keep, if it has a limit.
-const CROWD: usize = 270;
+const LEASE_CROWD: usize = 1_100;
+/// The same for the requests that wait at one time.
+const CROWD: usize = 140;
 
 pub(super) struct Cluster {
     parties: Parties,
     keys: [&'static str; 2],
     restart_count: u64,
+    /// True while the caches fetch a key again as soon as it is invalidated.
+    refetches: bool,
+    /// True if a write follows each `fetch` of the node. A value then shows from which reply it comes.
+    has_busy_store: bool,
+}
+
+fn item(number: usize) -> String {
+    format!("item-{number}")
 }
 
 fn has_faulty_link(play: &Play<'_, '_>) -> bool {
@@ -48,6 +58,7 @@ impl Cluster {
     }
 
     fn make_room(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        self.parties.client = play.pick(&[None, Some("c9000")]);
         if self.parties.open.len() < OPEN_MAX { self.check_delay(play) } else { self.settle(play) }
     }
 
@@ -56,7 +67,7 @@ impl Cluster {
         let had_faults = has_faulty_link(play);
         play.stage.heal();
         if play.rng.ratio(1, 2) {
-            play.stage.release_all();
+            self.parties.release_all(play.stage);
         }
         if had_faults {
             self.wait_until(play, RECOVERY_MS, |cluster, _| cluster.parties.open.is_empty())?;
@@ -91,6 +102,10 @@ impl Cluster {
 
     fn sleep(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let milliseconds = play.pick(&[100, 300, 600, 1000, 1900]);
+        self.pass_time(play, milliseconds)
+    }
+
+    fn pass_time(&mut self, play: &mut Play<'_, '_>, milliseconds: u64) -> Result<(), Stop> {
         self.wait(play, milliseconds)?;
         tell!(play, "{milliseconds} ms passed.", "Il s'est écoulé {milliseconds} ms.");
         self.check_delay(play)
@@ -113,7 +128,7 @@ impl Cluster {
         let value = play.draw_value();
         self.parties.write(play.stage, key, value);
         self.wait(play, 5)?;
-        play.stage.release_all();
+        self.parties.release_all(play.stage);
         self.parties.read(play.stage, key);
         Ok(())
     }
@@ -138,7 +153,7 @@ impl Cluster {
             self.wait(play, milliseconds)?;
             play.tell_time_since(began_ns);
         }
-        play.stage.release_all();
+        self.parties.release_all(play.stage);
         Ok(())
     }
 
@@ -157,20 +172,132 @@ impl Cluster {
             {
                 play.stage.send_late(reply);
             }
-            play.stage.release_all();
+            self.parties.release_all(play.stage);
             self.settle(play)?;
         }
         Ok(())
     }
 
-    /// The store grants many leases, and must still respect the first.
-    fn crowd(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let keys = (0..CROWD).map(|number| format!("item-{number}"));
-        for key in keys {
-            self.parties.send(play.stage, "n1", request("fetch", &key));
+    /// The store grants many leases, and must respect the first and the last. Many writes wait at once.
+    fn crowd_store(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        for number in 0..LEASE_CROWD {
+            self.parties.send(play.stage, "n1", request("fetch", &item(number)));
             self.wait(play, 1)?;
         }
-        self.parties.write(play.stage, "item-0", 1.into());
+        play.stage.set_links(Link::Slow);
+        for number in (0..CROWD).chain([LEASE_CROWD - 1; 12]) {
+            let value = play.draw_value();
+            self.parties.write(play.stage, &item(number), value);
+        }
+        self.wait(play, 50)?;
+        self.parties.release_all(play.stage);
+        self.settle(play)?;
+        self.sleep_through_outage(play)?;
+        [0, LEASE_CROWD - 1].into_iter().for_each(|it| self.parties.read(play.stage, &item(it)));
+        self.settle(play)
+    }
+
+    /// Many keys are invalidated while their fetches are under way, and again when the cache has them.
+    fn crowd_cache(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        for round in 0..3 {
+            play.stage.set_link(STORE, if round == 0 { Link::Slow } else { Link::Works });
+            (0..CROWD).for_each(|number| self.parties.read(play.stage, &item(number)));
+            self.wait(play, 20)?;
+            (0..CROWD)
+                .for_each(|number| self.parties.write(play.stage, &item(number), round.into()));
+            self.wait(play, 20)?;
+            self.parties.release_all(play.stage);
+            self.settle(play)?;
+        }
+        Ok(())
+    }
+
+    /// Many reads of one key pile up, and then the store stays out of reach for minutes.
+    fn cut_off_cache(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        play.stage.set_links(Link::Cut);
+        self.parties.read(play.stage, "rare");
+        for number in 0..CROWD {
+            self.parties.read(play.stage, "last");
+            self.wait(play, if number < 20 { 110 } else { 1 })?;
+        }
+        self.sleep_through_outage(play)?;
+        self.settle(play)
+    }
+
+    /// A cache gets a read just after the end of a lease, and the store a write just before it.
+    fn probe_lease_end(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        let is_store = play.stage.name() == STORE;
+        let age_ns = if is_store { LEASE_MS - 20 } else { LEASE_MS + 10 } * MILLISECOND_NS;
+        let (now_ns, fetch) = (play.stage.now_ns(), pick_recent(play, &self.parties.fetches));
+        let Some((sent_ns, key)) = fetch.filter(|(ns, _)| ns + age_ns > now_ns) else {
+            return play.skip();
+        };
+        self.wait(play, elapsed_ms(now_ns, sent_ns + age_ns))?;
+        play.tell_time_since(now_ns);
+        self.make_room(play)?;
+        if is_store {
+            let value = play.draw_value();
+            self.parties.write(play.stage, &key, value);
+        } else {
+            self.parties.read(play.stage, &key);
+        }
+        Ok(())
+    }
+
+    /// Requests, timeouts and replies for one key come in a random order.
+    fn race(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        self.settle(play)?;
+        play.stage.set_links(Link::Slow);
+        let (key, peers) = (self.keys[0], play.stage.peers());
+        let caches = [play.pick(&peers), play.pick(&peers)];
+        for _ in 0..14 {
+            match play.rng.below(if self.parties.open.len() < OPEN_MAX { 10 } else { 4 }) {
+                0 => {
+                    let milliseconds = play.pick(&[120, 320, 550, 1050]);
+                    self.pass_time(play, milliseconds)?;
+                }
+                1..4 => SceneFault::Late.strike(self, play)?,
+                4..7 => {
+                    let value = play.draw_value();
+                    self.parties.write(play.stage, key, value);
+                }
+                _ if play.stage.name() == STORE => {
+                    let cache = play.pick(&caches);
+                    self.parties.send(play.stage, &cache, request("fetch", key));
+                }
+                _ => self.parties.read(play.stage, key),
+            }
+            self.wait(play, 3)?;
+        }
+        if play.rng.ratio(1, 2) {
+            self.settle(play)?;
+            self.parties.read(play.stage, key);
+        }
+        self.probe_lease_end(play)
+    }
+
+    /// A single write must end in time, although some caches stay silent and the others fetch again at once.
+    fn write_popular_key(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        if play.stage.name() != STORE {
+            return play.skip();
+        }
+        self.settle(play)?;
+        self.pass_time(play, RECOVERY_MS)?;
+        let (key, caches) = (self.keys[0], play.stage.peers());
+        caches.iter().for_each(|it| self.parties.send(play.stage, it, request("fetch", key)));
+        self.settle(play)?;
+        let silent_count = play.pick(&[0, 1, caches.len()]);
+        caches[..silent_count].iter().for_each(|it| play.stage.set_link(it, Link::Cut));
+        let value = play.draw_value();
+        self.parties.write(play.stage, key, value);
+        self.refetches = true;
+        let is_confirmed = |cluster: &Self, _: &Play<'_, '_>| {
+            cluster.parties.open.iter().all(|it| it.1.kind() != "write")
+        };
+        if !self.wait_until(play, RECOVERY_MS + SLACK_NS / MILLISECOND_NS, is_confirmed)? {
+            self.parties.expect_replies(play.stage, RECOVERY_MS)?;
+        }
+        self.refetches = false;
         self.settle(play)
     }
 
@@ -195,9 +322,13 @@ impl Peers for Cluster {
         (1, Self::settle),
         (1, Self::outlast_lease),
         (1, Self::overtake_fetch),
+        (3, Self::race),
+        (2, Self::probe_lease_end),
+        (1, Self::write_popular_key),
     ];
     const FAULTS: &'static [(u64, SceneFault)] = &[
         (6, SceneFault::Link),
+        (2, SceneFault::Lag),
         (3, SceneFault::Burst),
         (1, SceneFault::Outage),
         (6, SceneFault::Late),
@@ -205,9 +336,9 @@ impl Peers for Cluster {
         (3, SceneFault::Retry),
         (1, SceneFault::Restart),
     ];
-    const NODE_COUNTS: &'static [usize] = &[3, 2];
+    const NODE_COUNTS: &'static [usize] = &[3, 2, 5];
     const IS_ANY_NODE: bool = true;
-    const SCENES: u64 = 8;
+    const SCENES: u64 = 10;
     const STEPS: u64 = 400;
 
     fn new(play: &mut Play<'_, '_>) -> Self {
@@ -218,11 +349,21 @@ impl Peers for Cluster {
             tell!(play, "You were the cache {name}.", "Vous étiez le cache {name}.");
         }
         let keys = play.pick(&[KEYS, ["", "0"], ["price:1", "price"], ["price", "Price"]]);
-        Self { parties: Parties::default(), keys, restart_count: 0 }
+        Self {
+            parties: Parties::default(),
+            keys,
+            restart_count: 0,
+            refetches: false,
+            has_busy_store: play.stage.names().len() != 3,
+        }
     }
 
     fn may_repeat(message: &Message) -> bool {
         message.kind() != "read"
+    }
+
+    fn deliver_late(&mut self, play: &mut Play<'_, '_>, message: Message) {
+        self.parties.deliver_late(play.stage, message);
     }
 
     fn retry(&mut self, play: &mut Play<'_, '_>, request: Value) -> Result<(), Stop> {
@@ -241,11 +382,7 @@ impl Peers for Cluster {
             return play.skip();
         }
         self.make_room(play)?;
-        tell!(
-            play,
-            "{peer} crashed, and started again.",
-            "{peer} est tombé en panne, puis a redémarré."
-        );
+        self.take_down(play, peer)?;
         self.restart_count += 1;
         self.parties.last_ids.insert(peer.to_owned(), (1000 - self.restart_count) * 10_000);
         self.parties.send(play.stage, peer, request("fetch", self.keys[0]));
@@ -254,11 +391,21 @@ impl Peers for Cluster {
 
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {
         self.parties.hear(play.stage, message);
+        let Some(key) = message.body["key"].as_str() else { return Ok(()) };
+        let link = play.stage.link(&message.dest);
+        if message.kind() == "invalidate" && self.refetches && link == Link::Works {
+            self.parties.send(play.stage, &message.dest, request("fetch", key));
+        } else if message.kind() == "fetch" && self.has_busy_store && link != Link::Cut {
+            self.parties.set(play.stage, key, format!("w{}", self.parties.fetches.len()).into());
+        }
         Ok(())
     }
 
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        // What is still on a lagging link arrives first.
+        self.wait(play, RECOVERY_MS)?;
         self.settle(play)?;
+        self.has_busy_store = false;
         for value in [json!(0), json!(false), json!({ "on": 1 }), json!({ "on": true })] {
             self.parties.write(play.stage, self.keys[0], value);
             self.settle(play)?;
@@ -266,15 +413,11 @@ impl Peers for Cluster {
             self.settle(play)?;
         }
         match play.stage.name() {
-            STORE if play.is_long => self.crowd(play),
+            STORE if play.is_long => self.crowd_store(play),
             STORE => Ok(()),
             "n2" => self.crash_cache(play),
-            _ => {
-                play.stage.set_links(Link::Cut);
-                self.parties.read(play.stage, "last");
-                self.sleep_through_outage(play)?;
-                self.settle(play)
-            }
+            _ if play.stage.names().len() == 3 => self.crowd_cache(play),
+            _ => self.cut_off_cache(play),
         }
     }
 }

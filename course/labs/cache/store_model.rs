@@ -29,6 +29,7 @@ struct Write {
 /// It begins when a `fetch` arrives, which is after the cache has begun to count.
 struct Lease {
     fetch: Request,
+    key: String,
     /// The event of the `fetch_ok`, and the value in it.
     reply: Option<(usize, String)>,
 }
@@ -44,7 +45,7 @@ pub(super) struct Store {
     requests: Requests,
     /// For each key, in the order of their arrival.
     writes: BTreeMap<String, Vec<Write>>,
-    /// Those that have not ended.
+    /// Those that have not ended, the oldest first.
     leases: Vec<Lease>,
     /// The sender and the body of each `fetch` of a scene. A cache counts its lease from the original, so a copy needs
     /// none. In a run, a cache may use a `msg_id` again after a crash.
@@ -72,7 +73,7 @@ impl Store {
                 "Personne n'a écrit cette valeur sous cette clé."
             ));
         }
-        let lease = self.leases.iter_mut().find(|lease| lease.fetch.id == request.id);
+        let lease = self.leases.iter_mut().rfind(|lease| lease.fetch.id == request.id);
         // Under a lease, the value also serves reads that have not begun yet.
         let due = if lease.is_some() { at.event } else { request.id };
         let latest = writes.iter().rfind(|it| it.confirmed.is_some_and(|event| event < due));
@@ -104,7 +105,7 @@ impl Store {
             .map(|it| it.request.text("value"))
             .collect();
         let is_older = |lease: &&Lease| {
-            lease.fetch.text("key") == key
+            lease.key == key
                 && lease.reply.as_ref().is_some_and(|(_, value)| !fresh.contains(value))
         };
         if let Some(lease) = self.leases.iter().rfind(is_older) {
@@ -116,11 +117,14 @@ impl Store {
         Ok(())
     }
 
-    fn explain_running_lease(&self, at: &Moment, Lease { fetch, reply }: &Lease) -> RuleViolation {
-        let (cache, key, age_ms) =
-            (&fetch.src, fetch.text("key"), elapsed_ms(fetch.arrived_ns, at.now_ns));
+    fn explain_running_lease(
+        &self,
+        at: &Moment,
+        Lease { fetch, key, reply }: &Lease,
+    ) -> RuleViolation {
+        let (cache, age_ms) = (&fetch.src, elapsed_ms(fetch.arrived_ns, at.now_ns));
         let sent =
-            self.invalidations.iter().filter(|((dest, _), it)| dest == cache && it.key == key);
+            self.invalidations.iter().filter(|((dest, _), it)| dest == cache && it.key == *key);
         let overlapping =
             sent.map(|(_, it)| it).filter(|it| it.acknowledged.unwrap_or(it.sent) > fetch.id);
         let last = overlapping.max_by_key(|it| (it.acknowledged, it.sent));
@@ -156,8 +160,9 @@ impl Store {
         reply: &Message,
     ) -> Result<(), RuleViolation> {
         request.expect_ok(at, &reply.body, SERVE)?;
-        self.leases
-            .retain(|it| elapsed_ms(it.fetch.arrived_ns, at.now_ns) + tolerance_ms(at) < LEASE_MS);
+        let has_ended =
+            |it: &Lease| elapsed_ms(it.fetch.arrived_ns, at.now_ns) + tolerance_ms(at) >= LEASE_MS;
+        self.leases.drain(..self.leases.partition_point(has_ended));
         if request.kind() == "write" {
             return self.check_confirmation(at, request);
         }
@@ -178,7 +183,7 @@ impl Model for Store {
                     && !self.fetches.insert((message.src.clone(), text(&message.body))) => {}
             "fetch" => {
                 let fetch = self.requests.receive(at, message).clone();
-                self.leases.push(Lease { fetch, reply: None });
+                self.leases.push(Lease { key: fetch.text("key"), fetch, reply: None });
             }
             "write" => {
                 let request = self.requests.receive(at, message).clone();
@@ -195,8 +200,8 @@ impl Model for Store {
                     return;
                 };
                 *acknowledged = Some(at.event);
-                self.leases.retain(|Lease { fetch, .. }| {
-                    fetch.src != message.src || fetch.text("key") != *key || fetch.id > *sent
+                self.leases.retain(|Lease { fetch, key: leased, .. }| {
+                    fetch.src != message.src || leased != key || fetch.id > *sent
                 });
             }
             _ => {}
