@@ -76,6 +76,34 @@ pub(super) fn growing_ring(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     check_routes(cluster)
 }
 
+/// A node must keep looking for contacts however long nothing has changed, and must drop those that it has replaced.
+pub(super) fn late_growth(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    let count = cluster.stage.names().len();
+    cluster.join(POSITION, &[position_of(1, count)])?;
+    let seconds = idle(cluster, 200, 2_000)?;
+    tell!(
+        cluster.stage,
+        "For {seconds} s, the ring had two nodes. Then it began to grow.",
+        "Pendant {seconds} s, l'anneau a eu deux nœuds. Puis il s'est mis à grandir."
+    );
+    for node in 2..=CONTACTS_MAX + 4 {
+        cluster.ring.members.insert(position_of(node, count), node_name(node));
+        idle(cluster, 3, 100)?;
+    }
+    fill_ring(cluster);
+    check_routes(cluster)
+}
+
+/// Lets so many seconds pass, or fewer if the node has so many turns before. Returns how many have passed.
+fn idle(cluster: &mut Cluster<'_, '_>, seconds: u64, turns: usize) -> Result<u64, Stop> {
+    let (turns_max, mut tenths) = (cluster.stage.turn_count() + turns, 0);
+    while tenths < 10 * seconds && cluster.stage.turn_count() < turns_max {
+        cluster.run_for(100)?;
+        tenths += 1;
+    }
+    Ok(tenths / 10)
+}
+
 /// For each owner, the node to which a read of its key is forwarded.
 fn probe(cluster: &mut Cluster<'_, '_>, count: usize) -> Result<Vec<usize>, Stop> {
     cluster.run_for(SETTLING_MS)?;

@@ -3,7 +3,7 @@
 //! The other nodes share one table of values, and route among themselves in no time. The story leaves out the lookups
 //! with which a node maintains its contacts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 use tester::{
@@ -65,10 +65,12 @@ pub(super) struct Ring {
     pub(super) has_joined: bool,
     /// True while the story leaves out new requests.
     pub(super) is_quiet: bool,
-    open: BTreeMap<u64, Open>,
+    /// By their senders and `msg_id`s.
+    open: BTreeMap<(String, u64), Open>,
     /// For each key: how many requests have come back to the node since it last answered one.
     returns: BTreeMap<u64, usize>,
-    request_count: u64,
+    used_ids: BTreeMap<String, BTreeSet<u64>>,
+    last_id: u64,
     name_count: usize,
     attempt_count: usize,
     /// The time of the last fault before the last of these attempts.
@@ -176,10 +178,23 @@ impl Ring {
     }
 
     fn begin(&mut self, stage: &mut Stage<'_>, mut open: Open) {
-        self.request_count += 1;
-        open.request.body["msg_id"] = json!(self.request_count);
+        let id = self.next_id(&open.request.src);
+        open.request.body["msg_id"] = json!(id);
         deliver(stage, open.request.clone(), open.is_told);
-        self.open.insert(self.request_count, open);
+        self.open.insert((open.request.src.clone(), id), open);
+    }
+
+    /// Different senders often use the same `msg_id`, and every third request of a peer is one that was overtaken.
+    fn next_id(&mut self, src: &str) -> u64 {
+        let used = self.used_ids.entry(src.to_owned()).or_default();
+        self.last_id += u64::from(self.last_id == 0 || used.contains(&self.last_id));
+        let is_overtaken = !src.starts_with('c') && used.len() % 3 == 2;
+        let earlier = (1..self.last_id)
+            .take(if is_overtaken { 100 } else { 0 })
+            .find(|id| !used.contains(id));
+        let id = earlier.unwrap_or(self.last_id);
+        used.insert(id);
+        id
     }
 
     /// Takes a message of the node, which the model has accepted.
@@ -212,9 +227,7 @@ impl Ring {
     }
 
     fn hear_reply(&mut self, stage: &mut Stage<'_>, reply: &Message) {
-        let is_for_sender =
-            |id: &u64| self.open.get(id).is_some_and(|it| it.request.src == reply.dest);
-        let id = reply.in_reply_to().filter(is_for_sender);
+        let id = reply.in_reply_to().map(|id| (reply.dest.clone(), id));
         let Some(Open { request, is_told, origin }) = id.and_then(|id| self.open.remove(&id))
         else {
             return tell_sent(stage, reply);

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 use tester::{
     message::Message,
-    scenes::{Move, Peers, Play, SceneFault, Stop},
+    scenes::{Link, Move, Peers, Play, SceneFault, Stop},
 };
 
 use super::{
@@ -14,7 +14,9 @@ use super::{
 };
 
 /// More values than a program is likely to put into one message, if it has a limit.
-const CROWD: usize = 270;
+const CROWD: usize = 310;
+/// More handovers than it is likely to remember.
+const NEWCOMER_CROWD: u64 = 38;
 /// Newcomers ask again after so much time, unless the node has so many turns before.
 const LULL_MS: u64 = 400_000;
 const LULL_TURNS_MAX: usize = 2_500;
@@ -26,6 +28,11 @@ pub(super) struct RandomRing {
     written_keys: BTreeSet<u64>,
     /// How many more nodes join right after the node's position while it is joining.
     rivals_left: u64,
+}
+
+/// Each scene gives the node another name, and with it another beginning. So every check has each of them.
+fn beginning(play: &Play<'_, '_>) -> usize {
+    play.stage.names().iter().position(|it| it == play.stage.name()).unwrap_or_default()
 }
 
 impl RandomRing {
@@ -52,11 +59,48 @@ impl RandomRing {
             body["value"] = play.draw_value();
             self.written_keys.insert(key);
         }
-        let is_forwarded = self.ring.has_joined && play.rng.ratio(1, 3);
+        // A node forwards towards the key, but may send a `find` of its own to anybody.
         let own = distance(key, self.ring.position);
-        let peer =
-            self.ring.successor().filter(|it| is_forwarded && distance(key, it.position) > own);
-        self.ring.send(play.stage, peer.as_ref().map_or(CLIENT, |it| &it.name), body);
+        let peers = self.ring.members.iter().filter(|(position, _)| {
+            **position != self.ring.position && (kind == "find" || distance(key, **position) > own)
+        });
+        let peers: Vec<String> = peers.map(|(_, name)| name.clone()).collect();
+        let is_known = self.ring.has_joined || self.ring.grant.is_some();
+        let peer = play.rng.pick(&peers).filter(|_| is_known && play.rng.ratio(2, 5));
+        let client = play.pick(&[CLIENT, CLIENT, "c2", "c3"]);
+        self.ring.send(play.stage, peer.map_or(client, String::as_str), body);
+    }
+
+    /// Many requests for a few keys are under way at once.
+    fn request_together(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        let keys = [self.draw_key(play), play.rng.below(RING_SIZE), self.ring.arc().start];
+        for _ in 0..8 {
+            let key = play.pick(&keys);
+            self.send_request(play, key);
+        }
+        self.wait(play, 1)
+    }
+
+    /// A new node asks for the keys up to this position, if that is free.
+    fn ask_for_keys(&mut self, play: &mut Play<'_, '_>, position: u64) {
+        if self.is_free(position)
+            && let Some(name) = self.ring.take_name(play.stage)
+        {
+            self.ring.send(play.stage, &name, json!({ "type": "handover", "position": position }));
+            self.newcomers.insert(position, name);
+        }
+    }
+
+    /// For minutes, the join lacks the messages of one type. Many requests arrive meanwhile.
+    fn stall_join(&mut self, play: &mut Play<'_, '_>, kind: &str, link: Link) -> Result<(), Stop> {
+        play.stage.end_bursts();
+        play.stage.disturb_next(kind, link);
+        self.sleep_through_outage(play)?;
+        for _ in 0..CROWD / 2 {
+            let key = self.draw_key(play);
+            self.send_request(play, key);
+        }
+        self.wait(play, 2)
     }
 
     fn request(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
@@ -112,7 +156,7 @@ impl RandomRing {
         self.request(play)
     }
 
-    /// A newcomer takes over many values at once.
+    /// A newcomer takes over many values at once, and many others take one each.
     fn crowd(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let arc = self.ring.arc();
         for steps in (1..arc.key_count()).take(CROWD) {
@@ -123,12 +167,9 @@ impl RandomRing {
             );
             self.wait_until(play, 50, |peers, _| peers.ring.is_idle())?;
         }
-        let position = before(arc.end, 1);
-        if self.is_free(position)
-            && let Some(name) = self.ring.take_name(play.stage)
-        {
-            self.ring.send(play.stage, &name, json!({ "type": "handover", "position": position }));
-            self.newcomers.insert(position, name);
+        for steps in (2..NEWCOMER_CROWD).rev() {
+            self.ask_for_keys(play, before(arc.end, steps));
+            self.wait_until(play, 50, |peers, _| peers.ring.is_idle())?;
         }
         Ok(())
     }
@@ -142,6 +183,7 @@ impl RandomRing {
 impl Peers for RandomRing {
     const MOVES: &'static [Move<Self>] = &[
         (24, Self::request),
+        (2, Self::request_together),
         (3, Self::newcomer),
         (2, Self::ask_again),
         (1, Self::join_elsewhere),
@@ -150,21 +192,20 @@ impl Peers for RandomRing {
     ];
     const FAULTS: &'static [(u64, SceneFault)] = &[
         (1, SceneFault::Link),
+        (1, SceneFault::Lag),
         (2, SceneFault::Burst),
         (1, SceneFault::Outage),
         (2, SceneFault::Late),
         (3, SceneFault::Copy),
         (2, SceneFault::Retry),
     ];
-    const NODE_COUNTS: &'static [usize] = &[16];
+    const NODE_COUNTS: &'static [usize] = &[48];
     const IS_ANY_NODE: bool = true;
-    const SCENES: u64 = 20;
+    const SCENES: u64 = 24;
     const STEPS: u64 = 80;
 
     fn new(play: &mut Play<'_, '_>) -> Self {
-        // Each scene gives the node another name, so every check has each of these beginnings.
-        let turn =
-            play.stage.names().iter().position(|it| it == play.stage.name()).unwrap_or_default();
+        let turn = beginning(play);
         let (mut ring, any) = (Ring::default(), play.rng.below(RING_SIZE));
         ring.position = [any, 0, any / 8, RING_SIZE - 1, any][turn % 5];
         for _ in 0..[0, 1, 2, 3, 1, 2, 1, 3][turn % 8] {
@@ -175,17 +216,40 @@ impl Peers for RandomRing {
             ring.mishaps.push(("find", play.pick(&[Mishap::Refusal, Mishap::Timeout])));
         }
         ring.begin_join(play.stage);
+        let written_keys = ring.values.keys().copied().collect();
+        if turn % 8 == 4 {
+            ring.values.extend((0..RING_SIZE).map(|key| (key, json!(key))));
+        }
         Self {
-            written_keys: ring.values.keys().copied().collect(),
+            written_keys,
             ring,
             newcomers: BTreeMap::new(),
             rivals_left: play.pick(&[0, 1, 2, 3, 5]),
         }
     }
 
+    fn prepare(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        match beginning(play) % 24 {
+            3 => self.stall_join(play, "handover_ok", Link::Cut),
+            7 => self.stall_join(play, "find_ok", Link::Cut),
+            11 => self.stall_join(play, "handover_ok", Link::Slow),
+            turn if turn % 4 == 2 => {
+                // Replies overtake each other, and those of earlier steps arrive during later ones.
+                self.rivals_left += turn as u64 / 2;
+                for _ in 0..12 {
+                    play.stage.peers().iter().for_each(|peer| play.begin_lag(peer));
+                    self.wait_until(play, 600, |peers, _| peers.ring.has_joined)?;
+                }
+                play.stage.heal();
+                Ok(())
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// The protocol gives an owner no way to recognise the copy of a write. A client's retry is a new write.
     fn may_repeat(message: &Message) -> bool {
-        (message.kind() == "write") == (message.src == CLIENT)
+        (message.kind() == "write") == message.src.starts_with('c')
     }
 
     fn retry(&mut self, play: &mut Play<'_, '_>, request: Value) -> Result<(), Stop> {
@@ -195,7 +259,7 @@ impl Peers for RandomRing {
 
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {
         self.ring.hear(play.stage, message)?;
-        if message.kind() == "find"
+        if (message.kind() == "find" || message.kind() == "handover" && play.rng.ratio(1, 3))
             && !self.ring.has_joined
             && self.rivals_left > 0
             && let Some(owner) = self.ring.successor()
@@ -224,6 +288,8 @@ impl Peers for RandomRing {
             self.ring.send(play.stage, CLIENT, json!({ "type": "read", "key": key }));
             self.wait(play, 3)?;
         }
+        // The last newcomer gets all that the node still has.
+        self.ask_for_keys(play, before(self.ring.position, 1));
         self.wait_until(play, REPLY_MS, |peers, _| peers.ring.is_idle()).map(drop)
     }
 }

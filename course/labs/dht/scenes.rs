@@ -7,7 +7,7 @@ use tester::{
 };
 
 use super::{
-    budgets::{growing_ring, sixteen_nodes},
+    budgets::{growing_ring, late_growth, sixteen_nodes},
     cluster::{CLIENT, JOIN_MS, Mishap, REPLY_MS, Ring},
 };
 
@@ -33,6 +33,9 @@ scenes! {
         "Les sauts des lectures sont comptés dans un anneau de 16 nœuds.";
     "growing-ring", 128, growing_ring:
         "The ring grows from 2 nodes to 128.", "L'anneau passe de 2 nœuds à 128.";
+    "late-growth", 128, late_growth:
+        "The node joins a small ring, which grows much later.",
+        "Le nœud rejoint un petit anneau, qui grandit bien plus tard.";
 }
 
 /// The ring of a written scene, on its stage.
