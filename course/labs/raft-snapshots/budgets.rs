@@ -75,6 +75,16 @@ pub(super) fn await_catch_up(
              rattrapage est de {CATCH_UP_BYTES_MAX}."
         );
     }
+    require_length(cluster, name, length)
+}
+
+/// Ends the scene if a peer that has answered for two seconds has a shorter log.
+pub(super) fn require_length(
+    cluster: &mut Cluster<'_, '_>,
+    name: &str,
+    length: usize,
+) -> Result<(), Stop> {
+    let reached = cluster.peer(name).log.len();
     if reached < length {
         return fail!(
             cluster,

@@ -11,6 +11,7 @@
 //!   model        the model of raft-clients, told where an `append` stands for a snapshot
 //!   peers        lets the peers of all scenes of Raft read and send snapshots
 //!   scenes       the written scenes; `budgets` has their limits on bytes
+//!   rounds       two long scenes, which combine the origins of a snapshot with faults
 //! ```
 
 mod budgets;
@@ -18,6 +19,7 @@ mod history;
 mod invariants;
 mod model;
 pub(crate) mod peers;
+mod rounds;
 mod scenes;
 mod store;
 

@@ -1,11 +1,12 @@
 //! Scenes about log compaction and snapshots (§7).
 
 use serde_json::json;
-use tester::{disk::Disk, fail, scenes::Stop, tell};
+use tester::{disk::Disk, fail, scenes::Stop, tell, translate};
 
 use super::{
     budgets::{await_catch_up, await_small_disk, long_write},
     peers::{describe_received, snapshot},
+    rounds::{passed_on, two_behind},
 };
 use crate::shared::raft::{
     cluster::{Cluster, HEARTBEAT_MS, LONG_WAIT_MS, Leader, cas, read, write},
@@ -54,6 +55,15 @@ scenes! {
     "far-behind", 3, far_behind:
         "You lead, and a follower returns after a long absence.",
         "Vous êtes leader, et un suiveur revient après une longue absence.";
+    "busy-disk", 3, busy_disk:
+        "Entries and snapshots arrive while you compact your log.",
+        "Des entrées et des instantanés arrivent pendant que vous compactez votre journal.";
+    "passed-on", 5, passed_on:
+        "You install snapshots and apply further entries. Then you lead, and a follower needs your snapshot.",
+        "Vous installez des instantanés et appliquez la suite. Puis vous dirigez, et un suiveur a besoin du vôtre.";
+    "two-behind", 5, two_behind:
+        "You lead, and two followers fall behind again and again.",
+        "Vous êtes leader, et deux suiveurs prennent du retard à plusieurs reprises.";
 }
 
 /// Returns the length that the log had before.
@@ -72,14 +82,18 @@ fn tell_load(cluster: &mut Cluster<'_, '_>) {
     );
 }
 
-fn offer_snapshot(cluster: &mut Cluster<'_, '_>, leader: &Leader, index: usize) {
+pub(super) fn offer_snapshot(cluster: &mut Cluster<'_, '_>, leader: &Leader, index: usize) {
     let body = snapshot(cluster.stage, leader, index);
     let sentence = describe_received(cluster.language(), leader.name, &body).unwrap_or_default();
     cluster.stage.send_told(leader.name, body, sentence);
 }
 
 /// Returns at the moment when the node acknowledges the snapshot. The model reports an answer that does not come.
-fn send_snapshot(cluster: &mut Cluster<'_, '_>, leader: &Leader, index: usize) -> Result<(), Stop> {
+pub(super) fn send_snapshot(
+    cluster: &mut Cluster<'_, '_>,
+    leader: &Leader,
+    index: usize,
+) -> Result<(), Stop> {
     offer_snapshot(cluster, leader, index);
     let answer = cluster.watch(2 * LONG_WAIT_MS, |_, sent| match sent {
         Sent::Acknowledgement { term, index: last } if term == leader.term && last >= index => {
@@ -134,7 +148,12 @@ fn long_log(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         "n1 s'est tu, et vous vous êtes présenté."
     );
     cluster.stage.cut_power()?;
-    elect_and_read(cluster, &leader, &["n2"])
+    cluster.spread(&leader, &[]);
+    cluster.connect_only(&["n1"]);
+    cluster.elect(&["n1"])?;
+    cluster.call(&read())?;
+    tell!(cluster, "n2 came back, with an empty log.", "n2 est revenu, avec un journal vide.");
+    await_catch_up(cluster, "n2", MISSED_WRITES)
 }
 
 /// Waits for one heartbeat at most, and returns true as soon as the disk is in this state.
@@ -198,6 +217,51 @@ fn crash_in_compaction(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     tell!(cluster, "You acknowledged one more entry.", "Vous avez acquitté une entrée de plus.");
     cluster.stage.cut_power()?;
     elect_and_read(cluster, &leader, &["n2"])
+}
+
+/// Each message arrives during the flush of the one before, so compactions overlap each other and other writes.
+fn busy_disk(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    let mut leader = cluster.new_leader("n1", &[]);
+    tell_load(cluster);
+    // Each pair has a number of writes, and whether a snapshot brings them.
+    let rounds = [
+        [(43, false), (43, false), (1, false)],
+        [(3, true), (3, true), (1, false)],
+        [(MANY_WRITES + 1, false), (2, true), (1, false)],
+    ];
+    for round in rounds {
+        for (count, is_snapshot) in round {
+            let previous = add_long_writes(&mut leader, count);
+            leader.commit = leader.log.len();
+            if is_snapshot {
+                offer_snapshot(cluster, &leader, leader.commit);
+            } else {
+                let (first, last) = (previous + 1, leader.commit);
+                let sentence = translate!(
+                    cluster.language(),
+                    "n1 sent you its log from index {first} to {last}, all committed.",
+                    "n1 vous a envoyé son journal de l'index {first} à {last}, entièrement validé."
+                );
+                cluster.stage.send_told("n1", leader.append_after(previous).to_json(), sentence);
+            }
+            cluster.wait(3)?;
+        }
+        if watch_disk(cluster, Disk::has_deleted_all)? {
+            interrupt_write(cluster, &leader, 0)?;
+        }
+        cluster.replicate(&leader, leader.commit)?;
+        await_small_disk(cluster, Some(&leader), leader.commit)?;
+        cluster.stage.cut_power()?;
+        cluster.offer("n1", &leader.heartbeat())?;
+    }
+    // The records from before a restart count too.
+    for _ in 0..MANY_WRITES / 7 {
+        let previous = add_long_writes(&mut leader, 7);
+        leader.commit = leader.log.len();
+        cluster.replicate(&leader, previous)?;
+        await_small_disk(cluster, Some(&leader), leader.commit)?;
+    }
+    Ok(())
 }
 
 fn compacted_vote(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {

@@ -55,6 +55,8 @@ pub(crate) struct Peer {
     pub withheld_term: Option<u64>,
     /// What the node has sent to it, if a script counts that.
     pub received_bytes: Option<usize>,
+    /// The network loses so many more of the snapshots that would reach it.
+    pub snapshots_to_lose: usize,
 }
 
 impl Peer {
@@ -169,6 +171,12 @@ impl<'s, 'n> Cluster<'s, 'n> {
             *bytes += message.body.to_string().len();
         }
         self.term = self.term.max(sent.term().unwrap_or(0));
+        if let Some(Peer { snapshots_to_lose: left @ 1.., is_cut_off: false, .. }) =
+            self.peers.get_mut(&message.dest).filter(|_| message.kind() == "snapshot")
+        {
+            *left -= 1;
+            return Ok(Some((message.dest, sent)));
+        }
         match &sent {
             Sent::Append(append) if !self.peer(&message.dest).is_cut_off => {
                 let peer = self.peer(&message.dest);

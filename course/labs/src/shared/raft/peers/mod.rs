@@ -28,6 +28,14 @@ use super::{
 use crate::registry::raft_snapshots::peers as snapshots;
 
 const NAMES: [&str; 5] = ["n0", "n1", "n2", "n3", "n4"];
+/// The last one needs a disk.
+const FAULTS: &[(u64, SceneFault)] = &[
+    (3, SceneFault::Link),
+    (1, SceneFault::Burst),
+    (12, SceneFault::Late),
+    (5, SceneFault::Copy),
+    (1, SceneFault::Restart),
+];
 
 /// The labs before the one about the disk have no power cuts.
 pub(crate) type WithoutDisk = World<0>;
@@ -110,12 +118,8 @@ impl<const POWER_CUTS: u64> Peers for World<POWER_CUTS> {
         (1, Self::bring_back_old_entries),
         (2, Self::calm_down),
     ];
-    const FAULTS: &'static [(u64, SceneFault)] = &[
-        (3, SceneFault::Link),
-        (1, SceneFault::Burst),
-        (12, SceneFault::Late),
-        (5, SceneFault::Copy),
-    ];
+    const FAULTS: &'static [(u64, SceneFault)] =
+        if POWER_CUTS == 0 { FAULTS.split_at(FAULTS.len() - 1).0 } else { FAULTS };
     const NODE_COUNTS: &'static [usize] = &[3, 5, 5];
     const IS_ANY_NODE: bool = true;
     const SCENES: u64 = if POWER_CUTS == 0 { 18 } else { 9 };
@@ -168,6 +172,22 @@ impl<const POWER_CUTS: u64> Peers for World<POWER_CUTS> {
         let from = NAMES.iter().position(|name| *name == message.src).unwrap_or_default();
         self.told.retain(|(subject, _), _| !matches!(*subject, "received" | "answer"));
         self.deliver(play, from, message.body);
+    }
+
+    /// A peer keeps its term, its vote and its log, but not its role or its `commit`. It may win the next term.
+    fn restart_peer(&mut self, play: &mut Play<'_, '_>, peer: &str) -> Result<(), Stop> {
+        let node = NAMES.iter().position(|name| *name == peer).unwrap_or_default();
+        self.take_down(play, peer)?;
+        self.candidate.take_if(|(candidate, ..)| *candidate == node);
+        let term = self.members[node].peer.term;
+        if self.reign_of(term).is_some_and(|reign| self.reigns[reign].node == node) {
+            (self.members[node].peer.term, self.members[node].vote) = (term + 1, (term + 1, node));
+            if let Some(reign) = self.try_to_win(play, node, term + 1, false) {
+                self.reigns[reign].leader.commit = 0;
+                self.send_entries(play, reign, self.reigns[reign].previous, 0);
+            }
+        }
+        Ok(())
     }
 
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {
