@@ -109,7 +109,7 @@ impl Peers for Merchants {
         (2, Self::pause),
         (1, Self::crowd),
     ];
-    const FAULTS: &'static [(u64, SceneFault)] = &[(3, SceneFault::Copy)];
+    const FAULTS: &'static [(u64, SceneFault)] = &[(3, SceneFault::Copy), (1, SceneFault::Restart)];
     const NODE_COUNTS: &'static [usize] = &[2];
     const SCENES: u64 = 5;
     const STEPS: u64 = 100;
@@ -122,6 +122,11 @@ impl Peers for Merchants {
     fn is_promise(&self, _play: &Play<'_, '_>, message: &Message) -> bool {
         let order = self.clients.request_of(message).and_then(|request| request.get("order"));
         order.is_some_and(|order| !self.reported.contains(&order.to_string()))
+    }
+
+    fn restart_peer(&mut self, play: &mut Play<'_, '_>, peer: &str) -> Result<(), Stop> {
+        self.clients.renumber(peer);
+        self.take_down(play, peer)
     }
 
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {

@@ -29,6 +29,8 @@ pub(crate) struct Cluster {
     /// The keys and versions that the node has acknowledged.
     acknowledged: BTreeSet<String>,
     last_reply: Value,
+    /// The node loses its majority when it next sends a request of this type.
+    fatal_round: Option<&'static str>,
 }
 
 impl Cluster {
@@ -110,6 +112,25 @@ impl Cluster {
         self.clients.send_from(play, "c4", request.clone());
         self.wait_until(play, 1001, |cluster, _| cluster.clients.open.is_empty())?;
         require_result(play.stage, &request, &self.last_reply)
+    }
+
+    /// One round of a request lacks a single node. The others answer each repetition, at once or late.
+    fn request_without_majority(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        play.stage.heal();
+        self.fatal_round = Some(play.pick(&["get", "set"]));
+        self.request(play)?;
+        self.sleep(play, 2500)?;
+        self.fatal_round = None;
+        Ok(())
+    }
+
+    fn cut_off_majority(&mut self, play: &mut Play<'_, '_>) {
+        let reached = self.cut_off_minority(play);
+        play.stage.set_link(&reached[0], Link::Cut);
+        for peer in &reached[1..] {
+            let lag_ms = play.pick(&[1, 120, 220, 320, 550]);
+            play.stage.set_lag(peer, lag_ms);
+        }
     }
 
     /// The number of a version that lies so far above the newest one of this key.
@@ -216,6 +237,7 @@ impl Peers for Cluster {
     const MOVES: &'static [Move<Self>] = &[
         (8, Self::request),
         (2, Self::request_with_majority),
+        (3, Self::request_without_majority),
         (5, Self::write_elsewhere),
         (2, Self::read_unfinished_write),
         (3, Self::set_late),
@@ -227,6 +249,8 @@ impl Peers for Cluster {
         (2, SceneFault::Burst),
         (6, SceneFault::Late),
         (4, SceneFault::Copy),
+        (1, SceneFault::Lag),
+        (1, SceneFault::Restart),
     ];
     const NODE_COUNTS: &'static [usize] = &[3, 5];
     const IS_ANY_NODE: bool = true;
@@ -255,9 +279,17 @@ impl Peers for Cluster {
         }
     }
 
+    fn restart_peer(&mut self, play: &mut Play<'_, '_>, peer: &str) -> Result<(), Stop> {
+        self.clients.renumber(peer);
+        self.take_down(play, peer)
+    }
+
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {
         let (Message { dest, body, .. }, request) = (message, self.clients.hear(play, message));
         let key = &body["key"];
+        if self.fatal_round.take_if(|kind| *kind == message.kind()).is_some() {
+            self.cut_off_majority(play);
+        }
         match (message.kind(), request) {
             ("set_ok", Some(set)) => {
                 self.acknowledged.insert(format!("{} {}", set["key"], set["version"]));

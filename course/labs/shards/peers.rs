@@ -126,6 +126,8 @@ impl Peers for Cluster {
         (1, SceneFault::Burst),
         (8, SceneFault::Late),
         (2, SceneFault::Retry),
+        (1, SceneFault::Lag),
+        (1, SceneFault::Restart),
     ];
     const NODE_COUNTS: &'static [usize] = &[3, 3, 5];
     const IS_ANY_NODE: bool = true;
@@ -150,6 +152,11 @@ impl Peers for Cluster {
 
     fn retry(&mut self, play: &mut Play<'_, '_>, request: Value) -> Result<(), Stop> {
         self.send(play, request)
+    }
+
+    fn restart_peer(&mut self, play: &mut Play<'_, '_>, peer: &str) -> Result<(), Stop> {
+        self.clients.renumber(peer);
+        self.take_down(play, peer)
     }
 
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {

@@ -16,6 +16,8 @@ use crate::shared::{
 const ANIMALS: [&str; 8] = ["cat", "dog", "owl", "fox", "yak", "ant", "elk", "bee"];
 /// A little more than the time after which a request must have been sent again.
 const RETRY_MS: u64 = 5400;
+/// More open purchases than a program is likely to send in one round, if it has a limit.
+const CROWD: usize = 70;
 
 #[derive(Default)]
 pub(crate) struct World {
@@ -107,6 +109,8 @@ impl Peers for World {
         (3, SceneFault::Late),
         (2, SceneFault::Copy),
         (4, SceneFault::Retry),
+        (1, SceneFault::Lag),
+        (1, SceneFault::Restart),
     ];
     const NODE_COUNTS: &'static [usize] = &[2];
     const SCENES: u64 = 5;
@@ -173,6 +177,9 @@ impl Peers for World {
             self.ask(play, json!({ "type": "cancel", "order": copy["order"] }))?;
         }
         self.ask(play, copy)?;
+        for number in 0..if play.is_long { CROWD } else { 0 } {
+            self.place_order(play, &[format!("hen{number}")].into())?;
+        }
         self.sleep(play, RETRY_MS)?;
         self.settle(play)
     }

@@ -80,6 +80,18 @@ impl<const IS_DURABLE: bool> Users<IS_DURABLE> {
         self.begin(play, complete(&task, &token))
     }
 
+    /// Each of three new tasks gets the token of another one, while two are leased and one is waiting.
+    fn swap_tokens(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        let (tasks, first) = (["left", "middle", "right"].map(Value::from), self.deliveries.len());
+        tasks.iter().try_for_each(|task| self.ask(play, json!({ "type": "put", "task": task })))?;
+        (0..2).try_for_each(|_| self.ask(play, json!({ "type": "take" })))?;
+        for Delivery { task, token, .. } in self.deliveries.split_off(first) {
+            let mut others = tasks.iter().filter(|other| **other != task);
+            others.try_for_each(|other| self.ask(play, complete(other, &token)))?;
+        }
+        Ok(())
+    }
+
     fn list_dead_letters(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.begin(play, json!({ "type": "dead_letters" }))
     }
@@ -236,6 +248,7 @@ impl<const IS_DURABLE: bool> Peers for Users<IS_DURABLE> {
         if play.is_long && play.stage.turn_count() < TURNS_MAX {
             self.crowd(play)?;
         }
+        self.swap_tokens(play)?;
         self.ask(play, json!({ "type": "dead_letters" }))
     }
 }
