@@ -42,6 +42,8 @@ const UNFINISHED_NS_MAX: u64 = 900 * MILLISECOND_NS;
 /// A node with short turns is measured so many times less often while it uses less than this fraction of its memory.
 /// Each measurement reads all processes, and on a busy machine most of a turn is spent waiting for a processor.
 const SMALL_NODE_RATIO: u32 = 8;
+/// After so many turns, the overrun of a node counts for its whole cluster. Before, its runtime may still be compiling.
+const WARM_UP_TURNS: u64 = 100;
 
 /// The nodes of a cluster in virtual time. It can be used for many runs.
 #[derive(Debug)]
@@ -65,6 +67,8 @@ struct Node {
     /// True if it was far below its limit of memory then.
     is_small: bool,
     overrun: Overrun,
+    /// That of the other nodes. They share one reserve, or a larger cluster would take longer to use it up.
+    others_overrun: Duration,
     now_ns: u64,
     /// The beginning of a line that an earlier turn has written, and when its end is due.
     unfinished: Option<(Vec<u8>, u64)>,
@@ -121,6 +125,7 @@ impl Nodes for Lockstep {
             unchecked: Duration::ZERO,
             is_small: false,
             overrun: Overrun::default(),
+            others_overrun: Duration::ZERO,
             now_ns: clock.monotonic_ns,
             unfinished: None,
         });
@@ -133,7 +138,11 @@ impl Nodes for Lockstep {
         clock: Clock,
         message: Option<&Message>,
     ) -> Result<Output, Misbehaviour> {
+        let others = self.nodes[..node].iter().chain(&self.nodes[node + 1..]).flatten();
+        let others_overrun =
+            others.filter(|it| it.turn_count > WARM_UP_TURNS).map(|it| it.overrun.time).sum();
         let running = self.nodes[node].as_mut().expect("only a node that was started gets a turn");
+        running.others_overrun = others_overrun;
         running.begin_turn(node, clock, message);
         let output = running.finish_turn();
         running.is_idle = output.is_ok();
@@ -224,7 +233,10 @@ impl Node {
             // The log is read second, so it is complete if the turn has ended.
             self.connection.read_log()?;
             self.unchecked += began_at.elapsed();
-            let can_wait = self.is_small && turn_began_at.elapsed() < CHECK_INTERVAL;
+            let may_overrun = self.connection.limits.turn_average.is_some()
+                && self.unchecked > self.overrun.allowed;
+            let can_wait =
+                self.is_small && !may_overrun && turn_began_at.elapsed() < CHECK_INTERVAL;
             if self.unchecked >= CHECK_INTERVAL * if can_wait { SMALL_NODE_RATIO } else { 1 } {
                 self.check(&mut stall, end.is_some())?;
             }
@@ -334,16 +346,16 @@ impl Node {
         self.overrun.extend(usage.cpu);
         // If each turn takes twice as long as the last, twice the reserve may pass before this is checked.
         let reserve = limits.stall * 2 / 5;
-        if self.overrun.time < reserve {
+        if self.overrun.time.is_zero() || self.overrun.time + self.others_overrun < reserve {
             return Ok(());
         }
         let (ms, seconds) = (average.as_millis(), reserve.as_secs_f32());
         let text = translate!(
             self.connection.language,
-            "is too slow: it has computed for {seconds} s more than its turns allow, at most {ms} ms each. Do its \
-             timers multiply, or does a list grow forever?",
-            "est trop lent : il a calculé {seconds} s de plus que permis, soit au plus {ms} ms par tour. Ses \
-             minuteurs se multiplient-ils, ou une liste grandit-elle sans fin ?"
+            "is too slow: the program has computed for {seconds} s more than its turns allow, at most {ms} ms each. \
+             Do its timers multiply, or does a list grow forever?",
+            "est trop lent : le programme a calculé {seconds} s de plus que permis, soit au plus {ms} ms par tour. \
+             Ses minuteurs se multiplient-ils, ou une liste grandit-elle sans fin ?"
         );
         Err(self.connection.blame("hang", &text))
     }

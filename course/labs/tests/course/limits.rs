@@ -28,6 +28,21 @@ fn a_find_that_circles_ends_its_scene() {
 }
 
 #[test]
+fn requests_that_a_node_keeps_passing_on_are_called_a_circle() {
+    let code = r#"
+@node.on("who_leads")
+def pass_on(message):
+    node.call(node.id, {"type": "who_leads"}, print)
+node.on_init(lambda: [pass_on(None) for _ in range(4)])
+node.run()"#;
+    let program = judge::edited("failover", &[("node.run()", code)]);
+    let grade = check(only_scene("failover", "steady-leader"), &program);
+    let failure = grade.first_failure().unwrap();
+    assert!(failure.rule == "endless" && failure.story.contains("in a circle"), "{failure:?}");
+    assert!(grade.scenes[0].1.work < 3_000);
+}
+
+#[test]
 fn a_turn_with_thousands_of_messages_ends_its_scene() {
     let edit = ("for backup in self.backups:", "for backup in self.backups * 20_000:");
     let program = judge::edited("primary-backup", &[edit]);
