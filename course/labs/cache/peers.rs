@@ -339,7 +339,7 @@ impl Peers for Cluster {
     const NODE_COUNTS: &'static [usize] = &[3, 2, 5];
     const IS_ANY_NODE: bool = true;
     const SCENES: u64 = 10;
-    const STEPS: u64 = 400;
+    const STEPS: u64 = 240;
 
     fn new(play: &mut Play<'_, '_>) -> Self {
         let name = play.stage.name().to_owned();

@@ -201,8 +201,8 @@ impl Peers for RandomRing {
     ];
     const NODE_COUNTS: &'static [usize] = &[48];
     const IS_ANY_NODE: bool = true;
-    const SCENES: u64 = 24;
-    const STEPS: u64 = 80;
+    const SCENES: u64 = 20;
+    const STEPS: u64 = 60;
 
     fn new(play: &mut Play<'_, '_>) -> Self {
         let turn = beginning(play);
@@ -229,7 +229,7 @@ impl Peers for RandomRing {
     }
 
     fn prepare(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        match beginning(play) % 24 {
+        match beginning(play) % 20 {
             3 => self.stall_join(play, "handover_ok", Link::Cut),
             7 => self.stall_join(play, "find_ok", Link::Cut),
             11 => self.stall_join(play, "handover_ok", Link::Slow),

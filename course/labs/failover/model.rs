@@ -247,7 +247,9 @@ impl Replica {
         if is_change {
             self.judge_application(at, &state)?;
         }
-        self.timers.send(at, &message.dest, self.state(self.reached).leader == at.name, is_change);
+        let before = self.state(self.reached);
+        let was_leader = before.leader == at.name && before.epoch >= state.epoch;
+        self.timers.send(at, &message.dest, was_leader, is_change);
         self.note(at, state);
         Ok(())
     }

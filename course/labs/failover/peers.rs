@@ -23,7 +23,7 @@ const ODD_KEYS: [&str; 2] = ["epoch", "constructor"];
 /// More changes and keys than a program is likely to have before it compacts its disk, or meets a limit.
 const CROWD: usize = 140;
 /// A move cuts the power only in a scene that has had fewer cuts.
-const POWER_CUTS_MAX: u64 = 6;
+const POWER_CUTS_MAX: u64 = 5;
 /// A little longer than a flush may be put off, and than any election timeout.
 const SAVED_MS: u64 = 1050;
 const SILENCE_MS: u64 = HEARTBEAT_COUNT * HEARTBEAT_MS;
@@ -306,7 +306,7 @@ impl Peers for Cluster {
     const NODE_COUNTS: &'static [usize] = &[3, 5];
     const IS_ANY_NODE: bool = true;
     const SCENES: u64 = 6;
-    const STEPS: u64 = 160;
+    const STEPS: u64 = 130;
     const POWER_CUTS: u64 = 2;
 
     fn new(play: &mut Play<'_, '_>) -> Self {

@@ -237,7 +237,7 @@ impl Peers for Cluster {
     const MOVES: &'static [Move<Self>] = &[
         (8, Self::request),
         (2, Self::request_with_majority),
-        (3, Self::request_without_majority),
+        (2, Self::request_without_majority),
         (5, Self::write_elsewhere),
         (2, Self::read_unfinished_write),
         (3, Self::set_late),

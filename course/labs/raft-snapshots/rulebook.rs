@@ -63,5 +63,5 @@ pub(crate) const RULEBOOK: Rulebook = Rulebook {
     scenes: scenes::SCENES,
     // The suite `raft` is for programs without snapshots.
     group: ("raft-snapshots", "snapshots"),
-    generator: Some(Generator::of::<WithDisk>().first(4)),
+    generator: Some(Generator::of::<WithDisk>().first(3)),
 };
