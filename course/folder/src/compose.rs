@@ -20,7 +20,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use labs::{CodeLanguage, Lab, System, SystemNode, Version};
+use labs::{Lab, System, SystemNode, Version};
 use runner::{OWN_FOLDER, Toolchain, go};
 use serde_json::json;
 use tester::{language::Language, translate};
@@ -282,7 +282,7 @@ fn supplied_file(
     toolchain: &Toolchain,
     language: Language,
 ) -> Option<(String, String)> {
-    let code = Some(toolchain.language).filter(|code| *code != CodeLanguage::Go)?;
+    let code = (!toolchain.is_compiled).then_some(toolchain.language)?;
     let lab = Lab::named(node.supplied.as_ref()?)?;
     Some((
         format!("{}.{}", lab.name, code.extension()),

@@ -7,7 +7,7 @@ use std::{env, path};
 
 use chaos::{NodeConfig, node_name};
 use folder::{CourseError, CourseResult, LearnerFolder};
-use labs::{CodeLanguage, System};
+use labs::System;
 use projects::Server;
 use runner::ScratchFolder;
 use tester::{language::Language, translate};
@@ -124,8 +124,8 @@ impl Plan {
 
     fn served_node(&self, node: usize, program: &Server) -> CourseResult<NodeConfig> {
         let mut config = program.node_config(&self.names[node], "");
-        let code = program.program().toolchain().map(|toolchain| toolchain.language);
-        if code == Some(CodeLanguage::Go) && self.system.nodes[node].supplied.is_none() {
+        let is_compiled = program.program().toolchain().is_some_and(|it| it.is_compiled);
+        if is_compiled && self.system.nodes[node].supplied.is_none() {
             // `lab serve` needs the source to show the line of a panic.
             let main = self.folder.main(self.language)?;
             config.command = vec![path::absolute(&main).unwrap_or(main).display().to_string()];
