@@ -1,5 +1,5 @@
 //! The specification of `raft`: each file under `tests/scripts` is one scenario, run on a small cluster in one thread.
-//! `UPDATE_GOLDENFILES=1 cargo test -p archipel-raft` writes the output again. Read the difference afterwards.
+//! `UPDATE_GOLDENFILES=1 cargo test-crate archipel-raft` writes the output again. Read the difference afterwards.
 //!
 //! ```text
 //!   commands  the commands of the scripts       runner     executes them

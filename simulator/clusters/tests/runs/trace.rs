@@ -1,5 +1,5 @@
-//! Compares the trace of a small run with a golden file. `UPDATE_GOLDENFILES=1 cargo test -p archipel-clusters` writes
-//! the file anew; read the difference. It changes whenever a seed decides something else.
+//! Compares the trace of a small run with a golden file. `UPDATE_GOLDENFILES=1 cargo test-crate archipel-clusters`
+//! writes the file anew; read the difference. It changes whenever a seed decides something else.
 
 use std::{env, fs, path::Path};
 
