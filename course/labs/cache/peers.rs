@@ -276,7 +276,7 @@ impl Cluster {
         self.probe_lease_end(play)
     }
 
-    /// A single write must end in time, although some caches stay silent and the others fetch again at once.
+    /// A single write must end in time, although some caches get no invalidation and the others fetch again at once.
     fn write_popular_key(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         if play.stage.name() != STORE {
             return play.skip();
@@ -294,8 +294,16 @@ impl Cluster {
         let is_confirmed = |cluster: &Self, _: &Play<'_, '_>| {
             cluster.parties.open.iter().all(|it| it.1.kind() != "write")
         };
-        if !self.wait_until(play, RECOVERY_MS + SLACK_NS / MILLISECOND_NS, is_confirmed)? {
-            self.parties.expect_replies(play.stage, RECOVERY_MS)?;
+        let (due_ns, is_one_way) =
+            (play.stage.after_ms(RECOVERY_MS) + SLACK_NS, play.rng.ratio(1, 2));
+        while !self.wait_until(play, 250, is_confirmed)? {
+            if play.stage.now_ns() >= due_ns {
+                self.parties.expect_replies(play.stage, RECOVERY_MS)?;
+            }
+            // A cache that nothing reaches keeps repeating its fetch.
+            if is_one_way && silent_count > 0 {
+                self.parties.send(play.stage, &caches[0], request("fetch", key));
+            }
         }
         self.refetches = false;
         self.settle(play)

@@ -80,7 +80,7 @@ pub(super) fn growing_ring(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 pub(super) fn late_growth(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let count = cluster.stage.names().len();
     cluster.join(POSITION, &[position_of(1, count)])?;
-    let seconds = idle(cluster, 200, 2_000)?;
+    let seconds = idle(cluster, 200, 1_000)?;
     tell!(
         cluster.stage,
         "For {seconds} s, the ring had two nodes. Then it began to grow.",
@@ -88,7 +88,7 @@ pub(super) fn late_growth(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     );
     for node in 2..=CONTACTS_MAX + 4 {
         cluster.ring.members.insert(position_of(node, count), node_name(node));
-        idle(cluster, 3, 100)?;
+        idle(cluster, 3, 40)?;
     }
     fill_ring(cluster);
     check_routes(cluster)

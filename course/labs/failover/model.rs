@@ -220,13 +220,22 @@ impl Replica {
                 "But {leader} led epoch {epoch}, so you could only take over with epoch {next}.",
                 "Or {leader} dirigeait l'époque {epoch} : vous ne pouviez prendre le relais qu'avec l'époque {next}."
             )
+        } else if at.power_cut_since(self.seen[self.reached].at_ns).is_some() {
+            violation!(
+                at,
+                KEEP,
+                "But you had to keep the `number` {number} and the `values` {values} through the power cut, and no \
+                 write explains the difference. Do you save and load them correctly, and keep them as a leader?",
+                "Or vous deviez garder le `number` {number} et les `values` {values} malgré la coupure, et aucune \
+                 écriture n'explique l'écart. Sont-ils bien enregistrés, rechargés, puis gardés en tant que leader ?"
+            )
         } else {
             violation!(
                 at,
                 if was_leader { WRITE } else { NEXT_EPOCH },
-                "Before that, `number` was {number} and `values` was {values}. Only a write changes them: it sets its \
-                 key, and adds 1 to `number`.",
-                "Juste avant, `number` valait {number} et `values` valait {values}. Seule une écriture les change : \
+                "Before that, `number` had to be {number} and `values` {values}. Only a write changes them: it sets \
+                 its key, and adds 1 to `number`.",
+                "Juste avant, `number` devait valoir {number} et `values` {values}. Seule une écriture les change : \
                  elle modifie sa clé, et ajoute 1 à `number`."
             )
         };

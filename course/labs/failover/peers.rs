@@ -113,9 +113,9 @@ impl Cluster {
         if leads(play) {
             return play.skip();
         }
-        let (before, began_ns) = (play.model::<Replica>().highest().clone(), play.stage.now_ns());
+        let before = play.model::<Replica>().highest().clone();
+        tell!(play, "Some time passed.", "Un moment s'est écoulé.");
         self.wait_until(play, SILENCE_MS, |_, play| leads(play))?;
-        play.tell_time_since(began_ns);
         let rival = play.pick(&play.stage.peers());
         if rival == before.leader {
             self.write(play)?;

@@ -11,7 +11,7 @@ use super::INITIAL_BALANCE;
 use crate::shared::clients::{Clients, WithClients, new_name};
 
 /// More than a cache of a usual size holds.
-const CROWD: i64 = 1100;
+const CROWD: i64 = 5100;
 
 pub(crate) struct Payers {
     clients: Clients,
@@ -41,7 +41,10 @@ impl Payers {
     }
 
     fn crowd(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        if self.payments.is_empty() || std::mem::replace(&mut self.has_had_crowd, true) {
+        if !play.is_long
+            || self.payments.is_empty()
+            || std::mem::replace(&mut self.has_had_crowd, true)
+        {
             return play.skip();
         }
         tell!(

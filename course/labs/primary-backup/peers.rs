@@ -169,6 +169,15 @@ impl Cluster {
             self.clients.send(play, json!({ "type": "write", "key": "busy", "value": value }));
             self.wait(play, 1)?;
         }
+        // Behind that backlog, the other backups miss a copy too.
+        self.wait(play, 20)?;
+        play.stage.set_links(Link::Cut);
+        self.clients.send(play, json!({ "type": "write", "key": "busy", "value": "last" }));
+        self.wait(play, 20)?;
+        for other in play.stage.peers().iter().filter(|it| **it != backup) {
+            play.stage.set_link(other, Link::Works);
+        }
+        self.sleep_until(play, play.stage.after_ms(1500))?;
         self.wait_for_confirmations(play)?;
         self.sleep(play, 1100)?;
         self.read_all(play)
@@ -182,12 +191,17 @@ impl Cluster {
         for _ in 0..4 {
             self.write(play)?;
         }
-        // The last copy that a backup has seen need not be the latest.
+        // The last copy that a backup has applied or seen need not be the latest.
+        let copies =
+            ["x", "y", "z"].map(|key| self.add_copy(&json!({ "key": key, "value": "old" })));
+        copies.into_iter().rev().for_each(|copy| self.send_copy(play, copy));
+        self.keys.push(json!("z"));
         self.send_copy(play, self.copies[0].clone());
         self.sleep(play, 1100)?;
         self.read_all(play)?;
         self.ask(play, json!({ "type": "promote" }))?;
         self.is_promoted = true;
+        self.ask(play, json!({ "type": "write", "key": "z", "value": "new" }))?;
         self.read_all(play)?;
         for _ in 0..6 {
             self.write(play)?;

@@ -450,12 +450,12 @@ fn describe_minority(at: &Moment, request: &Request, holders: &[(String, usize)]
         violation!(
             at,
             WRITE_BACK,
-            "But of the other nodes, {names} had reported or acknowledged this value. You answered before you had \
-             written the value back to {majority} of the {total} nodes, so a read that asks the rest goes back in \
-             time.",
-            "Or, parmi les autres nœuds, ceux qui avaient annoncé ou acquitté cette valeur étaient : {names}. Vous \
-             avez répondu avant de l'avoir réécrite sur {majority} nœuds sur {total} : une lecture qui interroge le \
-             reste revient en arrière."
+            "But of the other nodes, {names} had reported or acknowledged this value with its newest version. You \
+             answered before you had written the value back to {majority} of the {total} nodes, so a read that asks \
+             the rest goes back in time.",
+            "Or, parmi les autres nœuds, ceux qui avaient annoncé ou acquitté cette valeur avec sa dernière version \
+             étaient : {names}. Vous avez répondu avant de l'avoir réécrite sur {majority} nœuds sur {total} : une \
+             lecture qui interroge le reste revient en arrière."
         )
     };
     violation.citing(holders.iter().map(|(_, event)| *event))

@@ -148,10 +148,7 @@ fn long_log(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         "n1 s'est tu, et vous vous êtes présenté."
     );
     cluster.stage.cut_power()?;
-    cluster.spread(&leader, &[]);
-    cluster.connect_only(&["n1"]);
-    cluster.elect(&["n1"])?;
-    cluster.call(&read())?;
+    elect_and_read(cluster, &leader, &["n1"])?;
     tell!(cluster, "n2 came back, with an empty log.", "n2 est revenu, avec un journal vide.");
     await_catch_up(cluster, "n2", MISSED_WRITES)
 }
@@ -261,7 +258,22 @@ fn busy_disk(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         cluster.replicate(&leader, previous)?;
         await_small_disk(cluster, Some(&leader), leader.commit)?;
     }
-    Ok(())
+    compact_before_later_term(cluster, leader)
+}
+
+/// The node compacts while its log ends with an entry of another term, and then shows its snapshot.
+fn compact_before_later_term(
+    cluster: &mut Cluster<'_, '_>,
+    mut leader: Leader,
+) -> Result<(), Stop> {
+    let previous = add_long_writes(&mut leader, MANY_WRITES);
+    (leader.term, leader.commit) = (cluster.new_term(), leader.log.len());
+    add_long_writes(&mut leader, 1);
+    cluster.offer("n1", &leader.append_after(previous))?;
+    await_small_disk(cluster, Some(&leader), leader.commit)?;
+    elect_and_read(cluster, &leader, &["n1"])?;
+    tell!(cluster, "n2 came back, with an empty log.", "n2 est revenu, avec un journal vide.");
+    await_catch_up(cluster, "n2", leader.log.len())
 }
 
 fn compacted_vote(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {

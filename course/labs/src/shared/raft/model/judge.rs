@@ -358,11 +358,11 @@ impl State {
                 facts,
                 rules::ACKNOWLEDGE,
                 "You rejected an `append` of {peer} that had your term, `prev_index` {index} and `prev_term` \
-                 {previous_term}. You had stored that entry earlier, and no leader had replaced it, so it must still \
-                 be in your log.",
+                 {previous_term}. You had accepted that entry earlier, and no leader had replaced it, so it must be \
+                 in your log.",
                 "Vous avez rejeté un `append` de {peer} qui portait votre mandat, `prev_index` {index} et `prev_term` \
-                 {previous_term}. Vous aviez enregistré cette entrée, et aucun leader ne l'avait remplacée : elle doit \
-                 donc encore figurer dans votre journal."
+                 {previous_term}. Vous aviez accepté cette entrée, et aucun leader ne l'avait remplacée : elle doit \
+                 donc figurer dans votre journal."
             )
         };
         Err(Some(facts.with_entry(previous, violation.citing([event]))))
