@@ -25,8 +25,9 @@ pub(super) struct Cluster {
     parties: Parties,
     keys: [&'static str; 2],
     restart_count: u64,
-    /// True while the caches fetch a key again as soon as it is invalidated.
-    refetches: bool,
+    /// So many more times, a cache fetches a key again as soon as it is invalidated. Without a limit, a store that
+    /// invalidates each new lease would be kept busy for thousands of turns.
+    refetches_left: u64,
     /// True if a write follows each `fetch` of the node. A value then shows from which reply it comes.
     has_busy_store: bool,
 }
@@ -290,7 +291,7 @@ impl Cluster {
         caches[..silent_count].iter().for_each(|it| play.stage.set_link(it, Link::Cut));
         let value = play.draw_value();
         self.parties.write(play.stage, key, value);
-        self.refetches = true;
+        self.refetches_left = 20;
         let is_confirmed = |cluster: &Self, _: &Play<'_, '_>| {
             cluster.parties.open.iter().all(|it| it.1.kind() != "write")
         };
@@ -305,7 +306,7 @@ impl Cluster {
                 self.parties.send(play.stage, &caches[0], request("fetch", key));
             }
         }
-        self.refetches = false;
+        self.refetches_left = 0;
         self.settle(play)
     }
 
@@ -361,7 +362,7 @@ impl Peers for Cluster {
             parties: Parties::default(),
             keys,
             restart_count: 0,
-            refetches: false,
+            refetches_left: 0,
             has_busy_store: play.stage.names().len() != 3,
         }
     }
@@ -401,7 +402,8 @@ impl Peers for Cluster {
         self.parties.hear(play.stage, message);
         let Some(key) = message.body["key"].as_str() else { return Ok(()) };
         let link = play.stage.link(&message.dest);
-        if message.kind() == "invalidate" && self.refetches && link == Link::Works {
+        if message.kind() == "invalidate" && self.refetches_left > 0 && link == Link::Works {
+            self.refetches_left -= 1;
             self.parties.send(play.stage, &message.dest, request("fetch", key));
         } else if message.kind() == "fetch" && self.has_busy_store && link != Link::Cut {
             self.parties.set(play.stage, key, format!("w{}", self.parties.fetches.len()).into());

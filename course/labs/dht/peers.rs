@@ -233,6 +233,19 @@ impl Peers for RandomRing {
             3 => self.stall_join(play, "handover_ok", Link::Cut),
             7 => self.stall_join(play, "find_ok", Link::Cut),
             11 => self.stall_join(play, "handover_ok", Link::Slow),
+            turn if turn % 8 == 1 => {
+                // The replies of earlier steps arrive while the node waits for keys that were lost.
+                play.stage.end_bursts();
+                for (kind, link) in
+                    [("find_ok", Link::Slow), ("error", Link::Slow), ("handover_ok", Link::Cut)]
+                {
+                    play.stage.disturb_next(kind, link);
+                }
+                self.rivals_left = 3;
+                self.wait_until(play, JOIN_MS, |peers, _| peers.ring.grant.is_some())?;
+                play.stage.release_all();
+                Ok(())
+            }
             turn if turn % 4 == 2 => {
                 // Replies overtake each other, and those of earlier steps arrive during later ones.
                 self.rivals_left += turn as u64 / 2;

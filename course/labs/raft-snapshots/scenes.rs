@@ -227,6 +227,7 @@ fn busy_disk(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
         [(MANY_WRITES + 1, false), (2, true), (1, false)],
     ];
     for round in rounds {
+        let first_end = leader.log.len() + round[0].0;
         for (count, is_snapshot) in round {
             let previous = add_long_writes(&mut leader, count);
             leader.commit = leader.log.len();
@@ -244,7 +245,8 @@ fn busy_disk(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
             cluster.wait(3)?;
         }
         if watch_disk(cluster, Disk::has_deleted_all)? {
-            interrupt_write(cluster, &leader, 0)?;
+            cluster.stage.cut_power()?;
+            cluster.offer("n1", &leader.append_after(first_end))?;
         }
         cluster.replicate(&leader, leader.commit)?;
         await_small_disk(cluster, Some(&leader), leader.commit)?;
