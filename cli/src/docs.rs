@@ -169,7 +169,8 @@ mod tests {
     /// So each link between two of them leads to a page that `archipel docs` prints.
     #[test]
     fn all_pages_for_users_are_included() {
-        const FOR_DEVELOPERS: [&str; 2] = ["fuzzing.md", "packages.md"];
+        const FOR_DEVELOPERS: [&str; 4] =
+            ["checks.md", "fuzzing.md", "packages.md", "releasing.md"];
         let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
         let entries = [".", "deploy", "reference"]
             .map(|folder| folder_listing::read_dir(docs.join(folder)).unwrap());

@@ -7,7 +7,7 @@
 //! ```
 //! The whole state is in the tables. The fields of the machine only save time, and can be rebuilt.
 
-use alloc::{format, string::String, sync::Arc, vec::Vec};
+use alloc::{string::String, sync::Arc, vec::Vec};
 use core::cell::OnceCell;
 
 use bytes::Bytes;
