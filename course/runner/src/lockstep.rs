@@ -235,9 +235,11 @@ impl Node {
             self.unchecked += began_at.elapsed();
             let may_overrun = self.connection.limits.turn_average.is_some()
                 && self.unchecked > self.overrun.allowed;
-            let can_wait =
-                self.is_small && !may_overrun && turn_began_at.elapsed() < CHECK_INTERVAL;
-            if self.unchecked >= CHECK_INTERVAL * if can_wait { SMALL_NODE_RATIO } else { 1 } {
+            let is_long = turn_began_at.elapsed() >= CHECK_INTERVAL;
+            let can_wait = self.is_small && !may_overrun && !is_long;
+            let interval = CHECK_INTERVAL * if can_wait { SMALL_NODE_RATIO } else { 1 };
+            // An overrun is judged at the end of a turn. If all turns are long, each regular check falls within one.
+            if self.unchecked >= interval || is_long && end.is_some() {
                 self.check(&mut stall, end.is_some())?;
             }
             if let Some(Idle { wake_ns }) = end {

@@ -96,7 +96,7 @@ fn turns_that_end_but_always_compute_for_long_are_a_hang() {
     let mut program = sample("python3", "misbehaving.py", &["slow"]);
     let turn_average = Some(Duration::from_millis(1));
     program.limits = Limits { stall: Duration::from_secs(1), turn_average, ..LIMITS };
-    let found = misbehaviour_of(program, false, 60);
+    let found = misbehaviour_of(program, false, 3);
     assert!(found.kind == "hang" && found.sentence.starts_with("n0 is too slow"), "{found:?}");
 }
 

@@ -23,7 +23,7 @@ def misbehave(reply):
         for _ in range(10**10):
             pass
     elif HOW == "slow":
-        sum(range(5_000_000))
+        sum(range(10_000_000))
         print(reply, flush=True)
     elif HOW == "block":
         ends = socket.socketpair()
