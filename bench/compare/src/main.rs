@@ -15,6 +15,7 @@
 
 mod chat;
 mod contestant;
+mod filled_kv;
 mod goals;
 mod growth;
 mod line_connection;

@@ -19,11 +19,11 @@ const SETTLE_TIME: Duration = Duration::from_secs(3);
 
 /// The loads, in the order in which they are measured.
 pub(crate) const LOADS: [Load; 5] = [
-    Load { kind: LoadKind::Puts, clients: 1 },
-    Load { kind: LoadKind::Puts, clients: 64 },
-    Load { kind: LoadKind::Puts, clients: 256 },
-    Load { kind: LoadKind::Reads, clients: 64 },
-    Load { kind: LoadKind::Renewals, clients: 64 },
+    Load::new(LoadKind::Puts, 1),
+    Load::new(LoadKind::Puts, 64),
+    Load::new(LoadKind::Puts, 256),
+    Load::new(LoadKind::Reads, 64),
+    Load::new(LoadKind::Renewals, 64),
 ];
 
 /// Measures everything in the plan.

@@ -55,7 +55,7 @@ fn put_beside(plan: &Plan, is_ours: bool, waiters: Waiters) -> Result<Speed, Str
         Waiters::Observers(count) => runtime.block_on(load::observe(&addresses, count))?,
         Waiters::NoCalls | Waiters::Pops(_) => tokio::task::JoinSet::new(),
     };
-    let (before, puts) = (node.cpu_times()[0], Load { kind: LoadKind::Puts, clients: 1 });
+    let (before, puts) = (node.cpu_times()[0], Load::new(LoadKind::Puts, 1));
     let measured = runtime.block_on(load::run(&addresses, puts, plan))?;
     if calls.try_join_next().is_some() {
         return Err(format!("{} has ended a call of {waiters:?}", kind.name()));

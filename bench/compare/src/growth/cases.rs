@@ -136,7 +136,7 @@ fn cluster_members(plan: &Plan, members: u64) -> Result<Vec<Cost>, String> {
     let (runtime, cluster) = start_kv(&plan)?;
     let idle_bytes: u64 = cluster.resident_bytes().iter().sum();
     let cpu_time = || cluster.cpu_times().iter().sum::<Duration>();
-    let (before, puts) = (cpu_time(), Load { kind: LoadKind::Puts, clients: 256 });
+    let (before, puts) = (cpu_time(), Load::new(LoadKind::Puts, 256));
     let measured = runtime.block_on(load::run(&cluster.addresses()[..1], puts, &plan))?;
     let cpu_us = (cpu_time() - before).as_secs_f64() * 1e6 / measured.all_requests as f64;
     Ok(vec![

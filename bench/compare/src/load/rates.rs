@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use etcd_messages::etcdserverpb::{PutRequest, RangeRequest};
+use kernel::Rng;
 use load::{ClosedLoop, Measurement};
 use tokio::task::JoinSet;
 use tonic::transport::Channel;
@@ -11,8 +12,8 @@ use tonic::transport::Channel;
 use super::{VALUE_BYTES, connect, renewals::RenewedLease, unary::UnaryClient};
 use crate::plan::Plan;
 
-/// The number of keys that are written and read in turn.
-const KEYS: usize = 10_000;
+/// The number of different keys of most loads.
+const KEYS: u64 = 10_000;
 /// Connections and caches warm up before the measurement.
 const WARM_UP: Duration = Duration::from_millis(300);
 
@@ -44,6 +45,15 @@ pub(crate) struct Load {
     pub(crate) kind: LoadKind,
     /// The number of clients. Each waits for a response before its next request.
     pub(crate) clients: usize,
+    /// The number of different keys, from which each request draws at random.
+    pub(crate) keys: u64,
+}
+
+impl Load {
+    /// A load on few keys.
+    pub(crate) const fn new(kind: LoadKind, clients: usize) -> Self {
+        Self { kind, clients, keys: KEYS }
+    }
 }
 
 /// Puts a cluster under load.
@@ -73,8 +83,9 @@ pub(crate) async fn run(
             members: connections[first..first + members].to_vec(),
             lease_member: channels[first + number % members].clone(),
             lease: None,
-            kind: load.kind,
-            next: number * 7919,
+            load,
+            rng: Rng::new(number as u64),
+            next: number,
             value: Bytes::from(vec![b'v'; VALUE_BYTES]),
         };
         clients.spawn(client.run_requests(running.clone()));
@@ -96,7 +107,8 @@ struct LoadClient {
     /// The member at which the client renews its lease. The first renewal grants it.
     lease_member: Channel,
     lease: Option<RenewedLease>,
-    kind: LoadKind,
+    load: Load,
+    rng: Rng,
     next: usize,
     value: Bytes,
 }
@@ -111,10 +123,10 @@ impl LoadClient {
     /// True if the request has succeeded.
     async fn send_request(&mut self) -> bool {
         self.next = self.next.wrapping_add(1);
-        let key = key((self.next % KEYS) as u64);
+        let key = key(self.rng.below(self.load.keys));
         let member = self.next % self.members.len();
         let kv = &self.members[member];
-        match self.kind {
+        match self.load.kind {
             LoadKind::Puts => {
                 let put = PutRequest { key, value: self.value.clone(), ..PutRequest::default() };
                 kv.call(&put).await

@@ -36,13 +36,20 @@ enum Requests {
     Exactly(u64),
     /// So many for each second that the load is meant to last.
     PerSecond(u64),
+    /// So many that the load lasts its whole time at the rate of a short trial.
+    ByTrial,
 }
+
+/// The requests of such a trial, for each request that is open at a time.
+const TRIAL_REQUESTS: u64 = 500;
 
 impl Load {
     pub(super) const TESTS: [&'static str; 10] =
         ["set", "get", "incr", "lpush", "rpop", "zadd", "mset", "lrange_100", "eval", "script"];
 
     pub(super) const NEW_KEYS: &'static str = "new keys";
+
+    pub(super) const FILL: &'static str = "set, from empty";
 
     pub(super) fn new(test: &'static str, clients: usize, pipeline: usize) -> Self {
         let writes = 3_000 * (clients.clamp(1, 8) * pipeline.clamp(1, 2)) as u64;
@@ -84,12 +91,43 @@ impl Load {
         }
     }
 
+    /// Writes that fill a server with 78 % of so many keys, and then long loads on all of them.
+    pub(super) fn filled(keys: u64) -> Vec<Self> {
+        let fill = Self {
+            keys,
+            requests: Requests::Exactly(keys.saturating_add(keys / 2)),
+            ..Self::new(Self::FILL, 16, 32)
+        };
+        let loads = [("set", 16, 32), ("get", 16, 32), ("set", 64, 1), ("get", 64, 1)];
+        let loads = loads.map(|(test, clients, pipeline)| Self {
+            keys,
+            requests: Requests::ByTrial,
+            ..Self::new(test, clients, pipeline)
+        });
+        [fill].into_iter().chain(loads).collect()
+    }
+
+    /// True if the server's memory and disk are measured after this load.
+    pub(super) fn measures_usage(&self) -> bool {
+        matches!(self.requests, Requests::Exactly(_))
+    }
+
     /// The number of requests of `redis-benchmark`, if loads are meant to last this long.
-    pub(super) const fn requests(&self, duration: Duration) -> u64 {
-        match self.requests {
+    #[expect(
+        clippy::cast_possible_truncation,
+        clippy::cast_sign_loss,
+        reason = "it is an estimate"
+    )]
+    fn requests(&self, server: &Server, duration: Duration) -> Result<u64, String> {
+        Ok(match self.requests {
             Requests::Exactly(count) => count,
             Requests::PerSecond(rate) => rate.saturating_mul(duration.as_secs()),
-        }
+            Requests::ByTrial => {
+                let open = (self.clients * self.pipeline) as u64;
+                let trial = redis_benchmark(server, self, TRIAL_REQUESTS * open)?;
+                (1.2 * trial.per_second * duration.as_secs_f64()) as u64
+            }
+        })
     }
 
     /// The arguments that tell `redis-benchmark` what to send.
@@ -102,7 +140,7 @@ impl Load {
                 vec!["eval", "return redis.call('incr', KEYS[1])", "1", "counter:__rand_int__"]
             }
             "lrange_100" => vec!["lrange", "range", "0", "99"],
-            Self::NEW_KEYS => vec!["-t", "set"],
+            Self::NEW_KEYS | Self::FILL => vec!["-t", "set"],
             test => vec!["-t", test],
         }
     }
@@ -124,9 +162,7 @@ pub(super) fn run(server: &Server, load: &Load, duration: Duration) -> Result<Sp
     } else if load.waits_for_replica {
         Speed::of(&write_and_wait(server.port(), load.clients, duration)?, cpu_time())
     } else {
-        let requests = load.requests(duration);
-        let speed = redis_benchmark(server, load, requests)?;
-        Speed { cpu_us: cpu_time().as_secs_f64() * 1e6 / requests as f64, ..speed }
+        redis_benchmark(server, load, load.requests(server, duration)?)?
     };
     let (Load { test, clients, pipeline, .. }, Speed { per_second, cpu_us, .. }) = (load, speed);
     eprintln!(
@@ -148,7 +184,9 @@ fn redis_benchmark(server: &Server, load: &Load, requests: u64) -> Result<Speed,
         command.args([option, &value.to_string()]);
     }
     command.args(load.command());
+    let before = server.cpu_time();
     let output = command.output().map_err(|error| format!("redis-benchmark: {error}"))?;
+    let cpu_us = server.cpu_time().saturating_sub(before).as_secs_f64() * 1e6 / requests as f64;
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     // "test","rps","avg_latency_ms","min_latency_ms","p50_latency_ms","p95_latency_ms","p99_latency_ms",...
     let cells = text.lines().last().and_then(|last_line| {
@@ -164,7 +202,7 @@ fn redis_benchmark(server: &Server, load: &Load, requests: u64) -> Result<Speed,
         let errors = String::from_utf8_lossy(&output.stderr);
         return Err(format!("redis-benchmark has no result for {load:?}: {text}{errors}"));
     };
-    Ok(Speed { per_second: *per_second, p50_ms: *p50_ms, p99_ms: *p99_ms, cpu_us: 0.0 })
+    Ok(Speed { per_second: *per_second, p50_ms: *p50_ms, p99_ms: *p99_ms, cpu_us })
 }
 
 /// Each client writes a key, waits until a replica has it, and repeats this.

@@ -33,9 +33,10 @@ pub(crate) fn run(plan: &Plan) -> Result<(), String> {
     if plan.shared.json {
         println!("{}", outcome.json());
     } else {
+        let title = format!("{} new keys", plan.keys);
         [outcome.table()]
             .iter()
-            .chain(&outcome.new_keys_table())
+            .chain(&outcome.usage_table(if plan.filled.is_some() { Load::FILL } else { &title }))
             .for_each(|table| println!("{table}"));
     }
     Ok(())
@@ -61,18 +62,23 @@ fn measure(plan: &Plan) -> Result<Outcome, String> {
         for kind in &plan.contestants {
             crate::report_round(round, plan.rounds, kind.name());
             let start = || Server::start((&plan.shared.archipel, &plan.shared.folder), *kind);
+            let mut measure_load = |server: &Server, load: &Load| {
+                outcome.add(*kind, load, benchmark::run(server, load, plan.duration)?);
+                if load.measures_usage() {
+                    outcome.set_usage(*kind, server.usage());
+                }
+                Ok::<_, String>(())
+            };
             let loads: Vec<_> = loads.iter().filter(|load| load.applies_to(*kind)).collect();
             // Each application has a server of its own. The loads of `redis-benchmark` read each other's keys.
             for loads in loads.chunk_by(|load, _| load.mix.is_none()) {
                 let server = start()?;
                 for load in loads {
-                    outcome.add(*kind, load, benchmark::run(&server, load, plan.duration)?);
+                    measure_load(&server, load)?;
                 }
             }
-            if plan.keys > 0 && *kind != ServerKind::Replica {
-                let (server, load) = (start()?, Load::new_keys(plan.keys));
-                outcome.add(*kind, &load, benchmark::run(&server, &load, plan.duration)?);
-                outcome.set_usage(*kind, server.usage());
+            if plan.keys > 0 && plan.filled.is_none() && *kind != ServerKind::Replica {
+                measure_load(&start()?, &Load::new_keys(plan.keys))?;
             }
         }
     }

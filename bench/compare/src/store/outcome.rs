@@ -1,6 +1,6 @@
 //! The results, as tables and as JSON.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
@@ -22,7 +22,7 @@ const PAIRS: [(ServerKind, ServerKind); 2] =
 pub(super) struct Outcome {
     /// The loads of a test are neighbours. Each has a result for each server and round.
     speeds: Vec<(Load, BTreeMap<ServerKind, Vec<Speed>>)>,
-    /// After the new keys.
+    /// After the first keys of an empty server.
     usage: BTreeMap<ServerKind, Usage>,
 }
 
@@ -75,12 +75,11 @@ impl Outcome {
         table
     }
 
-    /// What each server has needed for the new keys, if they were written.
-    pub(super) fn new_keys_table(&self) -> Option<Table> {
-        let (load, speeds) = self.medians().find(|(load, _)| load.test == Load::NEW_KEYS)?;
-        let title = format!("{} new keys", load.requests(Duration::ZERO));
+    /// What each server has needed for its first keys, if that was measured.
+    pub(super) fn usage_table(&self, title: &str) -> Option<Table> {
+        let (_, speeds) = self.medians().find(|(load, _)| load.measures_usage())?;
         let mut table = Table::new([
-            &*title,
+            title,
             "per second",
             "p99, ms",
             "memory, MiB",
@@ -99,7 +98,7 @@ impl Outcome {
     pub(super) fn samples(&self, kind: ServerKind) -> Vec<Sample> {
         let sample = |(load, speeds): (&Load, BTreeMap<ServerKind, Speed>)| Sample {
             pipeline: load.pipeline,
-            usage_mib: (load.test == Load::NEW_KEYS).then(|| self.usage[&kind].in_mib()),
+            usage_mib: load.measures_usage().then(|| self.usage[&kind].in_mib()),
             ..Sample::new(load.test, load.clients, speeds[&kind])
         };
         self.medians().map(sample).collect()

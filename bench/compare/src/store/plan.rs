@@ -9,7 +9,8 @@ use crate::options::{ListOption, SharedOptions, count, one_of, seconds};
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   archipel-compare store --contestants one,redis --clients 1,64 --tests set,get
-  archipel-compare store --mixes --tests rq,sidekiq --keys 0")]
+  archipel-compare store --mixes --tests rq,sidekiq --keys 0
+  archipel-compare store --contestants one,redis --filled 20000000 --tests set --seconds 20")]
 pub(crate) struct Plan {
     /// The servers; one and three are ours, with that many nodes, and replica is Redis with a replica and WAIT 1 after
     /// each write
@@ -37,6 +38,9 @@ pub(crate) struct Plan {
     /// set, get and zadd, and 16 for mset, lrange_100 and eval
     #[arg(long)]
     pipelined: bool,
+    /// Instead of --clients, --pipelines and --keys: fill the server from so many keys, then measure set and get on them
+    #[arg(long, value_name = "N", value_parser = count::<u64>, conflicts_with_all = ["pipelined", "mixes"])]
+    pub(super) filled: Option<u64>,
     #[arg(long, help = format!("Run the commands of applications. The tests are then {}", mix_names().join(", ")))]
     mixes: bool,
     #[command(flatten)]
@@ -51,6 +55,12 @@ impl Plan {
     pub(super) fn loads(&self) -> Result<Vec<Load>, String> {
         if self.mixes {
             return self.choose(&MIXES.each_ref().map(Load::of_mix), |load| load.test);
+        }
+        if let Some(keys) = self.filled {
+            let (tests, mut loads) =
+                (self.choose(&["set", "get"], |test| test)?, Load::filled(keys));
+            loads.retain(|load| load.test == Load::FILL || tests.contains(&load.test));
+            return Ok(loads);
         }
         if self.pipelined {
             // `get` reads what `set` has written, in whichever order they are named.
@@ -95,6 +105,8 @@ mod tests {
         let pipelined = loads("--pipelined --tests mset,get").unwrap();
         assert!(pipelined.iter().map(|load| load.pipeline).eq([32, 16]));
         assert!(loads("--tests get,incr --pipelined").is_err_and(|text| text.contains("`incr`")));
+        let filled = loads("--filled 1000 --tests get").unwrap();
+        assert!(filled.iter().map(|load| load.test).eq([super::Load::FILL, "get", "get"]));
         assert_eq!(loads("--mixes").unwrap().len(), MIXES.len());
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{Settings, row::Side};
 use crate::{
-    chat,
+    chat, filled_kv,
     options::split,
     plan, queue,
     speed::Sample,
@@ -12,6 +12,8 @@ use crate::{
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Case {
+    FilledStore,
+    FilledKv,
     Kv,
     Store,
     Queue,
@@ -24,6 +26,8 @@ pub(super) enum Case {
 impl Case {
     pub(super) fn of_part(part: &str, settings: &Settings) -> Vec<Self> {
         match part {
+            "filled-store" => vec![Self::FilledStore],
+            "filled-kv" => vec![Self::FilledKv],
             "kv" => vec![Self::Kv],
             "store" => vec![Self::Store],
             "queue" => vec![Self::Queue],
@@ -36,6 +40,8 @@ impl Case {
 
     pub(super) const fn name(self) -> &'static str {
         match self {
+            Self::FilledStore => "filled-store",
+            Self::FilledKv => "filled-kv",
             Self::Pipelines => "pipelines",
             Self::Mix(name) | Self::Waiters((name, _)) => name,
             _ => self.system_and_peer().0,
@@ -44,10 +50,12 @@ impl Case {
 
     pub(super) const fn system_and_peer(self) -> (&'static str, &'static str) {
         match self {
-            Self::Store | Self::Pipelines | Self::Mix(_) | Self::Waiters((_, Waiters::Pops(_))) => {
-                ("store", "Redis")
-            }
-            Self::Kv | Self::Waiters(_) => ("kv", "etcd"),
+            Self::FilledStore
+            | Self::Store
+            | Self::Pipelines
+            | Self::Mix(_)
+            | Self::Waiters((_, Waiters::Pops(_))) => ("store", "Redis"),
+            Self::FilledKv | Self::Kv | Self::Waiters(_) => ("kv", "etcd"),
             Self::Queue => ("queue", "beanstalkd"),
             Self::Chat => ("chat", "ngircd"),
         }
@@ -58,7 +66,10 @@ impl Case {
         let args = self.args(side, settings);
         match self {
             Self::Kv => plan::samples(&args),
-            Self::Store | Self::Pipelines | Self::Mix(_) => store::samples(&args),
+            Self::FilledKv => filled_kv::samples(&args),
+            Self::FilledStore | Self::Store | Self::Pipelines | Self::Mix(_) => {
+                store::samples(&args)
+            }
             Self::Queue => queue::samples(&args),
             Self::Chat => chat::samples(&args, &settings.shared.archipel),
             Self::Waiters(case) => Ok(vec![waiters::sample(&args, case, side != Side::Peer)?]),
@@ -69,9 +80,11 @@ impl Case {
     fn args(
         self,
         side: Side,
-        Settings { keys, seconds, earlier, etcd, shared, .. }: &Settings,
+        Settings { keys, seconds, filled, filled_seconds, earlier, etcd, shared, .. }: &Settings,
     ) -> Vec<String> {
-        let has_etcd = matches!(self, Self::Kv | Self::Waiters(_));
+        let has_etcd = matches!(self, Self::FilledKv | Self::Kv | Self::Waiters(_));
+        let is_filled = matches!(self, Self::FilledStore | Self::FilledKv);
+        let seconds = if is_filled { filled_seconds } else { seconds };
         let server = match side {
             Side::Peer => &self.system_and_peer().1.to_lowercase(),
             Side::Valkey => "valkey",
@@ -79,6 +92,8 @@ impl Case {
             Side::Ours | Side::Earlier => "one",
         };
         let own = match self {
+            Self::FilledStore => &format!("--filled {filled}"),
+            Self::FilledKv => &format!("--keys {}", filled.div_ceil(4)),
             Self::Kv => "--keys 0 --watchers 0",
             Self::Store => "--keys 0 --clients 1,64,256 --pipelines 1 --tests set,incr,lpush,get",
             Self::Queue => "--backlog 0",

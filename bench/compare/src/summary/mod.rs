@@ -32,8 +32,8 @@ pub(crate) struct Settings {
     /// How long each load lasts; redis-benchmark gets a number of requests for about that time
     #[arg(long, value_name = "N", default_value_t = 4, value_parser = count::<u64>)]
     seconds: u64,
-    /// The parts; pipelines are those of the store, mixes are the commands of applications, and waiters are writes
-    /// beside idle clients
+    /// The parts; the first two are long loads on many keys, pipelines are those of the store, mixes are the commands
+    /// of applications, and waiters are writes beside idle clients
     #[arg(long = "only", list(), default_values = PARTS, value_parser = one_of(&PARTS, |name| name))]
     parts: Vec<&'static str>,
     /// The mixes to measure
@@ -42,6 +42,12 @@ pub(crate) struct Settings {
     /// New keys for an empty server, after the pipelines; 0 leaves it out
     #[arg(long, value_name = "N", default_value_t = 2_000_000)]
     keys: u64,
+    /// The number of keys for filled-store; filled-kv, which has three nodes, gets a quarter of them
+    #[arg(long, value_name = "N", default_value_t = 2_000_000, value_parser = count::<u64>)]
+    filled: u64,
+    /// How long each load of these two parts lasts
+    #[arg(long, value_name = "N", default_value_t = 20, value_parser = count::<u64>)]
+    filled_seconds: u64,
     /// Also measure an earlier program of ours, and fail if a rate has fallen by more than its range;
     /// `cargo xtask versus` also accepts a commit, which it builds
     #[arg(long, value_name = "FILE", value_parser = existing_file)]
@@ -57,10 +63,12 @@ fn existing_file(path: &str) -> Result<PathBuf, &'static str> {
     Path::new(path).is_file().then(|| path.into()).ok_or("there is no such file")
 }
 
-const PARTS: [&str; 7] = ["kv", "store", "queue", "chat", "pipelines", "mixes", "waiters"];
+const PARTS: [&str; 9] =
+    ["filled-store", "filled-kv", "kv", "store", "queue", "chat", "pipelines", "mixes", "waiters"];
 
-/// The parts that share the table of all systems.
-const SYSTEMS: [&str; 4] = ["kv", "store", "queue", "chat"];
+/// The parts that share a table.
+const SHARED_TABLES: [&[&str]; 2] =
+    [&["filled-store", "filled-kv"], &["kv", "store", "queue", "chat"]];
 
 /// Measures what the arguments ask for. A case that fails does not keep the others from being printed.
 ///
@@ -68,9 +76,10 @@ const SYSTEMS: [&str; 4] = ["kv", "store", "queue", "chat"];
 /// If a server cannot be measured, or a rate has fallen.
 pub(crate) fn run(settings: &Settings) -> Result<(), String> {
     let (mut all_rows, mut errors) = (Vec::new(), Vec::new());
-    for parts in
-        settings.parts.chunk_by(|part, next| SYSTEMS.contains(part) && SYSTEMS.contains(next))
-    {
+    let share_table = |part: &&str, next: &&str| {
+        SHARED_TABLES.iter().any(|parts| parts.contains(part) && parts.contains(next))
+    };
+    for parts in settings.parts.chunk_by(share_table) {
         let mut rows = Vec::new();
         for case in parts.iter().flat_map(|part| Case::of_part(part, settings)) {
             match measure(case, settings) {

@@ -16,6 +16,7 @@ const CLIENTS: Column = ("clients", |row, _| row.load().clients.to_string());
 const PIPELINE: Column = ("at a time", |row, _| row.load().pipeline.to_string());
 const RATE: Column = ("ours per second", |row, _| row.rate_with_range(Side::Ours));
 const RATIO: Column = ("ratio", |row, _| row.ratio_with_range());
+const P99_MS: Column = ("p99, ms", |row, _| number(row.median(Side::Ours).p99_ms));
 const P99: Column =
     ("p99 ratio", |row, _| ratio(row.median(Side::Ours).p99_ms, row.median(Side::Peer).p99_ms));
 const CPU: Column =
@@ -32,8 +33,8 @@ const WAITERS: [Column; 7] = [
     RATE,
     RATIO,
     ("CPU, µs", |row, _| number(row.median(Side::Ours).cpu_us)),
-    ("times alone", |row, alone| times_alone(Side::Ours, row, alone)),
-    ("the peer's times alone", |row, alone| times_alone(Side::Peer, row, alone)),
+    ("to no waiters", |row, alone| times_alone(Side::Ours, row, alone)),
+    ("the same for the peer", |row, alone| times_alone(Side::Peer, row, alone)),
 ];
 
 fn times_alone(side: Side, row: &Row, alone: &Row) -> String {
@@ -43,6 +44,9 @@ fn times_alone(side: Side, row: &Row, alone: &Row) -> String {
 /// The tables for the rows of a part. `keys` is the number of new keys.
 pub(super) fn of_part(part: &str, rows: &[Row], keys: u64) -> Vec<Table> {
     let mut columns = match part {
+        "filled-store" | "filled-kv" => {
+            vec![SYSTEM, LOAD, CLIENTS, PIPELINE, RATE, RATIO, P99_MS, P99, CPU]
+        }
         "pipelines" => vec![LOAD, PIPELINE, RATE, RATIO, P99, CPU, VALKEY],
         "mixes" => vec![("mix", LOAD.1), CLIENTS, PIPELINE, RATE, RATIO, P99, CPU],
         "waiters" => WAITERS.to_vec(),
@@ -55,15 +59,17 @@ pub(super) fn of_part(part: &str, rows: &[Row], keys: u64) -> Vec<Table> {
             table.add(columns.iter().map(|(_, cell)| cell(row, &rows[0])));
         }
     }
-    let new_keys = rows.iter().find(|row| row.load().usage_mib.is_some());
-    [table].into_iter().chain(new_keys.map(|row| usage_table(row, keys))).collect()
+    let usage = rows.iter().find(|row| row.load().usage_mib.is_some()).map(|row| match part {
+        "pipelines" => usage_table(row, &format!("{keys} new keys")),
+        _ => usage_table(row, row.load().what),
+    });
+    [table].into_iter().chain(usage).collect()
 }
 
-/// What each server has needed for the new keys.
-fn usage_table(row: &Row, keys: u64) -> Table {
-    let title = format!("{keys} new keys");
+/// What each server has needed for its first keys.
+fn usage_table(row: &Row, title: &str) -> Table {
     let mut table =
-        Table::new([&*title, "per second", "p99, ms", "memory, MiB", "disk, MiB", "written, MiB"]);
+        Table::new([title, "per second", "p99, ms", "memory, MiB", "disk, MiB", "written, MiB"]);
     let servers = [
         (Side::Peer, "redis"),
         (Side::Valkey, "valkey"),

@@ -1,0 +1,35 @@
+//! Long loads on a key/value store with more data than its caches hold, so that flushes and reads of the disk count.
+//! This is the part `filled-kv` of `archipel-compare all`.
+
+use std::time::Duration;
+
+use crate::{
+    contestant::Contestant,
+    load::{self, Load, LoadKind},
+    options::parse,
+    plan::Plan,
+    rounds::terms_after_start,
+    speed::{Sample, Speed},
+};
+
+const LOADS: [(LoadKind, usize); 2] = [(LoadKind::Puts, 64), (LoadKind::Reads, 64)];
+
+/// Measures ours or etcd, with the arguments of the comparison with etcd. Its `--keys` are written first.
+///
+/// # Errors
+/// If an argument is wrong or the cluster cannot be measured.
+pub(crate) fn samples(args: &[String]) -> Result<Vec<Sample>, String> {
+    let plan: Plan = parse(args)?;
+    let (runtime, cluster) = (load::runtime()?, Contestant::start(&plan, plan.contestants[0])?);
+    terms_after_start(&runtime, &cluster)?;
+    let addresses = cluster.addresses();
+    runtime.block_on(load::fill(&addresses, plan.keys))?;
+    let cpu_time = || cluster.cpu_times().into_iter().sum::<Duration>();
+    let measure = |(kind, clients): (LoadKind, usize)| {
+        let (before, load) = (cpu_time(), Load { kind, clients, keys: plan.keys });
+        let measured = runtime.block_on(load::run(&addresses, load, &plan))?;
+        let speed = Speed::of(&measured, cpu_time().saturating_sub(before));
+        Ok(Sample::new(kind.name(), clients, speed))
+    };
+    LOADS.into_iter().map(measure).collect()
+}
