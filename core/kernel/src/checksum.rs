@@ -1,6 +1,23 @@
-//! CRC-32C (Castagnoli), eight bytes at a time, without hardware and without `unsafe`.
+//! CRC-32C (Castagnoli), without special instructions and without `unsafe`.
+//!
+//! Tables give the remainder of eight bytes at a time. Long data is first reduced by a multiple of the polynomial that
+//! has few terms (Russell, "Chorba", 2024). That needs only XOR, so the compiler can use vector instructions.
 
 const POLYNOMIAL: u32 = 0x82f6_3b78;
+
+/// x^209 + x^144 + x^54 + x^39 + x^14 + 1 is a multiple of the polynomial, and so is its 64th power, which has a word
+/// for each bit. So the remainder stays the same if a word is cleared and added to those that follow at these distances.
+const DISTANCES: [usize; 5] = [65, 155, 170, 195, DEGREE];
+const DEGREE: usize = 209;
+
+/// The words that are reduced at a time. No distance is shorter, so they do not depend on each other.
+const BLOCK_WORDS: usize = 64;
+
+/// The reduced words that are kept on the stack, besides the last [`DEGREE`] ones.
+const WINDOW_WORDS: usize = 16 * BLOCK_WORDS;
+
+/// For shorter data, the words that remain take most of the time.
+const LONG_BYTES: usize = 8192;
 
 static TABLES: [[u32; 256]; 8] = tables();
 
@@ -44,7 +61,8 @@ impl Default for Crc32c {
 impl Crc32c {
     /// Adds the next piece.
     pub fn take(&mut self, piece: &[u8]) {
-        self.0 = extend(self.0, piece);
+        let is_long = cfg!(target_pointer_width = "64") && piece.len() >= LONG_BYTES;
+        self.0 = if is_long { extend_long(self.0, piece) } else { extend(self.0, piece) };
     }
 
     /// The CRC-32C of all pieces.
@@ -90,15 +108,56 @@ fn extend(mut remainder: u32, data: &[u8]) -> u32 {
     remainder
 }
 
+/// As [`extend`], for at least [`LONG_BYTES`].
+fn extend_long(remainder: u32, data: &[u8]) -> u32 {
+    let (blocks, _) = data[..data.len() - 8 * DEGREE].as_chunks::<{ 8 * BLOCK_WORDS }>();
+    let (mut window, mut end) = ([0_u64; DEGREE + WINDOW_WORDS], DEGREE);
+    let mut carry = u64::from(remainder);
+    for block in blocks {
+        if end == window.len() {
+            window.copy_within(WINDOW_WORDS.., 0);
+            end = DEGREE;
+        }
+        let (earlier, next) = window[end - DEGREE..end + BLOCK_WORDS].split_at_mut(DEGREE);
+        for (index, word) in block.as_chunks().0.iter().enumerate() {
+            let added = DISTANCES.iter().fold(0, |sum, back| sum ^ earlier[DEGREE + index - back]);
+            next[index] = u64::from_le_bytes(*word) ^ added;
+        }
+        next[0] ^= core::mem::take(&mut carry);
+        end += BLOCK_WORDS;
+    }
+    let (last_words, rest) = data[8 * BLOCK_WORDS * blocks.len()..].split_at(8 * DEGREE);
+    let mut reduced = [[0; 8]; DEGREE];
+    for (index, word) in last_words.as_chunks().0.iter().enumerate() {
+        let sources = DISTANCES.iter().filter(|back| **back > index);
+        let added = sources.fold(0, |sum, back| sum ^ window[end + index - back]);
+        reduced[index] = (u64::from_le_bytes(*word) ^ added).to_le_bytes();
+    }
+    extend(extend(0, reduced.as_flattened()), rest)
+}
+
 #[cfg(test)]
 mod tests {
-    use super::{crc32c, crc32c_of};
+    use alloc::vec::Vec;
+
+    use super::{LONG_BYTES, crc32c, crc32c_of, extend, extend_long};
+    use crate::Rng;
 
     #[test]
     fn checksums_match_the_crc_catalogue_and_rfc_3720() {
         assert_eq!(crc32c(b"123456789"), 0xe306_9283);
         assert_eq!(crc32c(&[0; 32]), 0x8a91_36aa);
         assert_eq!(crc32c(&[0xff; 32]), 0x62a8_ab43);
+    }
+
+    #[test]
+    fn long_data_has_the_remainder_that_the_tables_give() {
+        let rng = &mut Rng::new(5);
+        let data: Vec<u8> = (0..6000).flat_map(|_| rng.next().to_le_bytes()).collect();
+        for length in (LONG_BYTES..LONG_BYTES + 600).chain((LONG_BYTES..data.len()).step_by(251)) {
+            let (before, data) = (crc32c(&length.to_le_bytes()), &data[data.len() - length..]);
+            assert_eq!(extend_long(before, data), extend(before, data), "{length} bytes");
+        }
     }
 
     #[test]
