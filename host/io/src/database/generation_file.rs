@@ -42,7 +42,7 @@ pub(crate) fn create(
     meta: &TablesMeta,
 ) -> Result<Arc<FileDatabase>, FatalError> {
     remove_if_exists(path)?;
-    let database = FileDatabase::create(TablesFile::new(path), cache_bytes, meta);
+    let database = FileDatabase::create(TablesFile::new(path, cache_bytes), cache_bytes, meta);
     if database.is_err() {
         // A partial file only takes up space, so the first error is returned.
         let _ = fs::remove_file(path);
@@ -52,7 +52,7 @@ pub(crate) fn create(
 
 /// Opens an existing database.
 pub(crate) fn open(path: &Path, cache_bytes: usize) -> Result<Arc<FileDatabase>, FatalError> {
-    FileDatabase::open(TablesFile::new(path), cache_bytes)
+    FileDatabase::open(TablesFile::new(path, cache_bytes), cache_bytes)
 }
 
 /// Opens an existing database without ever writing to its file.
@@ -60,7 +60,7 @@ pub(crate) fn open_read_only(
     path: &Path,
     cache_bytes: usize,
 ) -> Result<Arc<FileDatabase>, FatalError> {
-    let mut file = TablesFile::new(path);
+    let mut file = TablesFile::new(path, cache_bytes);
     file.is_read_only = true;
     FileDatabase::open(file, cache_bytes)
 }
@@ -75,11 +75,11 @@ pub(crate) fn rewrite(
     let copy = copy_path(&path);
     remove_if_exists(&copy)?;
     let mut is_renamed = false;
-    let rewritten = database.copy(TablesFile::new(&copy), cache_bytes, || {
+    let rewritten = database.copy(TablesFile::new(&copy, cache_bytes), cache_bytes, || {
         let storage_error = |error| FatalError::Storage(format!("{}: {error}", path.display()));
         fs::rename(&copy, &path).map_err(storage_error)?;
         is_renamed = true;
-        let file = TablesFile::new(&path);
+        let file = TablesFile::new(&path, cache_bytes);
         file.after_commit()?;
         Ok(file)
     });
@@ -116,6 +116,7 @@ fn remove_if_exists(path: &Path) -> Result<(), FatalError> {
 /// another generation.
 pub(crate) struct TablesFile {
     path: PathBuf,
+    cache_bytes: usize,
     is_read_only: bool,
     is_retired: AtomicBool,
     is_set_aside: AtomicBool,
@@ -124,9 +125,10 @@ pub(crate) struct TablesFile {
 }
 
 impl TablesFile {
-    fn new(path: &Path) -> Self {
+    fn new(path: &Path, cache_bytes: usize) -> Self {
         Self {
             path: path.to_path_buf(),
+            cache_bytes,
             is_read_only: false,
             is_retired: AtomicBool::new(false),
             is_set_aside: AtomicBool::new(false),
@@ -173,7 +175,7 @@ impl TablesFile {
     fn backend(&self, options: &fs::OpenOptions) -> Result<PacedFile, FatalError> {
         let file = options.open(&self.path).map_err(DatabaseError::from).map_err(fatal_error)?;
         let file = FileBackend::new(file).map_err(fatal_error)?;
-        Ok(PacedFile::new(file, Arc::clone(&self.owner)))
+        Ok(PacedFile::new(file, Arc::clone(&self.owner), self.cache_bytes))
     }
 }
 
@@ -192,7 +194,7 @@ impl DatabaseFile for TablesFile {
         if self.is_read_only {
             let file = fs::File::open(&self.path).and_then(OverlayFile::new);
             let file = file.map_err(DatabaseError::from).map_err(fatal_error)?;
-            return Ok(PacedFile::new(file, Arc::clone(&self.owner)));
+            return Ok(PacedFile::new(file, Arc::clone(&self.owner), self.cache_bytes));
         }
         self.backend(fs::OpenOptions::new().read(true).write(true))
     }

@@ -11,6 +11,7 @@ mod paced_file;
 mod rebase;
 mod reclaim;
 mod verify_thread;
+mod write_buffer;
 mod yielding;
 
 pub(crate) use file_owner::{FileOwner, NodeOwner};
