@@ -39,7 +39,7 @@ const JOURNAL: TableId = TableId(u8::MAX);
 const META_ROW: &[u8] = &[u8::MAX];
 
 /// The size of redb's pages in bytes.
-const PAGE_BYTES: u64 = 4096;
+const PAGE_BYTES: u64 = crate::page_format::PAGE_BYTES as u64;
 
 /// What a write takes in a page besides its key and value, in bytes.
 const ROW_OVERHEAD_BYTES: u64 = 10;

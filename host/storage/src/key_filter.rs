@@ -5,9 +5,12 @@
 //! (Almeida and others, 2007). Keys are never removed. So after very many keys it has more false positives, until the
 //! generation is rewritten or opened again.
 
-use std::sync::{
-    OnceLock,
-    atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering},
+use std::{
+    hint::black_box,
+    sync::{
+        OnceLock,
+        atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering},
+    },
 };
 
 use xxhash_rust::xxh3::xxh3_64;
@@ -74,6 +77,10 @@ impl KeyFilter {
         }
     }
 
+    pub(crate) fn prefetch(&self, hashes: &[u64]) {
+        self.levels.iter().map_while(OnceLock::get).for_each(|it| it.filter.prefetch(hashes));
+    }
+
     fn contains(&self, hash: u64) -> bool {
         self.levels.iter().map_while(OnceLock::get).any(|level| level.filter.contains(hash))
     }
@@ -111,10 +118,22 @@ impl BloomFilter {
         self.word(hash).load(Ordering::Relaxed) & mask(hash) == mask(hash)
     }
 
+    /// Loads the words of these hashes into the processor's cache.
+    pub(crate) fn prefetch(&self, hashes: &[u64]) {
+        for hash in hashes {
+            black_box(self.word(*hash).load(Ordering::Relaxed));
+        }
+    }
+
     /// The upper half of a hash chooses the word.
     fn word(&self, hash: u64) -> &AtomicU64 {
-        &self.words[(hash >> u32::BITS) as usize % self.words.len()]
+        &self.words[position_among(hash, self.words.len())]
     }
+}
+
+/// Maps the upper half of a hash to a number below `count`, without a division (Lemire, 2016).
+pub(crate) const fn position_among(hash: u64, count: usize) -> usize {
+    (((hash >> u32::BITS) as u128 * count as u128) >> u32::BITS) as usize
 }
 
 /// The lower half of a hash chooses the bits.

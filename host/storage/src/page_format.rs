@@ -1,4 +1,4 @@
-//! The references between the pages of a file of redb, in version 3 of its format (`docs/design.md` of that package).
+//! The pages of a file of redb, in version 3 of its format (`docs/design.md` of that package).
 //!
 //! ```text
 //! header       9: flags u8 | 16: header pages of a region u32 | 20: its data pages u32 | 64, 192: a commit each
@@ -12,12 +12,15 @@
 //! Keys and values of a fixed width have no ends. A catalog is a B-tree whose values are the definitions of others. A
 //! checksum is the XXH3-128 of a page up to the end of its last key or value.
 
+use std::cmp::Ordering;
+
 use xxhash_rust::xxh3::xxh3_128;
 
 /// The size of the header with both commits.
-pub(super) const HEADER_BYTES: usize = 320;
+pub(crate) const HEADER_BYTES: usize = 320;
 
-const PAGE_BYTES: u64 = 4096;
+/// The size of the smallest page.
+pub(crate) const PAGE_BYTES: usize = 4096;
 
 /// The flag that says which of the two commits is the last one.
 const SECOND_COMMIT_FLAG: u8 = 1;
@@ -31,12 +34,14 @@ const BRANCH: u8 = 2;
 /// The first byte of the definition of a B-tree with one value for each key. The tables have no others.
 const PLAIN_TREE: u8 = 3;
 
+const IS_INTACT: &str = "a page that matches its checksum is well-formed";
+
 /// The offset of a page, and what must be there.
-pub(super) type Reference = (u64, ExpectedPage);
+pub(crate) type Reference = (u64, ExpectedPage);
 
 /// What the parent of a page says about it.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct ExpectedPage {
+pub(crate) struct ExpectedPage {
     /// The lower half of the checksum, which is enough and saves memory.
     checksum: [u8; 8],
     tree: TreeKind,
@@ -53,33 +58,107 @@ struct TreeKind {
 
 const CATALOG: TreeKind = TreeKind { key_bytes: None, value_bytes: None, is_catalog: true };
 
+/// The number of a page.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Page(u64);
+
+impl Page {
+    /// The root of the catalog of our B-trees in the last commit, if there are any.
+    pub(crate) fn of_catalog(header: &[u8; HEADER_BYTES]) -> Option<Self> {
+        let commit = last_commit(header);
+        Self::at(commit, 8).filter(|_| commit[1] != 0)
+    }
+
+    /// The root in a definition; `None` if the B-tree is empty.
+    pub(crate) fn of_root(definition: &[u8]) -> Option<Self> {
+        Self::at(definition, 10).filter(|_| definition[9] != 0)
+    }
+
+    /// True if it has more than [`PAGE_BYTES`].
+    pub(crate) const fn is_large(self) -> bool {
+        self.order() > 0
+    }
+
+    const fn order(self) -> u64 {
+        self.0 >> 59
+    }
+
+    fn at(bytes: &[u8], at: usize) -> Option<Self> {
+        array_at(bytes, at).map(|number| Self(u64::from_le_bytes(number)))
+    }
+}
+
+/// A leaf or a branch whose keys and values have any length. Its methods panic if it is damaged.
+pub(crate) struct Node<'p>(&'p [u8]);
+
+impl<'p> Node<'p> {
+    pub(crate) fn new(page: &'p [u8]) -> Option<Self> {
+        matches!(page[0], LEAF | BRANCH).then_some(Self(page))
+    }
+
+    pub(crate) const fn is_leaf(&self) -> bool {
+        self.0[0] == LEAF
+    }
+
+    /// The number of keys. A branch has one child more.
+    pub(crate) fn keys(&self) -> usize {
+        u16::from_le_bytes([self.0[2], self.0[3]]).into()
+    }
+
+    pub(crate) fn key(&self, index: usize) -> &'p [u8] {
+        let count = self.keys();
+        let (ends, items) =
+            if self.is_leaf() { (4, 2 * count) } else { (8 + 24 * (count + 1), count) };
+        let end_of = |count| end_of_items(self.0, (ends, ends + 4 * items), None, count);
+        &self.0[end_of(index).expect(IS_INTACT)..end_of(index + 1).expect(IS_INTACT)]
+    }
+
+    pub(crate) fn child(&self, index: usize) -> Page {
+        Page::at(self.0, 8 + 16 * (self.keys() + 1) + 8 * index).expect(IS_INTACT)
+    }
+
+    /// The value of a key in a leaf.
+    pub(crate) fn value_of(&self, key: &[u8]) -> Option<&'p [u8]> {
+        let (mut first, mut end) = (0, self.keys());
+        while first < end {
+            let middle = first.midpoint(end);
+            match self.key(middle).cmp(key) {
+                Ordering::Less => first = middle + 1,
+                Ordering::Greater => end = middle,
+                // The values continue the list of the keys.
+                Ordering::Equal => return Some(self.key(self.keys() + middle)),
+            }
+        }
+        None
+    }
+}
+
 /// Where the pages are: after the page with the header, the file consists of regions of equal size.
 #[derive(Debug)]
-pub(super) struct Layout {
+pub(crate) struct Layout {
     region_header_pages: u64,
     region_data_pages: u64,
 }
 
 impl Layout {
-    pub(super) fn read(header: &[u8; HEADER_BYTES]) -> Self {
+    pub(crate) fn read(header: &[u8; HEADER_BYTES]) -> Self {
         let number = |at| array_at(header, at).map_or(0, u32::from_le_bytes).into();
         Self { region_header_pages: number(16), region_data_pages: number(20) }
     }
 
     /// The roots of the last commit. redb itself checks the checksum of the commit.
-    pub(super) fn roots(&self, header: &[u8; HEADER_BYTES]) -> Vec<Reference> {
-        let flags = header[9];
+    pub(crate) fn roots(&self, header: &[u8; HEADER_BYTES]) -> Vec<Reference> {
         // redb then checks all pages before it opens the file, and may fall back to the other commit.
-        if flags & TWO_PHASE_FLAG == 0 {
+        if header[9] & TWO_PHASE_FLAG == 0 {
             return Vec::new();
         }
-        let commit = &header[if flags & SECOND_COMMIT_FLAG == 0 { 64 } else { 192 }..];
+        let commit = last_commit(header);
         let present = [(1, 8), (2, 40)].into_iter().filter(|(flag, _)| commit[*flag] != 0);
         present.filter_map(|(_, at)| self.reference(commit, at, at + 8, CATALOG)).collect()
     }
 
     /// The pages that this one refers to; `None` if it is damaged.
-    pub(super) fn checked_children(
+    pub(crate) fn checked_children(
         &self,
         page: &[u8],
         expected: ExpectedPage,
@@ -131,14 +210,22 @@ impl Layout {
         checksum_at: usize,
         tree: TreeKind,
     ) -> Option<Reference> {
-        const MASK: u64 = (1 << 20) - 1;
-        let number = u64::from_le_bytes(array_at(bytes, number_at)?);
-        let (region, order) = ((number >> 20) & MASK, number >> 59);
-        let region_start = 1 + region * (self.region_header_pages + self.region_data_pages);
-        let page = region_start + self.region_header_pages + ((number << order) & MASK);
-        let checksum = array_at(bytes, checksum_at)?;
-        Some((page.checked_mul(PAGE_BYTES)?, ExpectedPage { checksum, tree }))
+        let offset = self.offset(Page::at(bytes, number_at)?)?;
+        Some((offset, ExpectedPage { checksum: array_at(bytes, checksum_at)?, tree }))
     }
+
+    /// Where a page begins in the file.
+    pub(crate) fn offset(&self, page: Page) -> Option<u64> {
+        const MASK: u64 = (1 << 20) - 1;
+        let region = (page.0 >> 20) & MASK;
+        let region_start = 1 + region * (self.region_header_pages + self.region_data_pages);
+        let index = region_start + self.region_header_pages + ((page.0 << page.order()) & MASK);
+        index.checked_mul(PAGE_BYTES as u64)
+    }
+}
+
+fn last_commit(header: &[u8; HEADER_BYTES]) -> &[u8] {
+    &header[if header[9] & SECOND_COMMIT_FLAG == 0 { 64 } else { 192 }..]
 }
 
 /// The size of the list of the ends of so many keys or values.

@@ -7,17 +7,24 @@ use std::{
 };
 
 use bytes::Bytes;
-use kernel::{DurableView, FatalError, TableId, TablesMeta};
-use redb::{Range, ReadOnlyTable, ReadableDatabase, TableDefinition};
+use kernel::{
+    DurableView, FatalError, TableId, TablesMeta,
+    tables::{KeyGroup, PREFETCHED_KEYS_MAX},
+};
+use redb::{Range, ReadOnlyTable, ReadableDatabase, TableDefinition, TableHandle};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::{
     DatabaseFile, PAIRS, Slice, TablesDatabase,
     catch_panics::{Guarded, catch_panics},
     fatal_error,
-    runs::{RunFilter, for_each_version},
+    leaf_index::{LeafIndex, Lookup},
+    runs::{Manifest, Run, RunFilter, for_each_version},
     tables_database::read_meta,
 };
+
+/// Lookups in the hashed table bypass the page cache once the tables would fill it so many times.
+const CACHES_MIN: u64 = 2;
 
 /// The B-trees of a generation at one commit.
 pub(crate) struct Trees {
@@ -27,15 +34,28 @@ pub(crate) struct Trees {
     pub(crate) runs: Vec<(Arc<RunFilter>, ReadOnlyTable<Slice, Slice>)>,
     /// The table whose pairs are in the runs.
     hashed_table: Option<TableId>,
+    /// For that table, if it is too large for the page cache. It has the runs, then the main tree.
+    index: Option<LeafIndex>,
 }
 
 impl Trees {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, FatalError> {
-        let hash = xxh3_64(key);
-        let runs = self.runs_between(key, key).iter().filter(|(filter, _)| !filter.excludes(hash));
-        for tree in runs.map(|(_, tree)| tree).chain([&self.main]) {
-            if let Some(value) = tree.get(key).map_err(fatal_error)? {
-                return Ok(Some(Bytes::copy_from_slice(value.value())));
+        let (hash, runs) = (xxh3_64(key), self.runs_between(key, key));
+        let index = self.index.as_ref().filter(|_| !runs.is_empty());
+        for position in 0..=runs.len() {
+            let tree = match runs.get(position) {
+                Some((filter, _)) if filter.excludes(hash) => continue,
+                Some((_, tree)) => tree,
+                None => &self.main,
+            };
+            match index.map_or(Ok(Lookup::Unknown), |index| index.get(position, key))? {
+                Lookup::Found(value) => return Ok(Some(value)),
+                Lookup::Absent => {}
+                Lookup::Unknown => {
+                    if let Some(value) = tree.get(key).map_err(fatal_error)? {
+                        return Ok(Some(Bytes::copy_from_slice(value.value())));
+                    }
+                }
             }
         }
         Ok(None)
@@ -105,7 +125,16 @@ impl<P: DatabaseFile> TablesDatabase<P> {
             main,
             runs,
             hashed_table: manifest.as_ref().map(|manifest| manifest.table),
+            index: manifest.as_ref().and_then(|manifest| self.leaf_index(manifest)),
         })
+    }
+
+    /// The caller has locked the manifest, and then begun a read transaction. So if there is a later commit, it has
+    /// only packed the same pairs.
+    fn leaf_index(&self, manifest: &Manifest) -> Option<LeafIndex> {
+        let names = manifest.runs.iter().map(Run::name).chain([PAIRS.name().to_owned()]);
+        let is_large = manifest.stored_bytes > CACHES_MIN * self.cache_bytes as u64;
+        is_large.then(|| LeafIndex::new(&self.pages, names, self.cache_bytes / 2))?
     }
 }
 
@@ -117,11 +146,25 @@ impl<P: DatabaseFile> fmt::Debug for ReadTransaction<P> {
 
 impl<P: DatabaseFile> DurableView for ReadTransaction<P> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, FatalError> {
-        if self.database.filter.excludes(key) {
-            return Ok(None);
-        }
-        let read = || catch_panics(self.database.file(), || self.trees.get(key));
+        let read = || {
+            if self.database.filter.excludes(key) {
+                return Ok(None);
+            }
+            catch_panics(self.database.file(), || self.trees.get(key))
+        };
         self.database.rows.get_or_read((self.number, key), read)
+    }
+
+    fn prefetch(&self, group: &mut KeyGroup<'_>) {
+        self.database.rows.prefetch(self.number, group);
+        let Some(first) = group.keys().first() else { return };
+        let mut hashes = [0; PREFETCHED_KEYS_MAX];
+        let hashes = &mut hashes[..group.keys().len()];
+        hashes.iter_mut().zip(group.keys()).for_each(|(hash, key)| *hash = xxh3_64(key));
+        self.database.filter.prefetch(hashes);
+        for (filter, _) in self.trees.runs_between(first, first) {
+            filter.keys.prefetch(hashes);
+        }
     }
 
     fn scan(

@@ -8,14 +8,22 @@
 //! oldest, so the memory is fixed and nothing is ever freed. A row belongs to one read transaction, whose data never
 //! changes, so no write invalidates anything.
 
-use std::sync::{
-    Mutex,
-    atomic::{AtomicU64, Ordering},
+use std::{
+    hint::black_box,
+    sync::{
+        Mutex,
+        atomic::{AtomicU64, Ordering},
+    },
 };
 
 use bytes::{Buf as _, BufMut as _, Bytes};
-use kernel::FatalError;
+use kernel::{
+    FatalError,
+    tables::{KeyGroup, PREFETCHED_KEYS_MAX, prefetch_rows},
+};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use crate::key_filter::position_among;
 
 const HEAD_BYTES: usize = 12;
 
@@ -86,16 +94,49 @@ impl RowCache {
         }
         Ok(value)
     }
+
+    /// Prefetches the rows of a group of keys, and leaves the keys in it that the cache lacks.
+    pub(crate) fn prefetch(&self, transaction: u64, group: &mut KeyGroup<'_>) {
+        let Some(rows) = self.rows.try_lock().ok().filter(|rows| !rows.index.is_empty()) else {
+            return;
+        };
+        let (mut hashes, mut found) = ([0; PREFETCHED_KEYS_MAX], [&[][..]; PREFETCHED_KEYS_MAX]);
+        let hashes = &mut hashes[..group.keys().len()];
+        for (hash, key) in hashes.iter_mut().zip(group.keys()) {
+            *hash = xxh3_64_with_seed(key, transaction);
+        }
+        for hash in &*hashes {
+            let bucket = &rows.index[rows.bucket(*hash)];
+            black_box((bucket[0].0, bucket[3].1));
+        }
+        for (row, hash) in found.iter_mut().zip(&*hashes) {
+            *row = rows.log_from(*hash).unwrap_or_default();
+        }
+        let found = &mut found[..hashes.len()];
+        for row in &*found {
+            black_box(row.first().copied());
+        }
+        for row in found.iter_mut().filter(|row| !row.is_empty()) {
+            let mut lengths = &row[size_of::<u64>()..];
+            let bytes = usize::from(lengths.get_u16()) + usize::from(lengths.get_u16());
+            *row = &row[..HEAD_BYTES + bytes];
+        }
+        prefetch_rows(found);
+        group.retain(|index| found[index].is_empty());
+    }
 }
 
 impl Rows {
-    fn get(&self, hash: u64, name: (u64, &[u8])) -> Option<&[u8]> {
+    /// The log from the row with this hash on.
+    fn log_from(&self, hash: u64) -> Option<&[u8]> {
         let (_, position) =
             self.index.get(self.bucket(hash))?.iter().find(|slot| slot.0 == hash)?;
-        if !(1..=self.log_bytes as u64).contains(&self.end.saturating_sub(*position)) {
-            return None;
-        }
-        let mut row = &self.log[modulo(*position, self.log_bytes)..];
+        let is_in_log = (1..=self.log_bytes as u64).contains(&self.end.saturating_sub(*position));
+        is_in_log.then(|| &self.log[modulo(*position, self.log_bytes)..])
+    }
+
+    fn get(&self, hash: u64, name: (u64, &[u8])) -> Option<&[u8]> {
+        let mut row = self.log_from(hash)?;
         let (transaction, key_bytes, value_bytes) = (row.get_u64(), row.get_u16(), row.get_u16());
         let (key, rest) = row.split_at(key_bytes.into());
         ((transaction, key) == name).then(|| &rest[..value_bytes.into()])
@@ -130,7 +171,7 @@ impl Rows {
     }
 
     fn bucket(&self, hash: u64) -> usize {
-        modulo(hash, self.log_bytes / LOG_BYTES_PER_BUCKET)
+        position_among(hash, self.log_bytes / LOG_BYTES_PER_BUCKET)
     }
 }
 
@@ -141,7 +182,7 @@ fn modulo(number: u64, length: usize) -> usize {
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
-    use kernel::Rng;
+    use kernel::{Rng, tables::KeyGroup};
 
     use super::{ROW_BYTES_MAX, RowCache};
 
@@ -149,12 +190,16 @@ mod tests {
     fn is_hit(cache: &RowCache, transaction: u64, key: u64) -> bool {
         let length = usize::try_from(key * key % 150).unwrap();
         let value = Some(Bytes::from((key * 7 + transaction).to_le_bytes().repeat(length)));
+        let name = key.to_be_bytes();
+        let mut group = KeyGroup::new([&name[..]]);
+        cache.prefetch(transaction, &mut group);
         let mut is_hit = true;
-        let found = cache.get_or_read((transaction, &key.to_be_bytes()), || {
+        let found = cache.get_or_read((transaction, &name), || {
             is_hit = false;
             Ok(value.clone())
         });
         assert_eq!(found.unwrap(), value);
+        assert_eq!(group.keys().is_empty(), is_hit);
         is_hit
     }
 

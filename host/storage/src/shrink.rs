@@ -8,7 +8,10 @@ use std::{ops::Bound, sync::PoisonError};
 use kernel::FatalError;
 use redb::{CompactionError, ReadableTable, Table, TableDefinition, TableHandle};
 
-use crate::{DatabaseFile, META, Slice, TablesDatabase, catch_panics::catch_panics, fatal_error};
+use crate::{
+    DatabaseFile, META, Slice, TablesDatabase, catch_panics::catch_panics, fatal_error,
+    pair_list::PairList,
+};
 
 /// Larger pairs have a page each, so packing gains nothing.
 const PACKED_PAIR_BYTES_MAX: usize = 2048;
@@ -145,26 +148,18 @@ fn pack_pairs(
     first: &[u8],
     bytes: u64,
 ) -> Result<Option<Vec<u8>>, FatalError> {
-    let (mut pairs, mut pairs_bytes, mut next) = (Vec::new(), 0, None);
+    let (mut pairs, mut next) = (PairList::default(), None);
     for pair in tree.range::<&[u8]>(first..).map_err(fatal_error)? {
         let (key, value) = pair.map_err(fatal_error)?;
-        let (key, value) = (key.value().to_vec(), value.value().to_vec());
-        if pairs_bytes as u64 > bytes {
-            next = Some(key);
+        if pairs.bytes() as u64 > bytes {
+            next = Some(key.value().to_vec());
             break;
         }
-        pairs_bytes += key.len() + value.len();
-        pairs.push((key, value));
+        pairs.push(key.value(), value.value());
     }
-    if pairs_bytes >= pairs.len() * PACKED_PAIR_BYTES_MAX {
-        return Ok(next);
+    if pairs.bytes() < pairs.len() * PACKED_PAIR_BYTES_MAX {
+        let end = next.as_deref().map_or(Bound::Unbounded, Bound::Excluded);
+        pairs.replace(tree, (Bound::Included(first), end))?;
     }
-    let range = (Bound::Included(first), next.as_deref().map_or(Bound::Unbounded, Bound::Excluded));
-    tree.retain_in::<&[u8], _>(range, |_, _| false).map_err(fatal_error)?;
-    let mut gap = tree.lower_bound_mut(Bound::Included(first)).map_err(fatal_error)?;
-    for (key, value) in &pairs {
-        gap.insert_before(&key[..], &value[..]).map_err(fatal_error)?;
-    }
-    gap.close().map_err(fatal_error)?;
     Ok(next)
 }

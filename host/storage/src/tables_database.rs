@@ -39,7 +39,9 @@ pub struct TablesDatabase<P: DatabaseFile> {
     pub(crate) rows: RowCache,
     /// The runs as of the last commit. Locked while a flush is written.
     manifest: Mutex<Option<Manifest>>,
-    cache_bytes: usize,
+    pub(crate) cache_bytes: usize,
+    /// The file that redb reads and writes.
+    pub(crate) pages: CheckedFile,
     /// Only a compaction needs the lock for itself.
     pub(crate) database: Guarded<RwLock<Database>, P>,
 }
@@ -58,7 +60,8 @@ impl<P: DatabaseFile> TablesDatabase<P> {
     /// Creates a generation in which nothing is committed yet.
     fn create_empty(file: P, cache_bytes: usize) -> Result<Self, FatalError> {
         let file = Arc::new(file);
-        let database = catch_panics(&*file, || open_database(file.create()?, cache_bytes))?;
+        let pages = CheckedFile::created(catch_panics(&*file, || file.create())?);
+        let database = catch_panics(&*file, || open_database(&pages, cache_bytes))?;
         let database = Guarded::new(RwLock::new(database), &file);
         let filter = new_filter(cache_bytes);
         filter.set_complete();
@@ -69,6 +72,7 @@ impl<P: DatabaseFile> TablesDatabase<P> {
             rows: RowCache::new(cache_bytes / 2),
             manifest: Mutex::default(),
             cache_bytes,
+            pages,
             database,
         })
     }
@@ -79,13 +83,13 @@ impl<P: DatabaseFile> TablesDatabase<P> {
     /// [`FatalError::Corrupt`] if it is damaged or not a database, [`FatalError::Storage`] if it cannot be read.
     pub fn open(file: P, cache_bytes: usize) -> Result<Arc<Self>, FatalError> {
         let file = Arc::new(file);
+        let pages = CheckedFile::new(catch_panics(&*file, || file.open())?);
         let (database, size, manifest) = catch_panics(&*file, || {
-            let backend = file.open()?;
             // redb would create a new database in an empty file.
-            if backend.len().map_err(DatabaseError::from).map_err(fatal_error)? == 0 {
+            if pages.len().map_err(DatabaseError::from).map_err(fatal_error)? == 0 {
                 return Err(FatalError::Corrupt(format!("the tables: {file:?} is empty")));
             }
-            let database = open_database(CheckedFile::new(backend), cache_bytes)?;
+            let database = open_database(&pages, cache_bytes)?;
             let database = Guarded::new(database, &file);
             let transaction = database.begin_read().map_err(fatal_error)?;
             let size = DataSize::read(&transaction, &read_meta(&transaction, &*file)?)?;
@@ -105,6 +109,7 @@ impl<P: DatabaseFile> TablesDatabase<P> {
             rows: RowCache::new(cache_bytes / 2),
             manifest,
             cache_bytes,
+            pages,
             database,
         });
         opened.complete_journal()?;
@@ -189,29 +194,38 @@ impl<P: DatabaseFile> TablesDatabase<P> {
         catch_panics(&*self.file, || Ok(self.open_trees()?.meta))
     }
 
-    /// Writes a flush in one transaction. It is durable when this returns.
+    /// Writes a flush in one transaction, and then continues the merges. All is durable when this returns.
     ///
     /// # Errors
     /// A [`FatalError`] if it cannot be written. The generation must then be opened again before it is used.
     pub fn commit(&self, flush: &Flush) -> Result<(), FatalError> {
-        let bulk_load = self.begin_bulk_load()?;
         let digest = self.meta()?.digest;
         let (mut grown, mut manifest) = (self.size.grown(), self.manifest());
         let bytes = self.size.with_growth(flush.growth_bytes);
-        let writer = FlushWriter {
-            transaction: &bulk_load.transaction,
-            yield_if_due: &|| self.file.yield_if_due(),
-            filter: &self.filter,
-            space: Space {
-                live: self.size.with_growth(*grown).zip(bytes),
-                free: self.file.free_bytes(),
-                cache: self.cache_bytes,
-            },
+        let space = Space {
+            live: self.size.with_growth(*grown).zip(bytes),
+            free: self.file.free_bytes(),
+            cache: self.cache_bytes,
         };
-        let new_manifest =
-            catch_panics(self.file(), || writer.write(flush, (manifest.clone(), digest)))?;
-        bulk_load.finish(&flush.meta, bytes, new_manifest.as_ref())?;
-        (*grown, *manifest) = (flush.growth_bytes, new_manifest);
+        let commit = |write: &dyn Fn(&FlushWriter<'_>) -> Result<Option<Manifest>, FatalError>| {
+            let bulk_load = self.begin_bulk_load()?;
+            let writer = FlushWriter {
+                transaction: &bulk_load.transaction,
+                yield_if_due: &|| self.file.yield_if_due(),
+                filter: &self.filter,
+                space,
+            };
+            let manifest = catch_panics(self.file(), || write(&writer))?;
+            bulk_load.finish(&flush.meta, bytes, manifest.as_ref()).map(|()| manifest)
+        };
+        *manifest = commit(&|writer| writer.write(flush, (manifest.clone(), digest)))?;
+        *grown = flush.growth_bytes;
+        let steps = manifest.as_ref().map(|manifest| space.merge_steps(flush, manifest));
+        for step in steps.unwrap_or_default() {
+            if let Some(before) = manifest.as_ref().filter(|it| it.is_merging_into(step.target)) {
+                *manifest = commit(&|writer| writer.merge(before.clone(), step))?;
+            }
+        }
         catch_panics(self.file(), || self.file.after_commit())
     }
 
@@ -341,10 +355,10 @@ fn new_filter(cache_bytes: usize) -> Arc<KeyFilter> {
     Arc::new(KeyFilter::new(cache_bytes / 2))
 }
 
-fn open_database(backend: impl StorageBackend, cache_bytes: usize) -> Result<Database, FatalError> {
+fn open_database(file: &CheckedFile, cache_bytes: usize) -> Result<Database, FatalError> {
     Database::builder()
         .set_cache_size(cache_bytes)
-        .create_with_backend(backend)
+        .create_with_backend(file.clone())
         .map_err(fatal_error)
 }
 

@@ -24,6 +24,9 @@ const TABLE: TableId = TableId(16);
 pub(crate) struct Memory {
     bytes: Arc<Mutex<Vec<u8>>>,
     pub(crate) written_bytes: Arc<AtomicU64>,
+    pub(crate) reads: Arc<AtomicU64>,
+    /// While this is a list, each sync adds a copy of the file.
+    pub(crate) synced: Arc<Mutex<Option<Vec<Self>>>>,
     pub(crate) is_nearly_full: Arc<AtomicBool>,
     /// The free bytes on its disk otherwise, if they are limited.
     pub(crate) free_bytes: Option<u64>,
@@ -49,6 +52,7 @@ impl StorageBackend for Memory {
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), Error> {
+        self.reads.fetch_add(1, Ordering::Relaxed);
         let bytes = self.bytes.lock().unwrap();
         let range = to_usize(offset)..to_usize(offset) + out.len();
         out.copy_from_slice(bytes.get(range).ok_or(ErrorKind::UnexpectedEof)?);
@@ -61,6 +65,9 @@ impl StorageBackend for Memory {
     }
 
     fn sync_data(&self) -> Result<(), Error> {
+        if let Some(copies) = &mut *self.synced.lock().unwrap() {
+            copies.push(self.copy());
+        }
         Ok(())
     }
 

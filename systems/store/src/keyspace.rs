@@ -89,10 +89,7 @@ impl LastRowKey {
     fn of(&mut self, namespace: u8, key: &[u8]) -> &[u8] {
         if self.0.first() != Some(&namespace) || self.0[ROW_PREFIX_BYTES..] != *key {
             self.0.clear();
-            self.0.reserve(ROW_PREFIX_BYTES + key.len());
-            self.0.push(namespace);
-            self.0.extend_from_slice(&scan_position(key).to_be_bytes());
-            self.0.extend_from_slice(key);
+            push_row_key(&mut self.0, namespace, key);
         }
         &self.0
     }
@@ -413,9 +410,17 @@ impl<'t> Keyspace<'t> {
 
 /// The name of a key's row: its namespace, its scan position, then the key.
 pub(crate) fn row_key(namespace: u8, key: &[u8]) -> Vec<u8> {
-    let mut row_key = LastRowKey::default();
-    row_key.of(namespace, key);
-    row_key.0
+    let mut row_key = Vec::new();
+    push_row_key(&mut row_key, namespace, key);
+    row_key
+}
+
+/// Appends the result of [`row_key`].
+pub(crate) fn push_row_key(bytes: &mut Vec<u8>, namespace: u8, key: &[u8]) {
+    bytes.reserve(ROW_PREFIX_BYTES + key.len());
+    bytes.push(namespace);
+    bytes.extend_from_slice(&scan_position(key).to_be_bytes());
+    bytes.extend_from_slice(key);
 }
 
 /// The scan position in the name of a key's row.

@@ -1,13 +1,14 @@
 //! Prefetches the keys of pipelined commands, as Redis and Valkey do. It changes no result and counts as no work.
 
+use alloc::vec::Vec;
+
 use bytes::Bytes;
-use kernel::tables::{KeyStart, PREFETCHED_KEYS_MAX};
+use kernel::tables::{KeyGroup, PREFETCHED_KEYS_MAX};
 
 use crate::{
     command::{Batch, CommandArgs},
     commands::{CommandSpec, lookup_command},
-    keyspace::Keyspace,
-    slots::scan_position,
+    keyspace::{Keyspace, push_row_key},
     tables::KEYS,
 };
 
@@ -16,6 +17,8 @@ const KEYS_MIN: usize = 4;
 
 /// Hashing a longer key twice costs more than its cache misses.
 const KEY_BYTES_MAX: usize = 128;
+
+const USUAL_ROW_KEY_BYTES: usize = 32;
 
 impl Keyspace<'_> {
     /// Precedes the command `next` of a pipeline. If it begins a group, prefetches the first key of each command there.
@@ -44,15 +47,18 @@ impl Keyspace<'_> {
     }
 
     fn prefetch_keys(&self, keys: &mut dyn Iterator<Item = &[u8]>) {
-        let (mut starts, mut count) = ([KeyStart::default(); PREFETCHED_KEYS_MAX], 0);
-        let mut previous = None;
+        let mut rows = Vec::with_capacity(PREFETCHED_KEYS_MAX * USUAL_ROW_KEY_BYTES);
+        let (mut ends, mut count, mut previous) = ([0; 1 + PREFETCHED_KEYS_MAX], 0, None);
         for key in keys.take(PREFETCHED_KEYS_MAX) {
             if key.len() <= KEY_BYTES_MAX && previous.replace(key) != Some(key) {
-                starts[count] = key_start(self.namespace(), key);
+                rows.push(KEYS.0);
+                push_row_key(&mut rows, self.namespace(), key);
                 count += 1;
+                ends[count] = rows.len();
             }
         }
-        self.tables.prefetch(&starts[..count]);
+        let full_keys = ends[..=count].windows(2).map(|ends| &rows[ends[0]..ends[1]]);
+        self.tables.prefetch(&mut KeyGroup::new(full_keys));
     }
 }
 
@@ -60,29 +66,4 @@ impl Keyspace<'_> {
 fn first_key(CommandArgs(args): &CommandArgs) -> Option<&[u8]> {
     let is_script = args.len() > 3 && lookup_command(&args[0])?.has(CommandSpec::RUNS_SCRIPT);
     args.get(if is_script { 3 } else { 1 }).map(|key| &key[..])
-}
-
-fn key_start(namespace: u8, key: &[u8]) -> KeyStart {
-    let mut start = KeyStart::default();
-    start[..2].copy_from_slice(&[KEYS.0, namespace]);
-    start[2..10].copy_from_slice(&scan_position(key).to_be_bytes());
-    start[10..].iter_mut().zip(key).for_each(|(target, byte)| *target = *byte);
-    start
-}
-
-#[cfg(test)]
-mod tests {
-    use kernel::tables::full_key;
-
-    use super::{KEYS, key_start};
-    use crate::keyspace::row_key;
-
-    #[test]
-    fn the_prefetched_key_is_the_start_of_the_stored_one() {
-        for key in [&b""[..], b"abc", b"a rather long key"] {
-            let mut stored = full_key(KEYS, &row_key(3, key)).to_vec();
-            stored.resize(16, 0);
-            assert_eq!(key_start(3, key)[..], stored);
-        }
-    }
 }

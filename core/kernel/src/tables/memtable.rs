@@ -9,7 +9,7 @@ use core::ops::Range;
 use bytes::Bytes;
 
 use super::{
-    HOT_VALUE_BYTES_MAX, HotKey, KeyStart, TableId, TablesMeta, hot_rows::HotRows, pair_hash,
+    HOT_VALUE_BYTES_MAX, HotKey, KeyGroup, TableId, TablesMeta, hot_rows::HotRows, pair_hash,
     tree::Tree, write::Write,
 };
 
@@ -190,9 +190,9 @@ impl MemTable {
     }
 
     /// As [`Tree::prefetch`], in the table of the first key.
-    pub(super) fn prefetch(&self, keys: &[KeyStart]) {
-        if let Some(tree) = keys.first().and_then(|key| self.tree(key)) {
-            tree.prefetch(keys);
+    pub(super) fn prefetch(&self, group: &mut KeyGroup<'_>) {
+        if let Some(tree) = group.keys().first().and_then(|key| self.tree(key)) {
+            tree.prefetch(group);
         }
     }
 

@@ -4,7 +4,7 @@ use alloc::sync::Arc;
 
 use bytes::Bytes;
 
-use super::{DurableView, KeyStart, MemTable, memtable::table_of, write::Write};
+use super::{DurableView, KeyGroup, MemTable, memtable::table_of, write::Write};
 use crate::outcome::FatalError;
 
 /// The layers of the tables, newest first.
@@ -57,8 +57,14 @@ impl Layers<'_> {
         })
     }
 
-    pub(super) fn prefetch(self, keys: &[KeyStart]) {
-        self.frozen.into_iter().chain([self.active]).for_each(|layer| layer.prefetch(keys));
+    pub(super) fn prefetch(self, group: &mut KeyGroup<'_>) {
+        self.active.prefetch(group);
+        if let Some(frozen) = self.frozen {
+            frozen.prefetch(group);
+        }
+        if !group.keys().is_empty() {
+            self.storage.prefetch(group);
+        }
     }
 
     /// The write below the active ones, if it is in memory.

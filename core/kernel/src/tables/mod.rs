@@ -24,6 +24,7 @@ mod key;
 mod last_read;
 mod memtable;
 mod merge;
+mod prefetch;
 mod read_tables;
 mod read_view;
 mod result_size;
@@ -57,9 +58,9 @@ pub use hot_rows::{HOT_VALUE_BYTES_MAX, HotKey};
 pub use key::{Key, KeyRef};
 use last_read::LastRead;
 pub use memtable::{Flush, MemTable};
+pub use prefetch::{KeyGroup, PREFETCHED_KEYS_MAX, prefetch_rows};
 pub use read_tables::{ReadTables, each_row};
 pub use read_view::ReadView;
-pub use tree::{KeyStart, PREFETCHED_KEYS_MAX};
 use undo::{Mark, Step, UndoLog};
 pub use work::{MEMORY_LIMITED_SINCE, WORK_MAX};
 use work::{Meter, write_cost};
@@ -111,6 +112,9 @@ pub trait DurableView: Send + Sync + Debug {
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
         self.scan(from, to, limit)
     }
+
+    /// As [`Tables::prefetch`]. It performs no I/O.
+    fn prefetch(&self, _group: &mut KeyGroup<'_>) {}
 }
 
 /// The tables of a replica, owned by its applier.
@@ -215,9 +219,9 @@ impl Tables {
         Ok(result)
     }
 
-    /// Loads the recent writes of these keys into the processor's cache. All keys are of one table.
-    pub fn prefetch(&self, keys: &[KeyStart]) {
-        self.layers().prefetch(keys);
+    /// Loads what lookups of these keys need from memory into the processor's cache.
+    pub fn prefetch(&self, group: &mut KeyGroup<'_>) {
+        self.layers().prefetch(group);
     }
 
     /// Counts what [`Tables::get`] counts for a row.

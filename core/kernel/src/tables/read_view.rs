@@ -5,7 +5,7 @@ use alloc::{sync::Arc, vec::Vec};
 use bytes::Bytes;
 
 use super::{
-    Budget, DurableView, HotKey, KeyStart, MemTable, TableId, TablesMeta, merge, scan,
+    Budget, DurableView, HotKey, KeyGroup, MemTable, TableId, TablesMeta, merge, scan,
     with_full_key,
 };
 use crate::outcome::FatalError;
@@ -116,8 +116,8 @@ impl ReadView {
     }
 
     /// As [`Tables::prefetch`](super::Tables::prefetch).
-    pub fn prefetch(&self, keys: &[KeyStart]) {
-        self.layers().prefetch(keys);
+    pub fn prefetch(&self, group: &mut KeyGroup<'_>) {
+        self.layers().prefetch(group);
     }
 
     const fn layers(&self) -> merge::Layers<'_> {

@@ -13,7 +13,6 @@
 //! This needs no further read of the disk. A verification reads all pairs, so almost nothing is unchecked after it.
 //! Damage after the first read of a page is left to the [`DatabaseFile`](crate::DatabaseFile).
 
-mod format;
 #[cfg(test)]
 mod tests;
 
@@ -21,26 +20,44 @@ use std::{
     collections::BTreeMap,
     io,
     ops::Bound,
-    sync::{Mutex, MutexGuard, OnceLock, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError},
 };
 
 use redb::{BackendError, StorageBackend};
 
-use format::{ExpectedPage, HEADER_BYTES, Layout};
+use crate::page_format::{ExpectedPage, HEADER_BYTES, Layout};
 
-/// A file that existed before this process opened it.
-#[derive(Debug)]
+/// The file of a generation. Its clones share everything.
+#[derive(Clone, Debug)]
 pub(crate) struct CheckedFile {
-    file: Box<dyn StorageBackend>,
-    /// Set when the header is first read.
-    layout: OnceLock<Layout>,
+    file: Arc<dyn StorageBackend>,
+    /// Set when the header is first read. `None` for a file that this process has created, which needs no checks.
+    layout: Option<Arc<OnceLock<Layout>>>,
     /// By their offsets, the pages that have been neither read nor written, but whose parents have been read.
-    unchecked: Mutex<BTreeMap<u64, ExpectedPage>>,
+    unchecked: Arc<Mutex<BTreeMap<u64, ExpectedPage>>>,
+    header: Arc<Mutex<Option<[u8; HEADER_BYTES]>>>,
 }
 
 impl CheckedFile {
+    /// A file that existed before this process opened it.
     pub(crate) fn new(file: impl StorageBackend) -> Self {
-        Self { file: Box::new(file), layout: OnceLock::new(), unchecked: Mutex::default() }
+        Self { layout: Some(Arc::default()), ..Self::created(file) }
+    }
+
+    /// A file that is empty.
+    pub(crate) fn created(file: impl StorageBackend) -> Self {
+        Self {
+            file: Arc::new(file),
+            layout: None,
+            unchecked: Arc::default(),
+            header: Arc::default(),
+        }
+    }
+
+    /// The header as redb has last written it, which it also does when it opens a file. The one on the disk has no
+    /// checksum that would show if that write was lost.
+    pub(crate) fn header(&self) -> Option<[u8; HEADER_BYTES]> {
+        *self.header.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn unchecked(&self) -> MutexGuard<'_, BTreeMap<u64, ExpectedPage>> {
@@ -49,9 +66,10 @@ impl CheckedFile {
 
     /// False if these bytes are an unchecked page that does not match its checksum.
     fn check(&self, offset: u64, bytes: &[u8]) -> bool {
-        let Some(layout) = self.layout.get() else {
+        let Some(layout) = &self.layout else { return true };
+        let Some(layout) = layout.get() else {
             if let (0, Some(header)) = (offset, bytes.first_chunk::<HEADER_BYTES>()) {
-                let layout = self.layout.get_or_init(|| Layout::read(header));
+                let layout = layout.get_or_init(|| Layout::read(header));
                 self.unchecked().extend(layout.roots(header));
             }
             return true;
@@ -96,7 +114,12 @@ impl StorageBackend for CheckedFile {
     fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
         // redb frees some pages without reading them, and uses their space again.
         self.unchecked().extract_if(offset..offset + data.len() as u64, |_, _| true).for_each(drop);
-        self.file.write(offset, data)
+        self.file.write(offset, data)?;
+        if offset == 0 {
+            *self.header.lock().unwrap_or_else(PoisonError::into_inner) =
+                data.first_chunk().copied();
+        }
+        Ok(())
     }
 
     fn close(&self) -> io::Result<()> {

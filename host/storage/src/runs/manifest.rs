@@ -11,7 +11,10 @@ use std::sync::{
 };
 
 use bytes::Bytes;
-use kernel::{DecodeError, Reader, TableId, Writer};
+use kernel::{
+    DecodeError, Reader, TableId, Writer,
+    tables::{pair_bytes, pair_hash},
+};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::key_filter::{BloomFilter, KEYS_PER_WORD};
@@ -32,7 +35,7 @@ pub(crate) struct Manifest {
     /// The digest of the main tree alone. Versions without runs verify it before they read the format of the group.
     pub(crate) tree_digest: u128,
     /// The size of all pairs in the main tree and the runs, with those that newer ones hide.
-    pub(super) stored_bytes: u64,
+    pub(crate) stored_bytes: u64,
     /// The newest first.
     pub(crate) runs: Vec<Run>,
 }
@@ -50,7 +53,7 @@ pub(crate) struct Run {
 
 /// The output of a merge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Target {
+pub(crate) enum Target {
     Run(u64),
     MainTree,
 }
@@ -81,19 +84,28 @@ impl Manifest {
         &self.runs[position]
     }
 
+    /// Counts that a key of the main tree has a new value instead of an old one.
+    pub(super) fn count_in_tree(&mut self, key: &[u8], new: Option<&[u8]>, old: Option<&[u8]>) {
+        let totals = |value| (pair_hash(key, value), pair_bytes(key, value));
+        let [new, old] = [new, old].map(|value| value.map_or((0, 0), totals));
+        self.tree_digest = self.tree_digest.wrapping_add(new.0).wrapping_sub(old.0);
+        self.stored_bytes = (self.stored_bytes + new.1).saturating_sub(old.1);
+    }
+
     /// The most keys that all runs together may have.
     pub(super) fn keys_max(&self) -> u64 {
         self.runs.iter().map(|run| run.keys_max).sum()
     }
 
-    /// True if hidden pairs take more than a third of the space.
+    /// True if hidden pairs have more than three quarters of the size of the others. A full merge rewrites all pairs,
+    /// so a lower limit would save space, and write more for each flush.
     pub(super) const fn has_much_garbage(&self, live_bytes: u64) -> bool {
-        self.stored_bytes > live_bytes + live_bytes / 2
+        self.stored_bytes > live_bytes + live_bytes / 4 * 3
     }
 
     /// Starts to merge all runs into the main tree, unless some are on their way there.
     pub(super) fn start_full_merge(&mut self) {
-        if self.inputs(Target::MainTree).next().is_none() {
+        if !self.is_merging_into(Target::MainTree) {
             self.runs.iter_mut().for_each(|run| run.target = Some(Target::MainTree));
         }
     }
@@ -115,7 +127,11 @@ impl Manifest {
 
     /// True while a merge fills this run.
     pub(super) fn is_target(&self, run: &Run) -> bool {
-        self.inputs(Target::Run(run.number)).next().is_some()
+        self.is_merging_into(Target::Run(run.number))
+    }
+
+    pub(crate) fn is_merging_into(&self, target: Target) -> bool {
+        self.inputs(target).next().is_some()
     }
 
     /// The targets of all merges in progress.

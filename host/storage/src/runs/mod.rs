@@ -9,12 +9,14 @@
 //!            pairs                            the main tree, which also has all other tables
 //! ```
 //! - A deletion removes its key from every run. There are no tombstones, so a scan never passes deleted keys.
-//! - Each flush continues all merges in its own transaction, by a step that writes twice its size. A step moves the
-//!   smallest keys out of the inputs. So a merge needs little extra space, and nothing to recover after a crash.
+//! - After each flush, all merges continue by twice its size. Each step is a transaction that moves the smallest keys
+//!   out of the inputs. So a merge needs little extra space, and nothing to recover after a crash.
 //!
-//! `manifest.rs` decides what is merged, `writer.rs` does it, and `merged.rs` reads several runs as one.
+//! `writer.rs` stores a flush, `manifest.rs` decides what is merged, and `merge.rs` does it.
+//! `merged.rs` reads several runs as one.
 
 mod manifest;
+mod merge;
 mod merged;
 #[cfg(test)]
 mod space_tests;
@@ -22,6 +24,6 @@ mod space_tests;
 mod tests;
 mod writer;
 
-pub(crate) use manifest::{Manifest, RunFilter};
+pub(crate) use manifest::{Manifest, Run, RunFilter};
 pub(crate) use merged::for_each_version;
 pub(crate) use writer::{FlushWriter, Space};

@@ -1,7 +1,7 @@
 //! Runs are compared with a map.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     sync::{Arc, atomic::Ordering},
 };
 
@@ -10,7 +10,7 @@ use kernel::{
     ClusterTime, DurableView, EntryId, Rng, TableId, Tables, TablesMeta, Term,
     tables::{Flush, full_key, pair_bytes, pair_hash},
 };
-use redb::{ReadableDatabase, ReadableTable};
+use redb::{ReadableDatabase, ReadableTable, ReadableTableMetadata};
 
 use super::manifest::{FANOUT, Target};
 use crate::{PAIRS, TablesDatabase, tables_database::read_meta, tests::Memory};
@@ -38,9 +38,13 @@ pub(super) fn key(number: u64) -> (TableId, [u8; 8]) {
 
 impl Store {
     pub(super) fn new(seed: u64) -> Self {
+        Self::with_cache(seed, CACHE_BYTES)
+    }
+
+    fn with_cache(seed: u64, cache_bytes: usize) -> Self {
         let memory = Memory::default();
         let database =
-            TablesDatabase::create(memory.clone(), CACHE_BYTES, &TablesMeta::default()).unwrap();
+            TablesDatabase::create(memory.clone(), cache_bytes, &TablesMeta::default()).unwrap();
         let tables = Tables::new(database.begin_read().unwrap(), TablesMeta::default());
         Self { memory, database, tables, model: Pairs::new(), rng: Rng::new(seed), keys: 0 }
     }
@@ -94,6 +98,17 @@ impl Store {
             .flat_map(|it| &it.runs)
             .map(|run| (run.level, run.target))
             .collect()
+    }
+
+    fn is_in_full_merge(&self) -> bool {
+        self.runs().iter().any(|(_, target)| *target == Some(Target::MainTree))
+    }
+
+    /// The bytes that the file gets during `work`.
+    fn bytes_written_by(&mut self, work: impl FnOnce(&mut Self)) -> u64 {
+        self.memory.written_bytes.store(0, Ordering::Relaxed);
+        work(self);
+        self.memory.written_bytes.load(Ordering::Relaxed)
     }
 
     pub(super) fn assert_reads(&mut self, view: &dyn DurableView, model: &Pairs) {
@@ -155,8 +170,7 @@ fn new_and_old_views_equal_a_map_through_merges_and_restarts() {
             assert!(runs.len() < 4 * FANOUT, "{runs:?}");
             assert!(store.hidden_bytes() < store.live_bytes());
             level_max = runs.iter().fold(level_max, |max, (level, _)| max.max(*level));
-            full_merges +=
-                u32::from(runs.iter().any(|(_, target)| *target == Some(Target::MainTree)));
+            full_merges += u32::from(store.is_in_full_merge());
         }
     }
     assert!(level_max == 2 && full_merges > 2, "level {level_max}, {full_merges} full merges");
@@ -196,17 +210,88 @@ fn a_nearly_full_disk_gets_no_more_hidden_pairs() {
 
 #[test]
 fn new_keys_are_written_about_once_for_each_level() {
-    let mut store = Store::new(4);
     // redb writes pages twice if a flush does not fit into half of its cache.
-    store.memory = Memory::default();
-    store.database =
-        TablesDatabase::create(store.memory.clone(), 4 << 20, &TablesMeta::default()).unwrap();
+    let mut store = Store::with_cache(4, 4 << 20);
     store.flush([14_000, 0, 0]);
-    store.memory.written_bytes.store(0, Ordering::Relaxed);
     let live_before = store.live_bytes();
-    (0..FANOUT + 14).for_each(|_| store.flush([2000, 0, 0]));
+    let written =
+        store.bytes_written_by(|store| (0..FANOUT + 14).for_each(|_| store.flush([2000, 0, 0])));
     assert!(store.runs().contains(&(1, None)));
-    let (written, live) =
-        (store.memory.written_bytes.load(Ordering::Relaxed), store.live_bytes() - live_before);
+    let live = store.live_bytes() - live_before;
     assert!(written < 3 * live, "{written} bytes for {live}");
+}
+
+#[test]
+fn full_merges_leave_full_pages() {
+    let mut store = Store::with_cache(6, 2 << 20);
+    store.flush([20_000, 0, 0]);
+    let mut merges = 0;
+    while merges < 2 {
+        let was_merging = store.is_in_full_merge();
+        store.flush([200, 2000, 0]);
+        merges += u32::from(was_merging && !store.is_in_full_merge());
+    }
+    let stats = store.database.open_trees().unwrap().main.stats().unwrap();
+    assert!(stats.fragmented_bytes() < stats.stored_bytes() / 5, "{stats:?}");
+    store.assert_reads(&*store.database.begin_read().unwrap(), &store.model.clone());
+    store.assert_totals();
+}
+
+#[test]
+fn a_small_run_ends_without_rewriting_the_main_tree() {
+    let mut store = Store::with_cache(7, 2 << 20);
+    store.memory.is_nearly_full.store(true, Ordering::Relaxed);
+    store.flush([40_000, 0, 0]);
+    store.memory.is_nearly_full.store(false, Ordering::Relaxed);
+    store.flush([20, 20, 0]);
+    assert_eq!(store.runs(), [(0, None)]);
+    let written = store.bytes_written_by(|store| store.flush([0, 60, 30]));
+    assert_eq!(store.runs(), []);
+    assert!(written < store.live_bytes() / 4, "{written} bytes");
+    store.assert_reads(&*store.database.begin_read().unwrap(), &store.model.clone());
+    store.assert_totals();
+}
+
+#[test]
+fn a_crash_between_the_steps_of_a_merge_leaves_the_whole_flush() {
+    let mut store = Store::new(8);
+    store.flush([1500, 0, 0]);
+    while !store.is_in_full_merge() {
+        store.flush([0, 150, 0]);
+    }
+    let before = store.model.clone();
+    *store.memory.synced.lock().unwrap() = Some(Vec::new());
+    store.flush([20, 130, 5]);
+    let (copies, after) =
+        (store.memory.synced.lock().unwrap().take().unwrap(), store.model.clone());
+    let mut stored_sizes = BTreeSet::new();
+    for copy in copies {
+        let database = TablesDatabase::open(copy, CACHE_BYTES).unwrap();
+        assert!(database.verify(|| true).unwrap());
+        let has_flush = &database.meta().unwrap() == store.tables.meta();
+        store.assert_reads(
+            &*database.begin_read().unwrap(),
+            if has_flush { &after } else { &before },
+        );
+        stored_sizes.insert(database.manifest().as_ref().map(|manifest| manifest.stored_bytes));
+    }
+    assert!(stored_sizes.len() > 4, "the flush has only {} states", stored_sizes.len());
+}
+
+#[test]
+fn a_lookup_in_large_tables_reads_about_one_page_also_after_a_restart() {
+    let mut store = Store::new(9);
+    (0..8).for_each(|_| store.flush([1500, 300, 0]));
+    store.restart();
+    assert!(store.database.verify(|| true).unwrap());
+    let (view, range) = (store.database.begin_read().unwrap(), full_key(HASHED, &[])..);
+    let pairs = store.model.range(range).take_while(|(key, _)| key[0] == HASHED.0);
+    let (mut pairs, reads_before) =
+        (pairs.collect::<Vec<_>>(), store.memory.reads.load(Ordering::Relaxed));
+    pairs.sort_by_key(|(key, _)| pair_hash(key, &[]));
+    for (key, value) in &pairs {
+        assert_eq!(view.get(key).unwrap().as_ref(), Some(*value));
+    }
+    let reads = store.memory.reads.load(Ordering::Relaxed) - reads_before;
+    assert!(reads < pairs.len() as u64 * 5 / 4, "{reads} reads for {} keys", pairs.len());
 }

@@ -1,18 +1,15 @@
-//! [`FlushWriter`]: stores the writes of a flush in the main tree or in a new run, and continues the merges.
+//! [`FlushWriter`]: stores the writes of a flush in the main tree or in a new run, and starts the merges that are due.
 
-use std::ops::{Bound, ControlFlow};
+use std::ops::Bound;
 
 use kernel::{
     FatalError,
-    tables::{Flush, Write, pair_bytes, pair_hash},
+    tables::{Flush, Write, pair_bytes},
 };
-use redb::{ReadableTable, ReadableTableMetadata, Table, TableDefinition, WriteTransaction};
+use redb::{AccessGuard, ReadableTableMetadata, Table, TableDefinition, WriteTransaction};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{
-    Manifest, for_each_version,
-    manifest::{Run, Target},
-};
+use super::{Manifest, manifest::Run};
 use crate::{PAIRS, Slice, fatal_error, key_filter::KeyFilter};
 
 /// Smaller tables get no runs, unless the cache is small too. Most of their pages have several writes of a flush.
@@ -25,13 +22,10 @@ const PUTS_PER_DELETION_MIN: u64 = 3;
 /// If it also deletes more than one in so many keys, the existing runs are merged into the main tree.
 const KEYS_PER_DELETION_MAX: u64 = 1000;
 
-/// Each merge moves so many bytes for each byte of a flush. So it ends before the next one of its kind is due.
-const MERGE_PACE: u64 = 2;
-
 /// A flush with its merge steps is assumed to need at most so many times its memory on the disk.
 const SPACE_PER_FLUSHED_BYTE: u64 = 16;
 
-type Tree<'t> = Table<'t, Slice, Slice>;
+pub(super) type Tree<'t> = Table<'t, Slice, Slice>;
 
 /// The sizes that decide about runs, in bytes.
 #[derive(Clone, Copy)]
@@ -40,6 +34,14 @@ pub(crate) struct Space {
     pub(crate) live: Option<(u64, u64)>,
     pub(crate) free: u64,
     pub(crate) cache: usize,
+}
+
+impl Space {
+    /// False on a nearly full disk. All writes are then in place, because hidden pairs could use up the rest.
+    pub(super) fn allows_runs(self, flush: &Flush) -> bool {
+        let (_, live) = self.live.unwrap_or_default();
+        self.free > live + SPACE_PER_FLUSHED_BYTE * flush.changes.bytes()
+    }
 }
 
 pub(crate) struct FlushWriter<'t> {
@@ -59,8 +61,7 @@ impl<'t> FlushWriter<'t> {
     ) -> Result<Option<Manifest>, FatalError> {
         let mut tree = self.transaction.open_table(PAIRS).map_err(fatal_error)?;
         let (live_before, live) = self.space.live.unwrap_or_default();
-        // On a nearly full disk all writes are in place, because hidden pairs could use up the rest.
-        let has_space = self.space.free > live + SPACE_PER_FLUSHED_BYTE * flush.changes.bytes();
+        let has_space = self.space.allows_runs(flush);
         let is_large = live > LIVE_BYTES_MIN.min(self.space.cache as u64 / 2);
         let (puts, deletions) =
             if is_large || manifest.is_some() { count_hashed_writes(flush) } else { (0, 0) };
@@ -99,17 +100,14 @@ impl<'t> FlushWriter<'t> {
                 manifest.start_full_merge();
             }
             manifest.start_level_merges(self.space.cache);
-            for target in manifest.targets() {
-                self.continue_merge(
-                    &mut manifest,
-                    &mut tree,
-                    target,
-                    MERGE_PACE * flush.changes.pair_bytes(),
-                )?;
-            }
         }
-        self.delete_empty_runs(&mut manifest)?;
         manifest.digest = flush.meta.digest;
+        self.finish(manifest)
+    }
+
+    /// Ends the work of a transaction. Returns the manifest, unless no run is left.
+    pub(super) fn finish(&self, mut manifest: Manifest) -> Result<Option<Manifest>, FatalError> {
+        self.delete_empty_runs(&mut manifest)?;
         manifest.check();
         Ok(Some(manifest).filter(|manifest| !manifest.runs.is_empty()))
     }
@@ -132,13 +130,7 @@ impl<'t> FlushWriter<'t> {
             self.filter.add(key);
         }
         if let Some(manifest) = manifest {
-            let totals = |value| (pair_hash(key, value), pair_bytes(key, value));
-            let (new, old) = (
-                value.map_or((0, 0), totals),
-                old.as_ref().map_or((0, 0), |old| totals(old.value())),
-            );
-            manifest.tree_digest = manifest.tree_digest.wrapping_add(new.0).wrapping_sub(old.0);
-            manifest.stored_bytes = (manifest.stored_bytes + new.1).saturating_sub(old.1);
+            manifest.count_in_tree(key, value, old.as_ref().map(AccessGuard::value));
         }
         Ok(())
     }
@@ -184,7 +176,7 @@ impl<'t> FlushWriter<'t> {
     }
 
     /// Lets `fill` append pairs to a run, in the order of their keys. Returns their size.
-    fn append(
+    pub(super) fn append(
         &self,
         run: &Run,
         fill: impl FnOnce(&mut Output<'_>) -> Result<(), FatalError>,
@@ -199,69 +191,6 @@ impl<'t> FlushWriter<'t> {
         })?;
         end.close().map_err(fatal_error)?;
         Ok(bytes)
-    }
-
-    /// Moves about `bytes` of pairs from the inputs of a merge to its target.
-    fn continue_merge(
-        &self,
-        manifest: &mut Manifest,
-        tree: &mut Tree<'_>,
-        target: Target,
-        bytes: u64,
-    ) -> Result<(), FatalError> {
-        let inputs: Vec<Run> = manifest.inputs(target).cloned().collect();
-        let mut removed_bytes = 0;
-        let mut move_to = |output: &mut Output<'_>| {
-            removed_bytes = self.move_first_pairs(&inputs, bytes, output)?;
-            Ok(())
-        };
-        match target {
-            Target::MainTree => {
-                move_to(&mut |key, value| {
-                    self.write_in_place(tree, Some(manifest), (key, Some(value)))
-                })?;
-            }
-            Target::Run(number) => {
-                let run = manifest.runs.iter().find(|run| run.number == number);
-                manifest.stored_bytes +=
-                    self.append(run.expect("a target outlives its inputs"), move_to)?;
-            }
-        }
-        manifest.stored_bytes = manifest.stored_bytes.saturating_sub(removed_bytes);
-        Ok(())
-    }
-
-    /// Passes the newest values of the smallest keys to `output`, and removes all their values from `inputs`. Returns
-    /// the size of the removed pairs.
-    fn move_first_pairs(
-        &self,
-        inputs: &[Run],
-        bytes: u64,
-        output: &mut Output<'_>,
-    ) -> Result<u64, FatalError> {
-        let mut trees = self.open_all(inputs)?;
-        let sources =
-            trees.iter().map(|tree| tree.iter().map_err(fatal_error)).collect::<Result<_, _>>()?;
-        let (mut moved_bytes, mut removed_bytes, mut end) = (0, 0, Bound::Unbounded);
-        for_each_version(sources, |pair| {
-            if pair.is_newest {
-                if moved_bytes > bytes {
-                    end = Bound::Excluded(pair.key.to_vec());
-                    return Ok(ControlFlow::Break(()));
-                }
-                moved_bytes += pair_bytes(pair.key, pair.value);
-                output(pair.key, pair.value)?;
-            }
-            removed_bytes += pair_bytes(pair.key, pair.value);
-            inputs[pair.source].filter.keep_removed(pair.key);
-            Ok(ControlFlow::Continue(()))
-        })?;
-        for tree in &mut trees {
-            (self.yield_if_due)();
-            let moved = (Bound::Unbounded, end.as_ref().map(Vec::as_slice));
-            tree.retain_in::<&[u8], _>(moved, |_, _| false).map_err(fatal_error)?;
-        }
-        Ok(removed_bytes)
     }
 
     /// Deletes the runs that merges or deletions have emptied. A merge ends with its last input.
@@ -282,13 +211,13 @@ impl<'t> FlushWriter<'t> {
         self.transaction.open_table(TableDefinition::new(&run.name())).map_err(fatal_error)
     }
 
-    fn open_all(&self, runs: &[Run]) -> Result<Vec<Tree<'t>>, FatalError> {
+    pub(super) fn open_all(&self, runs: &[Run]) -> Result<Vec<Tree<'t>>, FatalError> {
         runs.iter().map(|run| self.open(run)).collect()
     }
 }
 
 /// Takes a key and its value.
-type Output<'a> = dyn FnMut(&[u8], &[u8]) -> Result<(), FatalError> + 'a;
+pub(super) type Output<'a> = dyn FnMut(&[u8], &[u8]) -> Result<(), FatalError> + 'a;
 
 /// The puts and the deletions of a flush in its hashed table.
 fn count_hashed_writes(flush: &Flush) -> (u64, u64) {

@@ -24,7 +24,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use kernel::{
     Budget, FatalError, FormatVersion, ReadView, TableId, Tables,
-    tables::{KeyStart, Savepoint, coding_cost},
+    tables::{KeyGroup, Savepoint, coding_cost},
 };
 
 use crate::{
@@ -207,10 +207,10 @@ impl<'t> StoreTables<'t> {
             || tables.read_view().with_value(KEYS, name, |row| row.is_some()).unwrap_or(true)
     }
 
-    pub(crate) fn prefetch(&self, keys: &[KeyStart]) {
+    pub(crate) fn prefetch(&self, group: &mut KeyGroup<'_>) {
         match &self.source {
-            Source::Read(view) => view.prefetch(keys),
-            Source::Write(tables) => tables.prefetch(keys),
+            Source::Read(view) => view.prefetch(group),
+            Source::Write(tables) => tables.prefetch(group),
         }
     }
 

@@ -22,23 +22,15 @@ use core::{array, cmp::Ordering, hint::black_box, mem};
 
 use bytes::Bytes;
 
-use super::write::Write;
+use super::{
+    prefetch::{KeyGroup, PREFETCHED_KEYS_MAX, prefetch_rows},
+    write::Write,
+};
 use cursor::Vacancy;
 pub(super) use cursor::{Cursor, Place};
 
 /// The slots of a node.
 const WIDTH: usize = 16;
-
-/// The most keys that are prefetched together. Their nodes and rows fit into the processor's first two caches.
-pub const PREFETCHED_KEYS_MAX: usize = 32;
-
-const CACHE_LINE_BYTES: usize = 64;
-
-/// The processor itself prefetches the rest of a longer row.
-const PREFETCHED_LINES_MAX: usize = 6;
-
-/// The first bytes of a full key, padded with zeros. They are enough to find a key that begins with a hash.
-pub type KeyStart = [u8; 16];
 
 const SLOT_IS_USED: &str = "all slots below the count are in use";
 
@@ -88,40 +80,37 @@ impl Tree {
         }
     }
 
-    /// Group prefetching (Chen, Ailamaki, Gibbons and Mowry, 2004). A search waits for memory at each level. Here all
-    /// keys descend one level at a time, so their cache misses overlap, and the searches that follow have none. Safe
-    /// Rust has no prefetch instruction, so the bytes are read and discarded.
-    pub(super) fn prefetch(&self, keys: &[KeyStart]) {
+    /// Prefetches the nodes and rows of a group of keys, which all descend one level at a time. Leaves those keys in the group that the tree does not seem to have.
+    pub(super) fn prefetch(&self, group: &mut KeyGroup<'_>) {
         let Some(root) = self.root.as_deref() else { return };
-        let mut places = [(root, 0); PREFETCHED_KEYS_MAX];
-        let places = &mut places[..keys.len().min(PREFETCHED_KEYS_MAX)];
+        let mut places = [(root, 0, false); PREFETCHED_KEYS_MAX];
+        let places = &mut places[..group.keys().len()];
         let mut pairs = [&[][..]; PREFETCHED_KEYS_MAX];
         let mut has_descended = true;
         while mem::take(&mut has_descended) {
-            for (node, _) in &*places {
+            for (node, ..) in &*places {
                 let is_leaf = matches!(node.slots, Slots::Writes(_));
                 black_box((is_leaf, node.count, node.heads[0], node.heads[WIDTH / 2]));
             }
-            for ((node, slot), key) in places.iter_mut().zip(keys) {
+            for ((node, slot, is_found), key) in places.iter_mut().zip(group.keys()) {
                 let head = node.head_of(key);
                 *slot = node.count_below(head.saturating_add(1)).saturating_sub(1);
+                *is_found = node.heads[*slot] == head;
             }
-            for ((node, slot), pair) in places.iter_mut().zip(&mut pairs) {
+            for ((node, slot, is_found), pair) in places.iter_mut().zip(&mut pairs) {
                 match &node.slots {
                     Slots::Nodes(nodes) => {
                         (*node, has_descended) = (&child(nodes, *slot).node, true);
                     }
                     Slots::Writes(writes) => {
-                        *pair = writes[*slot].as_ref().expect(SLOT_IS_USED).pair();
+                        let found = writes[*slot].as_ref().expect(SLOT_IS_USED).pair();
+                        *pair = if *is_found { found } else { &[] };
                     }
                 }
             }
         }
-        for line in 0..PREFETCHED_LINES_MAX {
-            for pair in &pairs[..places.len()] {
-                black_box(pair.get(line * CACHE_LINE_BYTES).or_else(|| pair.last()).copied());
-            }
-        }
+        prefetch_rows(&pairs[..places.len()]);
+        group.retain(|index| !places[index].2);
     }
 
     /// Stores a write and returns the one that it replaces.
@@ -456,7 +445,8 @@ mod tests {
             cursor.advance();
         }
         assert_eq!(expected.next(), None);
-        tree.prefetch(&[[0; 16], [7; 16], [u8::MAX; 16]].repeat(20));
+        let mut group = KeyGroup::new([&[0; 16][..], &[7; 16], &[u8::MAX; 16]].repeat(20));
+        tree.prefetch(&mut group);
         let value = tree.get(from).and_then(Write::value);
         assert_eq!(value, model.get(from).map(Vec::as_slice));
     }

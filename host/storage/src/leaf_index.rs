@@ -1,0 +1,301 @@
+//! [`LeafIndex`]: finds a key with one read of the file, without redb's page cache.
+//!
+//! Keys in the order of a hash have no locality. Once they far exceed the page cache, nearly every leaf that a lookup
+//! puts there is evicted unused, and pushes out the branches that the next lookup needs. Here the branches are fence
+//! pointers in memory, 16 bytes for each leaf, and a leaf is read into a buffer on the stack.
+//!
+//! ```text
+//!   catalog ─▶ root ─▶ fences ─▶ ... ─▶ fences ─▶ the offset of a leaf ─▶ the file
+//! ```
+//! An index belongs to one read transaction, which keeps redb from reusing its pages. So nothing is ever invalidated.
+//! Each branch is read when a lookup first needs it. Every case that is rare is left to redb.
+
+use std::sync::{
+    OnceLock,
+    atomic::{AtomicUsize, Ordering},
+};
+
+use bytes::Bytes;
+use kernel::FatalError;
+
+use crate::{
+    StorageBackend,
+    checked_file::CheckedFile,
+    fatal_error,
+    page_format::{Layout, Node, PAGE_BYTES, Page},
+};
+
+/// The result of a lookup.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Lookup<T> {
+    Found(T),
+    Absent,
+    /// redb has to search: the page is large, the fences are ambiguous, or there is no memory for them.
+    Unknown,
+}
+
+/// The fences of some B-trees at one commit.
+pub(crate) struct LeafIndex {
+    file: CheckedFile,
+    layout: Layout,
+    catalog: Subtree,
+    /// The name of each B-tree, and its root once the catalog was searched for it.
+    trees: Vec<(String, OnceLock<Option<Subtree>>)>,
+    /// The memory that further fences may take.
+    free_bytes: AtomicUsize,
+}
+
+/// A page, and its children once it is known to be a branch.
+struct Subtree {
+    page: Page,
+    children: OnceLock<Children>,
+}
+
+/// The children of a branch.
+enum Children {
+    Leaves(Fences<Page>),
+    Branches(Fences<Subtree>),
+}
+
+/// The keys of a branch as numbers in the same order.
+struct Fences<T> {
+    /// The number of a key is what its first 16 bytes exceed `base` by, shifted so that all fences fit.
+    base: u128,
+    shift: u32,
+    /// The usual distance between two fences.
+    step: u64,
+    /// Each child has the keys up to its fence. That of the last one is the greatest number.
+    children: Box<[(u64, T)]>,
+}
+
+impl LeafIndex {
+    /// An index of the B-trees with these names at the last commit of `file`, in at most about `bytes_max` of memory.
+    /// The caller must have a read transaction of that commit, or of an earlier one, for as long as it uses the index.
+    pub(crate) fn new(
+        file: &CheckedFile,
+        names: impl Iterator<Item = String>,
+        bytes_max: usize,
+    ) -> Option<Self> {
+        let header = file.header()?;
+        Some(Self {
+            file: file.clone(),
+            layout: Layout::read(&header),
+            catalog: Subtree::new(Page::of_catalog(&header)?),
+            trees: names.map(|name| (name, OnceLock::new())).collect(),
+            free_bytes: AtomicUsize::new(bytes_max),
+        })
+    }
+
+    /// Looks up a key in the B-tree whose name is at this position.
+    pub(crate) fn get(&self, tree: usize, key: &[u8]) -> Result<Lookup<Bytes>, FatalError> {
+        let (name, root) = &self.trees[tree];
+        let root = if let Some(root) = root.get() {
+            root
+        } else {
+            let page = match self.search(&self.catalog, name.as_bytes(), Page::of_root)? {
+                Lookup::Found(page) => page,
+                Lookup::Absent | Lookup::Unknown => return Ok(Lookup::Unknown),
+            };
+            root.get_or_init(|| page.map(Subtree::new))
+        };
+        match root {
+            Some(root) => self.search(root, key, Bytes::copy_from_slice),
+            None => Ok(Lookup::Absent),
+        }
+    }
+
+    fn search<T>(
+        &self,
+        mut subtree: &Subtree,
+        key: &[u8],
+        read_value: impl FnOnce(&[u8]) -> T,
+    ) -> Result<Lookup<T>, FatalError> {
+        let (start, mut is_ambiguous) = (start_of(key), false);
+        let leaf = loop {
+            match self.children_of(subtree)? {
+                Some(Children::Branches(fences)) => subtree = fences.find(start, &mut is_ambiguous),
+                Some(Children::Leaves(fences)) => break *fences.find(start, &mut is_ambiguous),
+                None => break subtree.page,
+            }
+        };
+        let mut buffer = [0; PAGE_BYTES];
+        let Some(leaf) = self.read(leaf, &mut buffer)?.filter(Node::is_leaf) else {
+            return Ok(Lookup::Unknown);
+        };
+        Ok(match leaf.value_of(key) {
+            Some(value) => Lookup::Found(read_value(value)),
+            None if is_ambiguous => Lookup::Unknown,
+            None => Lookup::Absent,
+        })
+    }
+
+    /// `None` if the page is no branch of the usual size, or there is no memory for its fences.
+    fn children_of<'s>(&self, subtree: &'s Subtree) -> Result<Option<&'s Children>, FatalError> {
+        if subtree.children.get().is_none()
+            && self.free_bytes.load(Ordering::Relaxed) > 0
+            && let Some(children) = self.read_children(subtree.page)?
+        {
+            let bytes = match &children {
+                Children::Leaves(fences) => size_of_val(&*fences.children),
+                Children::Branches(fences) => size_of_val(&*fences.children),
+            };
+            let spend = |free: usize| Some(free.saturating_sub(bytes));
+            let _ = self.free_bytes.fetch_update(Ordering::Relaxed, Ordering::Relaxed, spend);
+            // Another thread may have been faster.
+            let _ = subtree.children.set(children);
+        }
+        Ok(subtree.children.get())
+    }
+
+    fn read_children(&self, page: Page) -> Result<Option<Children>, FatalError> {
+        let (mut buffer, mut child_buffer) = ([0; PAGE_BYTES], [0; PAGE_BYTES]);
+        let Some(branch) = self.read(page, &mut buffer)?.filter(|node| !node.is_leaf()) else {
+            return Ok(None);
+        };
+        // All leaves are at the same depth.
+        let first_child = self.read(branch.child(0), &mut child_buffer)?;
+        Ok(Some(if first_child.is_none_or(|child| child.is_leaf()) {
+            Children::Leaves(Fences::new(&branch, |page| page))
+        } else {
+            Children::Branches(Fences::new(&branch, Subtree::new))
+        }))
+    }
+
+    /// `None` if the page is larger than the buffer.
+    fn read<'b>(
+        &self,
+        page: Page,
+        buffer: &'b mut [u8; PAGE_BYTES],
+    ) -> Result<Option<Node<'b>>, FatalError> {
+        let Some(offset) = self.layout.offset(page).filter(|_| !page.is_large()) else {
+            return Ok(None);
+        };
+        self.file.read(offset, buffer).map_err(fatal_error)?;
+        Ok(Node::new(buffer))
+    }
+}
+
+impl Subtree {
+    const fn new(page: Page) -> Self {
+        Self { page, children: OnceLock::new() }
+    }
+}
+
+impl<T> Fences<T> {
+    fn new(branch: &Node<'_>, child_at: impl Fn(Page) -> T) -> Self {
+        let starts: Vec<_> = (0..branch.keys()).map(|index| start_of(branch.key(index))).collect();
+        let [base, last] = [starts.first(), starts.last()].map(|it| it.copied().unwrap_or(0));
+        // The fences leave room for a smaller and for a greater number.
+        let shift = (u128::BITS - (last - base).leading_zeros()).saturating_sub(u64::BITS - 1);
+        let mut fences = Self { base, shift, step: 1, children: Box::default() };
+        fences.step += fences.number_of(last) / starts.len().max(1) as u64;
+        let numbers = starts.iter().map(|start| fences.number_of(*start)).chain([u64::MAX]);
+        let children = (0..=starts.len()).map(|index| child_at(branch.child(index)));
+        fences.children = numbers.zip(children).collect();
+        fences
+    }
+
+    fn number_of(&self, start: u128) -> u64 {
+        let above = start.checked_sub(self.base).map(|above| u64::try_from(above >> self.shift));
+        above.map_or(0, |above| above.unwrap_or(u64::MAX).saturating_add(1))
+    }
+
+    /// The first child that can have a key. Sets `is_ambiguous` if a later one can have it too.
+    fn find(&self, start: u128, is_ambiguous: &mut bool) -> &T {
+        let (number, last) = (self.number_of(start), self.children.len() - 1);
+        // Interpolation search: hashes are spread evenly, so this is usually in the right line of the cache.
+        let mut index = usize::try_from(number / self.step).map_or(last, |guess| guess.min(last));
+        while index > 0 && self.children[index - 1].0 >= number {
+            index -= 1;
+        }
+        while self.children[index].0 < number {
+            index += 1;
+        }
+        let (fence, child) = &self.children[index];
+        *is_ambiguous |= *fence == number && index < last;
+        child
+    }
+}
+
+/// The first 16 bytes of a key, padded with zeros. A greater key never has a smaller start.
+fn start_of(key: &[u8]) -> u128 {
+    let mut start = [0; size_of::<u128>()];
+    let length = key.len().min(start.len());
+    start[..length].copy_from_slice(&key[..length]);
+    u128::from_be_bytes(start)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use bytes::Bytes;
+    use kernel::Rng;
+    use redb::{Database, TableDefinition};
+
+    use super::{LeafIndex, Lookup};
+    use crate::{Slice, checked_file::CheckedFile, tests::Memory};
+
+    /// So many B-trees need a catalog with a branch.
+    const TREES: usize = 100;
+
+    /// Stores the even ones of 20,000 keys in the last B-tree, and looks up all. Returns the share of unknown results.
+    fn unknown_share(
+        bytes_max: usize,
+        mut pair: impl FnMut(&mut Rng) -> (Vec<u8>, Vec<u8>),
+    ) -> f64 {
+        let (file, rng) = (CheckedFile::created(Memory::default()), &mut Rng::new(7));
+        let database = Database::builder().create_with_backend(file.clone()).unwrap();
+        let pairs: BTreeMap<_, _> = (0..20_000).map(|_| pair(rng)).collect();
+        let names = || (0..TREES).map(|number| format!("run {number}"));
+        let transaction = database.begin_write().unwrap();
+        for (number, name) in names().enumerate() {
+            let definition = TableDefinition::<Slice, Slice>::new(&name);
+            let mut tree = transaction.open_table(definition).unwrap();
+            for (key, value) in pairs.iter().step_by(2).filter(|_| number == TREES - 1) {
+                tree.insert(&key[..], &value[..]).unwrap();
+            }
+        }
+        transaction.commit().unwrap();
+
+        let (index, mut unknown) = (LeafIndex::new(&file, names(), bytes_max).unwrap(), 0_u32);
+        for (position, (key, value)) in pairs.iter().enumerate() {
+            match index.get(TREES - 1, key).unwrap() {
+                Lookup::Found(found) if position % 2 == 0 => assert_eq!(found, value),
+                Lookup::Absent if position % 2 == 1 => {}
+                Lookup::Unknown => unknown += 1,
+                wrong => panic!("{wrong:?} for the key at {position}"),
+            }
+        }
+        assert!(!matches!(index.get(5, b"key").unwrap(), Lookup::<Bytes>::Found(_)));
+        f64::from(unknown) / f64::from(u32::try_from(pairs.len()).unwrap())
+    }
+
+    fn hashed_pair(rng: &mut Rng) -> (Vec<u8>, Vec<u8>) {
+        let hash = rng.next().to_be_bytes();
+        ([&[50, 0], &hash[..], b"name"].concat(), hash.repeat(usize::from(hash[7] % 64)))
+    }
+
+    #[test]
+    fn keys_that_begin_with_a_hash_need_no_search_by_redb() {
+        let share = unknown_share(1 << 20, hashed_pair);
+        assert!(share < 0.001, "{share}");
+    }
+
+    #[test]
+    fn keys_with_equal_starts_and_large_values_are_found_or_left_to_redb() {
+        let share = unknown_share(1 << 20, |rng| {
+            let mut key = vec![u8::try_from(rng.below(3) * 127).unwrap(); 20];
+            key.truncate(usize::try_from(rng.below(21)).unwrap());
+            key.extend((0..rng.below(6)).map(|_| u8::try_from(rng.below(16) * 17).unwrap()));
+            (key, vec![1; if rng.ratio(1, 50) { 9000 } else { 200 }])
+        });
+        assert!((0.02..0.9).contains(&share), "{share}");
+    }
+
+    #[test]
+    fn fences_beyond_the_memory_are_left_to_redb() {
+        let share = unknown_share(8000, hashed_pair);
+        assert!((0.1..0.95).contains(&share), "{share}");
+    }
+}
