@@ -3,7 +3,7 @@
 /// The minimum of `--memory-mib`. With less, a request of the maximum size would not fit into each part.
 pub(crate) const MIB_MIN: u64 = 256;
 
-/// The number of shares into which the memory is divided. The parts below take about 37 of them, with the reserves for
+/// The number of shares into which the memory is divided. The parts below take about 40 of them, with the reserves for
 /// small messages. The rest is for the program itself, for buffers of connections and pages in use, and for memory that
 /// the allocator returns a second later.
 const SHARES: u64 = 88;
@@ -20,7 +20,7 @@ impl MemoryBudget {
     }
 
     pub(crate) fn limit_host(self, limits: &mut host_io::Limits) {
-        // The Bloom filters, the row cache and hot rows can take about twice as much again.
+        // Bloom filters, fence pointers, the row cache, hot rows and sorted pages can take three times as much again.
         limits.tables_cache_bytes = bytes(4 * self.share);
         // The same amount may arrive during a flush.
         limits.flush_bytes = 2 * self.share;
@@ -66,7 +66,7 @@ mod tests {
         raft.check();
         let in_flight = raft.window_bytes + raft.batch_bytes_max;
         assert!(in_flight <= host.peer_queue_bytes_max as u64, "{in_flight} bytes");
-        let parts = host.tables_cache_bytes as u64 * 27 / 8
+        let parts = host.tables_cache_bytes as u64 * 34 / 8
             + 2 * host.flush_bytes
             + host.log_queue_bytes_max
             + host.apply_queue_bytes_max

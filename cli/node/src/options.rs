@@ -261,7 +261,7 @@ pub struct NodeOptions {
     )]
     pub(crate) memory_mib: Option<u64>,
 
-    /// Memory for caching pages of the tables, in MiB. Bloom filters and hot rows can add about twice as much.
+    /// Memory for caching pages of the tables, in MiB. Other buffers can add up to three times as much.
     #[arg(
         long,
         value_name = "MIB",

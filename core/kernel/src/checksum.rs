@@ -6,7 +6,7 @@
 const POLYNOMIAL: u32 = 0x82f6_3b78;
 
 /// x^209 + x^144 + x^54 + x^39 + x^14 + 1 is a multiple of the polynomial, and so is its 64th power, which has a word
-/// for each bit. So the remainder stays the same if a word is cleared and added to those that follow at these distances.
+/// for each bit. So the remainder stays the same if a word is cleared and added to those so far after it.
 const DISTANCES: [usize; 5] = [65, 155, 170, 195, DEGREE];
 const DEGREE: usize = 209;
 

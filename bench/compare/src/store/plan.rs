@@ -38,7 +38,7 @@ pub(crate) struct Plan {
     /// set, get and zadd, and 16 for mset, lrange_100 and eval
     #[arg(long)]
     pipelined: bool,
-    /// Instead of --clients, --pipelines and --keys: fill the server from so many keys, then measure set and get on them
+    /// Instead of --clients, --pipelines and --keys: write random keys among so many, then measure set and get
     #[arg(long, value_name = "N", value_parser = count::<u64>, conflicts_with_all = ["pipelined", "mixes"])]
     pub(super) filled: Option<u64>,
     #[arg(long, help = format!("Run the commands of applications. The tests are then {}", mix_names().join(", ")))]

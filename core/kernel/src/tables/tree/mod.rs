@@ -80,7 +80,7 @@ impl Tree {
         }
     }
 
-    /// Prefetches the nodes and rows of a group of keys, which all descend one level at a time. Leaves those keys in the group that the tree does not seem to have.
+    /// Prefetches the nodes and rows of a group of keys, and leaves those in it that the tree seems to lack.
     pub(super) fn prefetch(&self, group: &mut KeyGroup<'_>) {
         let Some(root) = self.root.as_deref() else { return };
         let mut places = [(root, 0, false); PREFETCHED_KEYS_MAX];
