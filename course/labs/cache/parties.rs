@@ -117,7 +117,8 @@ impl Parties {
         }
         self.set(stage, key, value);
         // On a slow link, the invalidation overtakes the replies.
-        let send = if stage.link(STORE) == Link::Slow { Self::send } else { Self::transmit };
+        let is_slow = matches!(stage.link(STORE), Link::Slow | Link::Lagging(_));
+        let send = if is_slow { Self::send } else { Self::transmit };
         send(self, stage, STORE, request("invalidate", key));
     }
 

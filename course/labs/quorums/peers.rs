@@ -129,7 +129,7 @@ impl Cluster {
         play.stage.set_link(&reached[0], Link::Cut);
         for peer in &reached[1..] {
             let lag_ms = play.pick(&[1, 120, 220, 320, 550]);
-            play.stage.set_lag(peer, lag_ms);
+            play.stage.set_link(peer, Link::Lagging(lag_ms));
         }
     }
 

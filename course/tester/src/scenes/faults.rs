@@ -127,7 +127,7 @@ impl Play<'_, '_> {
     /// Begins a [`SceneFault::Lag`] on the link to this peer.
     pub fn begin_lag(&mut self, peer: &str) {
         let milliseconds = self.pick(&LAGS_MS);
-        self.stage.set_lag(peer, milliseconds);
+        self.stage.set_link(peer, Link::Lagging(milliseconds));
     }
 
     fn change_links(&mut self) {

@@ -22,6 +22,8 @@ pub enum Link {
     Works,
     /// Those of the node arrive, and those to the node are held back.
     Slow,
+    /// In a generated scene: those of the node arrive, and each one to the node takes so many milliseconds.
+    Lagging(u64),
     /// They are lost.
     Cut,
 }
@@ -64,9 +66,7 @@ pub(super) fn pick_recent(rng: &mut Rng, length: usize) -> usize {
 pub(super) struct Network {
     /// A peer that is missing here has a link that works.
     links: BTreeMap<String, Link>,
-    /// For some slow links: after how many milliseconds each message arrives.
-    lags_ms: BTreeMap<String, u64>,
-    /// The messages on these links, in the order of their times of arrival.
+    /// The messages on lagging links, in the order of their times of arrival.
     pub(super) lagging: VecDeque<(u64, Message)>,
     /// For each type: what happens to its next messages, and to how many.
     bursts: BTreeMap<String, (Link, u64)>,
@@ -154,13 +154,6 @@ impl Stage<'_> {
     /// Changes the link to a peer.
     pub fn set_link(&mut self, peer: &str, link: Link) {
         self.network.links.insert(peer.to_owned(), link);
-        self.network.lags_ms.remove(peer);
-    }
-
-    /// In a generated scene: makes a link slow, so that each message of the peer takes this long.
-    pub fn set_lag(&mut self, peer: &str, milliseconds: u64) {
-        self.set_link(peer, Link::Slow);
-        self.network.lags_ms.insert(peer.to_owned(), milliseconds);
     }
 
     /// Changes the links to all peers.
@@ -183,7 +176,6 @@ impl Stage<'_> {
     pub fn heal(&mut self) {
         self.end_bursts();
         self.network.links.clear();
-        self.network.lags_ms.clear();
         if std::mem::take(&mut self.network.streaks).values().any(|(link, _)| *link == Link::Cut) {
             tell!(self, "The network worked again.", "Le réseau s'est rétabli.");
         }
@@ -225,7 +217,7 @@ impl Stage<'_> {
         let is_to_node = message.dest == self.name();
         let link = match self.link(if is_to_node { &message.src } else { &message.dest }) {
             Link::Cut => Link::Cut,
-            Link::Slow if is_to_node => Link::Slow,
+            link @ (Link::Slow | Link::Lagging(_)) if is_to_node => link,
             _ => self.network.advance_burst(message.kind(), is_to_node),
         };
         let key = [&message.src, &message.dest, message.kind()].map(str::to_owned);
@@ -234,8 +226,8 @@ impl Stage<'_> {
             return true;
         }
         self.network.disturbed_ns = Some(self.now_ns());
-        if let Some(lag_ms) = self.network.lags_ms.get(&message.src) {
-            let (due_ns, lagging) = (self.after_ms(*lag_ms), &mut self.network.lagging);
+        if let Link::Lagging(lag_ms) = link {
+            let (due_ns, lagging) = (self.after_ms(lag_ms), &mut self.network.lagging);
             lagging.insert(lagging.partition_point(|it| it.0 <= due_ns), (due_ns, message.clone()));
         } else if link == Link::Slow && !self.network.held.contains(message) {
             keep(&mut self.network.held, message);
