@@ -36,6 +36,16 @@ struct Version {
     is_own: bool,
     /// The last event in which a `set` has brought it.
     last_set: Option<usize>,
+    /// So many of the node's records are older than this version.
+    older_records: usize,
+}
+
+impl Version {
+    fn new(at: &Moment, item: Item, is_own: bool) -> Self {
+        // A node may store its own version long before it sends it.
+        let older_records = if is_own { 0 } else { at.appended };
+        Self { item, event: at.event, is_own, last_set: None, older_records }
+    }
 }
 
 /// A peer's `get_ok`.
@@ -55,10 +65,12 @@ pub(super) struct Replica {
     promise: Option<Promise>,
     /// The peers that had that version then, with the events that show it.
     holders: Vec<(String, usize)>,
+    /// True if it has acknowledged or reported that version. Otherwise the coordinator may not have stored it at all.
+    has_had_promised: bool,
     /// The highest version that it has reported since its start, and in which event.
     shown: (Rank, Option<usize>),
     /// The number of its records.
-    records: usize,
+    pub(super) records: usize,
 }
 
 #[derive(Default)]
@@ -83,6 +95,9 @@ impl Key {
     pub(super) fn restart(&mut self, at: &Moment) {
         self.replica.shown = Default::default();
         self.replica.promise.iter_mut().for_each(|promise| promise.restart(at));
+        for version in self.versions.values_mut() {
+            version.older_records = version.older_records.min(at.appended);
+        }
     }
 
     /// Takes a reply after which the replica must keep a version. A `set_ok` says so more directly than others.
@@ -90,7 +105,7 @@ impl Key {
         &mut self,
         at: &Moment,
         rank: Rank,
-        (request, own): (&Request, &Replica),
+        (request, older_records): (&Request, usize),
         reply: &Value,
     ) {
         let is_implied = self.replica.promise.as_ref().is_some_and(|it| it.request.kind() != "set");
@@ -98,8 +113,9 @@ impl Key {
             || rank == self.replica.promised && is_implied && request.kind() == "set"
         {
             self.replica.holders = self.holders(&rank);
+            self.replica.has_had_promised = request.kind() == "set" || self.replica.shown.0 >= rank;
             self.replica.promised = rank;
-            self.replica.promise = Some(Promise::new(at, request, reply, own.records));
+            self.replica.promise = Some(Promise::new(at, request, reply, older_records));
         }
     }
 
@@ -113,9 +129,7 @@ impl Key {
     /// If the node has given this version to another value.
     pub(super) fn learn(&mut self, at: &Moment, body: &Value) -> Result<(), RuleViolation> {
         let Some(rank) = rank_of(body).filter(|it| *it != Rank::default()) else { return Ok(()) };
-        let version =
-            Version { item: Item::of(body), event: at.event, is_own: false, last_set: None };
-        let known = self.versions.entry(rank).or_insert(version);
+        let known = self.versions.entry(rank).or_insert(Version::new(at, Item::of(body), false));
         known.last_set = (body["type"] == "set").then_some(at.event).or(known.last_set);
         if known.is_own && text(&known.item.value) != text(&body["value"]) {
             return Err(describe_collision(at, known, body).citing([at.event]));
@@ -147,7 +161,7 @@ impl Key {
             )
             .citing([*event])),
             None if is_written => {
-                self.versions.insert(rank.clone(), Version { item, event: at.event, is_own: true, last_set: None });
+                self.versions.insert(rank.clone(), Version::new(at, item, true));
                 Ok(rank)
             }
             None if self.refused.contains_key(&value) => Err(violation!(
@@ -193,11 +207,13 @@ impl Key {
             return Err(violation.citing(own.shown.1));
         }
         self.replica.promise.iter_mut().for_each(Promise::renew);
+        self.replica.has_had_promised |= rank >= self.replica.promised;
         self.replica.shown = self.replica.shown.clone().max((rank, Some(at.event)));
         Ok(())
     }
 
-    /// The node has used an `older` version than the one that its replica had promised.
+    /// The node has used an `older` version than the one that its replica had promised. The coordinator is blamed only
+    /// if nothing suggests that the replica has had that version.
     fn describe_broken_promise(
         &self,
         at: &Moment,
@@ -206,38 +222,49 @@ impl Key {
         older: Option<&Version>,
     ) -> RuleViolation {
         let (newer, kind) = (self.describe(&own.promised), promise.request.kind());
-        if kind != "set" {
-            let (majority, total) = (at.names.len() / 2 + 1, at.names.len());
-            let names =
-                Vec::from_iter(own.holders.iter().map(|(peer, _)| peer.as_str())).join(", ");
-            let violation = violation!(
-                at,
-                if kind == "read" { WRITE_BACK } else { WRITE_QUORUM },
-                "A majority of {total} is {majority}, and of the other nodes only {names} had reported or acknowledged \
-                 {newer} by then. So that `{kind}` had to store it on one more node, and wait for that. Your own \
-                 replica does not count if it lacks the value, as this reply suggests.",
-                "La majorité de {total} est de {majority}, et les seuls autres nœuds à avoir alors annoncé ou acquitté \
-                 {newer} étaient : {names}. Ce `{kind}` devait donc la stocker sur un nœud de plus, et l'attendre. \
-                 Votre réplique ne compte pas si la valeur lui manque, comme cette réponse le suggère."
-            );
-            let mut violation = promise.explain(at, violation);
-            violation.sentence += at.language.choose([
-                " Do you send `set` at all, wait for a majority of replies, and count your own replica only once it \
-                 has the value on its disk?",
-                " Envoyez-vous bien `set`, attendez-vous une majorité de réponses, et ne comptez-vous votre réplique \
-                 qu'une fois la valeur sur son disque ?",
-            ]);
-            return violation.citing(own.holders.iter().map(|(_, event)| *event));
-        }
         let late_set = older.and_then(|it| it.last_set).filter(|event| *event > promise.request.id);
         let is_lost = promise.may_be_erased() || promise.precedes_power_cut() && late_set.is_none();
-        let violation = violation!(
+        let rule_of_replica = if is_lost { DURABLE_SET } else { KEEP_NEWEST };
+        if kind == "set" {
+            let violation = violation!(
+                at,
+                rule_of_replica,
+                "After that, your replica had to keep {newer}, which is newer.",
+                "Après cela, votre réplique devait garder {newer}, qui est plus récente."
+            );
+            return promise.explain(at, violation).citing(late_set);
+        }
+        let (majority, total) = (at.names.len() / 2 + 1, at.names.len());
+        let names = Vec::from_iter(own.holders.iter().map(|(peer, _)| peer.as_str())).join(", ");
+        let mut violation = violation!(
             at,
-            if is_lost { DURABLE_SET } else { KEEP_NEWEST },
-            "After that, your replica had to keep {newer}, which is newer.",
-            "Après cela, votre réplique devait garder {newer}, qui est plus récente."
+            rule_of_replica,
+            "A majority of {total} is {majority}, and of the other nodes only {names} had reported or acknowledged \
+             {newer} by then. So that `{kind}` had to store it on one more node, and wait for that.",
+            "La majorité de {total} est de {majority}, et les seuls autres nœuds à avoir alors annoncé ou acquitté \
+             {newer} étaient : {names}. Ce `{kind}` devait donc la stocker sur un nœud de plus, et l'attendre."
         );
-        promise.explain(at, violation).citing(late_set)
+        violation = violation.citing(own.holders.iter().map(|(_, event)| *event));
+        if own.has_had_promised || promise.may_be_on_disk() {
+            violation.sentence += at.language.choose([
+                " If that node was your own, its replica had to keep the value.",
+                " Si ce nœud était le vôtre, sa réplique devait garder la valeur.",
+            ]);
+            return promise.explain(at, violation).citing(late_set);
+        }
+        violation.rule = if kind == "read" { WRITE_BACK } else { WRITE_QUORUM };
+        violation.sentence += at.language.choose([
+            " Your own replica does not count if it lacks the value, as this reply suggests.",
+            " Votre réplique ne compte pas si la valeur lui manque, comme cette réponse le suggère.",
+        ]);
+        violation = promise.explain(at, violation);
+        violation.sentence += at.language.choose([
+            " Do you send `set` at all, wait for a majority of replies, and count your own replica only once it has the \
+             value on its disk?",
+            " Envoyez-vous bien `set`, attendez-vous une majorité de réponses, et ne comptez-vous votre réplique \
+             qu'une fois la valeur sur son disque ?",
+        ]);
+        violation
     }
 
     /// The peers that have this version or a higher one, with the events that show it.
@@ -323,10 +350,12 @@ impl Key {
             })
         };
         let Some(rank) = find(&own.promised) else {
-            let implied = own.promise.as_ref().filter(|it| it.request.kind() != "set");
+            // The coordinator may have asked its own replica, unless that is known to have the version.
+            let doubted =
+                own.promise.as_ref().filter(|it| !own.has_had_promised || it.precedes_power_cut());
             let mut chosen = ranks.iter().filter_map(|rank| self.versions.get(rank));
             let chosen = chosen.rfind(|it| is_write && it.event > request.id);
-            return Err(match implied.filter(|_| find(&Rank::default()).is_some()) {
+            return Err(match doubted.filter(|_| find(&Rank::default()).is_some()) {
                 Some(promise) => self.describe_broken_promise(at, promise, own, None),
                 None if is_write && chosen.is_none() => violation!(
                     at,
@@ -346,7 +375,9 @@ impl Key {
                 describe_minority(at, request, &holders).citing([self.versions[rank].event])
             );
         }
-        self.promise(at, rank.clone(), (request, own), reply);
+        // A read may find a version that the replica has stored before.
+        let older_records = if is_write { own.records } else { self.versions[rank].older_records };
+        self.promise(at, rank.clone(), (request, older_records), reply);
         Ok(())
     }
 

@@ -55,7 +55,7 @@ impl Node {
         if request.kind() == "get" {
             return key.judge_report(at, &own, reply);
         }
-        key.promise(at, rank_of(&request.body).unwrap_or_default(), (request, &own), reply);
+        key.promise(at, rank_of(&request.body).unwrap_or_default(), (request, own.records), reply);
         Ok(())
     }
 

@@ -66,6 +66,11 @@ impl Promise {
         !self.has_survived && self.kept.is_some_and(|kept| kept < self.appended)
     }
 
+    /// True if the node has started again, and its recovery got a record that may have the change.
+    pub(crate) fn may_be_on_disk(&self) -> bool {
+        self.kept.is_some_and(|kept| kept.min(self.appended) > self.records_before)
+    }
+
     /// Puts this reply in front of a violation that contradicts it, and the possible causes behind it.
     pub(crate) fn explain(&self, at: &Moment, violation: RuleViolation) -> RuleViolation {
         let (src, request) = (&*self.request.src, format_body(&self.request.body));
