@@ -8,8 +8,9 @@ use tester::language::Language;
 
 use crate::judge::{assert_alternative_passes, assert_passes, has_other_short_solution, root};
 
-/// Learners have programs and libraries from this commit.
-const RELEASE: &str = "aec5d000";
+/// The commits from which learners have programs and libraries. The first has the labs up to `shop`.
+const FIRST_RELEASE: &str = "aec5d000";
+const RELEASE_0_3: &str = "7f6bb0c1";
 
 pub(crate) fn assert_other_programs_pass(name: &str) {
     let lab = Lab::named(name).unwrap();
@@ -33,29 +34,40 @@ pub(crate) fn assert_other_programs_pass(name: &str) {
     }
 }
 
-fn released(path: &str) -> String {
+fn released(commit: &str, path: &str) -> String {
     let mut git = harness::command("git");
-    git.args(["show", &format!("{RELEASE}:{path}")]).current_dir(root());
+    git.args(["show", &format!("{commit}:{path}")]).current_dir(root());
     let shown = harness::run(&mut git);
     assert!(
         shown.status.success(),
-        "this test needs the commit {RELEASE}, which a source archive lacks; in a shallow clone, run \
+        "this test needs the commit {commit}, which a source archive lacks; in a shallow clone, run \
          `git fetch --unshallow`\n{}",
         shown.stderr
     );
     shown.stdout
 }
 
+/// The first commit that has released a lab, the path of its solution there without the extension, and the folder of
+/// the libraries.
+fn locate_in_first_release(lab: &Lab) -> (&'static str, String, &'static str) {
+    if lab.number() > Lab::named("shop").unwrap().number() {
+        let first_of_series = lab.continues.last().unwrap_or(&lab.name);
+        return (RELEASE_0_3, format!("course/labs/{first_of_series}/solution"), "course/library");
+    }
+    let stem = match &*lab.name {
+        "durable-queue" => "work_queue".to_owned(),
+        name if name.starts_with("raft-") => "raft".to_owned(),
+        name => name.replace('-', "_"),
+    };
+    (FIRST_RELEASE, format!("book/labs/{stem}"), "examples/lab")
+}
+
 pub(crate) fn assert_released_solutions_pass(name: &str) {
     let lab = Lab::named(name).unwrap();
-    let stem = match name {
-        "durable-queue" => "work_queue".to_owned(),
-        _ if name.starts_with("raft-") => "raft".to_owned(),
-        _ => name.replace('-', "_"),
-    };
     if !crate::folders::RELEASED.split(' ').any(|address| address.ends_with(&format!("/{name}"))) {
         return;
     }
+    let (commit, solution, library_folder) = locate_in_first_release(lab);
     for code_language in CodeLanguage::IN_BOOK {
         let extension = code_language.extension();
         // A variant reads the marks, and leaves out what later labs add.
@@ -63,14 +75,14 @@ pub(crate) fn assert_released_solutions_pass(name: &str) {
             ("manifest.toml".to_owned(), format!("variant-of = '{name}'").into_bytes()),
             (
                 format!("solution.{extension}"),
-                released(&format!("book/labs/{stem}.{extension}")).into_bytes(),
+                released(commit, &format!("{solution}.{extension}")).into_bytes(),
             ),
         ];
-        let folder = LabFolder { name: RELEASE.to_owned(), path: RELEASE.to_owned(), files };
+        let folder = LabFolder { name: commit.to_owned(), path: commit.to_owned(), files };
         let old = Lab::read(&folder).unwrap();
         let text = old.program(code_language, Version::Solution, Language::English).unwrap();
         let file = format!("node.{extension}");
-        let library = released(&format!("examples/lab/{file}"));
-        assert_alternative_passes(lab, code_language, &text, &[(&file, &library)], RELEASE);
+        let library = released(commit, &format!("{library_folder}/{file}"));
+        assert_alternative_passes(lab, code_language, &text, &[(&file, &library)], commit);
     }
 }

@@ -13,7 +13,8 @@ pub(crate) const RELEASED: &str = "\
     store-labs/shards store-labs/primary-backup store-labs/quorums store-labs/basket chat-labs/broadcast \
     chat-labs/causal-order chat-labs/room consensus-labs/agree consensus-labs/raft-vote consensus-labs/raft-log \
     consensus-labs/raft-leaders consensus-labs/raft-disk consensus-labs/raft-clients consensus-labs/raft-together \
-    workshop-labs/bank workshop-labs/shop";
+    workshop-labs/bank workshop-labs/shop store-labs/failover optional-labs/cache optional-labs/dht \
+    optional-labs/raft-snapshots";
 
 #[test]
 fn released_labs_keep_their_numbers_names_and_addresses() {
