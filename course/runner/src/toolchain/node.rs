@@ -90,8 +90,17 @@ const SHIM_VERSION_MIN: (u32, u32) = (14, 18);
 /// The first version that runs TypeScript, and the first that needs no option for it.
 const STRIPS_TYPES: (u32, u32) = (22, 6);
 const STRIPS_TYPES_BY_DEFAULT: (u32, u32) = (23, 6);
-/// From this version on, Node has options for V8's compiler Sparkplug.
-const HAS_SPARKPLUG: (u32, u32) = (18, 0);
+/// From this version on, Node has the [`V8_OPTIONS`].
+const HAS_V8_OPTIONS: (u32, u32) = (18, 0);
+const V8_OPTIONS: [&str; 3] = [
+    // For the reason of `--no-concurrent-recompilation`.
+    "--no-concurrent-sparkplug",
+    // A check starts over a hundred processes. A random key for V8's hash tables, which keeps strangers from provoking
+    // collisions, takes up to a third of each start.
+    "--no-rehash-snapshot",
+    // With the default budget, each process of a program in Go spends more time on optimizing than that saves.
+    "--wasm-tiering-budget=1000000000",
+];
 
 const PROBE: &str = "console.log([process.versions.node, process.execPath, 'ready'].join('\\n'))";
 const REPLAY_ENTRY: &str = "shims/node/replay.cjs";
@@ -130,7 +139,7 @@ impl Runtime for Node {
         // When its event loop is empty, Node waits for the compilers in other threads, which may wait for it to collect
         // garbage (nodejs/node#54918). Under the shim, the loop is empty after every step.
         let mut options = vec!["--no-concurrent-recompilation"];
-        options.extend((version >= HAS_SPARKPLUG).then_some("--no-concurrent-sparkplug"));
+        options.extend(V8_OPTIONS.into_iter().filter(|_| version >= HAS_V8_OPTIONS));
         // The lab sends this signal to a program that hangs. The program writes its stack, and ends.
         options.extend((version >= SHIM_VERSION_MIN).then_some("--trace-sigint"));
         let is_typescript =
