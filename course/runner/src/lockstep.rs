@@ -30,7 +30,7 @@ use crate::{
     program::{Program, let_take_turns},
     toolchain::Toolchain,
     traceback,
-    usage::{Overrun, Stall, Usage},
+    usage::{Growth, Overrun, Stall, Usage},
     wasi::Spares,
 };
 
@@ -69,6 +69,8 @@ struct Node {
     overrun: Overrun,
     /// That of the other nodes. They share one reserve, or a larger cluster would take longer to use it up.
     others_overrun: Duration,
+    growth: Growth,
+    is_timer_turn: bool,
     now_ns: u64,
     /// The beginning of a line that an earlier turn has written, and when its end is due.
     unfinished: Option<(Vec<u8>, u64)>,
@@ -126,6 +128,8 @@ impl Nodes for Lockstep {
             is_small: false,
             overrun: Overrun::default(),
             others_overrun: Duration::ZERO,
+            growth: program.growth.clone(),
+            is_timer_turn: false,
             now_ns: clock.monotonic_ns,
             unfinished: None,
         });
@@ -192,6 +196,7 @@ impl Node {
         let message = message.map(|message| message.to_line(self.message_count));
         self.message_count += u64::from(message.is_some());
         self.turn_count += 1;
+        self.is_timer_turn = message.is_none();
         // Timers must also keep up with the clock. Otherwise, those that multiply would get a thousand turns a second.
         let average = self.connection.limits.turn_average.unwrap_or_default();
         let elapsed =
@@ -336,19 +341,22 @@ impl Node {
         let limit = self.connection.limits.stall * if self.turn_count == 1 { 2 } else { 1 };
         match stall.beyond(limit) {
             Some(what) if !has_turn_ended => Err(self.blame_hang(&what, stall.is_blocked(limit))),
-            _ if has_turn_ended => self.check_overrun(&usage),
+            _ if has_turn_ended => self.check_overrun(&usage, stall),
             _ => Ok(()),
         }
     }
 
     /// The first turn includes the start of the interpreter, so measuring begins at its end or later.
-    fn check_overrun(&mut self, usage: &Usage) -> Result<(), Misbehaviour> {
+    fn check_overrun(&mut self, usage: &Usage, stall: &Stall) -> Result<(), Misbehaviour> {
         let limits = self.connection.limits;
         let Some(average) = limits.turn_average else { return Ok(()) };
         self.overrun.extend(usage.cpu);
         // If each turn takes twice as long as the last, twice the reserve may pass before this is checked.
         let reserve = limits.stall * 2 / 5;
-        if self.overrun.time.is_zero() || self.overrun.time + self.others_overrun < reserve {
+        let of_cluster =
+            (!self.overrun.time.is_zero()).then(|| self.overrun.time + self.others_overrun);
+        let of_program = self.is_timer_turn.then(|| self.growth.extend(stall.computing)).flatten();
+        if of_cluster.max(of_program).is_none_or(|overrun| overrun < reserve) {
             return Ok(());
         }
         let (ms, seconds) = (average.as_millis(), reserve.as_secs_f32());

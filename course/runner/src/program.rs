@@ -21,7 +21,9 @@ use crate::{
     limits::Limits,
     os::executables::{candidates, is_executable},
     toolchain::{Toolchain, count_options},
-    traceback, wasi,
+    traceback,
+    usage::Growth,
+    wasi,
     workspace::Workspace,
 };
 
@@ -40,6 +42,8 @@ pub struct Program {
     /// The file that the interpreter runs, or that was compiled.
     script: Option<PathBuf>,
     spares: Arc<wasi::Spares>,
+    /// Each node begins with a clone of it.
+    pub(crate) growth: Growth,
     build: Option<Arc<Build>>,
     /// True if the interpreter is a Node that runs a WebAssembly module.
     is_module: bool,
@@ -108,6 +112,7 @@ impl Program {
             interpreter: None,
             script: None,
             spares: Arc::default(),
+            growth: Growth::default(),
             build: None,
             is_module,
             takes_turns: false,

@@ -1,6 +1,12 @@
 //! [`Usage`]: what a node uses; and [`Stall`]: for how long it has made no progress.
 
-use std::time::Duration;
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
+    time::Duration,
+};
 
 use crate::{
     connection::size_text,
@@ -106,9 +112,30 @@ impl Overrun {
     }
 }
 
+/// The processor time of timer turns that took much longer than the earlier ones of their process, as when timers double.
+///
+/// An [`Overrun`] finds that late: the turns for messages in between make up for it, and it ends with its process. So
+/// all nodes of a program share this total. A single slow turn, or slow turns of one length, add nothing to it.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Growth {
+    total_ms: Arc<AtomicU64>,
+    longest: Duration,
+}
+
+impl Growth {
+    /// Adds the [`Stall::computing`] of a timer turn, which lacks up to one interval. Returns the total if it has grown.
+    pub(crate) fn extend(&mut self, computing: Duration) -> Option<Duration> {
+        let has_grown =
+            self.longest >= CHECK_INTERVAL / 2 && computing > self.longest * 3 / 2 + CHECK_INTERVAL;
+        self.longest = self.longest.max(computing);
+        let ms = has_grown.then_some(computing.as_millis() as u64)?;
+        Some(Duration::from_millis(self.total_ms.fetch_add(ms, Ordering::Relaxed) + ms))
+    }
+}
+
 #[cfg(test)]
 mod tests {
-    use super::{CHECK_INTERVAL, Duration, Overrun, Stall, Usage};
+    use super::{CHECK_INTERVAL, Duration, Growth, Overrun, Stall, Usage};
 
     const LIMIT: Duration = Duration::from_secs(1);
 
@@ -136,6 +163,19 @@ mod tests {
                 overrun.time
             });
         assert_eq!(times, [0, 490, 390, 0, 290].map(ms));
+    }
+
+    #[test]
+    fn the_nodes_of_a_program_add_up_only_the_turns_that_keep_growing() {
+        let of_program = Growth::default();
+        let totals = |turns_ms: &[u64]| -> Vec<u128> {
+            let mut node = of_program.clone();
+            let totals = turns_ms.iter().filter_map(|ms| node.extend(Duration::from_millis(*ms)));
+            totals.map(|total| total.as_millis()).collect()
+        };
+        assert_eq!(totals(&[0, 10, 900, 0, 800, 1100, 20]), []);
+        assert_eq!(totals(&[100, 0, 300, 0, 700]), [300, 1000]);
+        assert_eq!(totals(&[100, 300]), [1300]);
     }
 
     #[test]

@@ -71,17 +71,31 @@ node.run()
     assert!(grade.report.unwrap().work < 50_000);
 }
 
+/// Checks the lab's solution with this code added, and with the limit on processor time that the command has.
+fn check_with_addition(plan: Plan, code: &str) -> archipel_labs::Grade {
+    let program = judge::edited(&plan.lab.name, &[("node.run()", &format!("{code}\nnode.run()"))]);
+    judge::grade_with(plan, CodeLanguage::Python, &program, |own, _| {
+        own.limits.turn_average = Some(std::time::Duration::from_millis(25));
+    })
+}
+
+#[test]
+#[ignore = "takes long: `cargo xtask ci --only real` runs it"]
+fn timers_that_double_in_step_are_not_taken_for_a_busy_loop() {
+    let code = r"
+@node.on_init
+def double():
+    node.after(0.1, double)
+    node.after(0.1, double)";
+    let grade = check_with_addition(only_scene("work-queue", "two-tasks"), code);
+    let failure = grade.first_failure().unwrap();
+    assert!(matches!(failure.rule, "hang" | "memory"), "{failure:?}");
+    assert!(grade.scenes[0].1.work < 200);
+}
+
 /// The rule that the solution of `causal-order` breaks in its runs with this code added, and the work until then.
 fn flood_runs(code: &str) -> (&'static str, u64) {
-    let program = judge::edited("causal-order", &[("node.run()", &format!("{code}\nnode.run()"))]);
-    let grade = judge::grade_with(
-        judge::only_runs("causal-order"),
-        CodeLanguage::Python,
-        &program,
-        |own, _| {
-            own.limits.turn_average = Some(std::time::Duration::from_millis(25));
-        },
-    );
+    let grade = check_with_addition(judge::only_runs("causal-order"), code);
     (grade.first_failure().unwrap().rule, grade.report.unwrap().work)
 }
 

@@ -29,6 +29,8 @@ TIMEOUT_MAX_S = 1e9
 LOOKS_MAX = 20_000
 LOOKS_MIN = 200
 LOOKS_PER_POLL = 20
+# PyPy does not count its objects.
+_count_objects: Callable[[], int] = getattr(sys, "getallocatedblocks", lambda: 0)
 
 # After this many timeouts of less than a millisecond in a row, a task is polling, and each lasts a millisecond.
 SHORT_WAITS_MAX = 10
@@ -45,6 +47,8 @@ class Task:
         self.wait = 0
         self.looks = 0
         self.looks_max = LOOKS_MAX
+        # The number of objects when it last had to wait for its looks.
+        self.objects = 0
         self.short_waits = 0
 
 
@@ -125,10 +129,17 @@ class Scheduler:
         """Counts an action that a busy loop may repeat, and lets time pass if it is one."""
         task = self.current
         task.looks += count
-        if task.looks >= task.looks_max:
+        if task.looks < task.looks_max:
+            return
+        # A loop that keeps an object for each look is not waiting: it may be setting timers that multiply. If time
+        # passed, the node would be blamed for late replies, and only after thousands of turns.
+        if task.looks_max == LOOKS_MAX // 2 and _count_objects() - task.objects >= task.looks:
+            task.looks = 0
+        else:
             looks_max = max(LOOKS_MIN, task.looks_max // 2)
             self.block(self.now_ns + MILLISECOND_NS, condition)
             task.looks_max = looks_max
+        task.objects = _count_objects()
 
     def give_way(self, condition: Callable[[], object] | None = None) -> None:
         """Lets another ready task run, after a poll that has found nothing."""
