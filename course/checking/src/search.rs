@@ -21,6 +21,10 @@ use crate::{
 
 /// How often a long run shows its progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
+/// A run of the course with more messages than both of these is too long to be repeated and shrunk within seconds.
+/// The rate is for each node, in virtual time.
+const FLOOD_MESSAGES: u64 = 10_000;
+const FLOOD_MESSAGES_PER_SECOND: u64 = 1_000;
 
 /// The options of a run, with a program for each node.
 #[derive(Clone, Debug)]
@@ -200,12 +204,21 @@ impl Search {
         let is_by_limit =
             |failure: &Failure| matches!(failure.rule(), "hang" | "flood" | "memory" | "fork");
         if !setup.options.is_real_time
+            && !has_flooded(&outcome.report)
             && outcome.report.failure.as_ref().is_some_and(|failure| !is_by_limit(failure))
         {
             examine(setup, &mut outcome, self.attempts, on_status)?;
         }
         Ok(outcome)
     }
+}
+
+/// True if a run of the course has flooded, although it may have broken another rule before it reached a limit.
+fn has_flooded(report: &Report) -> bool {
+    let node_ns = report.options.node_count as u64 * report.duration_ns;
+    let by_rate = node_ns / (SECOND_NS / FLOOD_MESSAGES_PER_SECOND);
+    report.options.first_swarm_seed.is_some()
+        && report.trace.messages.len() as u64 > by_rate.max(FLOOD_MESSAGES)
 }
 
 fn examine(
