@@ -129,7 +129,8 @@ impl Key {
     /// If the node has given this version to another value.
     pub(super) fn learn(&mut self, at: &Moment, body: &Value) -> Result<(), RuleViolation> {
         let Some(rank) = rank_of(body).filter(|it| *it != Rank::default()) else { return Ok(()) };
-        let known = self.versions.entry(rank).or_insert(Version::new(at, Item::of(body), false));
+        let known =
+            self.versions.entry(rank).or_insert_with(|| Version::new(at, Item::of(body), false));
         known.last_set = (body["type"] == "set").then_some(at.event).or(known.last_set);
         if known.is_own && text(&known.item.value) != text(&body["value"]) {
             return Err(describe_collision(at, known, body).citing([at.event]));
