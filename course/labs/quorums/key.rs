@@ -260,8 +260,8 @@ impl Key {
         ]);
         violation = promise.explain(at, violation);
         violation.sentence += at.language.choose([
-            " Do you send `set` at all, wait for a majority of replies, and count your own replica only once it has the \
-             value on its disk?",
+            " Do you send `set` at all, wait for a majority of replies, and count your own replica only once it has \
+             the value on its disk?",
             " Envoyez-vous bien `set`, attendez-vous une majorité de réponses, et ne comptez-vous votre réplique \
              qu'une fois la valeur sur son disque ?",
         ]);

@@ -112,7 +112,7 @@ impl Overrun {
     }
 }
 
-/// The processor time of timer turns that took much longer than the earlier ones of their process, as when timers double.
+/// The processor time of timer turns that took much longer than all earlier ones of their node, as when timers double.
 ///
 /// An [`Overrun`] finds that late: the turns for messages in between make up for it, and it ends with its process. So
 /// all nodes of a program share this total. A single slow turn, or slow turns of one length, add nothing to it.
@@ -123,7 +123,7 @@ pub(crate) struct Growth {
 }
 
 impl Growth {
-    /// Adds the [`Stall::computing`] of a timer turn, which lacks up to one interval. Returns the total if it has grown.
+    /// Adds the [`Stall::computing`] of a timer turn, which lacks up to one interval. Returns the total if it grew.
     pub(crate) fn extend(&mut self, computing: Duration) -> Option<Duration> {
         let has_grown =
             self.longest >= CHECK_INTERVAL / 2 && computing > self.longest * 3 / 2 + CHECK_INTERVAL;
