@@ -217,8 +217,10 @@ mod tests {
     const PAGE: usize = 4096;
 
     /// The bytes of a file, what a power cut would leave of them, and the number of writes.
+    type DiskState = (Vec<u8>, Vec<u8>, usize);
+
     #[derive(Clone, Debug, Default)]
-    struct Disk(Arc<Mutex<(Vec<u8>, Vec<u8>, usize)>>);
+    struct Disk(Arc<Mutex<DiskState>>);
 
     fn at(offset: u64) -> usize {
         usize::try_from(offset).unwrap()
