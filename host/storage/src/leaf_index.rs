@@ -16,7 +16,7 @@ use std::sync::{
 };
 
 use bytes::Bytes;
-use kernel::FatalError;
+use kernel::{FatalError, tables::head_of};
 
 use crate::{
     StorageBackend,
@@ -110,11 +110,11 @@ impl LeafIndex {
         key: &[u8],
         read_value: impl FnOnce(&[u8]) -> T,
     ) -> Result<Lookup<T>, FatalError> {
-        let (start, mut is_ambiguous) = (start_of(key), false);
+        let (head, mut is_ambiguous) = (head_of(key), false);
         let leaf = loop {
             match self.children_of(subtree)? {
-                Some(Children::Branches(fences)) => subtree = fences.find(start, &mut is_ambiguous),
-                Some(Children::Leaves(fences)) => break *fences.find(start, &mut is_ambiguous),
+                Some(Children::Branches(fences)) => subtree = fences.find(head, &mut is_ambiguous),
+                Some(Children::Leaves(fences)) => break *fences.find(head, &mut is_ambiguous),
                 None => break subtree.page,
             }
         };
@@ -183,26 +183,26 @@ impl Subtree {
 
 impl<T> Fences<T> {
     fn new(branch: &Node<'_>, child_at: impl Fn(Page) -> T) -> Self {
-        let starts: Vec<_> = (0..branch.keys()).map(|index| start_of(branch.key(index))).collect();
-        let [base, last] = [starts.first(), starts.last()].map(|it| it.copied().unwrap_or(0));
+        let heads: Vec<_> = (0..branch.keys()).map(|index| head_of(branch.key(index))).collect();
+        let [base, last] = [heads.first(), heads.last()].map(|it| it.copied().unwrap_or(0));
         // The fences leave room for a smaller and for a greater number.
         let shift = (u128::BITS - (last - base).leading_zeros()).saturating_sub(u64::BITS - 1);
         let mut fences = Self { base, shift, step: 1, children: Box::default() };
-        fences.step += fences.number_of(last) / starts.len().max(1) as u64;
-        let numbers = starts.iter().map(|start| fences.number_of(*start)).chain([u64::MAX]);
-        let children = (0..=starts.len()).map(|index| child_at(branch.child(index)));
+        fences.step += fences.number_of(last) / heads.len().max(1) as u64;
+        let numbers = heads.iter().map(|head| fences.number_of(*head)).chain([u64::MAX]);
+        let children = (0..=heads.len()).map(|index| child_at(branch.child(index)));
         fences.children = numbers.zip(children).collect();
         fences
     }
 
-    fn number_of(&self, start: u128) -> u64 {
-        let above = start.checked_sub(self.base).map(|above| u64::try_from(above >> self.shift));
+    fn number_of(&self, head: u128) -> u64 {
+        let above = head.checked_sub(self.base).map(|above| u64::try_from(above >> self.shift));
         above.map_or(0, |above| above.unwrap_or(u64::MAX).saturating_add(1))
     }
 
     /// The first child that can have a key. Sets `is_ambiguous` if a later one can have it too.
-    fn find(&self, start: u128, is_ambiguous: &mut bool) -> &T {
-        let (number, last) = (self.number_of(start), self.children.len() - 1);
+    fn find(&self, head: u128, is_ambiguous: &mut bool) -> &T {
+        let (number, last) = (self.number_of(head), self.children.len() - 1);
         // Interpolation search: hashes are spread evenly, so this is usually in the right line of the cache.
         let mut index = usize::try_from(number / self.step).map_or(last, |guess| guess.min(last));
         while index > 0 && self.children[index - 1].0 >= number {
@@ -215,14 +215,6 @@ impl<T> Fences<T> {
         *is_ambiguous |= *fence == number && index < last;
         child
     }
-}
-
-/// The first 16 bytes of a key, padded with zeros. A greater key never has a smaller start.
-fn start_of(key: &[u8]) -> u128 {
-    let mut start = [0; size_of::<u128>()];
-    let length = key.len().min(start.len());
-    start[..length].copy_from_slice(&key[..length]);
-    u128::from_be_bytes(start)
 }
 
 #[cfg(test)]

@@ -9,9 +9,9 @@ use std::{
 use bytes::Bytes;
 use kernel::{
     DurableView, FatalError, TableId, TablesMeta,
-    tables::{KeyGroup, PREFETCHED_KEYS_MAX},
+    tables::{KeyGroup, PREFETCHED_KEYS_MAX, head_of},
 };
-use redb::{Range, ReadOnlyTable, ReadableDatabase, TableDefinition, TableHandle};
+use redb::{Range, ReadOnlyTable, ReadableDatabase, ReadableTable, TableDefinition, TableHandle};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::{
@@ -24,28 +24,45 @@ use crate::{
 };
 
 /// Lookups in the hashed table bypass the page cache once the tables would fill it so many times.
-const CACHES_MIN: u64 = 2;
+const CACHE_BYPASS_RATIO: u64 = 2;
 
 /// The B-trees of a generation at one commit.
 pub(crate) struct Trees {
     pub(crate) meta: TablesMeta,
     pub(crate) main: ReadOnlyTable<Slice, Slice>,
     /// The newest first.
-    pub(crate) runs: Vec<(Arc<RunFilter>, ReadOnlyTable<Slice, Slice>)>,
+    pub(crate) runs: Vec<OpenRun>,
     /// The table whose pairs are in the runs.
     hashed_table: Option<TableId>,
     /// For that table, if it is too large for the page cache. It has the runs, then the main tree.
     index: Option<LeafIndex>,
 }
 
+/// A run at one commit.
+pub(crate) struct OpenRun {
+    pub(crate) filter: Arc<RunFilter>,
+    pub(crate) tree: ReadOnlyTable<Slice, Slice>,
+    /// No key of the run has a smaller head. The filter still has the keys that a merge has moved out, so without this
+    /// bound each of them would cost a read.
+    head_min: u128,
+}
+
+impl OpenRun {
+    fn new(run: &Run, tree: ReadOnlyTable<Slice, Slice>) -> Result<Self, FatalError> {
+        let first = if run.is_merge_input() { tree.first().map_err(fatal_error)? } else { None };
+        let head_min = first.map_or(0, |(key, _)| head_of(key.value()));
+        Ok(Self { filter: Arc::clone(&run.filter), tree, head_min })
+    }
+}
+
 impl Trees {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, FatalError> {
-        let (hash, runs) = (xxh3_64(key), self.runs_between(key, key));
+        let (head, hash, runs) = (head_of(key), xxh3_64(key), self.runs_between(key, key));
         let index = self.index.as_ref().filter(|_| !runs.is_empty());
         for position in 0..=runs.len() {
             let tree = match runs.get(position) {
-                Some((filter, _)) if filter.excludes(hash) => continue,
-                Some((_, tree)) => tree,
+                Some(run) if head < run.head_min || run.filter.excludes(hash) => continue,
+                Some(run) => &run.tree,
                 None => &self.main,
             };
             match index.map_or(Ok(Lookup::Unknown), |index| index.get(position, key))? {
@@ -69,16 +86,12 @@ impl Trees {
     ) -> Result<Vec<Range<'_, Slice, Slice>>, FatalError> {
         let runs = self.runs_between(from, to.unwrap_or(&[u8::MAX]));
         let bounds = (Bound::Included(from), to.map_or(Bound::Unbounded, Bound::Excluded));
-        let trees = runs.iter().map(|(_, tree)| tree).chain([&self.main]);
+        let trees = runs.iter().map(|run| &run.tree).chain([&self.main]);
         trees.map(|tree| tree.range::<&[u8]>(bounds).map_err(fatal_error)).collect()
     }
 
     /// All runs if their table has keys between these two, otherwise none.
-    fn runs_between(
-        &self,
-        first: &[u8],
-        last: &[u8],
-    ) -> &[(Arc<RunFilter>, ReadOnlyTable<Slice, Slice>)] {
+    fn runs_between(&self, first: &[u8], last: &[u8]) -> &[OpenRun] {
         let is_between = |table: TableId| (first.first()..=last.first()).contains(&Some(&table.0));
         if self.hashed_table.is_some_and(is_between) { &self.runs } else { &[] }
     }
@@ -116,7 +129,7 @@ impl<P: DatabaseFile> TablesDatabase<P> {
             meta.digest = manifest.digest;
             for run in &manifest.runs {
                 let tree = transaction.open_table(TableDefinition::new(&run.name()));
-                runs.push((Arc::clone(&run.filter), tree.map_err(fatal_error)?));
+                runs.push(OpenRun::new(run, tree.map_err(fatal_error)?)?);
             }
         }
         let main = transaction.open_table(PAIRS).map_err(fatal_error)?;
@@ -133,7 +146,7 @@ impl<P: DatabaseFile> TablesDatabase<P> {
     /// only packed the same pairs.
     fn leaf_index(&self, manifest: &Manifest) -> Option<LeafIndex> {
         let names = manifest.runs.iter().map(Run::name).chain([PAIRS.name().to_owned()]);
-        let is_large = manifest.stored_bytes > CACHES_MIN * self.cache_bytes as u64;
+        let is_large = manifest.stored_bytes > CACHE_BYPASS_RATIO * self.cache_bytes as u64;
         is_large.then(|| LeafIndex::new(&self.pages, names, self.cache_bytes / 2))?
     }
 }
@@ -162,8 +175,8 @@ impl<P: DatabaseFile> DurableView for ReadTransaction<P> {
         let hashes = &mut hashes[..group.keys().len()];
         hashes.iter_mut().zip(group.keys()).for_each(|(hash, key)| *hash = xxh3_64(key));
         self.database.filter.prefetch(hashes);
-        for (filter, _) in self.trees.runs_between(first, first) {
-            filter.keys.prefetch(hashes);
+        for run in self.trees.runs_between(first, first) {
+            run.filter.keys.prefetch(hashes);
         }
     }
 

@@ -36,8 +36,8 @@ impl<P: DatabaseFile> TablesDatabase<P> {
                 return Ok(ControlFlow::Break(()));
             }
             count += 1;
-            if let Some((filter, _)) = trees.runs.get(pair.source) {
-                filter.keys.add(xxh3_64(pair.key));
+            if let Some(run) = trees.runs.get(pair.source) {
+                run.filter.keys.add(xxh3_64(pair.key));
             }
             if pair.is_newest {
                 digest = digest.wrapping_add(pair_hash(pair.key, pair.value));
@@ -54,7 +54,7 @@ impl<P: DatabaseFile> TablesDatabase<P> {
         }
         self.size.set(bytes.saturating_add_signed(-grown));
         self.filter.set_complete();
-        trees.runs.iter().for_each(|(filter, _)| filter.set_complete());
+        trees.runs.iter().for_each(|run| run.filter.set_complete());
         Ok(true)
     }
 

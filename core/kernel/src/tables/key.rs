@@ -54,9 +54,10 @@ impl<'a> KeyRef<'a> {
     }
 }
 
-/// The first bytes as a number with the same order.
+/// The first 16 bytes of a key as a number, padded with zeros. A greater key never has a smaller head.
+#[must_use]
 #[inline]
-fn head_of(bytes: &[u8]) -> u128 {
+pub fn head_of(bytes: &[u8]) -> u128 {
     if let Some(head) = bytes.first_chunk() {
         return u128::from_be_bytes(*head);
     }

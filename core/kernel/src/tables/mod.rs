@@ -55,7 +55,7 @@ pub use budget::{
 use digest::PairTotals;
 pub use digest::{pair_bytes, pair_hash};
 pub use hot_rows::{HOT_VALUE_BYTES_MAX, HotKey};
-pub use key::{Key, KeyRef};
+pub use key::{Key, KeyRef, head_of};
 use last_read::LastRead;
 pub use memtable::{Flush, MemTable};
 pub use prefetch::{KeyGroup, PREFETCHED_KEYS_MAX, prefetch_rows};

@@ -86,8 +86,9 @@ impl Write {
     }
 
     /// The key, then the value.
+    #[must_use]
     #[inline]
-    pub(super) fn pair(&self) -> &[u8] {
+    pub fn pair(&self) -> &[u8] {
         &self.row[HASH_BYTES..]
     }
 

@@ -5,7 +5,7 @@
 //! as it was last written, or as this process first read it. That first read is checked against redb's checksums.
 
 use std::sync::{
-    PoisonError, RwLock,
+    PoisonError, RwLock, RwLockReadGuard,
     atomic::{AtomicU32, Ordering},
 };
 
@@ -26,14 +26,12 @@ impl BlockChecksums {
     /// Records data that is written at `offset`. Returns true if its blocks had the same checksums before.
     pub(super) fn record(&self, offset: u64, data: &[u8]) -> bool {
         let end = offset + data.len() as u64;
-        self.grow(end);
-        let blocks = self.blocks.read().unwrap_or_else(PoisonError::into_inner);
+        let blocks = self.blocks_up_to(end);
         let mut is_same = true;
         for block in offset / BLOCK_BYTES..end.div_ceil(BLOCK_BYTES) {
             let checksum = block_in(offset, data, block).map_or(UNKNOWN, checksum);
-            let before =
-                blocks.get(to_index(block)).map(|stored| stored.swap(checksum, Ordering::Relaxed));
-            is_same &= checksum != UNKNOWN && before == Some(checksum);
+            let before = blocks[to_index(block)].swap(checksum, Ordering::Relaxed);
+            is_same &= checksum != UNKNOWN && before == checksum;
         }
         is_same
     }
@@ -41,23 +39,19 @@ impl BlockChecksums {
     /// True if data that was read at `offset` has the expected checksums.
     pub(super) fn matches(&self, offset: u64, data: &[u8]) -> bool {
         let end = offset + data.len() as u64;
-        self.grow(end);
-        let blocks = self.blocks.read().unwrap_or_else(PoisonError::into_inner);
+        let blocks = self.blocks_up_to(end);
         (offset / BLOCK_BYTES..end.div_ceil(BLOCK_BYTES)).all(|block| {
             let Some(bytes) = block_in(offset, data, block) else {
                 return true;
             };
-            let Some(stored_checksum) = blocks.get(to_index(block)) else {
-                return true;
-            };
-            let read_checksum = checksum(bytes);
-            let previous = stored_checksum.compare_exchange(
-                UNKNOWN,
-                read_checksum,
-                Ordering::Relaxed,
-                Ordering::Relaxed,
-            );
-            previous.is_ok() || previous == Err(read_checksum)
+            let stored = &blocks[to_index(block)];
+            // The load comes first, so that its cache miss overlaps with the hashing.
+            let (expected, found) = (stored.load(Ordering::Relaxed), checksum(bytes));
+            found == expected
+                || stored
+                    .compare_exchange(UNKNOWN, found, Ordering::Relaxed, Ordering::Relaxed)
+                    .err()
+                    .is_none_or(|expected| found == expected)
         })
     }
 
@@ -68,13 +62,18 @@ impl BlockChecksums {
         blocks.truncate(to_index(length / BLOCK_BYTES));
     }
 
-    fn grow(&self, end: u64) {
+    /// The checksums, extended to this length of the file.
+    fn blocks_up_to(&self, end: u64) -> RwLockReadGuard<'_, Vec<AtomicU32>> {
         let needed = to_index(end.div_ceil(BLOCK_BYTES));
-        let length = self.blocks.read().unwrap_or_else(PoisonError::into_inner).len();
-        if length < needed {
+        loop {
+            let blocks = self.blocks.read().unwrap_or_else(PoisonError::into_inner);
+            if blocks.len() >= needed {
+                return blocks;
+            }
+            drop(blocks);
             let mut blocks = self.blocks.write().unwrap_or_else(PoisonError::into_inner);
-            let needed = needed.max(blocks.len());
-            blocks.resize_with(needed, AtomicU32::default);
+            let length = needed.max(blocks.len());
+            blocks.resize_with(length, AtomicU32::default);
         }
     }
 }

@@ -218,6 +218,11 @@ impl Manifest {
 }
 
 impl Run {
+    /// True if a merge is taking its smallest keys.
+    pub(crate) const fn is_merge_input(&self) -> bool {
+        self.target.is_some()
+    }
+
     /// The name of its B-tree in the file.
     pub(crate) fn name(&self) -> String {
         format!("run {}", self.number)

@@ -6,7 +6,7 @@ use std::{
     ops::ControlFlow,
 };
 
-use kernel::{FatalError, tables::KeyRef};
+use kernel::{FatalError, tables::head_of};
 use redb::{AccessGuard, Range};
 
 use crate::{Slice, fatal_error};
@@ -31,7 +31,7 @@ pub(crate) fn for_each_version(
     let mut heads = BinaryHeap::with_capacity(sources.len());
     for (source, range) in sources.iter_mut().enumerate() {
         if let Some((key, value)) = range.next().transpose().map_err(fatal_error)? {
-            heads.push(Box::new(Head { key, value, source }));
+            heads.push(Box::new(Head::new(key, value, source)));
         }
     }
     let mut previous: Option<AccessGuard<'_, Slice>> = None;
@@ -42,7 +42,7 @@ pub(crate) fn for_each_version(
             return Ok(false);
         }
         previous = Some(match sources[source].next().transpose().map_err(fatal_error)? {
-            Some((key, value)) => std::mem::replace(&mut **head, Head { key, value, source }).key,
+            Some((key, value)) => std::mem::replace(&mut **head, Head::new(key, value, source)).key,
             None => PeekMut::pop(head).key,
         });
     }
@@ -54,12 +54,20 @@ struct Head<'a> {
     key: AccessGuard<'a, Slice>,
     value: AccessGuard<'a, Slice>,
     source: usize,
+    /// The first bytes of the key, which decide most comparisons.
+    key_head: u128,
+}
+
+impl<'a> Head<'a> {
+    fn new(key: AccessGuard<'a, Slice>, value: AccessGuard<'a, Slice>, source: usize) -> Self {
+        Self { key_head: head_of(key.value()), key, value, source }
+    }
 }
 
 impl Ord for Head<'_> {
     fn cmp(&self, other: &Self) -> Ordering {
-        (KeyRef::new(other.key.value()), other.source)
-            .cmp(&(KeyRef::new(self.key.value()), self.source))
+        let by_key = || (other.key.value(), other.source).cmp(&(self.key.value(), self.source));
+        other.key_head.cmp(&self.key_head).then_with(by_key)
     }
 }
 

@@ -4,7 +4,7 @@ use std::ops::Bound;
 
 use kernel::{
     FatalError,
-    tables::{Flush, Write, pair_bytes},
+    tables::{Flush, PREFETCHED_KEYS_MAX, Write, pair_bytes, prefetch_rows},
 };
 use redb::{AccessGuard, ReadableTableMetadata, Table, TableDefinition, WriteTransaction};
 use xxhash_rust::xxh3::xxh3_64;
@@ -166,13 +166,27 @@ impl<'t> FlushWriter<'t> {
     ) -> Result<(), FatalError> {
         let run = manifest.insert_run(0, 0, keys, self.space.cache).clone();
         manifest.stored_bytes += self.append(&run, |append| {
-            for write in writes {
-                self.filter.add(write.key());
-                append(write.key(), write.value().expect("a run has no deletions"))?;
+            let (mut writes, mut group) = (writes.peekable(), Vec::new());
+            while writes.peek().is_some() {
+                group.extend(writes.by_ref().take(PREFETCHED_KEYS_MAX));
+                self.prefetch(&run, &group);
+                for write in group.drain(..) {
+                    self.filter.add(write.key());
+                    append(write.key(), write.value().expect("a run has no deletions"))?;
+                }
             }
             Ok(())
         })?;
         Ok(())
+    }
+
+    /// The writes are scattered over the memory, and so are their bits in the filters. As a group, their cache misses
+    /// overlap.
+    fn prefetch(&self, run: &Run, writes: &[&Write]) {
+        prefetch_rows(&writes.iter().map(|write| write.pair()).collect::<Vec<_>>());
+        let hashes: Vec<_> = writes.iter().map(|write| xxh3_64(write.key())).collect();
+        self.filter.prefetch(&hashes);
+        run.filter.keys.prefetch(&hashes);
     }
 
     /// Lets `fill` append pairs to a run, in the order of their keys. Returns their size.

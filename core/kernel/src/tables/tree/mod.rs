@@ -90,7 +90,8 @@ impl Tree {
         while mem::take(&mut has_descended) {
             for (node, ..) in &*places {
                 let is_leaf = matches!(node.slots, Slots::Writes(_));
-                black_box((is_leaf, node.count, node.heads[0], node.heads[WIDTH / 2]));
+                let heads = [0, WIDTH / 2, WIDTH - 1].map(|slot| node.heads[slot]);
+                black_box((is_leaf, node.count, heads));
             }
             for ((node, slot, is_found), key) in places.iter_mut().zip(group.keys()) {
                 let head = node.head_of(key);
@@ -159,10 +160,14 @@ impl Node {
         node
     }
 
-    /// Sets the length of the shared prefix.
-    fn set_prefix_len(&mut self, prefix_len: usize) {
-        self.prefix_len = prefix_len;
-        self.compute_heads();
+    /// Lets the heads start after a longer prefix. A leaf keeps heads that already differ, because new ones would cost
+    /// a cache miss for each row.
+    fn extend_prefix(&mut self, prefix_len: usize) {
+        let are_distinct = self.heads[..self.count].is_sorted_by(|head, next| head < next);
+        if !are_distinct || matches!(self.slots, Slots::Nodes(_)) {
+            self.prefix_len = self.prefix_len.max(prefix_len);
+            self.compute_heads();
+        }
     }
 
     /// Computes the shared bytes and the heads from the keys. No search needs the key of the first child.
@@ -201,6 +206,7 @@ impl Node {
     }
 
     /// The slot of a key, or the slot at which it would be inserted.
+    #[inline]
     fn find(&self, key: &[u8]) -> Result<usize, usize> {
         if self.shared_len > 0 {
             match self.shared_of(key).cmp(&self.shared) {
@@ -209,10 +215,16 @@ impl Node {
                 Ordering::Equal => {}
             }
         }
-        let (head, heads) = (self.head_of(key), &self.heads[..self.count]);
-        let mut slot = self.count_below(head);
-        let mut end =
-            slot + heads[slot..].iter().take_while(|slot_head| **slot_head == head).count();
+        let head = self.head_of(key);
+        let slot = self.count_below(head);
+        if self.heads.get(slot) == Some(&head) { self.find_from(slot, key) } else { Err(slot) }
+    }
+
+    /// As [`Node::find`], where `slot` is the first one with the head of the key. Only this reads the node's keys.
+    #[inline(never)]
+    fn find_from(&self, mut slot: usize, key: &[u8]) -> Result<usize, usize> {
+        let (head, heads) = (self.heads[slot], &self.heads[slot..self.count]);
+        let mut end = slot + heads.iter().take_while(|slot_head| **slot_head == head).count();
         while slot < end {
             let middle = slot.midpoint(end);
             match self.key(middle).cmp(key) {
@@ -360,12 +372,10 @@ fn insert(node: &mut Arc<Node>, key: &[u8], write: &mut Option<Write>) -> Option
             let mut right = insert(&mut left.node, key, write)?;
             // All keys between two others share their common prefix.
             let left_len = if slot > 0 { common_prefix_len(&left.least, &right.least) } else { 0 };
-            let left = Arc::make_mut(&mut left.node);
-            left.set_prefix_len(left_len.max(left.prefix_len));
+            Arc::make_mut(&mut left.node).extend_prefix(left_len);
             let next = nodes.get(slot + 1).and_then(Option::as_ref);
             let right_len = next.map_or(0, |next| common_prefix_len(&right.least, &next.least));
-            let right_node = Arc::make_mut(&mut right.node);
-            right_node.set_prefix_len(right_len.max(right_node.prefix_len));
+            Arc::make_mut(&mut right.node).extend_prefix(right_len);
             (slot + 1, NewItem::Node(right))
         }
     };
