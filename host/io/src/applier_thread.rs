@@ -69,6 +69,9 @@ const REPORT_BYTES: u64 = 1 << 20;
 /// The consensus thread applies entries itself if together they have at most this many bytes.
 const SHORT_BYTES_MAX: u64 = 256 << 10;
 
+/// If entries that read the file take longer than this, waking the applier's thread costs little in comparison.
+const SHORT_TIME_MAX: Duration = Duration::from_millis(1);
+
 /// How long a clean stop waits for a flush. Service managers kill a process that takes 10 seconds to stop.
 const STOP_WAIT: Duration = Duration::from_secs(5);
 /// How often it checks meanwhile whether the disk is full.
@@ -92,6 +95,8 @@ pub(crate) struct ApplierThread<N: Node, S> {
     pub(crate) unflushed_entry_bytes: u64,
     pub(crate) outputs: Vec<ApplierOutput>,
     pub(crate) last_report: LastReport,
+    /// How long the last batch of entries took, on either thread.
+    pub(crate) last_apply_time: Duration,
     /// The entry at which an earlier process stopped, until this one has applied it.
     pub(crate) fatal_index: Option<Index>,
     /// The panic of an entry that another thread has applied. The applier is not used any more.
@@ -208,10 +213,10 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
     /// applier's thread.
     fn apply_short(&mut self, entries: &mut Vec<Entry>, budget: &Budget) -> bool {
         // Long entries come in series, and the work of an attempt that is rolled back is lost.
-        if bytes_of(entries) > SHORT_BYTES_MAX || self.applier.was_last_entry_long() {
+        if bytes_of(entries) > SHORT_BYTES_MAX || self.was_last_batch_long() {
             return false;
         }
-        let start = self.shared.traces.is_some().then(SystemTime::now);
+        let start = Instant::now();
         let limits = ShortLimits { work_max: SHORT_WORK_MAX, budget };
         let apply = || self.applier.apply_short(entries, limits, &mut self.outputs);
         let progress = match catch_unwind(AssertUnwindSafe(apply)) {
@@ -225,6 +230,14 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
         self.record_applied(&entries[..progress.applied], start);
         entries.drain(..progress.applied);
         progress.is_complete
+    }
+
+    /// Counted work does not show that rows came from the file, so the time counts too in tables beyond the cache. The
+    /// consensus thread then parses the next requests while the applier's thread reads.
+    fn was_last_batch_long(&self) -> bool {
+        let Shared { metrics, limits, .. } = &*self.shared;
+        let exceeds_cache = metrics.tables_used_bytes.get() > limits.tables_cache_bytes as u64;
+        self.applier.was_last_entry_long() || exceeds_cache && self.last_apply_time > SHORT_TIME_MAX
     }
 
     /// A view of what is applied now; nothing after an error.
@@ -285,7 +298,7 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
     }
 
     fn apply(&mut self, entries: &[Entry]) -> Result<(), FatalError> {
-        let start = self.shared.traces.is_some().then(SystemTime::now);
+        let start = Instant::now();
         let bytes_before = self.applier.active_bytes();
         let result = self.try_apply(entries);
         self.record_applied(entries, start);
@@ -298,12 +311,13 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
     }
 
     /// Counts entries that were applied since `start`.
-    fn record_applied(&mut self, entries: &[Entry], start: Option<SystemTime>) {
+    fn record_applied(&mut self, entries: &[Entry], start: Instant) {
+        self.last_apply_time = start.elapsed();
         let bytes = bytes_of(entries);
         self.unflushed_entry_bytes += bytes;
         self.last_report.bytes_applied += bytes;
-        if let Some((traces, start)) = self.shared.traces.as_ref().zip(start) {
-            traces.report_applied(entries, start);
+        if let Some(traces) = &self.shared.traces {
+            traces.report_applied(entries, SystemTime::now() - self.last_apply_time);
         }
         self.shared.metrics.apply_queue_bytes.sub(bytes);
         self.shared.metrics.entries_applied.add(entries.len() as u64);

@@ -186,6 +186,7 @@ where
         unflushed_entry_bytes: 0,
         outputs: Vec::new(),
         last_report: LastReport::default(),
+        last_apply_time: std::time::Duration::ZERO,
         fatal_index: None,
         panic: None,
     };
