@@ -78,8 +78,14 @@ impl Decoder {
                 return Ok(None);
             }
         }
-        let bytes = self.received.split_to(self.position).freeze();
-        let args = self.args.drain(..).map(|range| bytes.slice(range)).collect();
+        let mut bytes = self.received.split_to(self.position).freeze();
+        let mut args = Vec::with_capacity(self.args.len());
+        // The last argument takes over the request's reference, which saves two atomic operations.
+        let last = self.args.pop().expect("a request has just got its last argument");
+        args.extend(self.args.drain(..).map(|range| bytes.slice(range)));
+        bytes.truncate(last.end);
+        bytes.advance(last.start);
+        args.push(bytes);
         self.decoded_bytes += self.position;
         (self.position, self.started_at) = (0, None);
         self.release_memory();

@@ -113,7 +113,7 @@ impl Stats {
             if replies.starts_with(b"-") {
                 self.record_error(*command, replies);
             }
-        } else if replies.len() <= SEARCHED_BYTES_MAX {
+        } else if replies.len() <= SEARCHED_BYTES_MAX && replies.contains(&b'-') {
             let mut rest = replies;
             for command in commands {
                 if rest.starts_with(b"-") {

@@ -40,10 +40,11 @@ pub use table::COMMAND_TABLE;
 /// Finds a command by its name, in upper or lower case.
 #[must_use]
 pub fn lookup_command(name: &[u8]) -> Option<&'static CommandSpec> {
-    let mut slot = first_slot(name.get(..NAME_BYTES_MAX).unwrap_or(name));
+    let mut slot = first_slot(name);
     loop {
         let spec = COMMAND_TABLE.get(usize::from(ROWS_BY_HASH[slot]))?;
-        if spec.name.as_bytes().eq_ignore_ascii_case(name) {
+        let is_same = |(lower, byte): (u8, &u8)| lower == byte.to_ascii_lowercase();
+        if spec.name.len() == name.len() && spec.name.bytes().zip(name).all(is_same) {
             return Some(spec);
         }
         slot = (slot + 1) % SLOTS;
@@ -68,9 +69,6 @@ fn is_enabled(tables: &StoreTables<'_>, format: FormatVersion) -> Result<bool, F
         || format <= FormatVersion::from_row(tables.get(FORMATS, &[])?)?)
 }
 
-/// No command has a longer name.
-const NAME_BYTES_MAX: usize = 24;
-
 /// Several times as many as there are commands.
 const SLOTS: usize = 1024;
 
@@ -88,12 +86,13 @@ static ROWS_BY_HASH: [u16; SLOTS] = {
     rows
 };
 
-const fn first_slot(mut name: &[u8]) -> usize {
-    let mut slot = 0;
-    while let [byte, rest @ ..] = name {
-        (slot, name) = ((slot * 37 + byte.to_ascii_lowercase() as usize) % SLOTS, rest);
-    }
-    slot
+/// Fibonacci hashing of a name's length and four of its letters. Each request is looked up several times.
+const fn first_slot(name: &[u8]) -> usize {
+    const LOWER_CASE: u32 = 0x2020_2020;
+    let [first, second, .., last] = *name else { return 0 };
+    let letters = u32::from_le_bytes([first, second, name[name.len() / 2], last]) | LOWER_CASE;
+    let hash = letters.wrapping_mul(0x9e37_79b9) >> (u32::BITS - SLOTS.ilog2());
+    (hash as usize + name.len()) % SLOTS
 }
 
 #[cfg(test)]
