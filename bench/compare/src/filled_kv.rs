@@ -17,7 +17,7 @@ const LOADS: [(LoadKind, usize); 2] = [(LoadKind::Puts, 64), (LoadKind::Reads, 6
 /// Measures ours or etcd, with the arguments of the comparison with etcd. Its `--keys` are written first.
 ///
 /// # Errors
-/// If an argument is wrong or the cluster cannot be measured.
+/// If an argument is wrong or the cluster cannot be measured. A failed request or an election spoils the figures.
 pub(crate) fn samples(args: &[String]) -> Result<Vec<Sample>, String> {
     let plan: Plan = parse(args)?;
     let (runtime, cluster) = (load::runtime()?, Contestant::start(&plan, plan.contestants[0])?);
@@ -26,9 +26,17 @@ pub(crate) fn samples(args: &[String]) -> Result<Vec<Sample>, String> {
     runtime.block_on(load::fill(&addresses, plan.keys))?;
     let cpu_time = || cluster.cpu_times().into_iter().sum::<Duration>();
     let measure = |(kind, clients): (LoadKind, usize)| {
+        let terms = terms_after_start(&runtime, &cluster)?;
         let (before, load) = (cpu_time(), Load { kind, clients, keys: plan.keys });
         let measured = runtime.block_on(load::run(&addresses, load, &plan))?;
         let speed = Speed::of(&measured, cpu_time().saturating_sub(before));
+        let (server, failed) = (plan.contestants[0].name(), measured.failed);
+        if failed > 0 {
+            return Err(format!("{server}: {failed} errors under {load:?}"));
+        }
+        if runtime.block_on(load::terms(&addresses))? != terms {
+            return Err(format!("{server} held an election under {load:?}"));
+        }
         Ok(Sample::new(kind.name(), clients, speed))
     };
     LOADS.into_iter().map(measure).collect()

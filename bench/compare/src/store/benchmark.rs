@@ -36,11 +36,11 @@ enum Requests {
     Exactly(u64),
     /// So many for each second that the load is meant to last.
     PerSecond(u64),
-    /// So many that the load lasts its whole time at the rate of a short trial.
+    /// So many that the load lasts at least its whole time. A shorter run is only a trial, which sizes the next.
     ByTrial,
 }
 
-/// The requests of such a trial, for each request that is open at a time.
+/// The requests of the first trial, for each request that is open at a time.
 const TRIAL_REQUESTS: u64 = 500;
 
 impl Load {
@@ -112,24 +112,6 @@ impl Load {
         matches!(self.requests, Requests::Exactly(_))
     }
 
-    /// The number of requests of `redis-benchmark`, if loads are meant to last this long.
-    #[expect(
-        clippy::cast_possible_truncation,
-        clippy::cast_sign_loss,
-        reason = "it is an estimate"
-    )]
-    fn requests(&self, server: &Server, duration: Duration) -> Result<u64, String> {
-        Ok(match self.requests {
-            Requests::Exactly(count) => count,
-            Requests::PerSecond(rate) => rate.saturating_mul(duration.as_secs()),
-            Requests::ByTrial => {
-                let open = (self.clients * self.pipeline) as u64;
-                let trial = redis_benchmark(server, self, TRIAL_REQUESTS * open)?;
-                (1.2 * trial.per_second * duration.as_secs_f64()) as u64
-            }
-        })
-    }
-
     /// The arguments that tell `redis-benchmark` what to send.
     fn command(&self) -> Vec<&str> {
         let swap =
@@ -162,13 +144,37 @@ pub(super) fn run(server: &Server, load: &Load, duration: Duration) -> Result<Sp
     } else if load.waits_for_replica {
         Speed::of(&write_and_wait(server.port(), load.clients, duration)?, cpu_time())
     } else {
-        redis_benchmark(server, load, load.requests(server, duration)?)?
+        let run = |requests| redis_benchmark(server, load, requests);
+        match load.requests {
+            Requests::Exactly(count) => run(count)?,
+            Requests::PerSecond(rate) => run(rate.saturating_mul(duration.as_secs()))?,
+            Requests::ByTrial => {
+                run_at_least(duration, TRIAL_REQUESTS * (load.clients * load.pipeline) as u64, run)?
+            }
+        }
     };
     let (Load { test, clients, pipeline, .. }, Speed { per_second, cpu_us, .. }) = (load, speed);
     eprintln!(
         "  {test}, {clients} clients, {pipeline} at a time: {per_second:.0} a second, {cpu_us:.1} µs of CPU"
     );
     Ok(speed)
+}
+
+/// Repeats a load with more requests until it lasts for `duration`.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it is an estimate")]
+fn run_at_least(
+    duration: Duration,
+    mut requests: u64,
+    mut run: impl FnMut(u64) -> Result<Speed, String>,
+) -> Result<Speed, String> {
+    loop {
+        let speed = run(requests)?;
+        let needed = speed.per_second * duration.as_secs_f64();
+        if requests as f64 >= needed {
+            return Ok(speed);
+        }
+        requests = (1.3 * needed).ceil() as u64;
+    }
 }
 
 fn redis_benchmark(server: &Server, load: &Load, requests: u64) -> Result<Speed, String> {
@@ -237,4 +243,20 @@ fn write_and_wait(port: u16, clients: usize, duration: Duration) -> Result<Measu
 /// Sends one command and returns the reply.
 pub(super) fn send_command(port: u16, command: &str) -> Result<String, String> {
     Ok(pipeline(&mut connect(port)?, 1, |_| command.to_owned())?.text())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Duration, Speed, run_at_least};
+
+    #[test]
+    fn a_load_that_outruns_its_trial_is_repeated() {
+        let (mut rates, mut counts) = ([10.0, 100.0, 110.0].into_iter(), Vec::new());
+        let speed = run_at_least(Duration::from_secs(20), 5, |requests| {
+            counts.push(requests);
+            Ok(Speed { per_second: rates.next().unwrap(), p50_ms: 0.0, p99_ms: 0.0, cpu_us: 0.0 })
+        });
+        assert_eq!(counts, [5, 260, 2600]);
+        assert!(speed.unwrap().per_second > 100.0);
+    }
 }
