@@ -92,7 +92,7 @@ const STRIPS_TYPES: (u32, u32) = (22, 6);
 const STRIPS_TYPES_BY_DEFAULT: (u32, u32) = (23, 6);
 /// From this version on, Node has the [`V8_OPTIONS`].
 const HAS_V8_OPTIONS: (u32, u32) = (18, 0);
-const V8_OPTIONS: [&str; 3] = [
+const V8_OPTIONS: [&str; 4] = [
     // For the reason of `--no-concurrent-recompilation`.
     "--no-concurrent-sparkplug",
     // A check starts over a hundred processes. A random key for V8's hash tables, which keeps strangers from provoking
@@ -100,6 +100,8 @@ const V8_OPTIONS: [&str; 3] = [
     "--no-rehash-snapshot",
     // With the default budget, each process of a program in Go spends more time on optimizing than that saves.
     "--wasm-tiering-budget=1000000000",
+    // Most functions of Go's runtime and libraries are never called, and each start would validate them all.
+    "--wasm-lazy-validation",
 ];
 
 const PROBE: &str = "console.log([process.versions.node, process.execPath, 'ready'].join('\\n'))";
