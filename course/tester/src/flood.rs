@@ -1,7 +1,10 @@
-//! [`FloodGauge`]: finds out early that the messages or the timers of a lab's program multiply.
+//! Finds out early that the messages or the timers of a lab's program multiply.
 //!
-//! A limit on their total must leave room for a long test, so a flood would take half a minute to reach it. This is a
-//! leaky bucket, which limits their rate in virtual time.
+//! A limit on their total must leave room for a long test, so a flood would take half a minute to reach it.
+//! [`FloodGauge`] is a leaky bucket, which limits their rate in virtual time. [`steady_growth`] finds a rate that rises
+//! too slowly for that, but never stops.
+
+use std::ops::Range;
 
 use crate::SECOND_NS;
 
@@ -11,6 +14,11 @@ const MESSAGES_PER_SECOND: u64 = 5_000;
 /// What all nodes together may send beyond that.
 const BURST_MESSAGES: u64 = 20_000;
 const MESSAGE_NS: u64 = SECOND_NS / MESSAGES_PER_SECOND;
+
+/// By chance, a rate would rise through so many intervals once in 3.6 million runs.
+const INTERVALS: u64 = 10;
+/// Below this rate for each node, growth does not delay a check.
+const GROWN_MESSAGES_PER_SECOND: u64 = 100;
 
 #[derive(Debug)]
 pub(crate) struct FloodGauge {
@@ -35,10 +43,39 @@ impl FloodGauge {
     }
 }
 
+/// The messages per second at the start and at the end of a span of time, if their rate has risen throughout and ends
+/// high. `sent_before` counts all messages before a time.
+pub(crate) fn steady_growth(
+    span_ns: Range<u64>,
+    node_count: usize,
+    sent_before: impl Fn(u64) -> u64,
+) -> Option<(u64, u64)> {
+    let interval_ns = ((span_ns.end - span_ns.start) / INTERVALS).max(1);
+    let total = |intervals| sent_before(span_ns.start + intervals * interval_ns);
+    let rate = |interval| (total(interval + 1) - total(interval)) * SECOND_NS / interval_ns;
+    let last = rate(INTERVALS - 1);
+    let has_risen = (1..INTERVALS).all(|interval| rate(interval - 1) < rate(interval));
+    (has_risen && last > GROWN_MESSAGES_PER_SECOND * node_count as u64).then(|| (rate(0), last))
+}
+
 #[cfg(test)]
 mod tests {
-    use super::FloodGauge;
-    use crate::MILLISECOND_NS;
+    use super::{FloodGauge, steady_growth};
+    use crate::{MILLISECOND_NS, SECOND_NS};
+
+    #[test]
+    fn only_a_high_rate_that_never_stops_rising_is_growth() {
+        let growth = |rate: fn(u64) -> u64| {
+            steady_growth(5 * SECOND_NS..15 * SECOND_NS, 3, |ns| {
+                (0..ns / SECOND_NS).map(rate).sum()
+            })
+        };
+        assert_eq!(growth(|second| 30 * second), Some((150, 420)));
+        assert_eq!(growth(|second| 20 * second), None);
+        assert_eq!(growth(|_| 12_000), None);
+        assert_eq!(growth(|second| 900 * second.min(13)), None);
+        assert_eq!(growth(|second| 4_000 * (second % 4)), None);
+    }
 
     /// The first millisecond in which a node that has a timer turn in each has sent too much.
     fn overflow_ms(messages: impl Fn(u64) -> usize) -> Option<u64> {

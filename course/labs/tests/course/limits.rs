@@ -120,3 +120,14 @@ def double():
         assert!(rule == expected && work < 40_000, "{rule} after {work}: {code}");
     }
 }
+
+#[test]
+#[ignore = "takes long: `cargo xtask ci --only real` runs it"]
+fn gossip_that_is_repeated_for_ever_fails_in_the_first_run() {
+    let code = "node.every(0.2, lambda: node.every(0.5, send_gossip))";
+    let grade = check_with_addition(judge::only_runs("basket"), code);
+    let failure = grade.first_failure().unwrap();
+    assert!(failure.rule == "flood" && failure.story.contains("steadily"), "{failure:?}");
+    let report = grade.report.unwrap();
+    assert!(report.seed == 1 && report.work < 15_000, "seed {}: {}", report.seed, report.work);
+}

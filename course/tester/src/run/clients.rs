@@ -264,6 +264,7 @@ impl Run {
             self.clients.clients[client].is_finishing = true;
             self.plan(self.now_ns, Planned::FinalRequest { client });
         }
+        self.check_growth_at_rest();
     }
 
     pub(super) fn begin_final_request(&mut self, client: usize) {

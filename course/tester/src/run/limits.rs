@@ -7,7 +7,7 @@ use kernel::checksum::crc32c;
 use super::{Phase, Run};
 use crate::{
     MILLISECOND_NS, SECOND_NS,
-    flood::FloodGauge,
+    flood::{FloodGauge, steady_growth},
     options::{Options, REQUESTS_PER_RACE},
     trace::Party,
     translate,
@@ -34,6 +34,10 @@ const WORK_AFTER_VIOLATION_PER_REQUEST: u64 = 30;
 const FLOOD_ADVICE: [&str; 2] = [
     "Does a node answer replies, or pass on what it has seen before? If that is on purpose, use --real-time.",
     "Un nœud répond-il aux réponses, ou relaie-t-il ce qu'il a déjà vu ? Si c'est voulu, utilisez --real-time.",
+];
+const GROWTH_ADVICE: [&str; 2] = [
+    "Does a node start repeating timers that it never cancels?",
+    "Un nœud lance-t-il des minuteurs répétitifs qu'il n'annule jamais ?",
 ];
 const FORWARDING_ADVICE: [&str; 2] = [
     "A client's request is going round in circles: each node passes it on. If one node should handle it, they disagree \
@@ -255,6 +259,29 @@ impl Run {
         } else {
             return;
         };
+        self.blame_busiest_sender(&excess, FLOOD_ADVICE);
+    }
+
+    /// Follows the time without requests and faults before the final phase. Traffic that has kept growing then would
+    /// make the long runs of the lab take minutes.
+    pub(super) fn check_growth_at_rest(&mut self) {
+        if self.usage.gauge.is_none() || self.referee.found().is_some() {
+            return;
+        }
+        let rest_ns = self.now_ns - self.workload.settling_ns()..self.now_ns;
+        let sent_before = |ns| self.trace.messages.partition_point(|it| it.sent_ns < ns) as u64;
+        if let Some((first, last)) = steady_growth(rest_ns, self.nodes.len(), sent_before) {
+            let excess = translate!(
+                self.options.language,
+                "the traffic has grown steadily from {first} to {last} messages per second since the last request",
+                "le trafic n'a fait que croître depuis la dernière requête, de {first} à {last} messages par seconde"
+            );
+            self.blame_busiest_sender(&excess, GROWTH_ADVICE);
+        }
+    }
+
+    fn blame_busiest_sender(&mut self, excess: &str, advice: [&'static str; 2]) {
+        let language = self.options.language;
         let mut counts = BTreeMap::<_, usize>::new();
         for message in self.trace.messages.iter().rev().take(SAMPLE) {
             if let Party::Node(node) = message.from {
@@ -264,7 +291,7 @@ impl Run {
         let Some(((node, to, kind), _)) = counts.into_iter().max_by_key(|(_, count)| *count) else {
             return;
         };
-        let advice = language.choose(FLOOD_ADVICE);
+        let advice = language.choose(advice);
         let sentence = translate!(
             language,
             "n{node} keeps sending `{kind}` to {to}, and {excess}. {advice}",
