@@ -7,7 +7,7 @@ use std::{
     process::Command,
 };
 
-use harness::{Folder, Process, Signal, TIMEOUT, command, run, run_within};
+use harness::{Folder, Process, Signal, TIMEOUT, command, run, run_within, wait_until};
 
 use super::{
     learners::{npm_file, wheel_file},
@@ -101,17 +101,33 @@ impl Learner {
         fs::write(self.home.join(main), solution.success()).expect("the lab's folder exists");
         run(archipel().args(["lab", "check", "echo"])).success();
 
+        let mut system =
+            Process::watch(archipel().args(["lab", "up", "echo", "--no-open", "--port", "0"]));
+        assert!(self.read_page(&system, "The page is at").contains("<html"), "{way}");
+        wait_until("a node of the lab that runs", || {
+            let mut pause = archipel();
+            run(pause.args(["fault", "pause", "n0"]).current_dir(self.home.join("echo"))).code
+                == Some(0)
+        });
+        system.signal(Signal::INT);
+        assert!(system.wait().success(), "{way}: `lab up` stops in order after Ctrl-C");
+
         let learn = Process::watch(archipel().args(["learn", "--no-open", "--port", "0"]));
-        let line = learn.wait_for_line("The course is at");
-        let address = line.rsplit(' ').next().unwrap_or_default();
-        let page = run(self.command("curl").args(["--silent", "--fail", address])).success();
+        let page = self.read_page(&learn, "The course is at");
         assert!(page.contains("<article"), "{way}: {page}");
         learn.signal(Signal::TERM);
         // Only a program with the book's modules can write the site.
         run_within(10 * TIMEOUT, archipel().args(["learn", "--out", "site"])).success();
 
         smoke_test::run(archipel);
-        println!("package: {way}: `lab new`, `lab check`, `learn` and `up` work");
+        println!("package: {way}: `lab new`, `lab check`, `lab up`, `learn` and `up` work");
+    }
+
+    /// Fetches the page whose address the process prints after these words.
+    fn read_page(&self, process: &Process, words: &str) -> String {
+        let line = process.wait_for_line(words);
+        let address = line.rsplit(' ').next().unwrap_or_default();
+        run(self.command("curl").args(["--silent", "--fail", address])).success()
     }
 
     fn begin_project(&self, archipel: &Path) {
