@@ -72,7 +72,13 @@ fn follow(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 
 fn two_candidates(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     let term = cluster.obtain_vote("n1", LogEnd::default())?;
-    ask_for_second_vote(cluster, term)
+    ask_for_second_vote(cluster, term)?;
+    // They go on in later terms. A timer that votes do not restart expires between two of them, which earns advice.
+    for candidate in ["n2", "n1"].repeat(6) {
+        cluster.obtain_vote(candidate, LogEnd::default())?;
+        cluster.wait(2 * HEARTBEAT_MS)?;
+    }
+    Ok(())
 }
 
 fn own_vote(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
