@@ -28,29 +28,31 @@ pub(crate) fn for_each_version(
     mut sources: Vec<Range<'_, Slice, Slice>>,
     mut visit: impl FnMut(Version<'_>) -> Result<ControlFlow<()>, FatalError>,
 ) -> Result<bool, FatalError> {
-    let mut heads = BinaryHeap::with_capacity(sources.len());
+    let mut cursors = BinaryHeap::with_capacity(sources.len());
     for (source, range) in sources.iter_mut().enumerate() {
         if let Some((key, value)) = range.next().transpose().map_err(fatal_error)? {
-            heads.push(Box::new(Head::new(key, value, source)));
+            cursors.push(Box::new(Cursor::new(key, value, source)));
         }
     }
     let mut previous: Option<AccessGuard<'_, Slice>> = None;
-    while let Some(mut head) = heads.peek_mut() {
-        let (key, value, source) = (head.key.value(), head.value.value(), head.source);
+    while let Some(mut cursor) = cursors.peek_mut() {
+        let (key, value, source) = (cursor.key.value(), cursor.value.value(), cursor.source);
         let is_newest = previous.as_ref().is_none_or(|previous| previous.value() != key);
         if visit(Version { key, value, source, is_newest })?.is_break() {
             return Ok(false);
         }
         previous = Some(match sources[source].next().transpose().map_err(fatal_error)? {
-            Some((key, value)) => std::mem::replace(&mut **head, Head::new(key, value, source)).key,
-            None => PeekMut::pop(head).key,
+            Some((key, value)) => {
+                std::mem::replace(&mut **cursor, Cursor::new(key, value, source)).key
+            }
+            None => PeekMut::pop(cursor).key,
         });
     }
     Ok(true)
 }
 
-/// The next pair of a source. The greatest head has the smallest key, and among equal keys the newest source.
-struct Head<'a> {
+/// The next pair of a source. The greatest cursor has the smallest key, and among equal keys the newest source.
+struct Cursor<'a> {
     key: AccessGuard<'a, Slice>,
     value: AccessGuard<'a, Slice>,
     source: usize,
@@ -58,29 +60,29 @@ struct Head<'a> {
     key_head: u128,
 }
 
-impl<'a> Head<'a> {
+impl<'a> Cursor<'a> {
     fn new(key: AccessGuard<'a, Slice>, value: AccessGuard<'a, Slice>, source: usize) -> Self {
         Self { key_head: head_of(key.value()), key, value, source }
     }
 }
 
-impl Ord for Head<'_> {
+impl Ord for Cursor<'_> {
     fn cmp(&self, other: &Self) -> Ordering {
         let by_key = || (other.key.value(), other.source).cmp(&(self.key.value(), self.source));
         other.key_head.cmp(&self.key_head).then_with(by_key)
     }
 }
 
-impl PartialOrd for Head<'_> {
+impl PartialOrd for Cursor<'_> {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl PartialEq for Head<'_> {
+impl PartialEq for Cursor<'_> {
     fn eq(&self, other: &Self) -> bool {
         self.cmp(other).is_eq()
     }
 }
 
-impl Eq for Head<'_> {}
+impl Eq for Cursor<'_> {}
