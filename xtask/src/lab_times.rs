@@ -13,7 +13,7 @@ use std::{
 use harness::Folder;
 use serde_json::Value;
 
-use crate::{foreign, output_of, python, succeed::succeed};
+use crate::{foreign, output_of, python, scripts, succeed::succeed};
 
 /// What to measure.
 #[derive(Debug, clap::Args)]
@@ -55,7 +55,8 @@ impl Plan {
 /// If an argument is wrong, an interpreter is missing, or a solution does not pass.
 pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
     let Plan { labs, program, rounds, .. } = plan;
-    let learner = Learner::new(root, program.as_deref())?;
+    let needs_go = plan.languages().any(|(flag, _)| flag == "--go");
+    let learner = Learner::new(root, program.as_deref(), needs_go)?;
     let all = learner.labs()?;
     if let Some(unknown) = labs.iter().find(|lab| !all.contains(lab)) {
         return Err(format!("There is no lab `{unknown}`. The labs are {}.", all.join(", ")));
@@ -77,7 +78,7 @@ pub(crate) fn run(root: &Path, plan: &Plan) -> Result<(), String> {
 struct Learner {
     program: PathBuf,
     folder: Folder,
-    /// `PATH`, with a Node that runs TypeScript.
+    /// `PATH`, with a Node that runs TypeScript, and with Go if it is measured.
     path: OsString,
 }
 
@@ -91,7 +92,7 @@ struct Times {
 }
 
 impl Learner {
-    fn new(root: &Path, program: Option<&str>) -> Result<Self, String> {
+    fn new(root: &Path, program: Option<&str>, needs_go: bool) -> Result<Self, String> {
         let program = if let Some(file) = program {
             path::absolute(file).map_err(|error| format!("{file}: {error}"))?
         } else {
@@ -109,6 +110,10 @@ impl Learner {
             link.canonicalize().unwrap_or(link)
         };
         let mut folders = vec![node.with_file_name("")];
+        if needs_go {
+            scripts::go::install(root)?;
+            folders.push(python::folder(root, "go").join("bin"));
+        }
         folders.extend(env::split_paths(&env::var_os("PATH").unwrap_or_default()));
         let path =
             env::join_paths(folders).map_err(|error| format!("cannot extend PATH: {error}"))?;
