@@ -1,6 +1,9 @@
 //! Runs seeds side by side until one fails. That one is run again, to see whether it repeats, and is then shrunk.
 
-use std::time::{Duration, Instant};
+use std::{
+    sync::Mutex,
+    time::{Duration, Instant},
+};
 
 use folder::CourseResult;
 use runner::{Lockstep, Program};
@@ -127,6 +130,7 @@ pub(crate) fn run_together<T>(
     let jobs = searches
         .iter()
         .map(|(search, setup)| search.jobs.min(runner::clusters_max(setup.options.node_count)));
+    let progress = SeedProgress { total, on_status, has_failure: Mutex::new(false) };
     let work = |task: Task<'_>| {
         let (mut index, mut number) = (0, task.number);
         while number >= searches[index].0.count {
@@ -135,18 +139,48 @@ pub(crate) fn run_together<T>(
         }
         let (search, setup) = &searches[index];
         let seed = setup.seed.wrapping_add(number * search.step);
-        run_seed(setup, seed, task, if total == 1 { on_status } else { &|_| {} })
+        let report = run_seed(setup, seed, task, if total == 1 { on_status } else { &|_| {} });
+        if let Ok(Some(Report { failure: Some(failure), .. })) = &report
+            && task.number > 0
+            && task.is_needed()
+        {
+            progress.show_failure(seed, failure.rule());
+        }
+        report
     };
     let taken = parallel::in_order(total, jobs.min().unwrap_or(1), work, |reports| {
         take(&mut (0..total).map_while(|done| {
-            if total > 1 {
-                on_status(Status::Count(done as usize, total as usize, "seeds"));
-            }
+            progress.show_count(done);
             reports.next()?.transpose()
         }))
     });
     on_status(Status::Idle);
     taken
+}
+
+/// The progress line of seeds that run side by side.
+struct SeedProgress<'a> {
+    total: u64,
+    on_status: OnStatus<'a>,
+    /// It stays locked while a status is shown, so that a count never replaces a failure.
+    has_failure: Mutex<bool>,
+}
+
+impl SeedProgress<'_> {
+    fn show_count(&self, done: u64) {
+        let has_failure = self.has_failure.lock().expect("showing a status does not panic");
+        if self.total > 1 && !*has_failure {
+            (self.on_status)(Status::Count(done as usize, self.total as usize, "seeds"));
+        }
+    }
+
+    /// The story must wait for the earlier runs, to be the same on every machine. With much traffic, they take long.
+    fn show_failure(&self, seed: u64, rule: &str) {
+        let mut has_failure = self.has_failure.lock().expect("showing a status does not panic");
+        *has_failure = true;
+        let text = format!("Seed {seed} breaks the rule `{rule}`. Finishing the runs before it …");
+        (self.on_status)(Status::Text(&text));
+    }
 }
 
 /// Returns `None` if the task was cancelled.
@@ -253,4 +287,21 @@ fn examine(
         outcome.shrunk = (shrunk.options != first.options).then_some(shrunk);
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Mutex, SeedProgress, Status};
+
+    #[test]
+    fn a_failure_stays_on_the_progress_line_while_earlier_runs_end() {
+        let line = Mutex::new(String::new());
+        let on_status = &|status: Status<'_>| *line.lock().unwrap() = format!("{status:?}");
+        let progress = SeedProgress { total: 6, on_status, has_failure: Mutex::new(false) };
+        progress.show_count(1);
+        assert!(line.lock().unwrap().starts_with("Count(1, 6"));
+        progress.show_failure(4, "flood");
+        progress.show_count(2);
+        assert!(line.lock().unwrap().contains("Seed 4 breaks the rule `flood`"));
+    }
 }
