@@ -3,7 +3,7 @@
 use tester::{fail, scenes::Stop, tell};
 
 use crate::shared::raft::{
-    cluster::{Cluster, HEARTBEAT_MS, Leader, cas, read, write},
+    cluster::{Cluster, HEARTBEAT_MS, Leader, MANY_ENTRIES, cas, read, write},
     messages::Entry,
     rules,
 };
@@ -195,6 +195,34 @@ fn catch_up(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
              journal."
             );
         }
+    }
+    keep_up(cluster)
+}
+
+/// One term gets more entries than an `append` is likely to hold.
+fn keep_up(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
+    tell!(
+        cluster,
+        "Both caught up. Then clients wrote 10, 11, 12 and so on.",
+        "Les deux ont rattrapé leur retard. Puis des clients ont écrit 10, 11, 12, et ainsi de suite."
+    );
+    for value in (10..).take(MANY_ENTRIES) {
+        let client = cluster.stage.request(write(value));
+        if cluster.wait_until(|cluster| cluster.has_replied(&client))? {
+            continue;
+        }
+        if cluster.peer("n2").op_of(&client).is_some() {
+            return cluster.fail_to_reply(&write(value));
+        }
+        let last = cluster.peer("n2").log.len();
+        return fail!(
+            cluster,
+            rules::REPLICATE,
+            "n2 answered every `append`, but its log ended at index {last}, without the write of {value}. Does \
+             `prev_index` advance after a success?",
+            "n2 a répondu à chaque `append`, mais son journal s'arrêtait à l'index {last}, sans l'écriture de \
+             {value}. `prev_index` avance-t-il après un succès ?"
+        );
     }
     Ok(())
 }

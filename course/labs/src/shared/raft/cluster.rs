@@ -30,6 +30,8 @@ pub(crate) const ELECTION_TIMEOUT_MIN_MS: u64 = 150;
 pub(crate) const LONG_WAIT_MS: u64 = 400;
 /// The time after which a node has failed to do what it must.
 pub(crate) const TIMEOUT_MS: u64 = 2000;
+/// More than the solution sends in one `append`.
+pub(crate) const MANY_ENTRIES: usize = 70;
 /// The one key that the clients use.
 const KEY: u64 = 0;
 
@@ -419,13 +421,7 @@ impl Cluster<'_, '_> {
         loop {
             let client = self.stage.request(request.clone());
             if !self.wait_until(|cluster| cluster.has_replied(&client))? {
-                return fail!(
-                    self,
-                    rules::SERVE,
-                    "A client sent you {request}. A majority answered every `append`, but the client got no reply.",
-                    "Un client vous a envoyé {request}. Une majorité a répondu à chaque `append`, mais le client n'a \
-                     reçu aucune réponse."
-                );
+                return self.fail_to_reply(request);
             }
             let reply = &self.replies[&client];
             let error_code = code::of(reply);
@@ -444,6 +440,16 @@ impl Cluster<'_, '_> {
             }
             self.wait(HEARTBEAT_MS)?;
         }
+    }
+
+    pub(crate) fn fail_to_reply(&mut self, request: &Value) -> Result<(), Stop> {
+        fail!(
+            self,
+            rules::SERVE,
+            "A client sent you {request}. A majority answered every `append`, but the client got no reply.",
+            "Un client vous a envoyé {request}. Une majorité a répondu à chaque `append`, mais le client n'a \
+             reçu aucune réponse."
+        )
     }
 
     pub(crate) fn commit_write(&mut self, value: u64) -> Result<(), Stop> {

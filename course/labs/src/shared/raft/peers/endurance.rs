@@ -7,12 +7,9 @@ use tester::{
     tell,
 };
 
-use super::{
-    Link, NAMES, World,
-    moves::{MANY_ENTRIES, Moved},
-    pick_late, snapshots, view,
-};
+use super::{Link, NAMES, World, moves::Moved, pick_late, snapshots, view};
 use crate::shared::raft::{
+    cluster::MANY_ENTRIES,
     messages::{LogEnd, Op, appended},
     model::Level,
 };

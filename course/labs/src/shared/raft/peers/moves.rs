@@ -9,7 +9,7 @@ use tester::{
 
 use super::{Link, NAMES, Reign, World, below, pick_late, view};
 use crate::shared::raft::{
-    cluster::HEARTBEAT_MS,
+    cluster::{HEARTBEAT_MS, MANY_ENTRIES},
     messages::{LogEnd, appended, request_vote, vote},
     model::{
         Level, View,
@@ -24,8 +24,6 @@ pub(super) const CAMPAIGN_MS: u64 = 600;
 const PROGRESS_MS: u64 = 1000;
 /// Such a wait ends sooner if the leader repeats itself as fast as its peers answer.
 const PROGRESS_MESSAGES: usize = 500;
-/// More than the solution sends in one `append`.
-pub(super) const MANY_ENTRIES: usize = 70;
 const ANY_LINK: [Link; 4] = [Link::Works, Link::Slow, Link::Slow, Link::Cut];
 
 pub(super) type Moved = Result<(), Stop>;
