@@ -43,7 +43,7 @@ impl Node {
         Self { supplied: Some(stem.to_owned()), ..Self::default() }
     }
 
-    /// The classmate's program. The check must [have one](Run::has_partner).
+    /// The classmate's program. The check must [have one](StageRun::has_partner).
     pub fn partner() -> Self {
         Self { is_partner: true, ..Self::default() }
     }
