@@ -16,7 +16,7 @@ use std::{env, time::Duration};
 use serde_json::{Value, json};
 
 use self::clients::{Client, animal_request, choice_request, is_success};
-use crate::stage::{Node, Request, StageFn, StageRun, Step};
+use crate::stage::{Exchange, Node, Request, StageFn, StageRun, Step};
 
 pub(crate) const STAGES: &[(&str, StageFn)] = &[
     ("catalogue", catalogue),
@@ -229,10 +229,14 @@ fn reuse_name(ada: &Client<'_>) -> Step {
 /// The shop's first payment must have these fields.
 fn expect_payment(run: &StageRun<'_>, expected: &Value) -> Step {
     let failure = text!(
-        "The shop does not send `{PAYMENT}` to the address in the variable BANK.",
-        "La boutique n'envoie pas `{PAYMENT}` à l'adresse donnée par la variable BANK."
+        "The shop does not send `{PAYMENT}`, with a JSON body, to the address in the variable BANK.",
+        "La boutique n'envoie pas `{PAYMENT}`, avec un corps JSON, à l'adresse donnée par la variable BANK."
     );
-    let find = || Ok(run.exchanges(SHOP, BANK).into_iter().find(|it| it.request == PAYMENT));
+    let is_payment = |it: &Exchange| {
+        let has_arrived = it.status.is_some() || serde_json::from_str::<Value>(&it.body).is_ok();
+        it.request == PAYMENT && has_arrived
+    };
+    let find = || Ok(run.exchanges(SHOP, BANK).into_iter().find(is_payment));
     let body = run.wait_for(10, failure, find)?.body;
     let sent: Value = serde_json::from_str(&body).unwrap_or_default();
     ["id", "card", "amount"].into_iter().try_for_each(|field| {

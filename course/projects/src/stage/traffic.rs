@@ -78,7 +78,8 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl StageRun<'_> {
-    /// What one node has asked another, the oldest first.
+    /// What one node has asked another, the oldest first. A request is listed from its first byte on, so its body may
+    /// still be on its way.
     pub fn exchanges(&self, from: usize, to: usize) -> Vec<Exchange> {
         let traffic = Arc::clone(&self.state().traffic);
         traffic.exchanges(|it| (it.from, it.to) == (from, to))
