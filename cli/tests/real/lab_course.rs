@@ -25,7 +25,7 @@ impl Learner {
 
     pub(super) fn run(&self, folder: &str, line: &str) -> CommandResult {
         let mut command = self.command(folder, line);
-        if line.starts_with("lab check") {
+        if ["lab check", "lab verify"].iter().any(|start| line.starts_with(start)) {
             run_within(CHECK_TIMEOUT, &mut command)
         } else {
             run(&mut command)
