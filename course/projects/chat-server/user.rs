@@ -350,9 +350,12 @@ impl User<'_> {
                  s'arrête au message {limit}."
             )
         } else if *number != next {
+            let room = self.room;
             text!(
-                "{name} was waiting for message {next}, and has received one whose `number` is {number}.",
-                "{name} attendait le message {next}, et en a reçu un dont le champ `number` vaut {number}."
+                "In the room \"{room}\", {name} was waiting for message {next}, and has received one whose `number` is \
+                 {number}.",
+                "Dans le salon \"{room}\", {name} attendait le message {next}, et en a reçu un dont le champ `number` \
+                 vaut {number}."
             )
         } else {
             self.last_number = next;
