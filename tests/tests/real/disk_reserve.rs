@@ -78,9 +78,13 @@ impl SmallCluster {
         archipel(&["doctor", "--cluster", &self.cluster.addresses()]).stdout
     }
 
+    /// The metric changes when the disk is measured. The node refuses writes until it has handled that measurement.
     pub(super) fn wait_for_room(&self) {
         for index in 0..self.disks.len() {
             wait_for_flushes("the node has room again", || self.cluster.metric(index, ROOM) > 0);
+            wait_for_flushes("the refusal ends", || {
+                self.cluster.status(index).is_some_and(|status| status["diskFull"] != true)
+            });
         }
     }
 }
@@ -151,7 +155,8 @@ fn a_full_store_deletes_restarts_and_accepts_writes_again() {
     assert_eq!(redis.execute(&["FLUSHALL"]).unwrap(), ok());
     wait_for_flushes("the tables return their space", || nodes.tables_mib() < full_mib / 4);
     nodes.wait_for_room();
-    assert!(fill(&mut redis, 1000) > count / 3);
+    let new_count = fill(&mut redis, 1000);
+    assert!(new_count > count / 3, "{new_count} values fit in place of {count}");
 }
 
 #[test]

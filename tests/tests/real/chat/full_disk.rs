@@ -66,8 +66,5 @@ async fn a_full_chat_deletes_a_room_and_accepts_messages_again() {
     let mut owner = connect_owner(port, "login").await;
     owner.send_until(json!({ "type": "give_up", "room": "den" }), "done").await;
     nodes.wait_for_room();
-    harness::wait_until("the refusal ends", || {
-        nodes.cluster.status(0).unwrap()["diskFull"] == false
-    });
     assert!(post_burst(port, "later").await);
 }
