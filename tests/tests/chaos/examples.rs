@@ -71,6 +71,13 @@ fn our_systems_pass() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn a_chat_passes_although_its_readers_stay_connected_to_a_paused_node() {
+    let text = format!("faults = ['pause']\n{}", example("archipel-chat"));
+    assert_passes(&text, &["--scenario", "random", "--time", "10s"]);
+}
+
+#[test]
 #[ignore = "needs etcd: `cargo xtask ci --only real` runs it"]
 fn etcd_and_the_store_without_a_planted_mistake_pass() {
     require_program("etcd");

@@ -7,6 +7,7 @@ use crate::{
     Effect, FaultKind, LeaderFault, Operation, Scenario,
     cluster::DirectConnection,
     config::{Protocol, Proxy, node_name},
+    workloads::WorkloadKind,
 };
 
 const ADAPTER_ADVICE: &str = " An adapter must send each request only to its own node.";
@@ -160,8 +161,11 @@ impl Trial<'_> {
     fn find_missed_pause(&self) -> Option<String> {
         // A signal takes a moment to stop all threads.
         let grace = Duration::from_millis(100);
+        // The reader of a room may only collect what the node has pushed before the pause.
+        let needs_node =
+            |it: &&Operation| self.config.workload != WorkloadKind::Room || it.is_write();
         self.faults.iter().filter(|it| it.kind == FaultKind::Pause).find_map(|pause| {
-            let mut during = self.between(pause.began + grace, pause.ended);
+            let mut during = self.between(pause.began + grace, pause.ended).filter(needs_node);
             let served = during.find(|it| pause.nodes.contains(&it.node) && it.result().is_some())?;
             Some(format!(
                 "{} has served a request while it was paused ({}), so the pause shows nothing. Its server must be the \
