@@ -13,7 +13,7 @@ use std::{
 use notation::percent;
 use serde_json::Value;
 use tokio_tungstenite::tungstenite::{
-    self, Message, client::IntoClientRequest, protocol::WebSocketConfig,
+    self, HandshakeError, Message, client::IntoClientRequest, protocol::WebSocketConfig,
 };
 
 use super::{
@@ -43,11 +43,14 @@ impl Client for WebSockets {
         let idle = || self.idle.lock().unwrap_or_else(PoisonError::into_inner);
         let socket = idle().entry((call.node, reader)).or_default().pop();
         let exchange = || {
+            let is_new = socket.is_none();
             let mut socket = socket.map_or_else(|| self.open(call, reader.is_some()), Ok)?;
-            let response = match reader {
+            let mut response = match reader {
                 Some(_) => self.collect_pushes(&mut socket, call)?,
                 None => self.ask(&mut socket, call)?,
             };
+            // The node has at least answered the handshake.
+            response.is_answered |= is_new;
             // The reply may still come, and the next request would take it for its own.
             if response.outcome != Outcome::Unknown {
                 idle().entry((call.node, reader)).or_default().push(socket);
@@ -86,7 +89,15 @@ impl WebSockets {
             .max_message_size(Some(RESPONSE_BYTES_MAX));
         let opened =
             tungstenite::client::client_with_config(request, context.connect(call)?, Some(limits));
-        let (mut socket, _) = opened.map_err(|error| refused(error.to_string()))?;
+        let failed = |error: io::Error| {
+            let Response { text, is_answered, .. } = call.fail(&error);
+            Response { is_answered, ..refused(text) }
+        };
+        let (mut socket, _) = opened.map_err(|error| match error {
+            HandshakeError::Interrupted(_) => failed(io::ErrorKind::TimedOut.into()),
+            HandshakeError::Failure(tungstenite::Error::Io(error)) => failed(error),
+            HandshakeError::Failure(error) => refused(error.to_string()),
+        })?;
         for text in config.hello.iter().chain(config.requests.get("join").filter(|_| joins)) {
             let message = Message::text(context.fill(text, call, escape_for_json)?);
             socket.send(message).map_err(|error| refused(error.to_string()))?;
@@ -133,13 +144,15 @@ impl WebSockets {
                 }
             }
         };
+        // A node that hangs keeps its connections open too.
+        let is_answered = !pushes.is_empty() || !is_open;
         let result = responses::extract(config, call, &pushes.into());
         if !is_open && result.as_ref().is_ok_and(|it| it["messages"][0].is_null()) {
             return Err(
                 call.end(Outcome::Unknown, format!("the connection has ended after {last}"))
             );
         }
-        let response = responses::conclude(call, result, &last);
+        let response = Response { is_answered, ..responses::conclude(call, result, &last) };
         if is_open { Ok(response) } else { Err(response) }
     }
 }
@@ -161,5 +174,60 @@ fn to_io_error(error: tungstenite::Error) -> io::Error {
         tungstenite::Error::Io(error) => error,
         tungstenite::Error::Capacity(_) => io::Error::other(error),
         _ => io::ErrorKind::UnexpectedEof.into(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{net::TcpListener, path::Path, sync::Arc, thread};
+
+    use serde_json::json;
+
+    use super::{Call, Client, Duration, Instant, Message, Outcome, tungstenite};
+    use crate::{Config, clients::create, cluster::Addresses};
+
+    const ROOM: &str = "command = 'server {port}'\nnodes = 1\nworkload = 'room'
+        [client]\nprotocol = 'websocket'\njoin = 'join {after}'\npost = 'post {text}'";
+
+    /// The port of a node, and a client for it.
+    fn listen() -> (TcpListener, Arc<dyn Client>) {
+        let (listener, folder) = (TcpListener::bind("127.0.0.1:0").unwrap(), Path::new("."));
+        let ports = vec![listener.local_addr().unwrap().port()];
+        let config = Config::parse(ROOM, folder).unwrap();
+        let addresses = Addresses { ports, aliases: Vec::new() };
+        (listener, create(&config, addresses, (folder, Instant::now())).unwrap())
+    }
+
+    fn read_within(timeout: Duration) -> Call {
+        let request = json!({ "type": "read", "after": 0, "reader": 0 });
+        Call { node: 0, number: 1, request, deadline: Instant::now() + timeout }
+    }
+
+    #[test]
+    fn a_handshake_or_a_push_shows_that_a_node_runs_but_an_open_connection_does_not() {
+        let (listener, client) = listen();
+        let node =
+            thread::spawn(move || tungstenite::accept(listener.accept().unwrap().0).unwrap());
+        let read = read_within(Duration::from_mins(1));
+        assert!(client.call(&read).is_answered);
+        let mut socket = node.join().unwrap();
+        let silence = client.call(&read);
+        assert!(matches!(silence.outcome, Outcome::Done(_)) && !silence.is_answered, "{silence:?}");
+        socket.send(Message::text(r#"{"number": 1, "text": "hello"}"#)).unwrap();
+        while !client.call(&read).is_answered {
+            assert!(Instant::now() < read.deadline, "the push does not count as an answer");
+        }
+    }
+
+    #[test]
+    fn a_handshake_that_times_out_is_no_refusal_but_a_closed_connection_is_one() {
+        let (_listener, client) = listen();
+        let silence = client.call(&read_within(Duration::from_millis(100)));
+        assert_eq!((silence.outcome, silence.is_answered), (Outcome::NotDone, false));
+
+        let (listener, client) = listen();
+        thread::spawn(move || drop(listener.accept()));
+        let refusal = client.call(&read_within(Duration::from_mins(1)));
+        assert_eq!((refusal.outcome, refusal.is_answered), (Outcome::NotDone, true));
     }
 }
