@@ -239,6 +239,13 @@ fn expect_payment(run: &StageRun<'_>, expected: &Value) -> Step {
     let find = || Ok(run.exchanges(SHOP, BANK).into_iter().find(is_payment));
     let body = run.wait_for(10, failure, find)?.body;
     let sent: Value = serde_json::from_str(&body).unwrap_or_default();
+    run.ensure(
+        sent.is_object(),
+        text!(
+            "A payment must be a JSON object, but the shop has sent `{body}` to the bank.",
+            "Un paiement doit être un objet JSON, mais la boutique a envoyé `{body}` à la banque."
+        ),
+    )?;
     ["id", "card", "amount"].into_iter().try_for_each(|field| {
         let value = &expected[field];
         run.ensure(
