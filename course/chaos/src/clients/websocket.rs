@@ -43,14 +43,14 @@ impl Client for WebSockets {
         let idle = || self.idle.lock().unwrap_or_else(PoisonError::into_inner);
         let socket = idle().entry((call.node, reader)).or_default().pop();
         let exchange = || {
-            let is_new = socket.is_none();
+            let is_new_reader = socket.is_none() && reader.is_some();
             let mut socket = socket.map_or_else(|| self.open(call, reader.is_some()), Ok)?;
             let mut response = match reader {
                 Some(_) => self.collect_pushes(&mut socket, call)?,
                 None => self.ask(&mut socket, call)?,
             };
-            // The node has at least answered the handshake.
-            response.is_answered |= is_new;
+            // A reader expects no reply, so the handshake counts as its answer.
+            response.is_answered |= is_new_reader;
             // The reply may still come, and the next request would take it for its own.
             if response.outcome != Outcome::Unknown {
                 idle().entry((call.node, reader)).or_default().push(socket);
