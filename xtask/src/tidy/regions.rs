@@ -7,8 +7,6 @@ use super::source::{Source, is_word};
 /// A function with a body.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Function {
-    /// Its name.
-    pub(crate) name: String,
     /// The offset of the keyword `fn`.
     pub(crate) start: usize,
     /// The number of code lines from the one with `fn` to the one that closes the body.
@@ -21,15 +19,18 @@ pub(crate) fn functions(source: &Source) -> Vec<Function> {
     let mut found = Vec::new();
     for start in source.offsets_of("fn") {
         let rest = &source.code()[start + 2..];
-        let name: String =
-            rest.iter().skip_while(|c| **c == ' ').take_while(|c| is_word(**c)).collect();
-        let Some(open) = body_of(source, start).filter(|_| !name.is_empty()) else {
+        // The type of a function pointer, `fn(u8)`, has no name.
+        let has_name = rest.iter().find(|c| **c != ' ').is_some_and(|c| is_word(*c));
+        if !has_name {
+            continue;
+        }
+        let Some(open) = body_of(source, start) else {
             continue;
         };
         let first = source.line_of(start);
         let last = source.line_of(source.past_closing(open) - 1);
         let code_lines = lines[first - 1..last].iter().filter(|is_code| **is_code).count();
-        found.push(Function { name, start, code_lines });
+        found.push(Function { start, code_lines });
     }
     found
 }
@@ -98,11 +99,9 @@ mod tests {
     #[test]
     fn a_function_is_as_long_as_its_lines_of_code() {
         let text = "fn one() {}\n\nfn two(\n    a: [u8; 3],\n) {\n    // why\n\n    a();\n}\n";
-        let found: Vec<(String, usize)> = functions(&Source::new(text))
-            .into_iter()
-            .map(|function| (function.name, function.code_lines))
-            .collect();
-        assert_eq!(found, [("one".to_owned(), 1), ("two".to_owned(), 5)]);
+        let found = functions(&Source::new(text));
+        let lengths: Vec<usize> = found.iter().map(|function| function.code_lines).collect();
+        assert_eq!(lengths, [1, 5]);
     }
 
     #[test]
