@@ -1,7 +1,8 @@
 """A key/value store over HTTP whose writes go through Raft, and whose reads return the node's own copy."""
 
 import sys
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
+from socketserver import ThreadingTCPServer
 
 from pysyncobj import SyncObj, SyncObjConf, SyncObjException  # type: ignore[import-not-found]
 from pysyncobj.batteries import ReplDict  # type: ignore[import-not-found]
@@ -10,6 +11,12 @@ port, peer_port, address, peers, folder = sys.argv[1:]
 pairs = ReplDict()
 settings = SyncObjConf(bindAddress=f"127.0.0.1:{peer_port}", journalFile=f"{folder}/journal", connectionRetryTime=0.2)
 raft = SyncObj(address, peers.split(","), settings, consumers=[pairs])
+
+
+# Python's HTTPServer looks up its own host name before it listens, which can take half a minute on a Mac.
+class Server(ThreadingTCPServer):
+    allow_reuse_address = True
+    daemon_threads = True
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -33,4 +40,4 @@ class Handler(BaseHTTPRequestHandler):
         self.wfile.write(body)
 
 
-ThreadingHTTPServer(("127.0.0.1", int(port)), Handler).serve_forever()
+Server(("127.0.0.1", int(port)), Handler).serve_forever()

@@ -2,13 +2,20 @@
 
 import sqlite3
 import sys
-from http.server import BaseHTTPRequestHandler, HTTPServer
+from http.server import BaseHTTPRequestHandler
+from socketserver import TCPServer
 
 port, file, journal_mode, synchronous = sys.argv[1:]
 database = sqlite3.connect(file, isolation_level=None)
 database.execute(f"pragma journal_mode = {journal_mode}")
 database.execute(f"pragma synchronous = {synchronous}")
 database.execute("create table if not exists pairs (key text primary key, value blob)")
+
+
+# Python's HTTPServer looks up its own host name before it listens, which can take half a minute on a Mac.
+class Server(TCPServer):
+    allow_reuse_address = True
+    request_queue_size = 128
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -31,5 +38,4 @@ class Handler(BaseHTTPRequestHandler):
         self.wfile.write(body)
 
 
-HTTPServer.request_queue_size = 128
-HTTPServer(("127.0.0.1", int(port)), Handler).serve_forever()
+Server(("127.0.0.1", int(port)), Handler).serve_forever()

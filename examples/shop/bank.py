@@ -9,7 +9,8 @@ import json
 import os
 import secrets
 import threading
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
+from socketserver import ThreadingTCPServer
 from urllib.parse import parse_qs, unquote, urlsplit
 
 SECRET = secrets.token_bytes(32)
@@ -104,6 +105,12 @@ def answer(method, path, query, body):
     raise Refused(404, "no_such_route", "There is nothing here.")
 
 
+# Python's HTTPServer looks up its own host name before it listens, which can take half a minute on a Mac.
+class Server(ThreadingTCPServer):
+    allow_reuse_address = True
+    daemon_threads = True
+
+
 class Counter(BaseHTTPRequestHandler):
     """Handles one request at a time."""
 
@@ -138,7 +145,7 @@ class Counter(BaseHTTPRequestHandler):
 
 if __name__ == "__main__":
     port = int(os.environ.get("PORT", "3701"))
-    server = ThreadingHTTPServer(("127.0.0.1", port), Counter)
+    server = Server(("127.0.0.1", port), Counter)
     print(f"The bank is open at http://127.0.0.1:{port}.", flush=True)
     try:
         server.serve_forever()

@@ -3,7 +3,8 @@
 import json
 import os
 import threading
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
+from socketserver import ThreadingTCPServer
 from typing import Any
 
 # The statuses of the responses to the first payment, to the second, and so on. The last one has the decision.
@@ -35,6 +36,13 @@ def pay(payment_id: object, card: object, amount: object) -> tuple[int, object]:
     if status in (500, 504):
         return status, {"status": opposite}
     return status, "Please try again" if status > 500 else {"status": "pending"}
+
+
+# Python's HTTPServer looks up its own host name before it listens, which can take half a minute on a Mac.
+class Server(ThreadingTCPServer):
+    allow_reuse_address = True
+    daemon_threads = True
+    request_queue_size = 128
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -85,5 +93,4 @@ class Handler(BaseHTTPRequestHandler):
         self.wfile.write(text.encode())
 
 
-ThreadingHTTPServer.request_queue_size = 128
-ThreadingHTTPServer((os.environ["HOST"], int(os.environ["PORT"])), Handler).serve_forever()
+Server((os.environ["HOST"], int(os.environ["PORT"])), Handler).serve_forever()

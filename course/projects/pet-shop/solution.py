@@ -8,8 +8,9 @@ import uuid
 from collections.abc import Callable
 from functools import partial
 from http.client import HTTPConnection, HTTPException
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
 from pathlib import Path
+from socketserver import ThreadingTCPServer
 from typing import Any, TypeVar
 from urllib.parse import quote
 
@@ -207,6 +208,13 @@ def settle_purchases() -> None:
         time.sleep(0.3)
 
 
+# Python's HTTPServer looks up its own host name before it listens, which can take half a minute on a Mac.
+class Server(ThreadingTCPServer):
+    allow_reuse_address = True
+    daemon_threads = True
+    request_queue_size = 128
+
+
 class Handler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
@@ -258,5 +266,4 @@ class Handler(BaseHTTPRequestHandler):
 if ROLE == "shop":
     threading.Thread(target=settle_purchases, daemon=True).start()
 print(f"{ROLE}: http://{HOST}:{PORT}", flush=True)
-ThreadingHTTPServer.request_queue_size = 128
-ThreadingHTTPServer((HOST, PORT), Handler).serve_forever()
+Server((HOST, PORT), Handler).serve_forever()

@@ -11,7 +11,8 @@ import threading
 import time
 import uuid
 from http.client import HTTPConnection, HTTPException
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
+from socketserver import ThreadingTCPServer
 from typing import Any
 from urllib.parse import quote
 
@@ -87,6 +88,13 @@ class Cluster:
 store = Cluster() if NODES else Memory()
 
 
+# Python's HTTPServer looks up its own host name before it listens, which can take half a minute on a Mac.
+class Server(ThreadingTCPServer):
+    allow_reuse_address = True
+    daemon_threads = True
+    request_queue_size = 128
+
+
 class Handler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
@@ -148,5 +156,4 @@ if NODES and not GROUP:
 if any("/" in node or not node.rpartition(":")[2].isdecimal() for node in NODES):
     sys.exit("CLUSTER must look like 192.0.2.4:3001,192.0.2.4:3002.")
 print(f"store: http://{HOST}:{PORT}", flush=True)
-ThreadingHTTPServer.request_queue_size = 128
-ThreadingHTTPServer((HOST, PORT), Handler).serve_forever()
+Server((HOST, PORT), Handler).serve_forever()

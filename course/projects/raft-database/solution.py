@@ -11,8 +11,9 @@ import uuid
 from collections.abc import Callable
 from email.message import Message as Headers
 from http.client import HTTPConnection, HTTPException
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
 from pathlib import Path
+from socketserver import ThreadingTCPServer
 from typing import Any
 
 HOST = os.environ.get("HOST", "127.0.0.1")
@@ -163,6 +164,13 @@ class Node:
         serve(self)
 
 
+# Python's HTTPServer looks up its own host name before it listens, which can take half a minute on a Mac.
+class Server(ThreadingTCPServer):
+    allow_reuse_address = True
+    daemon_threads = True
+    request_queue_size = 128
+
+
 def serve(node: Node) -> None:
     class Handler(BaseHTTPRequestHandler):
         def read_body(self) -> bytes:
@@ -192,8 +200,7 @@ def serve(node: Node) -> None:
 
         do_GET = do_PUT = do_POST = respond
 
-    ThreadingHTTPServer.request_queue_size = 128
-    ThreadingHTTPServer((HOST, PORT), Handler).serve_forever()
+    Server((HOST, PORT), Handler).serve_forever()
 
 
 class Disk:

@@ -7,8 +7,9 @@ import os
 import threading
 import time
 from http.client import HTTPConnection, HTTPException
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
 from pathlib import Path
+from socketserver import ThreadingTCPServer
 from typing import Any
 
 HOST = os.environ.get("HOST", "127.0.0.1")
@@ -123,6 +124,13 @@ def route(method: str, path: str, body: str) -> tuple[int, str]:
     return 404, "not found"
 
 
+# Python's HTTPServer looks up its own host name before it listens, which can take half a minute on a Mac.
+class Server(ThreadingTCPServer):
+    allow_reuse_address = True
+    daemon_threads = True
+    request_queue_size = 128
+
+
 class Handler(BaseHTTPRequestHandler):
     def read_body(self) -> bytes:
         if "Transfer-Encoding" in self.headers:
@@ -151,8 +159,7 @@ class Handler(BaseHTTPRequestHandler):
     do_GET = do_PUT = do_POST = respond
 
 
-ThreadingHTTPServer.request_queue_size = 128
-server = ThreadingHTTPServer((HOST, PORT), Handler)
+server = Server((HOST, PORT), Handler)
 threading.Thread(target=watch_peers, daemon=True).start()
 print(f"{NAME}: http://{HOST}:{PORT}")
 server.serve_forever()

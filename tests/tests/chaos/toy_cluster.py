@@ -9,7 +9,8 @@ import sys
 import threading
 import time
 import urllib.request
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
+from socketserver import ThreadingTCPServer
 
 name, port, primary = sys.argv[1:4]
 pairs = {}
@@ -59,7 +60,10 @@ class Handler(BaseHTTPRequestHandler):
         self.wfile.write(body.encode())
 
 
-class Server(ThreadingHTTPServer):
+# Python's HTTPServer looks up its own host name before it listens, which can take half a minute on a Mac.
+class Server(ThreadingTCPServer):
+    allow_reuse_address = True
+    daemon_threads = True
     request_queue_size = 128
 
 
