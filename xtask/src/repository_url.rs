@@ -1,5 +1,5 @@
 //! `cargo xtask repository URL`: sets `repository` in `Cargo.toml`, and writes the links that follow from it. While the
-//! setting is empty, the pages have no such links.
+//! setting is empty, the pages say that there is nothing to download.
 
 use std::{fs, path::Path};
 
@@ -14,6 +14,7 @@ const SETTING: &str = "\nrepository = ";
 /// In these pages, the links are the rest of the line after the marker.
 const PAGES: [&str; 2] = ["README.md", "docs/install.md"];
 const MARKER: &str = "<!-- repository links -->";
+const NO_DOWNLOADS: &str = " There are no prebuilt packages to download yet.";
 
 /// Sets the URL.
 ///
@@ -55,7 +56,7 @@ fn rest_of_line<'a>(text: &'a str, marker: &str) -> Option<&'a str> {
 /// A sentence with links to the downloads, and to the site on GitHub Pages.
 fn links(url: &str) -> Result<String, String> {
     if url.is_empty() {
-        return Ok(String::new());
+        return Ok(NO_DOWNLOADS.to_owned());
     }
     let is_name = |name: &str| {
         !name.is_empty() && name.chars().all(|it| it.is_ascii_alphanumeric() || "-_.".contains(it))
@@ -68,7 +69,7 @@ fn links(url: &str) -> Result<String, String> {
     let host = format!("{}.github.io", owner.to_lowercase());
     let site = if name.eq_ignore_ascii_case(&host) { host } else { format!("{host}/{name}") };
     Ok(format!(
-        " [Download a package]({url}/releases/latest), or [take the course online](https://{site}/)."
+        " Without Rust, [download a package]({url}/releases/latest), or [take the course online](https://{site}/)."
     ))
 }
 
@@ -78,13 +79,13 @@ mod tests {
 
     use harness::Folder;
 
-    use super::{MANIFEST, MARKER, PAGES, links, set};
+    use super::{MANIFEST, MARKER, NO_DOWNLOADS, PAGES, links, set};
     use crate::files::write_if_changed;
 
     #[test]
     fn a_new_url_replaces_the_links_of_the_old_one() {
         let root = Folder::new("repository-url");
-        let page = format!("Text. {MARKER}\nMore.\n");
+        let page = format!("Text. {MARKER}{NO_DOWNLOADS}\nMore.\n");
         for (path, text) in
             [(MANIFEST, "\nrepository = \"\"\n"), (PAGES[0], &page), (PAGES[1], &page)]
         {

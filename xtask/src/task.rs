@@ -91,6 +91,9 @@ pub(crate) enum Task {
         /// Try only the containers for learners, with this program
         #[arg(long, value_name = "PROGRAM", exclusive = true)]
         course: Option<PathBuf>,
+        /// Try only the numbered folders of examples/
+        #[arg(long, exclusive = true)]
+        examples: bool,
     },
     /// Benchmark all systems beside their peers, or run one comparison: etcd, queue, redis, chat or growth
     #[command(disable_help_flag = true)]
@@ -146,6 +149,7 @@ impl Task {
             Self::Bom => bom::run(root),
             Self::Protocol => protocol::write(root),
             Self::Compose { course: Some(program), .. } => compose::course::check(root, &program),
+            Self::Compose { examples: true, .. } => compose::course::check_examples(root),
             Self::Compose { build_in_docker: true, .. } => {
                 compose::run(root, ProgramSource::DockerBuild)
             }

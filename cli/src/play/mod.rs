@@ -42,7 +42,7 @@ pub(crate) use serve::{ServedFile, Site, is_same_origin, serve};
 
 /// Simulate a cluster in the browser, and inject faults.
 ///
-/// Crash a node, cut a link or damage a disk, and watch how the production code reacts, one event at a time, forwards
+/// Crash a node, cut a link or damage a disk, and watch how the servers' code reacts, one event at a time, forwards
 /// and backwards.
 ///
 /// All options of a scenario in `archipel sim --help` work here too, so the options that `archipel sim` prints for a

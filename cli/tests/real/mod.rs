@@ -44,6 +44,7 @@ mod origins;
 mod probes;
 mod queue;
 mod quota;
+mod readme;
 mod reference;
 mod replay;
 mod requests;

@@ -70,8 +70,8 @@ pages! {
 
 #[test]
 #[ignore = "needs root: `cargo xtask ci --only pages` runs it"]
-fn readme_in_an_interactive_zsh() {
-    follow("README.md", ZSH);
+fn faults_in_an_interactive_zsh() {
+    follow("docs/faults.md", ZSH);
 }
 
 #[test]

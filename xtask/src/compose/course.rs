@@ -13,7 +13,7 @@ use harness::{Folder, Process, TIMEOUT, command, run, run_within, sweep};
 use super::{
     deployed_labs::{self, DEPLOYMENTS},
     engine::{Engine, run_program},
-    projects,
+    examples, projects,
 };
 use crate::{conda, debian, foreign, python};
 
@@ -68,8 +68,8 @@ pub(crate) fn check(root: &Path, program: &Path) -> Result<(), String> {
     Engine::find()?;
     needs(root)?;
     let _images = BaseImages::provide(root)?;
-    let learner =
-        Learner::new(root, program).map_err(|error| format!("{}: {error}", program.display()))?;
+    let learner = Learner::new(root)?;
+    learner.link("bin/archipel", program)?;
     learner.run(".", "archipel learn --compose linux");
     learner.run("linux", "docker compose build");
     let book = Process::watch(&mut learner.command("linux", "docker compose up"));
@@ -96,8 +96,23 @@ pub(crate) fn check(root: &Path, program: &Path) -> Result<(), String> {
         deployed_labs::follow(&learner, &page(&format!("{}/deploy", deployment[0])), deployment);
     }
     start_cluster(&learner, &page("distributed-systems/one-of-many"));
-    projects::check(&learner, &learner.home);
-    Ok(())
+    projects::check(&learner);
+    // The examples need nothing from archipel, so their reader has not installed it.
+    examples::check(root, &Learner::new(root)?)
+}
+
+/// Tries only the numbered folders of `examples/`.
+///
+/// # Errors
+/// If a requirement is missing.
+///
+/// # Panics
+/// If an experiment ends differently than its README says.
+pub(crate) fn check_examples(root: &Path) -> Result<(), String> {
+    Engine::find()?;
+    needs(root)?;
+    let _images = BaseImages::provide(root)?;
+    examples::check(root, &Learner::new(root)?)
 }
 
 /// Starts a lesson's cluster, reaches it from outside, and enters its container.
@@ -123,24 +138,36 @@ pub(super) fn blocks(page: &str, kind: &str) -> Vec<String> {
     page.split(&format!("<code class=\"language-{kind}\">")).skip(1).map(text).collect()
 }
 
-/// A home folder with archipel and Compose. Its containers and volumes are removed when this is dropped.
+/// A home folder with Compose. Its containers and volumes are removed when this is dropped.
 pub(super) struct Learner {
     home: Folder,
     powershell: PathBuf,
 }
 
 impl Learner {
-    fn new(root: &Path, program: &Path) -> std::io::Result<Self> {
-        let (home, tools) = (Folder::new("course"), python::folder(root, "course-containers/bin"));
-        for (link, target) in [
-            ("bin/archipel", program.canonicalize()?),
-            ("bin/curl.exe", "/usr/bin/curl".into()),
-            (".docker/cli-plugins/docker-compose", tools.join("docker-compose")),
-        ] {
-            fs::create_dir_all(home.join(link).with_file_name(""))?;
-            symlink(target, home.join(link))?;
-        }
-        Ok(Self { home, powershell: tools.join("pwsh") })
+    fn new(root: &Path) -> Result<Self, String> {
+        let tools = python::folder(root, "course-containers/bin");
+        let learner = Self { home: Folder::new("course"), powershell: tools.join("pwsh") };
+        learner.link("bin/curl.exe", Path::new("/usr/bin/curl"))?;
+        learner.link(".docker/cli-plugins/docker-compose", &tools.join("docker-compose"))?;
+        Ok(learner)
+    }
+
+    /// Installs a program as a link below the home folder.
+    fn link(&self, link: &str, program: &Path) -> Result<(), String> {
+        let link = self.home.join(link);
+        fs::create_dir_all(link.with_file_name(""))
+            .and_then(|()| symlink(program.canonicalize()?, link))
+            .map_err(|error| format!("{}: {error}", program.display()))
+    }
+
+    pub(super) fn home(&self) -> &Path {
+        self.home.path()
+    }
+
+    /// The name with which the containers, networks and volumes of a folder begin.
+    pub(super) fn compose_project(folder: &str) -> String {
+        format!("archipel-learner-{}-{folder}", std::process::id())
     }
 
     fn command(&self, folder: &str, script: &str) -> Command {
@@ -155,8 +182,8 @@ impl Learner {
         powershell.env("DOTNET_SYSTEM_GLOBALIZATION_INVARIANT", "1");
         // BuildKit would ask the registry about the base images.
         powershell.env("DOCKER_BUILDKIT", "0");
-        let project = format!("archipel-learner-{}-{folder}", std::process::id());
-        powershell.env("COMPOSE_PROJECT_NAME", project).current_dir(self.home.join(folder));
+        powershell.env("COMPOSE_PROJECT_NAME", Self::compose_project(folder));
+        powershell.current_dir(self.home.join(folder));
         powershell
     }
 

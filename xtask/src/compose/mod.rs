@@ -12,6 +12,7 @@ mod deployed_labs;
 mod dht;
 mod dynamo;
 mod engine;
+mod examples;
 mod exercises;
 mod image;
 mod load_balancer;

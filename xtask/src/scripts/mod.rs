@@ -84,7 +84,7 @@ fn check_files(root: &Path, folder: &Path, paths: &[&str]) -> Result<(), String>
     // Other scripts also run in browsers, where Node's types would be wrong.
     let (servers, others): (Vec<&str>, Vec<&str>) = without_tests(&javascript)
         .into_iter()
-        .partition(|path| path.starts_with("course/projects/"));
+        .partition(|path| path.starts_with("course/projects/") || path.starts_with("examples/"));
     let types = projects::node_modules(root).join("@types");
     let with_node = ["--skipLibCheck", "--types", "node", "--typeRoots", &types.to_string_lossy()];
     let results = [

@@ -19,9 +19,9 @@ pub(super) static STORY: Story = Story {
     parts: &[
         Part {
             text: [
-                "Five nodes. This is the most difficult figure of the paper, here with production code. Take your \
+                "Five nodes. This is the most difficult figure of the paper, here with real code. Take your \
                  time.",
-                "Cinq nœuds. C'est la figure la plus difficile de l'article, ici avec du code de production. Prenez \
+                "Cinq nœuds. C'est la figure la plus difficile de l'article, ici avec du vrai code. Prenez \
                  votre temps.",
             ],
             ..INTRODUCTION

@@ -1,0 +1,5 @@
+FROM node:24-trixie-slim
+WORKDIR /app
+COPY package.json *.ts ./
+ENV HOST=0.0.0.0
+CMD ["node", "main.ts"]

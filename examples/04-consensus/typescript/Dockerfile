@@ -1,0 +1,5 @@
+FROM node:24-trixie-slim
+WORKDIR /app
+COPY *.ts package.json page.html ./
+ENV HOST=0.0.0.0 PORT=4000 DATA=/data
+CMD ["node", "main.ts"]
