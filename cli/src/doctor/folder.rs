@@ -6,7 +6,7 @@ use std::{
 };
 
 use command::exit::{CommandError, CommandResult};
-use framework::doctor::{Finding, NodeReport, Severity, is_slow, slow_disk};
+use framework::doctor::{Finding, NodeReport, Severity, is_slow, old_copy_finding, slow_disk};
 use host_io::{FolderIdentity, REPLACE_NODE_ADVICE};
 use node::{
     check_folder,
@@ -35,6 +35,12 @@ pub(super) fn check(
             findings.extend(is_unknown.then(|| unknown_cluster(dir)));
             findings.extend(other_cluster(&path, &identity, reports));
             findings.extend(removed_node(&path, &identity, reports));
+            // A running node reports an old copy itself.
+            let id = identity.node.to_string();
+            let is_running = reports.iter().any(|report| report.status.node.id == id);
+            if !is_running && host_io::is_old_copy(dir)? {
+                findings.push(old_copy_finding(&identity.name).with(Severity::Damaged));
+            }
             check_folder(dir, &identity)
         }
         None => {

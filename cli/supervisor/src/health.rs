@@ -5,6 +5,7 @@ use std::time::Duration;
 use api::node::NodeStatus;
 use client::{Cluster, ConnectOptions};
 use command::status;
+use framework::Exclusion;
 use tokio::{
     task::JoinSet,
     time::{Instant, timeout_at},
@@ -25,6 +26,18 @@ pub(crate) struct Health {
     pub(crate) process_id: u64,
     /// True if it has a vote.
     pub(crate) is_voter: bool,
+    /// True if it is fenced because its data folder is an old copy.
+    pub(crate) is_old_copy: bool,
+}
+
+impl Health {
+    /// Why the node of this name is excluded from its cluster until its operator acts, if it is.
+    pub(crate) fn exclusion_problem(&self, name: &str) -> Option<String> {
+        if self.is_old_copy {
+            return Some(format!("{name} {}, so it is fenced.", host_io::OLD_COPY));
+        }
+        Exclusion::of_role(&self.role).map(|exclusion| exclusion.problem(name))
+    }
 }
 
 /// Queries all nodes at the same time. The result is `None` for one that does not respond.
@@ -57,5 +70,11 @@ fn of(status: &NodeStatus) -> Option<Health> {
         process_id: status.node.process_id,
         // Systems without a leader have no voters.
         is_voter: matches!(status::part(status), Some("voter" | "member")),
+        is_old_copy: is_old_copy(status),
     })
+}
+
+fn is_old_copy(status: &NodeStatus) -> bool {
+    let mut conflicts = status.bootstrap.iter().flat_map(|bootstrap| &bootstrap.conflicts);
+    conflicts.any(|conflict| conflict.contains(host_io::OLD_COPY))
 }

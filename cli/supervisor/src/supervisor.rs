@@ -11,7 +11,6 @@ use command::{
     exit::{CommandError, CommandResult, Exit},
     stop_signals::StopSignals,
 };
-use framework::Exclusion;
 use tokio::{
     task::JoinHandle,
     time::{MissedTickBehavior, interval, sleep},
@@ -404,17 +403,14 @@ impl Supervisor {
 
     /// Reports the nodes that have just found that they are excluded from the cluster.
     fn report_exclusions(&mut self, healths: &[Option<Health>]) {
-        let exclusion = |health: &Option<Health>| Exclusion::of_role(&health.as_ref()?.role);
         for (index, health) in healths.iter().enumerate() {
-            if let Some(new) =
-                exclusion(health).filter(|_| exclusion(&self.healths[index]).is_none())
-            {
-                let name = self.processes[index].name.clone();
-                let folder = self.folder.data_folder(&name);
+            let name = &self.processes[index].name;
+            let problem = |health: &Option<Health>| health.as_ref()?.exclusion_problem(name);
+            if let (None, Some(problem)) = (problem(&self.healths[index]), problem(health)) {
+                let folder = self.folder.data_folder(name);
                 self.event(&format!(
-                    "{} To let it return as a new member, stop it with `archipel fault stop`, move {} away, and start \
-                     it again.",
-                    new.problem(&name),
+                    "{problem} To let it return as a new member, stop it with `archipel fault stop`, move {} away, and \
+                     start it again.",
                     folder.display()
                 ));
             }

@@ -140,6 +140,9 @@ pub struct HostConfig {
     pub start_mode: StartMode,
     /// True if a first member with a new folder serves only after all other first members have responded.
     pub waits_for_all_founders: bool,
+    /// True if a node that was started from an old copy of its folder is fenced for good, as consensus requires.
+    /// Otherwise other nodes only refuse it until they restart.
+    pub fences_old_copies: bool,
     /// The bits of the cluster's id that may have been different before this node lost its folder. A node of such a
     /// cluster that expects this one as a first member is an earlier member.
     pub varying_cluster_bits: u128,
@@ -172,6 +175,7 @@ impl HostConfig {
             system: String::new(),
             start_mode,
             waits_for_all_founders: false,
+            fences_old_copies: false,
             varying_cluster_bits: 0,
             peer_listen: String::from("127.0.0.1:0"),
             peer_advertised: String::new(),

@@ -1,6 +1,6 @@
 //! The consensus thread runs the node and its connections. It passes everything that arrives to the node and executes
-//! the resulting effects. It also applies short entries, and serves clients that need nothing else. It never writes or
-//! flushes, never waits for another thread, and has a budget for each [`Turn`].
+//! the resulting effects. It also applies short entries, and serves clients that need nothing else. While the node
+//! serves, the thread never writes or flushes, never waits for another thread, and has a budget for each [`Turn`].
 
 use std::{
     collections::VecDeque,
@@ -28,6 +28,7 @@ use crate::{
     mailbox::lock,
     metrics::RoleInfo,
     reactor::ReactorTask,
+    rollback::mark_old_copy,
     shared::Shared,
     snapshot_thread::SnapshotWork,
     start::Hosted,
@@ -434,6 +435,10 @@ impl<N: Hosted> ConsensusThread<N> {
             }
             Effect::Role { role, term, leader } => self.update_role(now, role, term, leader),
             Effect::Stop(error @ FatalError::Storage(_)) => state.end = Some(End::Failed(error)),
+            Effect::Stop(error @ FatalError::LostAcknowledged { .. }) => {
+                mark_old_copy(&self.shared.layout, &self.shared.notices);
+                state.end = Some(End::Failed(error));
+            }
             Effect::Stop(error) => state.end = Some(End::Broken(error)),
         }
     }
@@ -463,6 +468,10 @@ impl<N: Hosted> ConsensusThread<N> {
     /// Sends the collected work to the other threads and wakes each of them once.
     fn finish_iteration(&mut self, turn: &Turn) -> Option<End> {
         let now = turn.start;
+        if self.transport.take_unwritten_mark() {
+            // The node is fenced from now on, so this write delays no heartbeat.
+            mark_old_copy(&self.shared.layout, &self.shared.notices);
+        }
         if let Some(end) = self.state.end.take() {
             self.shared.queues.applier.push_all(&mut self.state.applier_work);
             return Some(end);

@@ -110,25 +110,25 @@ pub(crate) fn encode_peers(peers: &Disks) -> String {
     with_checksum(format!("{PEERS_HEADER}\n{}", String::from_iter(lines)))
 }
 
-type ParsedLine<T> = Result<(NodeId, T), &'static str>;
+type ParsedLine<K, V> = Result<(K, V), &'static str>;
 
-fn parse_founder(words: &[&str]) -> ParsedLine<FounderDisk> {
+fn parse_founder(words: &[&str]) -> ParsedLine<NodeId, FounderDisk> {
     let ["founder", node, disk, created_ms] = words else { return Err("a line is not a founder") };
     let disk = FounderDisk { id: DiskId(hexadecimal(disk)?), created_ms: number(created_ms)? };
     Ok((NodeId(number(node)?), disk))
 }
 
-fn parse_peer(words: &[&str]) -> ParsedLine<DiskId> {
+fn parse_peer(words: &[&str]) -> ParsedLine<NodeId, DiskId> {
     let ["peer", node, disk] = words else { return Err("a line is not a peer") };
     Ok((NodeId(number(node)?), DiskId(hexadecimal(disk)?)))
 }
 
 /// `None` if there is no such file.
-fn read_file<T>(
+pub(crate) fn read_file<K: Ord, V>(
     path: PathBuf,
     header: &str,
-    parse_line: fn(&[&str]) -> ParsedLine<T>,
-) -> Result<Option<BTreeMap<NodeId, T>>, StartError> {
+    parse_line: fn(&[&str]) -> ParsedLine<K, V>,
+) -> Result<Option<BTreeMap<K, V>>, StartError> {
     let bytes = match fs::read(&path) {
         Ok(bytes) => bytes,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),

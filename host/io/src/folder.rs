@@ -6,6 +6,8 @@
 //! founders          the disk ids of the first members, which identify the bootstrap
 //! peers             the disk id of each other node
 //! earlier-members   the nodes that know this one with another disk; if there are any, it is fenced
+//! incarnations      the latest incarnation of each other node, to detect an old copy of its folder
+//! old-copy          marks this folder as an old copy; if the file exists, the node is fenced
 //! joining           whether the node may still ask to join its cluster
 //! last-backup       when the last backup of the cluster was completed, for a metric
 //! log/              the segments of the log, <number, 16 hexadecimal digits>.log

@@ -58,6 +58,7 @@ mod paced_sync;
 mod private_files;
 mod reactor;
 mod recover;
+mod rollback;
 mod running;
 #[cfg(test)]
 mod scratch;
@@ -106,6 +107,7 @@ pub use replica::{
     Freshness, RequestError, formats,
     sessions::{LIFETIME as SESSION_LIFETIME, session_of_user, stored_response},
 };
+pub use rollback::{OLD_COPY, is_old_copy};
 pub use running::{Running, lower_priority};
 pub use start::{Boot, Hosted, create_with_tables, start};
 pub use start_error::{REPLACE_NODE_ADVICE, StartError, is_transient, listen_advice};

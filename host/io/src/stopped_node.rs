@@ -14,6 +14,7 @@ use crate::{
     fatal_entry::{fatal_entry, refused_entries},
     folder::{Folder, Layout},
     recover::{self, StoppedNodeData, last_configuration},
+    rollback::{RollbackDetector, is_old_copy},
     start_error::StartError,
 };
 
@@ -27,8 +28,9 @@ pub struct StoppedNode {
     pub node: NodeId,
     /// The configuration at the end of the log.
     pub membership: Membership,
-    /// Which of the nodes could elect that node: those whose logs are intact and whose disks belong to the
-    /// configuration. If they are a majority, the log contains every entry that was ever committed (§5.4.3).
+    /// Which of the nodes could elect that node: those whose logs are intact, whose folders are no old copies, and whose
+    /// disks belong to the configuration. If they are a majority, the log contains every entry that was ever committed
+    /// (§5.4.3).
     pub electors: BTreeSet<NodeId>,
     _folders: Vec<Folder>,
 }
@@ -52,7 +54,7 @@ pub fn read_stopped_nodes<S: StateMachine>(
     for (position, config) in configs.iter().enumerate() {
         let folder = Folder::open_read_only(config)?;
         let data = recover::read_folder(config, &folder)?;
-        if !data.is_uncertain {
+        if !data.is_uncertain && !is_old_copy(folder.layout.root())? {
             certain.push((config.node, folder.identity().disk));
         }
         folders.push(folder);
@@ -122,5 +124,6 @@ fn apply_all<S: StateMachine>(
 pub fn check_folder(config: &HostConfig) -> Result<(), StartError> {
     let folder = Folder::open(config)?;
     StoredDisks::read(folder.layout.root(), folder.identity())?;
+    RollbackDetector::read(folder.layout.root())?;
     recover::read_folder(config, &folder).map(drop)
 }

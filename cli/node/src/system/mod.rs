@@ -296,6 +296,7 @@ fn start<S: SystemService>(
     servers: Servers<S>,
     start_service: impl FnOnce(NodeHandle) -> Arc<S>,
 ) -> Result<StartedNode, StartError> {
+    let config = HostConfig { fences_old_copies: true, ..config };
     let running = host_io::start(config, move |boot: host_io::Boot| {
         let now = boot.now;
         let boot = raft::Boot {

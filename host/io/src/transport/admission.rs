@@ -3,11 +3,9 @@
 //! The receiver's hello is part of its handshake. The sender's is its first frame, and is sent again after each change.
 //! So each side knows to which bootstrap a message belongs, and why it is refused.
 
-use std::collections::BTreeMap;
-
-use bootstrap::{ANOTHER_DISK, Admission, Conflict, Disks, Hello, PEERS_MAX, TICK, founder_id};
+use bootstrap::{ANOTHER_DISK, Admission, Conflict, Disks, Hello, TICK, founder_id};
 use bytes::Bytes;
-use kernel::{DiskId, Incarnation, Instant, NodeId, Wire};
+use kernel::{Instant, NodeId, Wire};
 
 use super::{
     BlockingTask, BootstrapStatus, Transport,
@@ -19,11 +17,12 @@ use crate::{
     clock::wall_ms,
     disk_files::{EARLIER_MEMBERS, PEERS, encode_founders, encode_peers},
     mailbox::lock,
+    rollback::{INCARNATIONS, OLD_COPY, RollbackDetector},
 };
 
 /// What a fenced node says about itself, after its name.
-pub const FENCED: &str = "serves no clients, because it has lost the data folder with which it belonged to a cluster, \
-                          and has met members of that cluster. See \"A node is fenced\" in `archipel docs disaster`.";
+pub const FENCED: &str = "serves no clients, because other members have found that its data folder was lost, or \
+                          replaced with an old copy. See \"A node is fenced\" in `archipel docs disaster`.";
 
 /// Ends the refusal of an earlier member that expects another id here. Its next handshake then has its hello.
 pub(super) const ASKS_FOR_HELLO: &str = "The node there may have lost its data folder.";
@@ -41,20 +40,24 @@ pub(crate) struct AdmissionState {
     fenced_by: Disks,
     /// The new content of the file `founders`.
     unwritten_founders: Option<String>,
-    /// The latest incarnation on each disk that was seen since this process started.
-    incarnations: BTreeMap<DiskId, Incarnation>,
+    rollbacks: RollbackDetector,
     pub(super) tick_at: Option<Instant>,
 }
 
 impl AdmissionState {
-    pub(crate) fn new(rules: Admission, name: String, varying_cluster_bits: u128) -> Self {
+    pub(crate) fn new(
+        rules: Admission,
+        rollbacks: RollbackDetector,
+        name: String,
+        varying_cluster_bits: u128,
+    ) -> Self {
         Self {
             name,
             varying_cluster_bits,
             hello: rules.hello(),
             fenced_by: rules.fenced_by().clone(),
             unwritten_founders: None,
-            incarnations: BTreeMap::new(),
+            rollbacks,
             tick_at: None,
             rules,
         }
@@ -69,21 +72,25 @@ impl AdmissionState {
     }
 
     fn check_incarnation(&mut self, peer: &NodeIdentity) -> Result<(), String> {
-        let latest = self.incarnations.get(&peer.disk);
-        if latest.is_some_and(|latest| *latest > peer.incarnation) {
-            return Err(format!("it is from an earlier incarnation of node {}.", peer.node));
-        }
-        if latest.is_some() || self.incarnations.len() < PEERS_MAX {
-            self.incarnations.insert(peer.disk, peer.incarnation);
-        }
-        Ok(())
+        self.rollbacks.check_peer(peer.node, peer.disk, peer.incarnation)
     }
 }
 
 impl Transport {
     /// False while the node listens for earlier members, and while it is fenced.
     pub(crate) const fn is_serving(&self) -> bool {
-        self.admission.hello.is_serving
+        self.admission.hello.is_serving && !self.is_old_copy()
+    }
+
+    /// True if the node runs on an old copy of its folder. Such a node neither opens nor accepts connections: each
+    /// restart raises its incarnation, and other nodes must not take that for the latest one of its disk.
+    pub(super) const fn is_old_copy(&self) -> bool {
+        self.admission.rollbacks.is_old_copy()
+    }
+
+    /// True once after the node has learned that its folder is an old copy.
+    pub(crate) const fn take_unwritten_mark(&mut self) -> bool {
+        self.admission.rollbacks.take_unwritten_mark()
     }
 
     /// The new content of the file `founders`. It must be durable before any later record of the log.
@@ -93,6 +100,9 @@ impl Transport {
 
     /// Checks the handshake of a node that has opened a connection.
     pub(super) fn check_request(&mut self, handshake: &Handshake) -> Result<(), String> {
+        if self.is_old_copy() {
+            return Err(format!("node {} {OLD_COPY}.", self.identity.node));
+        }
         if !self.is_for_predecessor(handshake) {
             return self.check_identities(handshake);
         }
@@ -148,6 +158,7 @@ impl Transport {
         let Handshake { identity: peer, refusal, hello, .. } = response;
         let (me, admission) = (&self.identity, &mut self.admission);
         if peer.cluster == me.cluster && peer.node == node {
+            admission.rollbacks.handle_refusal(me.node, &refusal);
             if hello.is_some() || refusal.is_empty() {
                 admission.admit(&peer, hello.as_ref())?;
             } else if refusal.contains(ANOTHER_DISK) || refusal.contains(FORMER_MAJORITY_REPLACED) {
@@ -174,6 +185,9 @@ impl Transport {
         body: &Bytes,
         now: Instant,
     ) -> Result<bool, End> {
+        if self.is_old_copy() {
+            return Err(End::Closed);
+        }
         let Some(sender) = &mut link.sender else { return Ok(false) };
         let payload = hello_payload(body);
         let is_message = payload.is_none();
@@ -217,6 +231,9 @@ impl Transport {
             let text = encode_peers(rules.fenced_by());
             self.tasks.push(BlockingTask::StoreDisks { file: EARLIER_MEMBERS, text });
         }
+        if let Some(text) = admission.rollbacks.take_unwritten_incarnations() {
+            self.tasks.push(BlockingTask::StoreDisks { file: INCARNATIONS, text });
+        }
         if hello != admission.hello {
             self.outgoing.values_mut().for_each(|link| link.send_hello(&hello));
             admission.hello = hello;
@@ -224,7 +241,13 @@ impl Transport {
         if rules.needs_ticks() {
             admission.tick_at.get_or_insert_with(|| now.after(TICK));
         }
-        let status = BootstrapStatus::of(rules);
+        let old_copy = admission.rollbacks.is_old_copy().then_some(self.identity.node);
+        let status = BootstrapStatus::of(rules, old_copy);
+        if old_copy.is_some() {
+            self.report_once(format!(
+                "This node {OLD_COPY}, and may have forgotten votes and acknowledged writes."
+            ));
+        }
         if status.is_fenced {
             self.report_once(format!("This node {FENCED}"));
         }

@@ -21,20 +21,24 @@ pub struct BootstrapStatus {
     pub absent_founders: Vec<NodeId>,
     /// False while the node listens for earlier members, and while it is fenced.
     pub is_serving: bool,
-    /// True if the node has met members of a cluster to which it belonged with another disk.
+    /// True if the node has met members of a cluster to which it belonged with another disk, or runs on an old
+    /// copy of its folder.
     pub is_fenced: bool,
+    /// The id of the node, if it runs on an old copy of its folder.
+    pub old_copy: Option<NodeId>,
     /// Why it has recently refused nodes, whether they are members or not.
     pub conflicts: Vec<Conflict>,
 }
 
 impl BootstrapStatus {
-    pub(super) fn of(admission: &Admission) -> Self {
+    pub(super) fn of(admission: &Admission, old_copy: Option<NodeId>) -> Self {
         let founders = admission.known().founders.iter();
         Self {
             founders: founders.map(|(node, disk)| (*node, disk.id)).collect(),
             absent_founders: admission.absent_founders().collect(),
-            is_serving: admission.is_serving(),
-            is_fenced: !admission.fenced_by().is_empty(),
+            is_serving: admission.is_serving() && old_copy.is_none(),
+            is_fenced: !admission.fenced_by().is_empty() || old_copy.is_some(),
+            old_copy,
             conflicts: admission.conflicts().collect(),
         }
     }

@@ -87,7 +87,7 @@ pub(crate) struct Received {
 pub(crate) enum BlockingTask {
     /// Look up the host name of a node.
     Resolve { node: NodeId, address: String },
-    /// Write disk ids to a file.
+    /// Write disk ids or incarnations to a file.
     StoreDisks { file: &'static str, text: String },
 }
 
@@ -371,6 +371,12 @@ impl Transport {
         let Some(mut link) = self.outgoing.remove(&node) else {
             return;
         };
+        if self.is_old_copy() {
+            // Dropping the link closes its connection.
+            self.tokens.remove(&link.token());
+            self.publish();
+            return;
+        }
         let is_needed = self.members.contains(&node) || link.has_to_write();
         match link.advance(now, &self.identity, is_needed) {
             Progress::None => {}
@@ -535,7 +541,7 @@ impl Transport {
             identity: self.identity.clone(),
             to: peer.node,
             refusal: result.clone().err().unwrap_or_default(),
-            hello: (handshake.offers_hello() && is_own_cluster)
+            hello: (handshake.offers_hello() && is_own_cluster && !self.is_old_copy())
                 .then(|| self.admission.hello.clone()),
         });
         if let Err(reason) = result {
@@ -554,10 +560,9 @@ impl Transport {
         if let Some(outgoing) = self.outgoing.get_mut(&from.node) {
             // The other node is running, so there is no reason to wait for the backoff.
             outgoing.reconnect_now(now);
-            // An earlier member closes its connection without a hello.
-            if self.admission.hello.is_founder {
-                outgoing.probe();
-            }
+            // An earlier member closes its connection without a hello, and a node that has detected a rollback closes
+            // it without a reason. Both send what is missing in their response to a handshake.
+            outgoing.probe();
         }
         true
     }

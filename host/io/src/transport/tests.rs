@@ -18,7 +18,9 @@ use super::{
     AdmissionState, LinkState, NodeIdentity, Transport, TransportLimits, frame::append,
     group_payload, handshake::Handshake,
 };
-use crate::{clock::Clock, config::NoticeSink, mailbox::lock, metrics::Metrics};
+use crate::{
+    clock::Clock, config::NoticeSink, mailbox::lock, metrics::Metrics, rollback::RollbackDetector,
+};
 
 /// A transport with its poll and clock.
 pub(super) struct TestNode {
@@ -61,7 +63,7 @@ impl TestNode {
             poll.registry().try_clone().unwrap(),
             TcpListener::from_std(listener),
             identity,
-            AdmissionState::new(rules, String::new(), 0),
+            AdmissionState::new(rules, RollbackDetector::default(), String::new(), 0),
             limits,
             (Arc::default(), notices, 1),
         )

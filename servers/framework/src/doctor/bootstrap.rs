@@ -8,6 +8,7 @@ use super::{
     cluster::with_names,
     finding::{Finding, Severity},
     node_report::NodeReport,
+    old_copy::{self, is_old_copy},
 };
 
 /// Checks for lost folders, and applies `rules` unless their advice, such as to replace a node, could destroy data.
@@ -16,8 +17,12 @@ pub(super) fn check(
     reference: &NodeReport,
     rules: ClusterRules,
 ) -> Vec<Finding> {
-    let fenced = reports.iter().filter(|report| report.is_fenced());
-    let mut findings: Vec<Finding> = fenced.map(|report| fenced_node(report, reference)).collect();
+    let mut findings = old_copy::check(reports, reference);
+    for report in reports {
+        if report.is_fenced() && !is_old_copy(reports, &report.status.node.id) {
+            findings.push(fenced_node(report, reference));
+        }
+    }
     if let Some(finding) = two_clusters(reports).or_else(|| lost_majority(reports, reference)) {
         findings.insert(0, finding);
     } else if !reference.is_fenced() {
@@ -32,7 +37,7 @@ fn founders(report: &NodeReport) -> impl Iterator<Item = &Founder> {
 }
 
 /// Why nodes refuse each other, whether they are members or not.
-fn refusals(reports: &[NodeReport]) -> impl Iterator<Item = &String> {
+pub(super) fn refusals(reports: &[NodeReport]) -> impl Iterator<Item = &String> {
     let conflicts = reports.iter().flat_map(|it| &it.status.bootstrap).flat_map(|it| &it.conflicts);
     conflicts.chain(reports.iter().flat_map(NodeReport::members).flat_map(|it| &it.refusal))
 }
@@ -79,7 +84,7 @@ fn disagreement(one: &NodeReport, other: &NodeReport) -> Option<String> {
 fn lost_majority(reports: &[NodeReport], reference: &NodeReport) -> Option<Finding> {
     let is_erased = |member: &&KnownMember| {
         let text = format!("node {} {ANOTHER_DISK}", member.id);
-        refusals(reports).any(|reason| reason.contains(&text))
+        refusals(reports).any(|reason| reason.contains(&text)) || is_old_copy(reports, &member.id)
     };
     let voters = || reference.members().iter().filter(|member| member.part == "voter");
     let mut erased: Vec<&str> = voters().filter(is_erased).map(|it| it.name.as_str()).collect();
@@ -91,7 +96,7 @@ fn lost_majority(reports: &[NodeReport], reference: &NodeReport) -> Option<Findi
     erased.sort_unstable();
     let problem = format!(
         "Only {intact} of {} voters still have the cluster's data, so acknowledged writes may be lost. These have \
-         another disk than before: {}.",
+         an old copy of their folder, or another disk than before: {}.",
         voters().count(),
         erased.join(", ")
     );

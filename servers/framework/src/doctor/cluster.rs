@@ -87,7 +87,9 @@ fn unreachable_member(member: &KnownMember) -> Finding {
 
 /// Nodes that refuse each other's connections, with the reason that is also in their logs. Both nodes report the same.
 pub fn refused_nodes(reasons: &BTreeSet<&str>, reference: &NodeReport) -> Vec<Finding> {
-    reasons.iter().map(|reason| refused_node(&with_names(reason, reference))).collect()
+    // An old copy of a data folder has a finding of its own.
+    let reasons = reasons.iter().filter(|reason| !reason.contains(host_io::OLD_COPY));
+    reasons.map(|reason| refused_node(&with_names(reason, reference))).collect()
 }
 
 /// Replaces the ids of the members in a text with their names.

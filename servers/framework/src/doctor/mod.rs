@@ -12,6 +12,7 @@ mod cluster;
 mod finding;
 mod node;
 mod node_report;
+mod old_copy;
 
 pub use cluster::{
     check_replicated, other_clusters, reference, refused_nodes, unresponsive_members,
@@ -19,6 +20,7 @@ pub use cluster::{
 pub use finding::{Finding, Severity};
 pub use node::{is_slow, slow_disk};
 pub use node_report::NodeReport;
+pub use old_copy::old_copy_finding;
 
 /// The role of each node in a system without a leader, once it serves clients.
 pub const LEADERLESS_ROLE: &str = "replica";

@@ -94,10 +94,11 @@ pub fn bootstrap_json(status: &BootstrapStatus) -> Bootstrap {
         (_, true) => "fenced",
         _ => "listening",
     };
+    let old_copy = status.old_copy.map(|node| format!("node {node} {}.", host_io::OLD_COPY));
     Bootstrap {
         founders: founders.map(|(node, disk)| Founder { id: node.to_string(), disk }).collect(),
         state: state.into(),
-        conflicts: status.conflicts.iter().map(ToString::to_string).collect(),
+        conflicts: status.conflicts.iter().map(ToString::to_string).chain(old_copy).collect(),
     }
 }
 

@@ -4,5 +4,6 @@
 pub(super) mod data_folder;
 mod pages;
 mod repair;
+mod rollback;
 mod startup_checks;
 mod torn_write;
