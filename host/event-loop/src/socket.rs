@@ -6,7 +6,7 @@ use std::{
     mem, net,
     pin::{Pin, pin},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
-    task::{Context, Poll},
+    task::{Context, Poll, Waker},
     time::Duration,
 };
 
@@ -18,7 +18,7 @@ use rustix::{
     net::{RecvFlags, recv},
 };
 use tokio::{
-    io::{AsyncReadExt, AsyncWrite},
+    io::{AsyncReadExt, AsyncWrite, Interest},
     net::TcpStream,
 };
 
@@ -39,6 +39,9 @@ const SYSTEM_CALL_COST: u64 = 16;
 
 /// Decoding requests costs 1 for each so many bytes: about 2 for each argument, if they are short.
 const REQUEST_BYTES_PER_UNIT: usize = 8;
+
+/// How often a socket with unread bytes is checked for its end.
+const CLOSE_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A connection with or without TLS. Only its own task uses it, which may read and write at the same time.
 #[derive(Clone, Debug)]
@@ -145,6 +148,28 @@ impl Socket {
             State::Tokio(stream) => ioctl_fionread(socket(stream)).is_ok_and(|bytes| bytes > 0),
             State::Loop(stream) => ioctl_fionread(stream).is_ok_and(|bytes| bytes > 0),
             State::Entering(_) | State::Lost => false,
+        }
+    }
+
+    /// Waits until the client has closed its side of the connection, without reading the bytes before that end. The
+    /// task leaves the event loop. Cancel safe.
+    pub async fn wait_for_read_closed(&self) {
+        context::leave().await;
+        // Unread bytes keep the socket ready, so there is no event to wait for.
+        while !self.is_read_closed() {
+            tokio::time::sleep(CLOSE_POLL_INTERVAL).await;
+        }
+    }
+
+    fn is_read_closed(&self) -> bool {
+        let State::Tokio(stream) = &*self.state() else {
+            return false;
+        };
+        let readiness = pin!(socket(stream).ready(Interest::READABLE));
+        match readiness.poll(&mut Context::from_waker(Waker::noop())) {
+            Poll::Ready(Ok(ready)) => ready.is_read_closed(),
+            Poll::Ready(Err(_)) => true,
+            Poll::Pending => false,
         }
     }
 

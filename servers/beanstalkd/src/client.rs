@@ -343,12 +343,15 @@ impl Client {
     }
 }
 
-/// Buffers what a waiting client sends. False if it disconnects.
-pub(super) async fn wait_for_data(decoder: &mut Decoder, socket: &Socket) -> bool {
-    if decoder.received.len() > BUFFERED_BYTES_MAX {
-        return std::future::pending().await;
+/// Buffers what a waiting client sends, until the client closes its sending side.
+pub(super) async fn read_until_eof(decoder: &mut Decoder, socket: &Socket) -> io::Result<()> {
+    while decoder.received.len() <= BUFFERED_BYTES_MAX {
+        if matches!(read_more(decoder, socket).await?, ReadOutcome::Eof) {
+            return Ok(());
+        }
     }
-    matches!(read_more(decoder, socket).await, Ok(ReadOutcome::Data))
+    socket.wait_for_read_closed().await;
+    Ok(())
 }
 
 async fn read_more(decoder: &mut Decoder, socket: &Socket) -> io::Result<ReadOutcome> {

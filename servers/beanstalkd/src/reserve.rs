@@ -7,7 +7,7 @@ use queue::{Command, Query, Response, TaskId, protocol::Reply};
 use tokio::time::{Instant, sleep};
 
 use super::{
-    client::{Client, wait_for_data},
+    client::{Client, read_until_eof},
     proposals::error_reply,
 };
 use event_loop::{Socket, sleep_until_deadline};
@@ -20,6 +20,10 @@ use system_access::queue::Consumer;
 /// A client that waits is told `DEADLINE_SOON` this long before the time to run of one of its jobs ends.
 const SAFETY_MARGIN: Duration = Duration::from_secs(1);
 
+/// If a client half-closes its connection this soon after `reserve`, a job that was ready may not have reached it yet.
+/// Later no job is taken for it: the client may have died instead, and the job would lose an attempt.
+const HALF_CLOSE_WINDOW: Duration = Duration::from_secs(1);
+
 /// Why a client stops waiting for a job.
 enum WakeReason {
     Job(TimedDelivery),
@@ -28,6 +32,9 @@ enum WakeReason {
     DeadlineSoon,
     /// A take had an unknown outcome, so the client may hold a job that it has not been sent.
     UncertainTake,
+    /// The client has closed its sending side, as `nc -N` does, and may still read replies.
+    HalfClosed,
+    /// The connection has failed.
     Disconnected,
 }
 
@@ -105,7 +112,8 @@ impl Client {
         Some(Reply::Reserved(task.0, payload))
     }
 
-    /// Waits until a job is ready. `None` if the client disconnects.
+    /// Waits until a job is ready. As in beanstalkd, a half-closed connection ends the wait like a timeout. `None` if
+    /// the connection fails.
     async fn wait(
         &mut self,
         filter: &Arc<TakeFilter>,
@@ -113,9 +121,11 @@ impl Client {
         socket: &Socket,
     ) -> Option<Reply> {
         let service: Arc<QueueService> = Arc::clone(&self.server.service);
+        let started_at = Instant::now();
         loop {
             let mut wait_guard = service.wait(filter, self.lease_options());
             let wake_reason = self.wait_for_wake(&mut wait_guard, timeout, socket).await;
+            let waited = started_at.elapsed();
             let delivery = match wake_reason {
                 WakeReason::Job(delivery) => return Some(self.reserved_reply(delivery)),
                 // A take in flight must finish first: its job belongs to this client.
@@ -126,7 +136,10 @@ impl Client {
                 return Some(reply).filter(|_| !matches!(wake_reason, WakeReason::Disconnected));
             }
             match wake_reason {
-                WakeReason::Timeout => return Some(Reply::TimedOut),
+                WakeReason::HalfClosed if waited < HALF_CLOSE_WINDOW => {
+                    return Some(self.reserve_now(filter, Reply::TimedOut).await);
+                }
+                WakeReason::Timeout | WakeReason::HalfClosed => return Some(Reply::TimedOut),
                 WakeReason::DeadlineSoon => return Some(Reply::DeadlineSoon),
                 WakeReason::Disconnected => return None,
                 WakeReason::UncertainTake | WakeReason::Job(_) => {
@@ -158,10 +171,8 @@ impl Client {
                     }
                 }
                 () = self.unreported_jobs.suspected() => return WakeReason::UncertainTake,
-                is_open = wait_for_data(&mut self.decoder, socket) => {
-                    if !is_open {
-                        return WakeReason::Disconnected;
-                    }
+                end = read_until_eof(&mut self.decoder, socket) => {
+                    return if end.is_ok() { WakeReason::HalfClosed } else { WakeReason::Disconnected };
                 }
             }
         }

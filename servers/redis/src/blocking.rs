@@ -24,7 +24,7 @@ use super::{
     clients::Unblock,
     connection::equals_ignoring_case,
     decoder::Decoder,
-    disconnect::read_ahead,
+    disconnect::{read_ahead, wait_for_disconnect},
     push::Push,
     stats::short_index_of,
 };
@@ -239,7 +239,7 @@ impl Client {
                 result = &mut event => return Ok(Ok(result)),
                 push = self.next_push() => push,
                 () = sleep_until_deadline(call.deadline) => break Interruption::TimedOut,
-                () = read_ahead(call.decoder, call.socket) => break Interruption::Disconnected,
+                () = wait_for_disconnect(call.decoder, call.socket) => break Interruption::Disconnected,
                 () = wait_for_stop(call.stop) => break Interruption::Disconnected,
             };
             event_loop::leave().await;

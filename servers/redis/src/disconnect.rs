@@ -41,13 +41,26 @@ pub(super) async fn watch_disconnect<T>(
 /// Reads ahead while the client waits for a reply. Ends when the client has closed its side of the connection. TCP
 /// holds back what exceeds [`READ_AHEAD_BYTES_MAX`].
 pub(super) async fn read_ahead(decoder: &mut Decoder, socket: &Socket) {
-    loop {
-        if decoder.received.len() > READ_AHEAD_BYTES_MAX {
-            return std::future::pending().await;
-        }
+    if fill_buffer(decoder, socket).await {
+        std::future::pending::<()>().await;
+    }
+}
+
+/// Like [`read_ahead`], but also notices an end behind requests that TCP holds back. A blocked client that has
+/// disconnected would otherwise take an item, which nobody receives.
+pub(super) async fn wait_for_disconnect(decoder: &mut Decoder, socket: &Socket) {
+    if fill_buffer(decoder, socket).await {
+        socket.wait_for_read_closed().await;
+    }
+}
+
+/// Reads until the buffer is full. False if the connection ends first.
+async fn fill_buffer(decoder: &mut Decoder, socket: &Socket) -> bool {
+    while decoder.received.len() <= READ_AHEAD_BYTES_MAX {
         decoder.received.reserve(4096);
         if let Ok(0) | Err(_) = socket.read(&mut decoder.received).await {
-            return;
+            return false;
         }
     }
+    true
 }

@@ -27,6 +27,21 @@ fn a_pushed_item_belongs_to_the_client_that_waits_for_it() {
 }
 
 #[test]
+fn a_blocked_client_that_disconnects_behind_a_long_pipeline_takes_no_item() {
+    let server = Server::archipel(1);
+    let mut waiting = server.open(0);
+    let mut other = server.open(0);
+    waiting.send(&["blpop", "q", "0"]).unwrap();
+    other.wait_until_blocked(1);
+    // The node reads only 16 KiB ahead, so the end of the connection is behind unread bytes.
+    waiting.send(&["set", "long", &"x".repeat(50_000)]).unwrap();
+    drop(waiting);
+    other.wait_until_blocked(0);
+    assert_eq!(other.execute(&["rpush", "q", "x"]).unwrap(), Reply::Integer(1));
+    assert_eq!(other.execute(&["lpop", "q"]).unwrap(), text("x"));
+}
+
+#[test]
 fn waiting_clients_are_served_in_their_order_and_pass_items_on() {
     let server = Server::archipel(1);
     let (mut clients, mut other) = ([(); 4].map(|()| server.open(0)), server.open(0));
