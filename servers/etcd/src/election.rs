@@ -14,7 +14,7 @@ use bytes::Bytes;
 use kv_service::{CandidateKey, CandidateLease, ElectionClient, Elections};
 use service::RequestFailure;
 use system_access::kv::random_lease_id;
-use tokio::sync::mpsc;
+use tokio::{sync::mpsc, time::sleep};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
@@ -25,6 +25,13 @@ const LEASE_SECONDS: i64 = 60;
 
 /// How often that lease is renewed while its candidate waits. Each renewal is a log entry.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(LEASE_SECONDS.unsigned_abs() / 3);
+
+/// The pause before a request of a waiting client is repeated.
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+
+/// A candidate or an observer. It keeps waiting, and keeps its place in line, while the cluster has no leader.
+#[derive(Clone)]
+struct WaitingClient(EtcdService);
 
 impl EtcdService {
     pub(crate) async fn lock(&self, request: LockRequest) -> Result<LockResponse, Status> {
@@ -74,12 +81,15 @@ impl EtcdService {
         &self,
         request: LeaderRequest,
     ) -> Result<Responses<LeaderResponse>, Status> {
-        let (etcd, (responses, outgoing)) = (self.clone(), mpsc::channel(16));
+        let observer = WaitingClient(self.clone());
+        let (responses, outgoing) = mpsc::channel(16);
         tokio::spawn(async move {
+            let etcd = &observer.0;
             let mut known = None;
             loop {
                 let next = tokio::select! {
-                    next = etcd.elections.next_leader(&etcd, &request.name, known.as_ref()) => next,
+                    next = etcd.elections.next_leader(&observer, &request.name, known.as_ref()) => next,
+                    status = etcd.wait_for_outage() => Err(status),
                     () = responses.closed() => return,
                 };
                 known = next.as_ref().ok().map(|(_, leader)| leader.clone());
@@ -110,7 +120,8 @@ impl EtcdService {
         };
         let lease =
             CandidateLease { id, renewal_interval: (lease == 0).then_some(RENEWAL_INTERVAL) };
-        self.elections.campaign(self, name, lease, value).await?.ok_or_else(lease::not_found)
+        let candidate = WaitingClient(self.clone());
+        self.elections.campaign(&candidate, name, lease, value).await?.ok_or_else(lease::not_found)
     }
 
     fn leader_response(&self, (revision, leader): (u64, Item)) -> LeaderResponse {
@@ -135,6 +146,45 @@ impl ElectionClient for EtcdService {
 
     fn error(failure: RequestFailure) -> Status {
         errors::read_failure(failure)
+    }
+}
+
+impl WaitingClient {
+    /// Repeats a request until it succeeds, or fails for another reason than a missing leader.
+    async fn retry<Fut>(&self, attempt: impl Fn() -> Fut) -> Result<Response, Status>
+    where
+        Fut: Future<Output = Result<Response, Status>>,
+    {
+        loop {
+            match attempt().await {
+                Err(status) if self.0.may_outwait(&status) => sleep(RETRY_INTERVAL).await,
+                outcome => return outcome,
+            }
+        }
+    }
+}
+
+impl ElectionClient for WaitingClient {
+    type Error = Status;
+
+    async fn write(&self, command: Command) -> Result<Response, Status> {
+        match command {
+            Command::KeepAlive { .. } => self.retry(|| self.0.write(command.clone())).await,
+            // The store counts registrations and withdrawals, so they must not be repeated.
+            _ => self.0.write(command).await,
+        }
+    }
+
+    async fn read(&self, query: Query) -> Result<Response, Status> {
+        self.retry(|| self.0.read(query.clone())).await
+    }
+
+    async fn wait_until_writable(&self) -> Result<(), Status> {
+        self.0.wait_until_writable().await
+    }
+
+    fn error(failure: RequestFailure) -> Status {
+        EtcdService::error(failure)
     }
 }
 

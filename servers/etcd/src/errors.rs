@@ -93,7 +93,12 @@ fn no_space() -> Status {
 /// The revision has been compacted.
 pub(super) const COMPACTED: &str = "etcdserver: mvcc: required revision has been compacted";
 
-/// There is no leader.
+/// This node is fenced or is no member. Clients retry after this code, and so reach another endpoint.
+pub(super) fn member_excluded() -> Status {
+    Status::unavailable("etcdserver: this node is fenced or is not a member; use another endpoint")
+}
+
+/// There is no leader. Go's client does not resume a watch after this error.
 pub(super) fn no_leader() -> Status {
     Status::unavailable("etcdserver: no leader")
 }

@@ -28,12 +28,13 @@ impl EtcdService {
             if is_for_server { ServingStatus::Serving } else { ServingStatus::ServiceUnknown };
         let first = HealthCheckResponse { status: status.into() };
         let (responses, outgoing) = tokio::sync::mpsc::channel(1);
-        let node = self.node_server.node.clone();
+        let etcd = self.clone();
         tokio::spawn(async move {
             if responses.send(Ok(first)).await.is_ok() {
                 tokio::select! {
                     () = responses.closed() => {}
-                    _ = node.stopped() => {}
+                    _ = etcd.node_server.node.stopped() => {}
+                    status = etcd.wait_for_outage() => drop(responses.send(Err(status)).await),
                 }
             }
         });

@@ -66,7 +66,13 @@ impl EtcdService {
         request: Streaming<LeaseKeepAliveRequest>,
     ) -> Responses<LeaseKeepAliveResponse> {
         let (responses, outgoing) = mpsc::channel(RESPONSES_WAITING_MAX);
-        tokio::spawn(self.clone().serve_keep_alive(request, responses));
+        let etcd = self.clone();
+        tokio::spawn(async move {
+            tokio::select! {
+                () = etcd.serve_keep_alive(request, &responses) => {}
+                status = etcd.wait_for_outage() => drop(responses.send(Err(status)).await),
+            }
+        });
         Box::pin(ReceiverStream::new(outgoing))
     }
 
@@ -118,15 +124,13 @@ impl EtcdService {
         }
     }
 
-    /// Responds to each request of a stream, until the client disconnects, a renewal fails, or there is no leader and
-    /// the client requires one. Requests that arrive together are renewed as a batch.
+    /// Responds to each request of a stream, until the client disconnects or a renewal fails. Requests that arrive
+    /// together are renewed as a batch.
     async fn serve_keep_alive(
-        self,
+        &self,
         mut requests: Streaming<LeaseKeepAliveRequest>,
-        responses: mpsc::Sender<Result<LeaseKeepAliveResponse, Status>>,
+        responses: &mpsc::Sender<Result<LeaseKeepAliveResponse, Status>>,
     ) {
-        let leader_lost = self.leader_lost();
-        tokio::pin!(leader_lost);
         // The rate limit has counted the first request with the stream.
         let (mut is_first, mut is_batching) = (true, false);
         let mut leases = Vec::new();
@@ -140,7 +144,6 @@ impl EtcdService {
                         _ => self.respond_to_renewals(&mut leases).await,
                     }
                 }
-                status = leader_lost.as_mut() => Err(status),
                 () = responses.closed() => return,
             };
             match renewed {

@@ -83,8 +83,8 @@ pub struct EtcdService {
     reads: SharedReads,
     renewals: Arc<kv_service::Renewals>,
     elections: kv_service::Elections,
-    /// Notifies again and again while there has been no leader for too long.
-    leader_lost: Sender<()>,
+    /// Notifies again and again while this node cannot keep its streams up to date.
+    outages: Sender<require_leader::Outage>,
     /// The token of the request, which identifies the user.
     token: Option<Token>,
     /// The connected client. Its certificate identifies the user of requests without a token.
@@ -116,7 +116,7 @@ impl EtcdService {
             renewals: kv_service::Renewals::new(&node),
             reads: SharedReads::new(&node),
             elections: kv_service::Elections::new(watch_hub),
-            leader_lost: require_leader::watch_leader(&node),
+            outages: require_leader::report_outages(&node_server.node),
             token: None,
             client: Arc::default(),
             requires_leader: false,
@@ -217,12 +217,8 @@ impl EtcdService {
 }
 
 impl SharedPortProtocol for EtcdService {
-    fn first_bytes(&self) -> &'static [u8] {
-        gateway::FIRST_BYTES
-    }
-
     fn serves_path(&self, path: &str) -> bool {
-        gateway::is_gateway_path(path)
+        gateway::strip_prefix(path).is_some()
     }
 
     fn respond(

@@ -139,7 +139,7 @@ impl Method {
 
     /// The method with this path in the gateway.
     pub(crate) fn find_in_gateway(path: &str) -> Option<&'static Self> {
-        let path = path.strip_prefix("/v3/")?;
+        let path = gateway::strip_prefix(path)?;
         METHODS.iter().find(|method| method.gateway.is_some_and(|(paths, _)| paths.contains(&path)))
     }
 

@@ -1,18 +1,25 @@
 //! Requests that need a leader: clients set the metadata `hasleader: true` (`WithRequireLeader` in etcd's Go client).
 //!
 //! As in etcd, such a request fails at once if there is no leader, and a stream ends after a while without one. So a
-//! client that watches at a partitioned member notices it, and connects to another one.
+//! client that watches at a partitioned member notices it, and connects to another one. Other streams wait for the
+//! next leader, unless this node is excluded from its cluster and would never get one.
 
 use std::time::Duration;
 
-use framework::HostClock;
+use framework::{HostClock, NodeHandle};
 use http::HeaderMap;
 use kernel::Refusal;
-use service::{LocalNode, RequestError, RetryBudget};
-use tokio::sync::watch;
-use tonic::Status;
+use service::{RequestError, RetryBudget};
+use tokio::{
+    sync::watch,
+    time::{Instant, sleep},
+};
+use tonic::{Code, Status};
 
-use super::{EtcdService, errors::no_leader};
+use super::{
+    EtcdService,
+    errors::{member_excluded, no_leader},
+};
 
 /// The header in gRPC, and in the gateway.
 const HEADERS: [&str; 2] = ["hasleader", "grpc-metadata-hasleader"];
@@ -23,27 +30,45 @@ const LEADER_TIMEOUT: Duration = Duration::from_secs(3);
 /// How often to check for a leader.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
+/// Why this node cannot keep its streams up to date.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Outage {
+    /// There has been no leader for too long.
+    NoLeader,
+    /// The node is fenced, or is no member of its cluster.
+    Excluded,
+}
+
 /// True if a request with these headers requires a leader.
 pub(super) fn is_required(headers: &HeaderMap) -> bool {
     HEADERS.iter().any(|name| headers.get(*name).is_some_and(|value| value == "true"))
 }
 
-/// Starts one task for all streams, which notifies them while there has been no leader for too long.
-pub(super) fn watch_leader(node: &LocalNode) -> watch::Sender<()> {
-    let leader_lost = watch::Sender::new(());
-    let (own_node, sender) = (node.clone(), leader_lost.clone());
-    node.spawn(async move {
-        let mut last_seen = own_node.now();
-        while !own_node.is_stopped() {
-            own_node.sleep(POLL_INTERVAL).await;
-            if own_node.has_leader() {
-                last_seen = own_node.now();
-            } else if own_node.since(last_seen) >= LEADER_TIMEOUT {
-                sender.send_replace(());
+/// Starts one task for all streams, which notifies them again and again during an outage.
+pub(super) fn report_outages(node: &NodeHandle) -> watch::Sender<Outage> {
+    // Subscribers never read the initial value.
+    let outages = watch::Sender::new(Outage::NoLeader);
+    let sender = outages.clone();
+    let node = node.clone();
+    tokio::spawn(async move {
+        let mut leader_seen_at = Instant::now();
+        while !node.is_stopped() {
+            sleep(POLL_INTERVAL).await;
+            if is_excluded(&node) {
+                sender.send_replace(Outage::Excluded);
+            } else if node.status().leader.is_some() {
+                leader_seen_at = Instant::now();
+            } else if leader_seen_at.elapsed() >= LEADER_TIMEOUT {
+                sender.send_replace(Outage::NoLeader);
             }
         }
     });
-    leader_lost
+    outages
+}
+
+fn is_excluded(node: &NodeHandle) -> bool {
+    let status = node.status();
+    node.bootstrap().is_fenced || !status.membership.members.contains_key(&status.me.node)
 }
 
 impl EtcdService {
@@ -70,14 +95,27 @@ impl EtcdService {
         budget.run(&HostClock, check).await.map_err(|_| no_leader())
     }
 
-    /// Waits until there has been no leader for too long, and returns the error for the client. Never returns if the
-    /// client does not require a leader.
-    pub(super) async fn leader_lost(&self) -> Status {
-        if !self.requires_leader {
-            return std::future::pending().await;
+    /// True if a client that waits should not be told of this error, because the request can succeed once the cluster
+    /// has a leader again.
+    pub(super) fn may_outwait(&self, error: &Status) -> bool {
+        let node = &self.node_server.node;
+        error.code() == Code::Unavailable
+            && !self.requires_leader
+            && !node.is_stopped()
+            && !is_excluded(node)
+    }
+
+    /// Waits for an outage that ends this client's stream, and returns the error for the client.
+    pub(super) async fn wait_for_outage(&self) -> Status {
+        let mut outages = self.outages.subscribe();
+        loop {
+            outages.changed().await.expect("this value holds a sender");
+            let outage = *outages.borrow_and_update();
+            match outage {
+                Outage::Excluded => return member_excluded(),
+                Outage::NoLeader if self.requires_leader => return no_leader(),
+                Outage::NoLeader => {}
+            }
         }
-        // This value has a sender, so the channel stays open.
-        let _ = self.leader_lost.subscribe().changed().await;
-        no_leader()
     }
 }

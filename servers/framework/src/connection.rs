@@ -2,12 +2,13 @@
 
 use std::{
     convert::Infallible,
-    future::poll_fn,
-    pin::Pin,
+    future::{pending, poll_fn},
+    pin::{Pin, pin},
     sync::{
         Arc, Mutex, PoisonError,
-        atomic::{AtomicU64, Ordering},
+        atomic::{AtomicBool, AtomicU64, Ordering},
     },
+    task::{Context, Poll},
     time::Duration,
 };
 
@@ -33,6 +34,7 @@ use tokio::{
 use crate::{
     client_info::ClientInfo,
     error::ApiError,
+    half_close::WatchedStream,
     handshake::{self, AcceptedConnection},
     head_timeout::{CountingStream, HeadTimer},
     limits::Limits,
@@ -62,7 +64,7 @@ pub(crate) async fn serve(
     mut stop: watch::Receiver<bool>,
 ) {
     let received = tokio::select! {
-        received = timeout(server.limits.client_timeout, receive(stream, server, other_protocol)) => received,
+        received = timeout(server.limits.client_timeout, receive(stream, server)) => received,
         () = wait_for_stop(&mut stop) => return,
     };
     let Ok(Some((accepted, version))) = received else {
@@ -72,10 +74,7 @@ pub(crate) async fn serve(
     set_idle_timeouts(socket(&accepted.stream), server.limits.client_timeout);
     // Boxed, so that a connection needs little memory before its first byte arrives.
     match version {
-        HttpVersion::Http1 { may_half_close } => {
-            let may_half_close = may_half_close && server.api.may_half_close;
-            Box::pin(converse(accepted, may_half_close, (server, other_protocol), stop)).await;
-        }
+        HttpVersion::Http1 => Box::pin(converse(accepted, server, other_protocol, stop)).await,
         HttpVersion::Http2 => {
             // Until the server is open, the connection is closed and the client tries again.
             if let Some(other_protocol) = other_protocol.filter(|_| server.is_open()) {
@@ -89,10 +88,9 @@ pub(crate) async fn serve(
 async fn receive(
     stream: TcpStream,
     server: &CommonServer,
-    other_protocol: Option<&Arc<dyn SharedPortProtocol>>,
 ) -> Option<(AcceptedConnection, HttpVersion)> {
     let Some(credentials) = &server.credentials else {
-        let version = detect_version(&stream, other_protocol).await?;
+        let version = detect_version(&stream).await?;
         let address = stream.peer_addr().ok().map(|address| address.ip());
         let rate_limiter = address.and_then(|address| server.rate_limiter_of(address));
         let client = Arc::new(ClientInfo { address, certificate: None, rate_limiter });
@@ -105,36 +103,24 @@ async fn receive(
     );
     let accepted =
         Box::pin(handshake::accept_tls(stream, server, credentials, &error_bytes(error))).await?;
-    // With TLS, a client cannot close only its sending side.
-    let http1 = HttpVersion::Http1 { may_half_close: false };
-    let version = if accepted.wants_http2 { HttpVersion::Http2 } else { http1 };
+    let version = if accepted.wants_http2 { HttpVersion::Http2 } else { HttpVersion::Http1 };
     Some((accepted, version))
 }
 
 /// The version of HTTP that a client uses.
 enum HttpVersion {
-    Http1 {
-        /// The client may close its sending side and still receive. Not for clients of the other protocol.
-        may_half_close: bool,
-    },
+    Http1,
     Http2,
 }
 
 /// Detects the version by the first bytes; `None` if the client disconnects. Peeks at the data, because a socket may be
 /// reported as readable without any.
-async fn detect_version(
-    stream: &TcpStream,
-    other_protocol: Option<&Arc<dyn SharedPortProtocol>>,
-) -> Option<HttpVersion> {
+async fn detect_version(stream: &TcpStream) -> Option<HttpVersion> {
     let mut first_bytes = [0; HTTP2_PREFACE.len()];
     loop {
         let count = stream.peek(&mut first_bytes).await.ok().filter(|count| *count > 0)?;
         if first_bytes[..count] != HTTP2_PREFACE[..count] {
-            let is_for = |other_protocol: &Arc<dyn SharedPortProtocol>| {
-                first_bytes.starts_with(other_protocol.first_bytes())
-            };
-            let may_half_close = !other_protocol.is_some_and(is_for);
-            return Some(HttpVersion::Http1 { may_half_close });
+            return Some(HttpVersion::Http1);
         }
         if count == first_bytes.len() {
             return Some(HttpVersion::Http2);
@@ -146,8 +132,8 @@ async fn detect_version(
 
 async fn converse(
     AcceptedConnection { stream, client, .. }: AcceptedConnection,
-    may_half_close: bool,
-    (server, other_protocol): (&Arc<CommonServer>, Option<&Arc<dyn SharedPortProtocol>>),
+    server: &Arc<CommonServer>,
+    other_protocol: Option<&Arc<dyn SharedPortProtocol>>,
     stop: watch::Receiver<bool>,
 ) {
     let client = &client;
@@ -156,31 +142,49 @@ async fn converse(
         check_origin(server, request, Either::Left, handle)
     };
     let limits = (&server.limits, &server.traffic);
-    serve_http1((stream, client), may_half_close, limits, respond, stop).await;
+    let ends_at_half_close = |path: &str| {
+        server.api.delivery_paths.contains(&path)
+            || other_protocol.is_some_and(|protocol| protocol.serves_path(path))
+    };
+    serve_http1((stream, client), ends_at_half_close, limits, respond, stop).await;
 }
 
 /// Serves HTTP/1.1 within the limits for rate, size and time. `respond` must check the origin of each request.
+/// `ends_at_half_close` is true for the paths whose requests are dropped when the client closes its sending side.
 pub(crate) async fn serve_http1<F>(
     (stream, client): (Stream, &ClientInfo),
-    may_half_close: bool,
+    ends_at_half_close: impl Fn(&str) -> bool,
     (limits, traffic): (&Limits, &Traffic),
     respond: impl Fn(Request<Incoming>) -> F,
-    mut stop: watch::Receiver<bool>,
+    stop: watch::Receiver<bool>,
 ) where
     F: Future<Output = Result<Response<Either<Full<Bytes>, StreamedBody>>, Infallible>>,
 {
     let upgrade = Mutex::new(None);
-    let stream = CountingStream::new(WriteTimeout::new(stream, limits.client_timeout));
+    // With TLS, a client cannot close only its sending side.
+    let may_half_close = matches!(stream, Stream::Left(_));
+    let watched = WatchedStream::new(stream);
+    let needs_open_stream = AtomicBool::new(false);
+    let is_abandoned = |context: &mut Context<'_>| {
+        needs_open_stream.load(Ordering::Relaxed) && watched.is_at_end(context)
+    };
+    let stream = CountingStream::new(WriteTimeout::new(&watched, limits.client_timeout));
     let (bytes_read, read_at_last_request) = (stream.bytes_read(), AtomicU64::new(0));
     // Boxed, so that an idle connection keeps no memory for a request.
     let service = service_fn(|request: Request<Incoming>| {
         let (respond, upgrade) = (&respond, &upgrade);
+        let is_abandoned = &is_abandoned;
+        needs_open_stream.store(ends_at_half_close(request.uri().path()), Ordering::Relaxed);
         let bytes_read = bytes_read.load(Ordering::Relaxed);
         let is_pipelined = read_at_last_request.swap(bytes_read, Ordering::Relaxed) == bytes_read;
         Box::pin(async move {
             // Otherwise the runtime would serve about a thousand of them before it polls other sockets and timers.
             if is_pipelined {
                 yield_now().await;
+            }
+            // A request that has arrived together with the end must not even begin. The connection is dropped below.
+            if poll_fn(|context| Poll::Ready(is_abandoned(context))).await {
+                return pending().await;
             }
             if let Some(Err(wait)) = client.rate_limiter.as_deref().map(RateLimiter::try_acquire) {
                 traffic.count(StatusCode::TOO_MANY_REQUESTS);
@@ -206,25 +210,30 @@ pub(crate) async fn serve_http1<F>(
         .half_close(may_half_close)
         .max_buf_size(HEAD_BYTES_MAX)
         .serve_connection(TokioIo::new(stream), service);
-    let result = tokio::select! {
-        result = poll_fn(|context| connection.poll_without_shutdown(context)) => Some(result),
-        () = wait_for_stop(&mut stop) => None,
-    };
-    let result = match result {
-        Some(result) => result,
-        None => {
+    let mut stop_signal = stop.clone();
+    let mut stopping = pin!(wait_for_stop(&mut stop_signal));
+    let mut is_stopping = false;
+    let serving = poll_fn(|context| {
+        if !is_stopping && stopping.as_mut().poll(context).is_ready() {
+            is_stopping = true;
             Pin::new(&mut connection).graceful_shutdown();
-            poll_fn(|context| connection.poll_without_shutdown(context)).await
         }
+        match connection.poll_without_shutdown(context) {
+            Poll::Pending if is_abandoned(context) => Poll::Ready(None),
+            polled => polled.map(Some),
+        }
+    });
+    let Some(result) = serving.await else {
+        return;
     };
-    let parts = connection.into_parts();
-    let mut stream = parts.io.into_inner().into_inner();
+    let http1::Parts { read_buf, .. } = connection.into_parts();
+    let mut stream = WriteTimeout::new(watched.into_inner(), limits.client_timeout);
     let continue_upgraded = upgrade.lock().unwrap_or_else(PoisonError::into_inner).take();
     if let Some(continue_upgraded) = continue_upgraded.filter(|_| result.is_ok()) {
-        return continue_upgraded(stream, parts.read_buf, stop).await;
+        return continue_upgraded(stream, read_buf, stop).await;
     }
     let has_timed_out = result.is_err_and(|error| error.is_timeout());
-    if has_timed_out && !parts.read_buf.is_empty() {
+    if has_timed_out && !read_buf.is_empty() {
         let error = head_too_slow();
         let _ = timeout(limits.client_timeout, stream.write_all(&error_bytes(error))).await;
     }

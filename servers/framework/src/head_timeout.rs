@@ -37,11 +37,6 @@ impl<S> CountingStream<S> {
     pub fn bytes_read(&self) -> Arc<AtomicU64> {
         Arc::clone(&self.bytes_read)
     }
-
-    /// The wrapped stream.
-    pub fn into_inner(self) -> S {
-        self.inner
-    }
 }
 
 impl<S: AsyncRead + Unpin> AsyncRead for CountingStream<S> {

@@ -24,6 +24,7 @@ pub mod exposure;
 pub mod fields;
 pub mod fingerprint;
 mod formats;
+mod half_close;
 pub mod handshake;
 pub mod head_timeout;
 pub mod level;

@@ -23,10 +23,7 @@ pub type StreamedBody = UnsyncBoxBody<Bytes, io::Error>;
 
 /// Another protocol on the same port. It handles all HTTP/2 connections and some paths of HTTP/1.1.
 pub trait SharedPortProtocol: Debug + Send + Sync {
-    /// The first bytes of its HTTP/1.1 connections. When such a client closes its sending side, it has disconnected.
-    fn first_bytes(&self) -> &'static [u8];
-
-    /// True if this protocol handles requests for `path`.
+    /// True if this protocol handles requests for `path`. Such a request ends when its client closes the sending side.
     fn serves_path(&self, path: &str) -> bool;
 
     /// Handles a request over HTTP/1.1.

@@ -82,7 +82,7 @@ impl StandaloneServer {
             Ok::<_, Infallible>(response.map(Either::Left))
         };
         let limits = (&self.limits, &self.traffic);
-        serve_http1((Stream::Left(stream), client), true, limits, respond, stop).await;
+        serve_http1((Stream::Left(stream), client), |_| false, limits, respond, stop).await;
     }
 
     async fn handle(

@@ -27,9 +27,9 @@ pub struct HttpApi {
     pub routes: Vec<Route>,
     /// Writes the metrics of a replicated system.
     pub metrics: Option<WriteMetrics>,
-    /// True if clients may close their sending side and still receive responses. Not for systems whose clients wait for
-    /// a delivery: a client that has disconnected must not get one.
-    pub may_half_close: bool,
+    /// The paths at which clients take a delivery. A client that has disconnected must not get one, so such a request
+    /// ends when its client closes the sending side.
+    pub delivery_paths: &'static [&'static str],
     /// The doctor's rules for the cluster as a whole.
     pub check_cluster: ClusterRules,
 }
@@ -158,7 +158,7 @@ pub(crate) mod tests {
             Route::new(RouteMethod::Put, "/shelf/{name}", &UnusedAction, "Add a shelf"),
         ],
         metrics: None,
-        may_half_close: true,
+        delivery_paths: &[],
         check_cluster: crate::doctor::check_replicated,
     });
 }

@@ -84,10 +84,6 @@ impl ChatEndpoint {
 }
 
 impl SharedPortProtocol for ChatEndpoint {
-    fn first_bytes(&self) -> &'static [u8] {
-        b"GET / "
-    }
-
     fn serves_path(&self, path: &str) -> bool {
         path == "/"
     }

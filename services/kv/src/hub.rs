@@ -137,6 +137,8 @@ pub struct WatchHub {
     delivered: watch::Sender<()>,
     /// Whether authentication is on, and the revision of users and roles, as of the last delivery.
     auth_status: watch::Sender<AuthStatus>,
+    /// Held by the one stream that retries a refused read. All others wait for the lock instead of polling the node.
+    retrying_stream: tokio::sync::Mutex<()>,
 }
 
 impl WatchHub {
@@ -154,6 +156,7 @@ impl WatchHub {
                 revision: 0,
                 key: Bytes::new(),
             }),
+            retrying_stream: tokio::sync::Mutex::default(),
         });
         hub.node.supervise(
             "the task that delivers changes to watches",
@@ -171,6 +174,16 @@ impl WatchHub {
     /// Waits for the memory for a copy of a response. Small ones need none.
     pub async fn reserve_response(&self, bytes: usize) -> Option<Permit> {
         self.memory.reserve_response(bytes).await
+    }
+
+    /// Waits for a view of this node's tables; `None` once the node has stopped. A node refuses reads while it is busy,
+    /// and after a restart until it reaches a majority.
+    pub(super) async fn wait_for_view(&self) -> Option<ReadView> {
+        if let Ok(view) = self.node.local_view().await {
+            return Some(view);
+        }
+        let _turn = self.retrying_stream.lock().await;
+        self.node.wait_for_local_view().await
     }
 
     /// A new stream id.

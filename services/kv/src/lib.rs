@@ -7,7 +7,8 @@
 //! ```
 //! Clients rely on this order: responses to requests come in the order of the requests, and before any event of the
 //! watch. Events come once and in the order of revisions, and all events of a revision come in one response, unless the
-//! client allows fragments. A progress notification never names a revision that still has events to come.
+//! client allows fragments. A progress notification never names a revision that still has events to come, and never
+//! moves a watch back before its start.
 //!
 //! Clients also wait in [`Renewals`] for the renewals of their leases, and in [`Elections`] for locks.
 

@@ -7,6 +7,7 @@ use kv::{
     auth::AuthStatus,
     events::{compact_revision, events_since, is_removed, revision},
 };
+use service::RequestError;
 use tokio::sync::{mpsc, watch};
 
 use crate::{
@@ -22,10 +23,20 @@ const DELIVERIES_WAITING_MAX: usize = 256;
 #[derive(Debug)]
 struct Watch {
     spec: WatchSpec,
+    /// The first revision that the client wants. It may be ahead of this node.
+    first_revision: u64,
     /// True if it has had a response since the last round of progress notifications.
     was_notified: bool,
     /// True if it gets no more events. Its id stays in use until the client cancels it.
     has_ended: bool,
+}
+
+impl Watch {
+    /// True if a progress notification with this revision would move the watch backwards. After a reconnect, clients
+    /// resume behind the last notification, and would get changes from before their start.
+    const fn is_ahead_of(&self, revision: u64) -> bool {
+        !self.has_ended && self.first_revision > revision + 1
+    }
 }
 
 /// What a stream has to do next.
@@ -109,7 +120,14 @@ impl<'c, C: WatchClient> WatchStream<'c, C> {
         self.send_requested_progress().await
     }
 
-    /// Sends a progress notification once all watches have reached the current revision.
+    /// True if a watch can still get events.
+    #[must_use]
+    pub fn has_live_watches(&self) -> bool {
+        self.watches.values().any(|watch| !watch.has_ended)
+    }
+
+    /// Sends a progress notification once all watches have reached the current revision, and the store has reached the
+    /// start of each watch.
     pub async fn request_progress(&mut self) -> Result<(), StreamEnd> {
         self.requested_progress = Some(revision(&self.read().await?)?);
         self.send_requested_progress().await
@@ -127,10 +145,9 @@ impl<'c, C: WatchClient> WatchStream<'c, C> {
         };
         let start = spec.start_revision;
         let from = if start == 0 { current + 1 } else { start.max(1).unsigned_abs() };
-        self.watches.insert(
-            id,
-            Watch { spec: WatchSpec { id, ..spec }, was_notified: true, has_ended: false },
-        );
+        let spec = WatchSpec { id, ..spec };
+        let watch = Watch { spec, first_revision: from, was_notified: true, has_ended: false };
+        self.watches.insert(id, watch);
         self.send(current, WatchResponse::Created(id)).await?;
         // etcd treats a store that was never compacted as compacted at revision -1.
         let compact_revision = compact_revision(&view)?.map_or(-1, u64::cast_signed);
@@ -305,6 +322,10 @@ impl<'c, C: WatchClient> WatchStream<'c, C> {
         else {
             return Ok(());
         };
+        // Clients apply this response to every watch of the stream.
+        if self.watches.values().any(|watch| watch.is_ahead_of(synced_revision)) {
+            return Ok(());
+        }
         self.requested_progress = None;
         self.send(synced_revision, WatchResponse::Progress(None)).await
     }
@@ -317,7 +338,8 @@ impl<'c, C: WatchClient> WatchStream<'c, C> {
         for id in self.watches.keys().copied().collect::<Vec<_>>() {
             let watch = self.watches.get_mut(&id).expect("the id is that of a watch");
             let was_notified = std::mem::take(&mut watch.was_notified);
-            if watch.spec.wants_progress && !was_notified && !watch.has_ended {
+            let is_due = watch.spec.wants_progress && !was_notified && !watch.has_ended;
+            if is_due && !watch.is_ahead_of(synced_revision) {
                 let response = WatchResponse::Progress(Some(id));
                 self.send(synced_revision, response).await?;
             }
@@ -328,7 +350,7 @@ impl<'c, C: WatchClient> WatchStream<'c, C> {
     /// The revision up to which all watches of the stream have got their events. `None` if one of them has not, or if a
     /// response has already named a later revision.
     async fn synced_revision(&mut self) -> Result<Option<u64>, StreamEnd> {
-        if self.watches.values().all(|watch| watch.has_ended) {
+        if !self.has_live_watches() {
             let view = self.read().await?;
             return Ok(Some(revision(&view)?));
         }
@@ -357,8 +379,11 @@ impl<'c, C: WatchClient> WatchStream<'c, C> {
         }
     }
 
+    /// Waits until the node can be read. A refusal must not end the stream: etcd's Go client gives its watches up for
+    /// good after "no leader" or "too many requests".
     async fn read(&self) -> Result<ReadView, StreamEnd> {
-        self.hub.node.local_view().await.map_err(|error| StreamEnd::Failed(error.into()))
+        let view = self.or_disconnected(self.hub.wait_for_view()).await?;
+        view.ok_or_else(|| StreamEnd::Failed(RequestError::Stopped.into()))
     }
 }
 

@@ -18,7 +18,7 @@ fn http_api(system: &Weak<Chat>) -> HttpApi {
         has_leader: true,
         routes: framework::route::bind(http_chat::ROUTES, system),
         metrics: Some(framework::bind_metrics(http_chat::write_metrics, system)),
-        may_half_close: false,
+        delivery_paths: &[],
         check_cluster: framework::doctor::check_replicated,
     }
 }

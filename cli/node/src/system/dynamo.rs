@@ -16,7 +16,7 @@ fn http_api(system: &Weak<LeaderlessStore>) -> HttpApi {
         has_leader: false,
         routes: framework::route::bind(http_dynamo::ROUTES, system),
         metrics: None,
-        may_half_close: true,
+        delivery_paths: &[],
         check_cluster: http_dynamo::check_cluster,
     }
 }

@@ -21,7 +21,7 @@ fn http_api(system: &Weak<KeyValueStore>) -> HttpApi {
             |server, page| etcd::write_metrics(server, page),
             system,
         )),
-        may_half_close: true,
+        delivery_paths: &[],
         check_cluster: framework::doctor::check_replicated,
     }
 }

@@ -23,7 +23,7 @@ fn shop_api(system: &Weak<Shop>) -> HttpApi {
         has_leader: true,
         routes: framework::route::bind(http_shop::ROUTES, system),
         metrics: None,
-        may_half_close: true,
+        delivery_paths: &[],
         check_cluster: framework::doctor::check_replicated,
     }
 }

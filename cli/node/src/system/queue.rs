@@ -17,7 +17,7 @@ fn http_api(system: &Weak<WorkQueue>) -> HttpApi {
         has_leader: true,
         routes: framework::route::bind(http_queue::ROUTES, system),
         metrics: Some(framework::bind_metrics(http_queue::write_metrics, system)),
-        may_half_close: false,
+        delivery_paths: &["/dequeue"],
         check_cluster: framework::doctor::check_replicated,
     }
 }

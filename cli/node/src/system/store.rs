@@ -17,7 +17,7 @@ fn http_api(system: &Weak<ReplicatedStore>) -> HttpApi {
         has_leader: true,
         routes: framework::route::bind(http_store::ROUTES, system),
         metrics: Some(framework::bind_metrics(http_store::write_metrics, system)),
-        may_half_close: true,
+        delivery_paths: &[],
         check_cluster: framework::doctor::check_replicated,
     }
 }

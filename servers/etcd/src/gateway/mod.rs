@@ -1,4 +1,4 @@
-//! The JSON gateway: etcd's services over HTTP/1.1 and JSON, under `/v3/`.
+//! The JSON gateway: etcd's services over HTTP/1.1 and JSON, under `/v3/` and `/v3beta/`.
 //!
 //! ```text
 //!   HTTP ─▶ call ─▶ a method of the services ─┬▶ response     one message
@@ -39,12 +39,15 @@ use super::{EtcdService, MESSAGE_BYTES_MAX, methods::Method};
 /// The longest body, in bytes: the largest message in base64, with some space for field names.
 const BODY_BYTES_MAX: usize = 2 * MESSAGE_BYTES_MAX;
 
-/// The first bytes of a connection whose client calls the gateway.
-pub(crate) const FIRST_BYTES: &[u8] = b"POST /v3/";
+/// The prefix of the gateway's paths.
+const PREFIX: &str = "/v3/";
 
-/// True if `path` belongs to the gateway.
-pub(crate) fn is_gateway_path(path: &str) -> bool {
-    path.starts_with("/v3/")
+/// The prefix of etcd 3.3, which etcd 3.5 still serves and some clients use by default.
+const BETA_PREFIX: &str = "/v3beta/";
+
+/// The rest of a path behind the gateway's prefix; `None` if the path does not belong to the gateway.
+pub(crate) fn strip_prefix(path: &str) -> Option<&str> {
+    path.strip_prefix(PREFIX).or_else(|| path.strip_prefix(BETA_PREFIX))
 }
 
 impl EtcdService {
@@ -77,10 +80,12 @@ impl EtcdService {
     /// The services for an HTTP client. Like everywhere on this port it may authenticate with a password, and name a
     /// session with an idempotency key. etcd's own gateway has neither.
     async fn for_http_request(&self, head: &mut Parts, body: &[u8]) -> Result<Self, ApiError> {
-        let (path, headers) = (head.uri.path(), &mut head.headers);
+        let route = strip_prefix(head.uri.path()).unwrap_or_default();
+        let headers = &mut head.headers;
         // Other requests are not repeated in a session, and may contain a password.
-        let session = session_of(headers)?.filter(|_| path.starts_with("/v3/kv/"));
-        let fingerprint = || fingerprint::fingerprint_of(&[path], body);
+        let session = session_of(headers)?.filter(|_| route.starts_with("kv/"));
+        // A request is the same under either prefix.
+        let fingerprint = || fingerprint::fingerprint_of(&[&format!("{PREFIX}{route}")], body);
         let session = session
             .map(|session| fingerprint::with_fingerprint(&self.node_server, session, fingerprint));
         let credentials = headers.get(AUTHORIZATION).and_then(|value| value.to_str().ok());

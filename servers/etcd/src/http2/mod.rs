@@ -47,7 +47,7 @@ pub(crate) use hpack::HEADER_LIST_BYTES_MAX;
 use router::Router;
 use sender::Sender;
 
-/// The most requests of a connection that hyper has in flight at once.
+/// The most requests of a connection that hyper has in flight at once. Clients hold further ones back until one ends.
 const STREAMS_MAX: u32 = 4096;
 
 /// The capacity of each direction of the pipe, in bytes.

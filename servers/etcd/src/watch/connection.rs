@@ -1,6 +1,6 @@
 //! [`Connection`]: translates between etcd's messages and a [`WatchStream`].
 
-use std::{pin::pin, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use etcd_messages::etcdserverpb::{WatchRequest, watch_request::RequestUnion};
 use kernel::ReadView;
@@ -35,24 +35,34 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    /// Serves the stream until the client disconnects.
+    /// Serves the stream until nothing more can be sent on it, or the client disconnects.
     pub(super) async fn serve(self, requests: Streaming<WatchRequest>) {
-        let status = match self.run(requests).await {
-            Ok(status) => status,
-            Err(StreamEnd::Disconnected) => return,
+        let outcome = tokio::select! {
+            outcome = self.run(requests) => outcome,
+            status = self.etcd.wait_for_outage() => Ok(Some(status)),
+        };
+        let status = match outcome {
+            Ok(Some(status)) => status,
+            // Closing the channel ends the stream with the status OK.
+            Ok(None) | Err(StreamEnd::Disconnected) => return,
             Err(StreamEnd::Failed(failure)) => errors::read_failure(failure),
         };
         // The client may have just disconnected.
         let _ = self.responses.send(Err(status)).await;
     }
 
-    /// Returns the status with which the stream ends.
-    async fn run(&self, mut requests: Streaming<WatchRequest>) -> Result<Status, StreamEnd> {
+    /// Returns the error of a request that cannot be received, or `None` if the stream has finished.
+    async fn run(
+        &self,
+        mut requests: Streaming<WatchRequest>,
+    ) -> Result<Option<Status>, StreamEnd> {
         let mut stream = WatchStream::new(&self.etcd.watch_hub, self);
         let mut progress = interval_at(Instant::now() + PROGRESS_INTERVAL, PROGRESS_INTERVAL);
-        let (mut is_reading, mut is_first) = (true, true);
-        let mut leader_lost = pin!(self.etcd.leader_lost());
-        loop {
+        let mut is_reading = true;
+        let mut is_first = true;
+        // jetcd cancels a watch and half-closes its stream, but never resets it. If the server left such streams open,
+        // they would reach the connection's limit.
+        while is_reading || stream.has_live_watches() {
             tokio::select! {
                 request = requests.message(), if is_reading => match request {
                     Ok(Some(request)) => {
@@ -64,14 +74,14 @@ impl Connection {
                     }
                     // A client that sends no more requests still gets events.
                     Ok(None) => is_reading = false,
-                    Err(status) => return Ok(status),
+                    Err(status) => return Ok(Some(status)),
                 },
                 work = stream.next_work() => stream.perform(work).await?,
                 _ = progress.tick() => stream.send_periodic_progress().await?,
-                status = &mut leader_lost => return Ok(status),
                 () = self.closed() => return Err(StreamEnd::Disconnected),
             }
         }
+        Ok(None)
     }
 
     async fn queue(&self, response: PendingResponse) -> Result<(), StreamEnd> {

@@ -1,4 +1,4 @@
-//! Clients of the key/value store's service. They write, compact, renew leases, and watch from the past or from now on.
+//! Clients of the key/value store's service. They write, compact, renew leases, and watch from any revision.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -18,6 +18,9 @@ use super::{
 
 /// The revision that each watch of a stream must get next. Every revision has one change, and every watch wants all.
 type NextRevisions = BTreeMap<i64, u64>;
+
+/// Stands for the next revision of a watch that a compaction has ended.
+const COMPACTED: u64 = u64::MAX;
 
 pub(super) struct Clients {
     streams: Connections<NextRevisions>,
@@ -155,9 +158,13 @@ impl AtNode {
                 stream.cancel(id).await.ok()?;
             }
             if !watcher.watches.update(|watches| watches.contains_key(&id)) {
-                let from = self.recent_revision().await?;
+                // A client that comes from a node with a later revision starts in this node's future.
+                let lead = if client.one_in(8) { 16 } else { 0 };
+                let from = self.recent_revision().await? + lead;
                 watcher.watches.update(|watches| watches.insert(id, from));
                 stream.create(watch_all(id, from)).await.ok()?;
+            } else if client.one_in(2) {
+                stream.send_periodic_progress().await.ok()?;
             } else {
                 stream.request_progress().await.ok()?;
             }
@@ -175,7 +182,7 @@ fn watch_all(id: i64, from: u64) -> WatchSpec {
         start_revision: from.cast_signed(),
         wants_previous: true,
         may_split: false,
-        wants_progress: false,
+        wants_progress: true,
     }
 }
 
@@ -208,7 +215,7 @@ impl WatchClient for Watcher<'_> {
                     );
                 }
             }
-            WatchResponse::Progress(_) => {
+            WatchResponse::Progress(watch) => {
                 client.record(
                     "progress_notifications",
                     format_args!("is told of revision {revision}"),
@@ -218,11 +225,19 @@ impl WatchClient for Watcher<'_> {
                     is_complete,
                     format_args!("progress is {revision}, and a watch lacks changes up to it"),
                 );
+                let moves_back = watches.iter().any(|(id, next)| {
+                    let is_told = watch.is_none_or(|watch| watch == *id) && *next != COMPACTED;
+                    is_told && *next > revision + 1
+                });
+                client.require(
+                    !moves_back,
+                    format_args!("progress is {revision}, which moves a watch backwards"),
+                );
             }
             WatchResponse::Canceled(id, _) => drop(watches.remove(&id)),
             WatchResponse::Compacted { watch, revision } => {
                 // The id stays in use until the watch is canceled.
-                let next = watches.insert(watch, u64::MAX).unwrap_or_default();
+                let next = watches.insert(watch, COMPACTED).unwrap_or_default();
                 client.record(
                     "compacted_watches",
                     format_args!("watch {watch} is compacted at {revision}"),

@@ -1,10 +1,11 @@
 //! The JSON gateway and the plain HTTP pages, which share a port with gRPC.
 
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Write};
 
 use harness::{
     TIMEOUT,
     http::{Response, open, send, text_of},
+    wait_until,
 };
 use serde_json::{Value, json};
 
@@ -54,6 +55,48 @@ fn keys_are_base64_and_wide_numbers_are_texts() {
 }
 
 #[test]
+fn the_gateway_is_also_served_under_the_beta_prefix() {
+    let cluster = start();
+    post(&cluster, "/v3beta/kv/put", &json!({"key": "YQ==", "value": "MQ=="}));
+    let found = post(&cluster, "/v3beta/kv/range", &json!({"key": "YQ=="}));
+    assert_eq!(found["kvs"][0]["value"], "MQ==");
+    assert_eq!(request(&cluster, "POST", "/v3beta/nothing", "{}").status, 404);
+}
+
+#[test]
+fn a_write_with_an_idempotency_key_takes_effect_once_under_both_prefixes() {
+    let cluster = Cluster::start(Program::Archipel, 1);
+    let port = cluster.nodes[0].client_port;
+    for path in ["/v3beta/kv/put", "/v3beta/kv/put", "/v3/kv/put"] {
+        let response =
+            send(port, "POST", path, "x-client-id: a\r\nx-serial: 1\r\n", r#"{"key":"YQ=="}"#);
+        assert_eq!(response.json()["header"]["revision"], "2", "{path}: {response:?}");
+    }
+}
+
+#[test]
+fn a_candidate_that_disconnects_leaves_the_line_whatever_its_first_request_was() {
+    let cluster = Cluster::start(Program::Archipel, 1);
+    for lease in [7, 8] {
+        post(&cluster, "/v3/lease/grant", &json!({"ID": lease, "TTL": 3600}));
+    }
+    post(&cluster, "/v3/lock/lock", &json!({"name": "ZQ==", "lease": 7}));
+    let lock = json!({"name": "ZQ==", "lease": 8});
+    let keys = json!({"key": "ZS8=", "range_end": "ZTA="});
+    let candidates = || post(&cluster, "/v3/kv/range", &keys)["count"].clone();
+    for path in ["/v3/lock/lock", "/v3beta/lock/lock"] {
+        // Libraries ask for the version first, to choose the prefix.
+        let version = b"GET /version HTTP/1.1\r\nhost: x\r\n\r\n";
+        let mut socket = open(cluster.nodes[0].address(), version, TIMEOUT).unwrap();
+        assert_eq!(Response::read(&mut BufReader::new(&socket)).unwrap().status, 200);
+        socket.write_all(text_of("POST", path, "", &lock.to_string()).as_bytes()).unwrap();
+        wait_until("the candidate waits", || candidates() == "2");
+        drop(socket);
+        wait_until("the candidate has left", || candidates() == "1");
+    }
+}
+
+#[test]
 fn leases_are_granted_renewed_and_revoked() {
     let cluster = start();
     let granted = post(&cluster, "/v3/lease/grant", &json!({"TTL": "100", "ID": 7}));
@@ -95,6 +138,16 @@ fn errors_have_a_status_a_code_and_etcds_text() {
     }
     assert_eq!(request(&cluster, "GET", "/v3/kv/range", "").status, 405);
     assert_eq!(request(&cluster, "POST", "/v3/nothing", "{}").status, 404);
+}
+
+#[test]
+fn keys_and_values_are_limited_only_by_the_size_of_the_request() {
+    let cluster = start();
+    // A key of 6,000 bytes and a value of 1,200,000, both above the limits of the HTTP API.
+    let key = "YWFh".repeat(2_000);
+    let value = "YWFh".repeat(400_000);
+    post(&cluster, "/v3/kv/put", &json!({"key": key, "value": value}));
+    assert!(post(&cluster, "/v3/kv/range", &json!({"key": key}))["kvs"][0]["value"] == value);
 }
 
 #[test]

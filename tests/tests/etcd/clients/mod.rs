@@ -7,7 +7,10 @@ mod kube_apiserver;
 mod kubernetes;
 mod leader;
 mod libraries;
+mod outages;
 mod patroni;
+mod watch_stream;
+mod watches;
 mod workers;
 
 use std::{ffi::OsStr, process::Command};

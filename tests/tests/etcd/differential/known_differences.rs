@@ -64,6 +64,12 @@ pub(crate) const KNOWN_DIFFERENCES: &[KnownDifference] = &[
         avoid: |_, _| {},
     },
     KnownDifference {
+        sentence: "3.4.23 reports progress to a watch from a future revision. Like 3.5.22, ours holds it back, so the \
+         test starts no watch later than the next revision.",
+        source: "mvcc/watchable_store.go, progressIfSync: 3.5.22 compares the revision with startRev",
+        avoid: start_by_the_next_revision,
+    },
+    KnownDifference {
         sentence: "HashKV returns the hashed revision only since 3.6, so this field is not compared.",
         source: "etcdserverpb/rpc.proto of 3.6, HashKVResponse: field 4",
         avoid: |_, _| {},
@@ -168,6 +174,12 @@ fn start_after_the_compacted(situation: &Situation, operation: &mut Operation) {
         && situation.compacted > 0
     {
         create.start_revision += 1;
+    }
+}
+
+fn start_by_the_next_revision(situation: &Situation, operation: &mut Operation) {
+    if let Operation::Watch { create, .. } = operation {
+        create.start_revision = create.start_revision.min(situation.newest + 1);
     }
 }
 

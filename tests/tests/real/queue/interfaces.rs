@@ -2,11 +2,15 @@
 
 use std::{
     io::{BufRead, BufReader, Read, Write},
-    net::TcpStream,
+    net::{Shutdown, TcpStream},
     time::{Duration, Instant},
 };
 
-use harness::{Cluster, TIMEOUT, wait_until};
+use harness::{
+    Cluster, TIMEOUT,
+    http::{open, read_response, text_of},
+    wait_until,
+};
 use serde_json::json;
 
 use super::{SYSTEM, dequeue, email, end, get, put, take, waiting_consumers};
@@ -51,6 +55,14 @@ impl Beanstalk {
     fn request(&mut self, text: &str) -> String {
         self.send(text);
         self.line()
+    }
+
+    /// Closes the sending side, as `nc -N` does, and returns all further replies.
+    fn half_close(mut self) -> String {
+        self.0.get_ref().shutdown(Shutdown::Write).unwrap();
+        let mut replies = String::new();
+        self.0.read_to_string(&mut replies).unwrap();
+        replies
     }
 
     /// Reads the body that follows this reply line.
@@ -133,6 +145,61 @@ fn a_lost_connection_releases_its_tasks() {
     drop(holder);
     let task = take(&mut http, "?wait=20");
     assert_eq!(end(&mut http, "complete", &task, json!({})), 200);
+}
+
+#[test]
+fn a_reserve_on_a_half_closed_connection_gets_a_job_or_times_out() {
+    let mut cluster = Cluster::new("queue-half-closed", 1);
+    let ports = cluster.add_ports("--beanstalkd-address");
+    cluster.start_all_steady(&SYSTEM);
+    let replies_to = |requests: &str| {
+        let mut client = Beanstalk::connect(ports[0]);
+        client.send(requests);
+        client.half_close()
+    };
+    assert_eq!(replies_to("reserve\r\nreserve-with-timeout 3600"), "TIMED_OUT\r\n".repeat(2));
+    assert_eq!(
+        replies_to("put 0 0 3600 1\r\nx\r\nreserve\r\nreserve\r\nuse next"),
+        "INSERTED 1\r\nRESERVED 1 1\r\nx\r\nTIMED_OUT\r\nUSING next\r\n"
+    );
+    let mut worker = Beanstalk::connect(ports[0]);
+    assert_eq!(worker.request("reserve"), "RESERVED 1 1", "the closed connection released the job");
+    assert_eq!(worker.line(), "x");
+    assert_eq!(worker.request("delete 1"), "DELETED");
+
+    enter_event_loop(&mut worker);
+    worker.send("reserve");
+    wait_until("the worker waits", || waiting_consumers(&cluster, 0) == 1);
+    assert_eq!(worker.half_close(), "TIMED_OUT\r\n");
+
+    // The node buffers only 64 KiB of a waiting client, so the end is behind bytes that it has not read.
+    let long_put = format!("put 0 0 3600 90000\r\n{}", "y".repeat(90_000));
+    let replies = replies_to(&format!("reserve\r\n{long_put}"));
+    assert!(replies.starts_with("TIMED_OUT\r\nINSERTED "), "{replies}");
+}
+
+#[test]
+fn a_half_closed_http_client_gets_its_response_unless_it_waits_for_a_task() {
+    let cluster = Cluster::start_steady("queue-half-closed-http", 1, &SYSTEM);
+    let node = &cluster.nodes[0];
+    let send_and_half_close = |request: String| {
+        // The node finds the request and the end of the connection together.
+        node.pause();
+        let socket = open(node.address(), request.as_bytes(), TIMEOUT).unwrap();
+        socket.shutdown(Shutdown::Write).unwrap();
+        node.resume();
+        read_response(socket)
+    };
+    let response = send_and_half_close(text_of("POST", "/task", "", &email("x").to_string()));
+    assert_eq!(response.unwrap().status, 202);
+    assert!(send_and_half_close(text_of("GET", "/dequeue?queue=empty&wait=60", "", "")).is_none());
+
+    let request = text_of("GET", "/dequeue?queue=empty&wait=60", "", "");
+    let waiting = open(node.address(), request.as_bytes(), TIMEOUT).unwrap();
+    wait_until("the consumer waits", || waiting_consumers(&cluster, 0) == 1);
+    waiting.shutdown(Shutdown::Write).unwrap();
+    assert!(read_response(waiting).is_none());
+    wait_until("the consumer has left", || waiting_consumers(&cluster, 0) == 0);
 }
 
 #[test]

@@ -16,7 +16,7 @@ use http_body_util::BodyExt;
 use hyper::{HeaderMap, Method, Request, StatusCode};
 use tonic::{Code, Status};
 
-use super::{is_gateway_path, route};
+use super::{route, strip_prefix};
 use services::FakeServices;
 
 /// A response with its whole body.
@@ -174,9 +174,12 @@ async fn an_unknown_path_is_not_found_as_in_etcd() {
 }
 
 #[test]
-fn only_paths_below_v3_are_for_the_gateway() {
-    assert!(is_gateway_path("/v3/kv/range") && is_gateway_path("/v3/nothing"));
-    assert!(!is_gateway_path("/v3") && !is_gateway_path("/version") && !is_gateway_path("/kv/v3/"));
+fn only_paths_below_its_prefixes_are_for_the_gateway() {
+    assert_eq!(strip_prefix("/v3/kv/range"), Some("kv/range"));
+    assert_eq!(strip_prefix("/v3beta/nothing"), Some("nothing"));
+    for path in ["/v3", "/v3beta", "/version", "/kv/v3/"] {
+        assert_eq!(strip_prefix(path), None, "{path}");
+    }
 }
 
 #[tokio::test]

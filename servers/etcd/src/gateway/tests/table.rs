@@ -63,3 +63,12 @@ fn every_path_has_its_method() {
         assert_eq!(found.to_lowercase(), method.replace('_', ""), "{path}");
     }
 }
+
+#[test]
+fn every_path_is_also_served_under_the_beta_prefix() {
+    let method_at = |path: &str| Method::find_in_gateway(path).map(|method| method.path);
+    for (path, _) in ROUTES {
+        assert_eq!(method_at(&path.replace("/v3/", "/v3beta/")), method_at(path), "{path}");
+        assert_eq!(method_at(&path.replace("/v3/", "/v3alpha/")), None, "{path}");
+    }
+}
