@@ -34,7 +34,8 @@ pub(crate) async fn run(command: &LeaderCommand) -> CommandResult {
     let LeaderCommand::Transfer(options) = command;
     let body = api::to_json(&Transfer { to: options.to.clone() });
     let request = Request::post("/leader/transfer", &body);
-    let reply = options.cluster.cluster()?.send(&request).await?.error_for_status()?;
+    let reply =
+        options.cluster.current_cluster().await?.send(&request).await?.error_for_status()?;
     if options.cluster.json {
         print_json(&reply.body);
     } else {

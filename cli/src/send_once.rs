@@ -12,8 +12,8 @@ pub(crate) async fn send(cluster: &Cluster, request: &Request<'_>) -> CommandRes
     let mut reasons = Vec::new();
     for address in cluster.addresses() {
         match cluster.send_to(address, request, cluster.timeout()).await {
-            // A node that stops or has left has done nothing, so the next one can be asked.
-            Ok(reply) if reply.code() == "stopping" => {
+            // A node that stops, has left or is fenced has done nothing, so the next one can be asked.
+            Ok(reply) if matches!(reply.code(), "stopping" | "no_leader") => {
                 reasons.push(format!("{address}: {}", escape_line(reply.error())));
             }
             Ok(reply) => return Ok(reply),

@@ -89,9 +89,7 @@ async fn watch(cluster: &Cluster, json: bool) -> CommandResult {
         }
         let width = terminal_width();
         let mut lines = table(&nodes).without_columns_to_fit(width, &OPTIONAL_COLUMNS).lines(width);
-        if !is_serving(&nodes) {
-            lines.push(why_no_leader(&nodes).to_owned());
-        }
+        lines.extend(notes(&nodes));
         if live.show(&lines).is_err() {
             return Ok(Exit::Success);
         }
@@ -109,7 +107,16 @@ fn why_no_leader(nodes: &[NodeReport]) -> &'static str {
 
 /// True if there is a leader, or a node of a system that has none.
 fn is_serving(nodes: &[NodeReport]) -> bool {
-    nodes.iter().any(|node| matches!(&*node.status.role, "leader" | LEADERLESS_ROLE))
+    nodes.iter().any(|node| matches!(&*role(&node.status), "leader" | LEADERLESS_ROLE))
+}
+
+/// The lines below the table: why there is no leader, or else which nodes are out of contact with it.
+fn notes(nodes: &[NodeReport]) -> Vec<String> {
+    if !is_serving(nodes) {
+        return vec![adapt(why_no_leader(nodes))];
+    }
+    let problem = |node: &NodeReport| Some(node.isolation()?.problem(&escape_line(node.name())));
+    nodes.iter().filter_map(problem).collect()
 }
 
 fn show(nodes: Vec<NodeReport>, json: bool) -> CommandResult {
@@ -122,8 +129,8 @@ fn show(nodes: Vec<NodeReport>, json: bool) -> CommandResult {
         print_json(&json!({ "nodes": nodes }));
     } else {
         table(&nodes).without_columns_to_fit(terminal_width(), &OPTIONAL_COLUMNS).print();
-        if !is_serving {
-            eprintln!("{}", adapt(why_no_leader(&nodes)));
+        for note in notes(&nodes) {
+            eprintln!("{note}");
         }
     }
     Ok(if is_serving { Exit::Success } else { Exit::Unavailable })

@@ -429,6 +429,22 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn an_isolated_node_describes_the_cluster_only_if_no_other_node_does() {
+        const FENCED: &str = "HTTP/1.1 200 OK\r\nconnection: close\r\n\
+                              content-length: 22\r\n\r\n{\"isolation\":\"fenced\"}";
+        const HEALTHY: &str = "HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: 2\r\n\r\n{}";
+        let fenced = server(Some((Duration::ZERO, FENCED))).await;
+        let healthy = server(Some((Duration::ZERO, HEALTHY))).await;
+        let isolation = async |addresses| {
+            let reply =
+                Cluster::new(addresses).with_timeout(HOUR).send(&Request::get("/members")).await;
+            reply.unwrap().body["isolation"].clone()
+        };
+        assert!(isolation(vec![fenced.clone(), healthy]).await.is_null());
+        assert_eq!(isolation(vec![fenced]).await, "fenced");
+    }
+
+    #[tokio::test]
     async fn a_node_that_hangs_is_passed_over() {
         for request in [Request::get("/kv/a"), Request::post("/kv", "{}")] {
             let hanging = [server(None).await, server(None).await];

@@ -29,6 +29,8 @@ pub(crate) const PROGRAM_HEADER: (&str, &str) = ("sec-program", "archipel");
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The longest time that a node may take to accept a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long to wait for each other node after an isolated one has responded.
+const SECOND_OPINION_TIMEOUT: Duration = Duration::from_secs(1);
 /// The most idle connections in the pool.
 const IDLE_CONNECTIONS_MAX: usize = 256;
 
@@ -128,6 +130,16 @@ impl Cluster {
         Self { connect_options, pool: Arc::new(Pool { preferred, ..Pool::default() }), ..self }
     }
 
+    /// Returns the cluster with other addresses, `host:port`. The first one is tried first.
+    ///
+    /// # Panics
+    /// If there are no addresses.
+    #[must_use]
+    pub fn with_addresses(self, addresses: Vec<String>) -> Self {
+        assert!(!addresses.is_empty(), "a cluster has at least one node");
+        Self { addresses: addresses.into(), pool: Arc::default(), ..self }
+    }
+
     /// Returns the cluster with another timeout for requests; the default is ten seconds.
     #[must_use]
     pub fn with_timeout(self, timeout: Duration) -> Self {
@@ -163,6 +175,9 @@ impl Cluster {
     /// second, the next one is tried too. All requests but `GET` carry an idempotency key, so they take effect once,
     /// however often they are sent. If the cluster has no room for the key, the request is sent without one, and is
     /// not repeated once its outcome is unknown.
+    ///
+    /// The response to `GET /status` or `GET /members` comes from a node that is in contact with the leader, if such a
+    /// node responds. Otherwise it has the field `isolation`.
     ///
     /// # Errors
     /// [`Error::Unavailable`] or [`Error::Unknown`]. A definite refusal is a response: see [`Reply::error_for_status`].
@@ -200,7 +215,28 @@ impl Cluster {
         let headers = session.as_ref().map_or_else(String::new, Session::headers);
         let result = Attempts::new(self, request, &headers, wait).run().await;
         session.into_iter().for_each(|session| self.pool.sessions.put_back(session));
-        result
+        let response = result?;
+        if is_from_isolated_node(request, &response.0) {
+            return Ok(self.ask_other_nodes(request).await.unwrap_or(response));
+        }
+        Ok(response)
+    }
+
+    /// Sends a read once to each node but the last one that responded, until one is in contact with the leader.
+    async fn ask_other_nodes(&self, request: &Request<'_>) -> Option<(Reply, Vec<u8>)> {
+        let isolated = self.preferred();
+        for (node, address) in self.addresses.iter().enumerate() {
+            if node != isolated
+                && let Ok((reply, body)) =
+                    self.send_raw_to(address, request, SECOND_OPINION_TIMEOUT).await
+                && reply.status == 200
+                && !is_from_isolated_node(request, &reply)
+            {
+                self.prefer(node);
+                return Some((reply, body));
+            }
+        }
+        None
     }
 
     /// The node to try first: the last one that responded.
@@ -315,6 +351,11 @@ impl Cluster {
         let reply = Reply { status: response.status, revision: response.revision, body };
         Ok((reply, response.body))
     }
+}
+
+/// True if a node has described the cluster although it is fenced, removed or without a leader.
+fn is_from_isolated_node(request: &Request<'_>, reply: &Reply) -> bool {
+    matches!(request.path, "/status" | "/members") && reply.body["isolation"].is_string()
 }
 
 impl Pool {

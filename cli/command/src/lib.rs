@@ -17,6 +17,7 @@ pub mod progress;
 pub mod shell;
 pub mod status;
 pub mod stop_signals;
+pub mod survey;
 pub mod table;
 
 use exit::{CommandError, CommandResult, Exit};

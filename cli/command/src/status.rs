@@ -7,8 +7,11 @@ use std::{
 
 use api::node::NodeStatus;
 use client::{Cluster, Request};
-use framework::doctor::NodeReport;
+use framework::{Isolation, doctor::NodeReport};
 use serde_json::Value;
+
+/// The role that is shown for a removed node.
+const NOT_A_MEMBER: &str = "not a member";
 
 /// How long one node may take to respond.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
@@ -68,9 +71,17 @@ pub fn part(status: &NodeStatus) -> Option<&str> {
 
 /// The role for display: a follower without a vote is shown as a learner, and a removed node as no member.
 pub fn role(status: &NodeStatus) -> String {
+    if status.bootstrap.as_ref().is_some_and(|bootstrap| bootstrap.state == "fenced") {
+        return "fenced".to_owned();
+    }
+    match status.isolation.as_deref().and_then(Isolation::of_name) {
+        Some(Isolation::Removed) => return NOT_A_MEMBER.to_owned(),
+        Some(Isolation::WrongCluster) => return "wrong cluster".to_owned(),
+        _ => {}
+    }
     let role = match (status.role.as_str(), part(status)) {
         ("follower", Some("learner")) => "learner",
-        ("follower" | "pre-candidate", None) if !status.members.is_empty() => "not a member",
+        ("follower" | "pre-candidate", None) if !status.members.is_empty() => NOT_A_MEMBER,
         (role, _) => role,
     };
     role.to_owned()

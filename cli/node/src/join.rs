@@ -1,16 +1,19 @@
 //! Joins a running cluster: find the members, be added as a learner, catch up, become a voter.
+//!
+//! A node stores its cluster's id for good, so it acts only on a response that a [`Survey`] has confirmed.
 
 use std::{path::PathBuf, sync::Arc, time::Duration};
 
 use api::dynamo::JoiningMember;
-use api::node::{Bootstrap, ListedMember, MemberId, Members, NewMember, Promotion};
+use api::node::{ListedMember, MemberId, Members, NewMember, Promotion};
 use api::to_json;
 use client::{Cluster, Request};
 use command::{
     cluster::node_entry,
     exit::{CommandError, CommandResult, Exit},
+    survey::Survey,
 };
-use framework::{NodeHandle, NodeKind};
+use framework::{CommonServer, Isolation, NodeHandle, NodeKind};
 use kernel::{ClusterId, Index, NodeId};
 use tls::Credentials;
 use tokio::time::{Instant, sleep};
@@ -62,8 +65,10 @@ enum JoinState {
     InProgress,
     /// It was a member, but the cluster does not list it any more.
     NotListed,
-    /// The node that has responded is fenced or belongs to another bootstrap, so its members mean nothing.
-    AskedOtherCluster,
+    /// No node of its own cluster has confirmed the list of members.
+    Unconfirmed,
+    /// It has no data, and has stored another cluster id than the one that the nodes confirm.
+    WrongCluster,
 }
 
 impl Joiner {
@@ -84,31 +89,35 @@ impl Joiner {
         })
     }
 
-    /// Asks for the running cluster, until a node responds, and plans how this node starts.
+    /// Asks for the running cluster, until a node has confirmed its response, and plans how this node starts.
     pub(crate) async fn plan(&self) -> CommandResult<StartPlan> {
+        let mut logged = String::new();
         loop {
-            match self.members().await {
-                Ok(response) => {
-                    self.check_system(&response)?;
-                    let text = &response.cluster;
-                    let cluster = u128::from_str_radix(text, 16).map(ClusterId).map_err(|_| {
-                        CommandError::usage(
-                            "The server at the address to join is not a node of archipel.",
-                        )
-                    })?;
-                    leaderless::check_replicas(self.replicas, cluster)?;
-                    let members = leaderless::members_of(&response);
-                    return Ok(plan::joiner(
-                        cluster,
-                        (!self.system.has_leader()).then_some(members),
-                    ));
+            let warning = match Survey::of(&self.client()).await {
+                Ok(survey) => {
+                    let cluster = parse_cluster_id(&survey.best().members)?;
+                    match survey.confirmed() {
+                        Ok(view) => return self.plan_for(cluster, &view.members),
+                        Err(reason) => {
+                            format!("The cluster to join is not available yet. {reason}")
+                        }
+                    }
                 }
-                Err(error) => {
-                    tracing::warn!("The cluster to join does not respond yet. {error}");
-                }
+                Err(error) => format!("The cluster to join does not respond yet. {error}"),
+            };
+            if warning != logged {
+                tracing::warn!("{warning}");
+                logged = warning;
             }
             sleep(RETRY_PAUSE).await;
         }
+    }
+
+    fn plan_for(&self, cluster: ClusterId, response: &Members) -> CommandResult<StartPlan> {
+        self.check_system(response)?;
+        leaderless::check_replicas(self.replicas, cluster)?;
+        let members = leaderless::members_of(response);
+        Ok(plan::joiner(cluster, (!self.system.has_leader()).then_some(members)))
     }
 
     /// Checks that the cluster runs the same system as this node.
@@ -124,16 +133,16 @@ impl Joiner {
         )))
     }
 
-    /// Makes `node` a member, and a voter unless it should stay a learner. A node that was removed is not added again.
+    /// Makes the node a member, and a voter unless it should stay a learner. A removed node is not added again.
     pub(crate) async fn join(
-        mut self,
-        node: &NodeKind,
+        self,
+        server: &CommonServer,
         addresses: &Addresses,
     ) -> CommandResult<()> {
         let (mut has_logged_wait, mut not_listed) = (false, 0);
         let began_at = Instant::now();
         loop {
-            match self.advance(node, addresses, began_at.elapsed()).await {
+            match self.advance(server, addresses, began_at.elapsed()).await {
                 // The response to its promotion may have been lost.
                 Ok(JoinState::Voter) if has_logged_wait => {
                     tracing::info!("{IS_VOTER}");
@@ -141,7 +150,12 @@ impl Joiner {
                 }
                 Ok(JoinState::Voter | JoinState::Done) => return Ok(()),
                 Ok(JoinState::InProgress) => not_listed = 0,
-                Ok(JoinState::AskedOtherCluster) => self.addresses.rotate_left(1),
+                Ok(JoinState::Unconfirmed) => {}
+                Ok(JoinState::WrongCluster) => {
+                    if server.set_leaderless_cause(Isolation::WrongCluster) {
+                        tracing::error!("{}", self.wrong_cluster_message());
+                    }
+                }
                 Ok(JoinState::NotListed) => {
                     not_listed += 1;
                     if not_listed == NOT_LISTED_ATTEMPTS {
@@ -172,6 +186,16 @@ impl Joiner {
         )
     }
 
+    fn wrong_cluster_message(&self) -> String {
+        format!(
+            "{} has joined the wrong cluster: the nodes in --join have another cluster id than the one that it has \
+             stored, so it gets no data. Stop the node, move its data folder {} away, and start it again. If `archipel \
+             member list` shows it as a learner, first remove that member.",
+            self.name,
+            self.folder.display()
+        )
+    }
+
     /// True if the node has never been a member. If it was removed, its own log may not say so.
     fn may_join(&self, node: &NodeHandle) -> bool {
         host_io::may_ask_to_join(&self.folder).unwrap_or_else(|| {
@@ -194,18 +218,36 @@ impl Joiner {
     /// Takes the next step towards membership, for which the node has already waited this long.
     async fn advance(
         &self,
-        node: &NodeKind,
+        server: &CommonServer,
         addresses: &Addresses,
         waited: Duration,
     ) -> CommandResult<JoinState> {
-        let response = self.members().await?;
-        if response.bootstrap.as_ref().is_some_and(|other| is_other_cluster(other, node)) {
-            return Ok(JoinState::AskedOtherCluster);
+        let survey = Survey::of(&self.client()).await?;
+        let is_empty = server.node.replica().is_some_and(|node| node.status().last == Index(0));
+        let view = match survey.confirmed() {
+            Ok(view) => view,
+            Err(reason) if is_empty => return Err(CommandError::new(Exit::Unavailable, reason)),
+            // A member that restarts together with the others has nothing to report.
+            Err(_) => return Ok(JoinState::Unconfirmed),
+        };
+        let own_cluster = format!("{:032x}", server.cluster.0);
+        if is_empty && view.members.cluster != own_cluster {
+            return Ok(JoinState::WrongCluster);
         }
-        let node = match node {
+        // This node may have the only copy of the data, so it is not told to give that up.
+        if !view
+            .belongs_to(&own_cluster, Some(&framework::bootstrap_json(&server.node.bootstrap())))
+        {
+            return Ok(JoinState::Unconfirmed);
+        }
+        let cluster = &survey.client(self.client());
+        let response = &view.members;
+        let node = match &server.node {
             NodeKind::Replica(node) => node,
             NodeKind::Leaderless(node) => {
-                return self.advance_leaderless(node.id(), addresses, &response, waited).await;
+                return self
+                    .advance_leaderless(cluster, node.id(), addresses, response, waited)
+                    .await;
             }
         };
         let id = node.me().node.to_string();
@@ -213,15 +255,16 @@ impl Joiner {
         let listed = members.iter().find(|member| member.id == id.as_str());
         let part = listed.map(|listed| listed.part.as_str());
         if part.is_some() {
+            server.set_leaderless_cause(Isolation::NoLeader);
             self.record_joined();
         }
         match part {
             Some("voter") => Ok(JoinState::Voter),
             Some("learner") if self.stays_learner => Ok(JoinState::Done),
-            Some("learner") => self.promote(&id, members).await.map(|()| JoinState::Done),
+            Some("learner") => self.promote(cluster, &id, members).await.map(|()| JoinState::Done),
             Some(_) => Ok(JoinState::InProgress),
             None if self.may_join(node) => {
-                self.add(&id, addresses).await?;
+                self.add(cluster, &id, addresses).await?;
                 self.record_joined();
                 Ok(JoinState::InProgress)
             }
@@ -232,6 +275,7 @@ impl Joiner {
     /// The same for a system without a leader, whose nodes are members at once.
     async fn advance_leaderless(
         &self,
+        cluster: &Cluster,
         node: NodeId,
         addresses: &Addresses,
         response: &Members,
@@ -252,7 +296,7 @@ impl Joiner {
             peer_address: addresses.peer.clone(),
             client_address: addresses.client.clone(),
         };
-        if let Err(mut error) = self.send("POST", "/members", &to_json(&body)).await {
+        if let Err(mut error) = post(cluster, "/members", &to_json(&body)).await {
             if body.replacing.is_some() && waited < REPLACEMENT_TIMEOUT {
                 error.exit = Exit::Unavailable;
             }
@@ -264,23 +308,28 @@ impl Joiner {
         Ok(JoinState::InProgress)
     }
 
-    async fn add(&self, id: &str, addresses: &Addresses) -> CommandResult<()> {
+    async fn add(&self, cluster: &Cluster, id: &str, addresses: &Addresses) -> CommandResult<()> {
         let body = NewMember {
             id: Some(MemberId::Digits(id.into())),
             name: self.name.clone(),
             peer_address: addresses.peer.clone(),
             client_address: addresses.client.clone(),
         };
-        self.send("POST", "/members", &to_json(&body)).await?;
+        post(cluster, "/members", &to_json(&body)).await?;
         tracing::info!(
             "The cluster has added this node as a learner. It is receiving the data now."
         );
         Ok(())
     }
 
-    async fn promote(&self, id: &str, members: &[ListedMember]) -> CommandResult<()> {
+    async fn promote(
+        &self,
+        cluster: &Cluster,
+        id: &str,
+        members: &[ListedMember],
+    ) -> CommandResult<()> {
         let body = Promotion { replacing: self.find_replaced(id, members)? };
-        self.send("POST", &format!("/members/{id}/promote"), &to_json(&body)).await?;
+        post(cluster, &format!("/members/{id}/promote"), &to_json(&body)).await?;
         tracing::info!("{IS_VOTER}");
         Ok(())
     }
@@ -306,22 +355,16 @@ impl Joiner {
         let cluster = Cluster::new(self.addresses.clone()).with_timeout(REQUEST_TIMEOUT);
         cluster.with_connect_options(node_entry(config))
     }
-
-    async fn members(&self) -> CommandResult<Members> {
-        Ok(api::read(
-            &self.client().send(&Request::get("/members")).await?.error_for_status()?.body,
-        ))
-    }
-
-    async fn send(&self, method: &'static str, path: &str, body: &str) -> CommandResult<()> {
-        let request = Request { method, path, body };
-        self.client().send(&request).await?.error_for_status()?;
-        Ok(())
-    }
 }
 
-/// True if a node with this bootstrap does not serve, or has stored another disk for a first member than `node` has.
-fn is_other_cluster(other: &Bootstrap, node: &NodeKind) -> bool {
-    other.state != "serving"
-        || other.disputed_founder(&framework::bootstrap_json(&node.bootstrap())).is_some()
+async fn post(cluster: &Cluster, path: &str, body: &str) -> CommandResult<()> {
+    cluster.send(&Request::post(path, body)).await?.error_for_status()?;
+    Ok(())
+}
+
+fn parse_cluster_id(response: &Members) -> CommandResult<ClusterId> {
+    let id = u128::from_str_radix(&response.cluster, 16).map_err(|_| {
+        CommandError::usage("The server at the address to join is not a node of archipel.")
+    })?;
+    Ok(ClusterId(id))
 }

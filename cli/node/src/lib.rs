@@ -17,6 +17,7 @@ mod memory;
 mod options;
 pub mod plan;
 pub mod recording;
+mod removal;
 pub mod restore;
 mod root;
 mod run;

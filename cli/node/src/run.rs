@@ -6,7 +6,7 @@ use command::{
     exit::{CommandError, CommandResult, Exit},
     stop_signals::StopSignals,
 };
-use framework::{CommonServer, NodeKind, PageFile, server};
+use framework::{CommonServer, PageFile, server};
 use host_io::{FolderIdentity, HostConfig, NoticeSink, REPLACE_NODE_ADVICE, StartError};
 use kernel::FatalError;
 use tokio::{net::TcpListener, sync::watch};
@@ -18,7 +18,7 @@ use crate::{
     options::NodeOptions,
     plan::{self, Addresses, StartPlan},
     recording::ClusterReplay,
-    restore, root,
+    removal, restore, root,
     security::{self, Security},
     status_log, stop,
     system::StartedNode,
@@ -94,11 +94,12 @@ pub(crate) async fn run(
     );
     let server = Arc::new(server);
     tokio::spawn(framework::exposure::watch(Arc::clone(&server)));
+    tokio::spawn(removal::watch(Arc::clone(&server)));
     if options.security.require_root {
         tokio::spawn(root::create(Arc::clone(&server), security.root_password_hash.is_some()));
     }
     let opening = open_when_authentication_is_on(protected, &folder, Arc::clone(&server));
-    let joining = join_cluster(joiner, server.node.clone(), addresses);
+    let joining = join_cluster(joiner, Arc::clone(&server), addresses);
     let failing = async {
         tokio::select! { it = opening => it, it = joining => it }
     };
@@ -243,11 +244,11 @@ async fn open_when_authentication_is_on(
 /// Makes the node a member of the cluster to join. Returns only if that is impossible.
 async fn join_cluster(
     joiner: Option<Joiner>,
-    node: NodeKind,
+    server: Arc<CommonServer>,
     addresses: Addresses,
 ) -> CommandError {
     if let Some(joiner) = joiner
-        && let Err(error) = joiner.join(&node, &addresses).await
+        && let Err(error) = joiner.join(&server, &addresses).await
     {
         return error;
     }

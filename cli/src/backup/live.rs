@@ -1,7 +1,6 @@
 //! A backup from a running cluster, over the routes of [`framework::backup`].
 
 use std::{
-    cmp::Reverse,
     collections::BTreeMap,
     path::PathBuf,
     time::{Duration, Instant},
@@ -11,6 +10,7 @@ use api::node::{BACKUP_LEASE_SECONDS_MAX, BegunBackup, Members};
 use client::{Cluster, Reply, Request, SendError};
 use command::{
     exit::{CommandError, CommandResult, Exit},
+    survey::{NodeView, Survey},
     table::escape_line,
 };
 use node::{backup::summary::Summary, system};
@@ -41,7 +41,8 @@ pub(super) async fn back_up(
     watchdog: &Watchdog,
 ) -> CommandResult<FinishedBackup> {
     let mut first_error = None;
-    for node in preferred_first(cluster).await {
+    for address in &preferred_first(cluster).await {
+        let node = Node { cluster, address };
         let mut may_start_again = true;
         match node.back_up(options, watchdog, &mut may_start_again).await {
             Ok(((file, summary), origin)) => {
@@ -66,17 +67,17 @@ pub(super) async fn back_up(
     Err(first_error.expect("a cluster has at least one address"))
 }
 
-/// The nodes, beginning with those of the cluster that most of them belong to: one may have started again as another
-/// cluster. Those that do not respond quickly come last, because a node that hangs would delay the backup for long.
-async fn preferred_first(cluster: &Cluster) -> Vec<Node<'_>> {
-    let mut nodes = Vec::new();
-    for address in cluster.addresses() {
-        let node = Node { cluster, address };
-        nodes.push((node, node.probe(PROBE_TIMEOUT).await.map(|members| members.cluster)));
+/// The nodes in the order of a [`Survey`]. Those that do not respond quickly come after the others, because a node that
+/// hangs would delay the backup for long. A fenced node lacks the cluster's data, so it is a source only if no other
+/// node responds.
+async fn preferred_first(cluster: &Cluster) -> Vec<String> {
+    let Survey { views, silent } = Survey::once(&cluster.clone().with_timeout(PROBE_TIMEOUT)).await;
+    let (serving, mut fenced): (Vec<_>, Vec<_>) = views.into_iter().partition(NodeView::is_serving);
+    if !serving.is_empty() {
+        fenced.clear();
     }
-    let ids: Vec<String> = nodes.iter().filter_map(|(_, id)| id.clone()).collect();
-    nodes.sort_by_key(|(_, id)| Reverse(ids.iter().filter(|it| Some(*it) == id.as_ref()).count()));
-    nodes.into_iter().map(|(node, _)| node).collect()
+    let address = |view: NodeView| view.address;
+    serving.into_iter().map(address).chain(silent).chain(fenced.into_iter().map(address)).collect()
 }
 
 /// Tells the nodes of the backup's cluster that it was stored. The alert uses the latest time of any node, so some may

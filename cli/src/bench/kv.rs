@@ -221,7 +221,7 @@ impl Nodes {
         let mut processes = Processes::default();
         for address in cluster.addresses() {
             let status = status::request_status(cluster, address).await;
-            if status.is_null() {
+            if status.is_null() || status["isolation"].is_string() {
                 continue;
             }
             if api::read::<api::node::NodeStatus>(&status).role == "leader" {

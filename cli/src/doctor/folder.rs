@@ -6,7 +6,7 @@ use std::{
 };
 
 use command::exit::{CommandError, CommandResult};
-use framework::doctor::{Finding, NodeReport, Severity, is_slow, slow_disk};
+use framework::doctor::{Finding, NodeReport, Severity, is_slow, reference, slow_disk};
 use host_io::{FolderIdentity, REPLACE_NODE_ADVICE};
 use node::{
     check_folder,
@@ -136,7 +136,15 @@ fn unknown_cluster(dir: &Path) -> Finding {
 /// The finding for a folder that belongs to another cluster than the nodes that were queried.
 fn other_cluster(path: &str, own: &FolderIdentity, reports: &[NodeReport]) -> Option<Finding> {
     let own_cluster = format!("{:032x}", own.cluster.0);
-    let other = reports.iter().find(|it| it.responded() && it.status.cluster != own_cluster)?;
+    let reference = reference(reports)?;
+    let is_own = |report: &NodeReport| report.status.node.id == own.node.to_string();
+    // A node that is fenced or has joined the wrong cluster has a finding that names the cause.
+    if reports.iter().any(|report| is_own(report) && report.is_outsider(reference)) {
+        return None;
+    }
+    let mut members =
+        reports.iter().filter(|report| report.responded() && !report.is_outsider(reference));
+    let other = members.find(|report| report.status.cluster != own_cluster)?;
     Some(Finding::problem(
         "another-cluster",
         format!(

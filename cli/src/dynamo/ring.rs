@@ -67,8 +67,8 @@ impl RingOptions {
 
 pub(super) async fn run(options: &RingOptions) -> CommandResult {
     let path = options.path();
-    let body =
-        send(&options.cluster.cluster()?, &Request::get(&path)).await?.error_for_status()?.body;
+    let cluster = options.cluster.current_cluster().await?;
+    let body = send(&cluster, &Request::get(&path)).await?.error_for_status()?.body;
     if options.cluster.json {
         print_json(&body);
         return Ok(Exit::Success);

@@ -1,13 +1,14 @@
 //! `archipel member add`, `promote` and `remove`.
 
-use api::node::{ListedMember, MemberId, NewMember, NodeStatus, Promotion};
+use api::node::{ListedMember, MemberId, NewMember, Promotion};
 use api::to_json;
 use clap::Args;
-use client::{Reply, Request};
+use client::{Cluster, Reply, Request};
 use command::{
     cluster::ClusterOptions,
     exit::{CommandError, CommandResult, Exit},
     invocation::adapt,
+    survey::Survey,
     table::{escape_line, print_json},
 };
 
@@ -84,7 +85,7 @@ pub(super) async fn add(options: &AddOptions) -> CommandResult {
         client_address: options.client_address.clone(),
         id: options.id.map(|id| MemberId::Digits(id.to_string())),
     };
-    let reply = send(&options.cluster, "POST", "/members", &to_json(&body)).await?;
+    let reply = post(&options.cluster, "/members", &to_json(&body)).await?;
     print_result(&options.cluster, &reply, "is a learner now; promote it once it has caught up");
     Ok(Exit::Success)
 }
@@ -92,28 +93,35 @@ pub(super) async fn add(options: &AddOptions) -> CommandResult {
 pub(super) async fn promote(options: &PromoteOptions) -> CommandResult {
     let path = format!("/members/{}/promote", client::encode(&options.member));
     let body = to_json(&Promotion { replacing: options.replacing.clone() });
-    let reply = send(&options.cluster, "POST", &path, &body).await?;
+    let reply = post(&options.cluster, &path, &body).await?;
     print_result(&options.cluster, &reply, "is a voter now");
     Ok(Exit::Success)
 }
 
 pub(super) async fn remove(options: &RemoveOptions) -> CommandResult {
-    let status = options.cluster.cluster()?.send(&Request::get("/status")).await?;
-    if api::read::<NodeStatus>(&status.body).system == "dynamo" {
-        return remove_leaderless(options).await;
+    let cluster = options.cluster.cluster()?;
+    let survey = Survey::of(&cluster).await?;
+    let cluster = survey.client(cluster);
+    if survey.best().members.system == "dynamo" {
+        return remove_leaderless_from(&cluster, options).await;
     }
     let path = format!("/members/{}", client::encode(&options.member));
-    let reply = send(&options.cluster, "DELETE", &path, "").await?;
+    let request = Request { method: "DELETE", path: &path, body: "" };
+    let reply = cluster.send(&request).await?.error_for_status()?;
     print_result(&options.cluster, &reply, "is no longer a member; its process can be stopped");
     Ok(Exit::Success)
 }
 
 /// Removes a member of the leaderless store.
 pub(crate) async fn remove_leaderless(options: &RemoveOptions) -> CommandResult {
+    remove_leaderless_from(&options.cluster.current_cluster().await?, options).await
+}
+
+async fn remove_leaderless_from(cluster: &Cluster, options: &RemoveOptions) -> CommandResult {
     let query = if options.lost { "?lost=true" } else { "" };
     let path = format!("/members/{}{query}", client::encode(&options.member));
     let request = Request { method: "DELETE", path: &path, body: "" };
-    let reply = send_once::send(&options.cluster.cluster()?, &request).await?;
+    let reply = send_once::send(cluster, &request).await?;
     // The node's own message names a parameter of HTTP.
     if reply.code() == "does_not_respond" {
         let message = format!(
@@ -142,13 +150,9 @@ pub(crate) async fn remove_leaderless(options: &RemoveOptions) -> CommandResult 
     Ok(Exit::Success)
 }
 
-async fn send(
-    cluster: &ClusterOptions,
-    method: &'static str,
-    path: &str,
-    body: &str,
-) -> CommandResult<Reply> {
-    Ok(cluster.cluster()?.send(&Request { method, path, body }).await?.error_for_status()?)
+async fn post(options: &ClusterOptions, path: &str, body: &str) -> CommandResult<Reply> {
+    let cluster = options.current_cluster().await?;
+    Ok(cluster.send(&Request::post(path, body)).await?.error_for_status()?)
 }
 
 fn print_result(cluster: &ClusterOptions, reply: &Reply, result: &str) {

@@ -58,13 +58,16 @@ impl NodePair {
             if status.is_null() {
                 continue;
             }
-            let api::node::NodeStatus { system, node, role, .. } = api::read(&status);
+            let api::node::NodeStatus { system, node, role, isolation, .. } = api::read(&status);
             if system != "store" {
                 return Err(CommandError::usage(format!(
                     "{address} runs the system {}. Start the store with `archipel up --system redis`, or give the \
                      addresses of its nodes with --cluster.",
                     if system.is_empty() { "kv" } else { &system }
                 )));
+            }
+            if isolation.is_some() {
+                continue;
             }
             let name = node.name;
             let slot = if role == "leader" { &mut leader } else { &mut follower };

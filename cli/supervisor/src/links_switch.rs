@@ -108,7 +108,8 @@ impl Supervisor {
         let serves = health.is_some_and(|health| match &*health.role {
             "leader" | LEADERLESS_ROLE => true,
             "follower" => self.leader.is_some(),
-            role => role == "not a member" || Exclusion::of_role(role).is_some(),
+            "fenced" | "not a member" => true,
+            role => Exclusion::of_role(role).is_some(),
         });
         serves || process.is_held()
     }

@@ -210,7 +210,7 @@ impl OwnNodes {
         let cluster = self.cluster();
         for node in 0..self.count {
             let status = status::request_status(&cluster, &self.address(node)).await;
-            if api::read::<api::node::NodeStatus>(&status).role == "leader" {
+            if status::role(&api::read(&status)) == "leader" {
                 return Some(node);
             }
         }

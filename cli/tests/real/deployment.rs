@@ -37,10 +37,10 @@ fn items(line: &str) -> impl Iterator<Item = &str> {
 }
 
 /// The pods of a manifest on this machine. Each has a folder in place of its volume, and a port in place of its host.
-struct Pods {
-    service: &'static str,
-    folder: Folder,
-    first_port: u16,
+pub(super) struct Pods {
+    pub(super) service: &'static str,
+    pub(super) folder: Folder,
+    pub(super) first_port: u16,
 }
 
 impl Pods {
@@ -75,15 +75,18 @@ impl Pods {
         command
     }
 
+    /// Starts one pod of a StatefulSet.
+    pub(super) fn spawn(&self, set: &str, name: &str, port: u16) -> Process {
+        let args = nested(set, "args:").into_iter();
+        let args = args.map(|arg| self.localize(name, arg.trim().strip_prefix("- ").unwrap()));
+        // With `--port`, the node would not read ARCHIPEL_PORT. Its old name comes second.
+        Process::watch(self.command(set, name).args(args).env("PORT", port.to_string()))
+    }
+
     /// Starts the pods of a StatefulSet, given by name and port, and waits until their probes succeed.
-    fn start(&self, set: &str, pods: &[(String, u16)]) -> Vec<Process> {
-        let start = |(name, port): &(String, u16)| {
-            let args = nested(set, "args:").into_iter();
-            let args = args.map(|arg| self.localize(name, arg.trim().strip_prefix("- ").unwrap()));
-            // With `--port`, the node would not read ARCHIPEL_PORT. Its old name comes second.
-            Process::watch(self.command(set, name).args(args).env("PORT", port.to_string()))
-        };
-        let mut processes: Vec<Process> = pods.iter().map(start).collect();
+    pub(super) fn start(&self, set: &str, pods: &[(String, u16)]) -> Vec<Process> {
+        let mut processes: Vec<Process> =
+            pods.iter().map(|(name, port)| self.spawn(set, name, *port)).collect();
         for ((name, port), process) in pods.iter().zip(&mut processes) {
             process.wait_for_line("ARCHIPEL_PORT is ignored");
             for probe in set.lines().filter(|line| line.contains("exec: { command: [")) {
@@ -100,15 +103,20 @@ impl Pods {
     }
 }
 
+/// The StatefulSets of a manifest: that of the first nodes, and that of the nodes that join.
+pub(super) fn stateful_sets(file: &str) -> Vec<String> {
+    let manifest = &files("deploy", file)[file];
+    let documents = manifest.split("\n---\n");
+    documents.filter(|document| document.contains("kind: StatefulSet")).map(str::to_owned).collect()
+}
+
 /// Starts the first three nodes of a manifest and one that joins them.
 fn start_manifest(file: &str, service: &'static str) -> (Vec<Process>, Pods) {
-    let manifest = &files("deploy", file)[file];
-    let sets: Vec<&str> =
-        manifest.split("\n---\n").filter(|it| it.contains("kind: StatefulSet")).collect();
+    let sets = stateful_sets(file);
     let pods = Pods { service, folder: Folder::new("manifest"), first_port: free_ports(4) };
     let first = [0, 1, 2].map(|number| (format!("{service}-{number}"), pods.first_port + number));
-    let mut processes = pods.start(sets[0], &first);
-    processes.extend(pods.start(sets[1], &[(format!("{service}-joiner-0"), pods.first_port + 3)]));
+    let mut processes = pods.start(&sets[0], &first);
+    processes.extend(pods.start(&sets[1], &[(format!("{service}-joiner-0"), pods.first_port + 3)]));
     (processes, pods)
 }
 

@@ -36,6 +36,7 @@ mod lapsed_nicknames;
 mod launcher;
 mod listings;
 mod locks;
+mod lost_volume;
 mod names;
 mod night;
 mod node;

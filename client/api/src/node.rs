@@ -291,6 +291,9 @@ responses! {
         /// Name of the leader.
         leader: Option<String>,
         members: Vec<ListedMember>,
+        /// Present if the node is out of contact with a leader, so that its list of members may be outdated.
+        #[schemars(extend("enum" = ["fenced", "removed", "wrong-cluster", "no-leader"]))]
+        isolation?: String,
         bootstrap?: Bootstrap,
     }
 
@@ -321,6 +324,9 @@ responses! {
         /// True during a change of voters (joint consensus).
         joint: bool,
         members: Vec<KnownMember>,
+        /// Present if the node is out of contact with a leader, so that its list of members may be outdated.
+        #[schemars(extend("enum" = ["fenced", "removed", "wrong-cluster", "no-leader"]))]
+        isolation?: String,
         bootstrap?: Bootstrap,
         /// Its disk, clock and certificate.
         machine: Machine,

@@ -5,8 +5,8 @@ mod supervise;
 
 use std::{sync::Arc, time::Instant};
 
-use kernel::{FatalError, Index, PeerId, ReadView, Refusal};
-use raft::{Raft, Request};
+use kernel::{FatalError, Index, PeerId, ReadView, Refusal, Role};
+use raft::{Raft, Request, Status};
 use service::{
     BoxFuture, Clock, Freshness, LocalLoop, LocalNode, NodeStatus, PendingResponse, RequestError,
     Runtime, Thread,
@@ -59,13 +59,26 @@ pub async fn local_view(node: &NodeHandle) -> Result<ReadView, RequestError> {
     }
 }
 
+/// The status of a node as clients and operators should see it: a fenced node is never the leader.
+///
+/// A node that is fenced exchanges no messages, so Raft soon reports that it has no leader. The exception is the only
+/// voter of a cluster, which needs no messages to stay the leader.
+#[must_use]
+pub fn effective_status(node: &NodeHandle) -> Arc<Status> {
+    let status = node.status();
+    if status.membership.voters.len() == 1 && node.bootstrap().is_fenced {
+        return Arc::new(Status { role: Role::Follower, leader: None, ..Status::clone(&status) });
+    }
+    status
+}
+
 impl Runtime for HostRuntime {
     fn me(&self) -> PeerId {
         self.node.me()
     }
 
     fn status(&self) -> NodeStatus {
-        let status = self.node.status();
+        let status = effective_status(&self.node);
         NodeStatus {
             leader: status.leader,
             term: status.last_term,

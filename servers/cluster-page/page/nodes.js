@@ -15,7 +15,10 @@ const ownMember = ({ status }) => status.members.find(({ id }) => id === status.
 /** The role in words. A follower without a vote is a learner. */
 export function roleOf(node) {
   if (!node.status) return "no response";
-  const { role, members } = node.status;
+  const { role, members, bootstrap, isolation } = node.status;
+  if (bootstrap?.state === "fenced") return "fenced";
+  if (isolation === "removed") return "not a member";
+  if (isolation === "wrong-cluster") return "wrong cluster";
   const part = ownMember(node)?.part;
   if (role === "follower" && part === "learner") return "learner";
   if (!part && members.length > 0 && ["follower", "pre-candidate"].includes(role)) return "not a member";

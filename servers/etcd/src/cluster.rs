@@ -22,7 +22,7 @@ impl EtcdService {
         &self,
         request: MemberAddRequest,
     ) -> Result<MemberAddResponse, Status> {
-        self.require_operator().await?;
+        self.prepare_change().await?;
         let peer_address = parse_peer_urls(&request.peer_urls)?;
         let membership = self.membership();
         if membership.members.values().any(|member| member.peer_address == peer_address) {
@@ -46,7 +46,7 @@ impl EtcdService {
         &self,
         request: MemberRemoveRequest,
     ) -> Result<MemberRemoveResponse, Status> {
-        self.require_operator().await?;
+        self.prepare_change().await?;
         let node = self.find_member(request.id)?;
         self.change_membership(MembershipChange::Remove { node }).await?;
         let mut members = self.members();
@@ -58,7 +58,7 @@ impl EtcdService {
         &self,
         request: MemberUpdateRequest,
     ) -> Result<MemberUpdateResponse, Status> {
-        self.require_operator().await?;
+        self.prepare_change().await?;
         let node = self.find_member(request.id)?;
         let peer_address = parse_peer_urls(&request.peer_urls)?;
         let current = self.membership().members.get(&node).cloned().unwrap_or_default();
@@ -74,6 +74,7 @@ impl EtcdService {
         &self,
         request: MemberListRequest,
     ) -> Result<MemberListResponse, Status> {
+        self.check_membership()?;
         if request.linearizable {
             self.read_view(false).await?;
         }
@@ -85,7 +86,7 @@ impl EtcdService {
         &self,
         request: MemberPromoteRequest,
     ) -> Result<MemberPromoteResponse, Status> {
-        self.require_operator().await?;
+        self.prepare_change().await?;
         let node = self.find_member(request.id)?;
         if self.membership().is_voter(node) {
             return Err(Status::failed_precondition(
@@ -98,6 +99,22 @@ impl EtcdService {
             member.is_learner &= member.id != node.0;
         }
         Ok(MemberPromoteResponse { header: self.cluster_header(), members })
+    }
+
+    /// Refuses to describe the cluster if this node no longer belongs to it. In etcd, such a member stops. A member
+    /// that only lacks a leader responds with what it has stored, also as in etcd.
+    pub(crate) fn check_membership(&self) -> Result<(), Status> {
+        match self.node_server.permanent_isolation() {
+            Some(isolation) => Err(Status::unavailable(isolation.problem("This node"))),
+            None => Ok(()),
+        }
+    }
+
+    /// Checks the caller's permission, and brings this node's list of members up to date. An outdated list could
+    /// produce a final error such as "member not found", after which the client would not try another node.
+    async fn prepare_change(&self) -> Result<(), Status> {
+        self.require_operator().await?;
+        self.read_view(false).await.map(drop)
     }
 
     async fn change_membership(&self, change: MembershipChange) -> Result<(), Status> {

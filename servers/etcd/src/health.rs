@@ -1,11 +1,18 @@
 //! gRPC's service Health: whether this node can serve requests.
 
+use std::time::Duration;
+
 use etcd_messages::health::{
     HealthCheckRequest, HealthCheckResponse, health_check_response::ServingStatus,
 };
+use framework::CommonServer;
+use tokio::time::sleep;
 use tonic::Status;
 
 use super::{EtcdService, streaming::Responses};
+
+/// How often a stream checks whether the status has changed.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 impl EtcdService {
     pub(crate) async fn check_health(
@@ -15,25 +22,34 @@ impl EtcdService {
         if !request.service.is_empty() {
             return Err(Status::not_found("unknown service"));
         }
-        Ok(serving())
+        Ok(HealthCheckResponse { status: serving_status(&self.node_server).into() })
     }
 
-    /// A node serves until its connections end, so the status never changes.
+    /// Sends the status, and then each change of it.
     pub(crate) async fn watch_health(
         &self,
         request: HealthCheckRequest,
     ) -> Result<Responses<HealthCheckResponse>, Status> {
-        let is_for_server = request.service.is_empty();
-        let status =
-            if is_for_server { ServingStatus::Serving } else { ServingStatus::ServiceUnknown };
-        let first = HealthCheckResponse { status: status.into() };
         let (responses, outgoing) = tokio::sync::mpsc::channel(1);
-        let node = self.node_server.node.clone();
+        let server = self.node_server.clone();
         tokio::spawn(async move {
-            if responses.send(Ok(first)).await.is_ok() {
+            let mut sent = None;
+            loop {
+                let status = if request.service.is_empty() {
+                    serving_status(&server)
+                } else {
+                    ServingStatus::ServiceUnknown
+                };
+                let response = HealthCheckResponse { status: status.into() };
+                if sent.replace(status) != Some(status)
+                    && responses.send(Ok(response)).await.is_err()
+                {
+                    return;
+                }
                 tokio::select! {
-                    () = responses.closed() => {}
-                    _ = node.stopped() => {}
+                    () = responses.closed() => return,
+                    _ = server.node.stopped() => return,
+                    () = sleep(POLL_INTERVAL) => {}
                 }
             }
         });
@@ -41,6 +57,10 @@ impl EtcdService {
     }
 }
 
-fn serving() -> HealthCheckResponse {
-    HealthCheckResponse { status: ServingStatus::Serving.into() }
+/// As in etcd, a member without a leader counts as serving, because it still answers serializable reads.
+fn serving_status(server: &CommonServer) -> ServingStatus {
+    match server.permanent_isolation() {
+        Some(_) => ServingStatus::NotServing,
+        None => ServingStatus::Serving,
+    }
 }

@@ -57,6 +57,7 @@ impl EtcdService {
     }
 
     pub(crate) async fn status(&self, _: StatusRequest) -> Result<StatusResponse, Status> {
+        self.check_membership()?;
         let view = self.read_view(true).await?;
         let (revision, alarms) = self.alarms_at(&view)?;
         let status = self.node_server.node.status();
@@ -155,7 +156,7 @@ impl EtcdService {
         self.require_operator().await?;
         let target = NodeId(request.target_id);
         let node = &self.node_server.node;
-        let status = node.status();
+        let status = framework::effective_status(node);
         if status.role != Role::Leader {
             return Err(Status::failed_precondition("etcdserver: not leader"));
         }

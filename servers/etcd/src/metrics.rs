@@ -17,7 +17,8 @@ pub fn write<'a>(node_server: &'a NodeServer, page: &'a mut MetricsPage) -> BoxF
 }
 
 fn server(node_server: &NodeServer, page: &mut MetricsPage) {
-    let (status, host) = (node_server.node.status(), node_server.node.metrics());
+    let status = framework::effective_status(&node_server.node);
+    let host = node_server.node.metrics();
     let flag = u64::from;
     let is_leader = status.leader == Some(status.me.node);
     page.gauge("server_has_leader", "1 if a leader is known.", flag(status.leader.is_some()));
@@ -79,7 +80,8 @@ fn disk(node_server: &NodeServer, page: &mut MetricsPage) {
 }
 
 fn peers(node_server: &NodeServer, page: &mut MetricsPage) {
-    let (status, host) = (node_server.node.status(), node_server.node.metrics());
+    let status = framework::effective_status(&node_server.node);
+    let host = node_server.node.metrics();
     let name = "network_peer_sent_failures_total";
     page.describe(name, "Dropped messages to another member.", "counter");
     let others =

@@ -5,7 +5,7 @@ use std::{
     ops::Deref,
     path::{Path, PathBuf},
     sync::{
-        Arc, OnceLock,
+        Arc, Mutex, OnceLock,
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
 };
@@ -31,6 +31,7 @@ use crate::{
     exposure::Exposure,
     formats::Formats,
     handshake::RefusalLog,
+    isolation::Isolation,
     limits::Limits,
     memory::{MemoryPermit, MemoryPool},
     method_metrics::{ByteCounters, MethodMetrics},
@@ -127,6 +128,8 @@ pub struct CommonServer {
     pub(crate) replay_service: Option<Arc<dyn ReplayService>>,
     /// False until it is certain that authentication is on, if that is required.
     is_open: AtomicBool,
+    /// The isolation to report while the node has no leader.
+    pub(crate) leaderless_cause: Mutex<Isolation>,
 }
 
 /// Counters for connections and requests.
@@ -195,6 +198,7 @@ impl CommonServer {
             pages: Vec::new(),
             replay_service: None,
             is_open: AtomicBool::new(true),
+            leaderless_cause: Mutex::new(Isolation::NoLeader),
         }
     }
 
@@ -349,8 +353,9 @@ impl CommonServer {
         request: Request<Incoming>,
         client: Arc<ClientInfo>,
     ) -> Result<Response<Full<Bytes>>, Infallible> {
+        let result = self.handle(request, client).await;
         let response =
-            self.handle(request, client).await.unwrap_or_else(ApiError::into_api_response);
+            result.unwrap_or_else(|error| self.explain_isolation(error).into_api_response());
         self.traffic.count(response.status());
         Ok(response.into_response())
     }

@@ -38,7 +38,7 @@ pub fn check_cluster(reports: &[NodeReport], reference: &NodeReport) -> Vec<Find
     // An old copy has a finding of its own.
     let members = all.iter().filter(|it| exclusion(it).is_none()).flat_map(|it| &it.members);
     let reasons = members.filter(|it| !it.old_copy).filter_map(|it| it.refusal.as_deref());
-    findings.extend(refused_nodes(&reasons.collect(), reference));
+    findings.extend(refused_nodes(&reasons.collect(), reports, reference));
     findings.extend(other_clusters(reports, reference));
     findings
 }

@@ -33,7 +33,7 @@ pub(super) async fn debug(
     for item in &page.items {
         pairs.insert(text(&item.key), Value::from(text(&item.value)));
     }
-    let status = server.node.status();
+    let status = framework::effective_status(&server.node);
     let name = |node| member_name(&status.membership, node);
     let state = match status.role {
         Role::Follower => "follower",

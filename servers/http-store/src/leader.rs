@@ -1,6 +1,6 @@
 //! `forward=false`: clients that want to talk to the leader directly, as in the course.
 
-use framework::{api_request::ApiRequest, error::ApiError, outcome};
+use framework::{api_request::ApiRequest, effective_status, error::ApiError, outcome};
 use host_io::RequestError;
 use hyper::StatusCode;
 use kernel::Refusal;
@@ -19,7 +19,7 @@ pub(super) fn check_forward(server: &StoreServer, request: &ApiRequest) -> Resul
         }
     }
     let address = leader_address(server)?;
-    let status = server.node.status();
+    let status = effective_status(&server.node);
     if status.leader == Some(status.me.node) {
         return Ok(());
     }
@@ -32,7 +32,7 @@ pub(super) fn check_forward(server: &StoreServer, request: &ApiRequest) -> Resul
 
 /// The leader's address; an error if this node knows no leader.
 pub(super) fn leader_address(server: &StoreServer) -> Result<String, ApiError> {
-    let status = server.node.status();
+    let status = effective_status(&server.node);
     let member = status.leader.and_then(|leader| status.membership.members.get(&leader));
     let address = member.map(|member| member.client_address.clone());
     address.ok_or_else(|| outcome::read_error(RequestError::Refused(Refusal::NoLeader)))

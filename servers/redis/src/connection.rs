@@ -296,7 +296,8 @@ impl Client {
         self.reply.integer(i64::from(number));
         self.reply.bulk(b"id");
         self.reply.length(self.number);
-        for (name, value) in [("mode", "standalone"), ("role", "master")] {
+        let role = if self.server.is_cut_off() { "replica" } else { "master" };
+        for (name, value) in [("mode", "standalone"), ("role", role)] {
             self.reply.bulk(name.as_bytes());
             self.reply.bulk(value.as_bytes());
         }

@@ -24,6 +24,7 @@ mod clients;
 mod command_info;
 mod config;
 mod connection;
+mod cut_off;
 mod decoder;
 mod disconnect;
 mod format;
@@ -73,6 +74,7 @@ use tokio::{
 use arrivals::Arrivals;
 use client::Client;
 use clients::{ClientControl, ClientEntry};
+use cut_off::LeaderlessSince;
 use info::ExpiryCount;
 use latency::LatencyMonitor;
 use master::MasterNames;
@@ -142,6 +144,7 @@ struct Server {
     clients: Mutex<BTreeMap<u64, ClientEntry>>,
     supervision: Supervision,
     master_names: MasterNames,
+    leaderless_since: LeaderlessSince,
     /// The port on which it listens.
     port: AtomicU16,
     expiry_count: Mutex<Option<ExpiryCount>>,
@@ -168,6 +171,7 @@ impl Server {
             clients: Mutex::default(),
             supervision: Supervision::default(),
             master_names: MasterNames::default(),
+            leaderless_since: LeaderlessSince::default(),
             port: AtomicU16::default(),
             expiry_count: Mutex::default(),
         }))

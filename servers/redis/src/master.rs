@@ -9,7 +9,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use framework::{NodeHandle, server::wait_for_stop};
+use framework::{NodeHandle, effective_status, server::wait_for_stop};
 use kernel::NodeId;
 use tokio::{sync::watch, time::sleep};
 
@@ -93,7 +93,8 @@ impl Server {
         addresses
     }
 
-    /// Announces this node's address, tells clients when the master has changed, and takes samples for the statistics.
+    /// Announces this node's address, tells clients when the master has changed or this node is cut off, and takes
+    /// samples for the statistics.
     pub(super) async fn observe(self: Arc<Self>, port: u16, mut stop: watch::Receiver<bool>) {
         let (mut announced, mut master) = (None, None);
         let (mut known_leader, mut checked_at) = (None, None::<Instant>);
@@ -103,6 +104,7 @@ impl Server {
                 () = wait_for_stop(&mut stop) => return,
             }
             self.stats.sample();
+            self.check_contact();
             let address = self
                 .node_server
                 .advertised
@@ -112,7 +114,7 @@ impl Server {
                 announced.clone_from(&address);
                 self.service.announce_redis_address(address.unwrap_or_default());
             }
-            let Some(leader) = self.node_server.node.status().leader else {
+            let Some(leader) = effective_status(&self.node_server.node).leader else {
                 continue;
             };
             // A new member announces its address soon, unless it does not serve Redis clients.

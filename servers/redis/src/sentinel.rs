@@ -1,13 +1,20 @@
 //! `SENTINEL`: every node answers as a Sentinel. Any name is accepted for the master.
+//!
+//! A node names a master only after a majority has confirmed that the node is in contact with the leader. Otherwise it
+//! replies like a Sentinel that does not monitor the master, which makes clients ask the next one.
 
 use std::net::{IpAddr, SocketAddr};
 
 use bytes::Bytes;
 use kernel::NodeId;
+use service::RETRY_PAUSE;
+use tokio::time::{sleep, timeout};
 
 use super::{
     client::Client,
+    cut_off::ELECTION_MAX,
     master::{HostAndPort, MASTER_NAME},
+    pipeline::NO_MAJORITY,
 };
 
 /// The fields of a node, by their names in Redis.
@@ -31,68 +38,107 @@ impl Client {
         self.server.clients().get(&self.number)?.local.parse().ok()
     }
 
-    /// The master, and the other nodes.
-    async fn sentinel_nodes(&self) -> (SentinelNode, Vec<SentinelNode>) {
-        let (addresses, local) = (self.server.redis_addresses().await, self.local_address());
-        let (me, leader) = {
-            let status = self.server.node_server.node.status();
-            (status.me.node, status.leader)
-        };
-        let local_ip: Option<IpAddr> = local.map(|local| local.ip());
+    /// The nodes that serve Redis clients.
+    async fn sentinel_nodes(&self) -> Vec<SentinelNode> {
+        let local_ip: Option<IpAddr> = self.local_address().map(|local| local.ip());
+        let addresses = self.server.redis_addresses().await;
         let nodes = addresses.iter().filter_map(|(id, address)| {
-            Some(SentinelNode {
-                id: *id,
-                address: HostAndPort::parse(address)?.seen_from(local_ip),
-            })
+            let address = HostAndPort::parse(address)?.seen_from(local_ip);
+            Some(SentinelNode { id: *id, address })
         });
-        let mut nodes: Vec<_> = nodes.collect();
-        let master = nodes.iter().find(|node| Some(node.id) == leader).cloned();
+        nodes.collect()
+    }
+
+    /// The other Sentinels. Redis leaves out the one that answers.
+    async fn other_sentinels(&self) -> Vec<SentinelNode> {
+        let mut nodes = self.sentinel_nodes().await;
+        nodes.retain(|node| node.id != self.server.node_server.node.me().node);
+        nodes
+    }
+
+    /// The leader, confirmed by a linearizable read. During an election, this waits for the next leader.
+    async fn confirmed_leader(&self) -> Option<NodeId> {
+        let node_server = &self.server.node_server;
+        let confirming = async {
+            while !self.server.is_cut_off() {
+                let is_confirmed = node_server.read().await.is_ok();
+                if is_confirmed && let Some(leader) = node_server.node.status().leader {
+                    return Some(leader);
+                }
+                sleep(RETRY_PAUSE).await;
+            }
+            None
+        };
+        timeout(ELECTION_MAX, confirming).await.ok()?
+    }
+
+    /// The master; `None` if this node cannot reach a majority.
+    async fn master(&self) -> Option<SentinelNode> {
+        let leader = self.confirmed_leader().await?;
+        if let Some(master) = self.sentinel_nodes().await.into_iter().find(|node| node.id == leader)
+        {
+            return Some(master);
+        }
         // If the leader serves no Redis clients, or a member runs an earlier version, this node is the master: it
         // accepts every command.
-        let master = master.unwrap_or_else(|| {
-            let local = local.map(|it| (it.ip().to_canonical().to_string(), it.port().to_string()));
-            let (host, port) = local.unwrap_or_else(|| ("127.0.0.1".to_owned(), "6379".to_owned()));
-            SentinelNode { id: me, address: HostAndPort { host, port } }
-        });
-        // Redis leaves out the Sentinel that answers.
-        nodes.retain(|node| node.id != me);
-        (master, nodes)
+        let local =
+            self.local_address().unwrap_or_else(|| SocketAddr::from(([127, 0, 0, 1], 6379)));
+        let address = HostAndPort {
+            host: local.ip().to_canonical().to_string(),
+            port: local.port().to_string(),
+        };
+        Some(SentinelNode { id: self.server.node_server.node.me().node, address })
+    }
+
+    /// The fields of the master under this name; `None` if this node cannot reach a majority.
+    async fn describe_master(&self, name: &str) -> Option<Fields> {
+        let master = self.master().await?;
+        Some(master_fields(name, &master, self.other_sentinels().await.len()))
     }
 
     pub(super) async fn sentinel(&mut self, args: &[Bytes]) {
-        let (master, others) = self.sentinel_nodes().await;
         if let Some(name) = args.get(2) {
             self.server.master_names.add(&String::from_utf8_lossy(name));
         }
         match (args[1].to_ascii_lowercase().as_slice(), &args[2..]) {
-            (b"get-master-addr-by-name", [_]) => {
-                self.reply.list(2);
-                self.reply.bulk(master.address.host.as_bytes());
-                self.reply.bulk(master.address.port.as_bytes());
-            }
-            (b"masters", []) => {
-                self.reply.list(1);
-                self.write_fields(&master_fields(MASTER_NAME, &master, others.len()));
-            }
-            (b"master", [name]) => {
-                let name = String::from_utf8_lossy(name);
-                self.write_fields(&master_fields(&name, &master, others.len()));
-            }
+            (b"get-master-addr-by-name", [_]) => match self.master().await {
+                Some(master) => {
+                    self.reply.list(2);
+                    self.reply.bulk(master.address.host.as_bytes());
+                    self.reply.bulk(master.address.port.as_bytes());
+                }
+                None => self.reply.null_list(),
+            },
+            (b"masters", []) => match self.describe_master(MASTER_NAME).await {
+                Some(fields) => {
+                    self.reply.list(1);
+                    self.write_fields(&fields);
+                }
+                None => self.reply.list(0),
+            },
+            (b"master", [name]) => match self.describe_master(&String::from_utf8_lossy(name)).await {
+                Some(fields) => self.write_fields(&fields),
+                None => self.reply.error(NO_MAJORITY.as_bytes()),
+            },
             (b"sentinels", [_]) => {
+                let others = self.other_sentinels().await;
                 self.reply.list(others.len() as u64);
                 others.iter().for_each(|node| self.write_fields(&sentinel_fields(node)));
             }
             (b"replicas" | b"slaves", [_]) => self.reply.list(0),
             (b"ckquorum", [_]) => {
+                if self.confirmed_leader().await.is_none() {
+                    return self.reply.error(b"NOQUORUM This node cannot reach a majority of the cluster.");
+                }
                 let text = format!(
                     "OK {} usable Sentinels. Quorum and failover authorization can be reached",
-                    others.len() + 1
+                    self.other_sentinels().await.len() + 1
                 );
                 self.reply.status(&text);
             }
             (b"is-master-down-by-addr", [_, _, _, _]) => {
                 self.reply.list(3);
-                self.reply.integer(0);
+                self.reply.integer(i64::from(self.server.is_cut_off()));
                 self.reply.bulk(b"*");
                 self.reply.integer(0);
             }

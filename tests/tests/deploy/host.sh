@@ -17,7 +17,10 @@ service_start() {
 
 service_end() {
     local pid
+    # As with systemd, stopping a service that is stopped already succeeds.
+    [ -e "$HOST_FOLDER/pid" ] || return 0
     pid=$(cat "$HOST_FOLDER/pid")
+    rm "$HOST_FOLDER/pid"
     kill "$1" "$pid"
     # A process that has ended stays in the process table until its parent reads its status.
     while grep -qs '^State:.[^ZX]' "/proc/$pid/status"; do sleep 0.1; done

@@ -8,9 +8,9 @@
 
 mod class;
 mod disaster;
-mod hosts;
+pub(crate) mod hosts;
 mod load;
-mod page;
+pub(crate) mod page;
 mod typed;
 mod typed_pages;
 

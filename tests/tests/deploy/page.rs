@@ -29,9 +29,21 @@ pub(crate) fn all() -> Vec<(String, String)> {
     entries.map(page).collect()
 }
 
+fn read(page: &str) -> String {
+    fs::read_to_string(folder().join(page)).expect("there is such a page")
+}
+
+/// The first block of commands on a page that contains `text`, whether or not the block names its hosts.
+pub(crate) fn block_with(page: &str, text: &str) -> String {
+    let content = read(page);
+    let mut blocks = content.split("```").skip(1).step_by(2);
+    let block = blocks.find(|block| block.contains(text)).expect("the page has such a block");
+    block.split_once('\n').expect("the commands begin on the next line").1.to_owned()
+}
+
 /// The steps of a page, in order.
 pub(crate) fn steps(page: &str) -> Vec<Step> {
-    let text = fs::read_to_string(folder().join(page)).expect("there is such a page");
+    let text = read(page);
     let mut steps = Vec::new();
     let mut lines = text.lines();
     while let Some(line) = lines.next() {

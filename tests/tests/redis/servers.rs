@@ -103,7 +103,15 @@ impl Server {
 
     /// Starts a cluster with one node for each of these programs.
     pub(crate) fn archipel_programs(programs: &[&Path], options: &[&str]) -> Self {
-        let mut cluster = Cluster::new("redis", programs.len());
+        Self::start(Cluster::new("redis", programs.len()), programs, options)
+    }
+
+    /// Starts three nodes whose links can be cut.
+    pub(crate) fn archipel_with_network(options: &[&str]) -> Self {
+        Self::start(Cluster::with_network("redis", 3), &[program(); 3], options)
+    }
+
+    fn start(mut cluster: Cluster, programs: &[&Path], options: &[&str]) -> Self {
         cluster.add_options(&["--system", "store"]);
         cluster.add_options(options);
         for option in DEFAULT_OPTIONS.iter().filter(|[name, _]| !options.contains(name)) {

@@ -16,6 +16,7 @@ use super::{
 use crate::{
     duration::{self, HOUR, SECOND},
     exit::{CommandError, CommandResult},
+    survey::Survey,
     table::escape_line,
 };
 
@@ -77,6 +78,12 @@ impl ClusterOptions {
             return self.cluster_at(&[single.to_string()]);
         }
         Ok(cluster)
+    }
+
+    /// The client for requests that depend on a current list of members: see [`Survey::client`].
+    pub async fn current_cluster(&self) -> CommandResult<Cluster> {
+        let cluster = self.cluster()?;
+        Ok(Survey::of(&cluster).await?.client(cluster))
     }
 
     /// The client for the cluster at these addresses.

@@ -17,7 +17,10 @@ use std::{
 use api::node::Members;
 use bytes::Bytes;
 use client::{Cluster, Request};
-use command::exit::{CommandError, CommandResult};
+use command::{
+    exit::{CommandError, CommandResult},
+    survey::Survey,
+};
 use host_io::LastInputs;
 use kernel::{Membership, NodeId};
 use player::{MissingRecording, NodeRecording, Recording};
@@ -67,8 +70,7 @@ pub fn members_of(membership: &Membership) -> Vec<MemberAddress> {
 
 /// Asks a cluster for its members.
 pub async fn request_members(cluster: &Cluster) -> CommandResult<Vec<MemberAddress>> {
-    let response = cluster.send(&Request::get("/members")).await?.error_for_status()?.body;
-    let Members { system, members, .. } = api::read(&response);
+    let Members { system, members, .. } = Survey::of(cluster).await?.best().members.clone();
     if system::by_name(&system).is_ok_and(|system| !system.has_leader()) {
         return Err(CommandError::usage(format!(
             "The system {system} has no leader and no log, and its nodes record no inputs. There is nothing to replay."

@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 
 use super::history::Sample;
 use crate::{
-    node_handle::NodeHandle,
+    effective_status,
     node_server::CommonServer,
     process_usage::{cpu_time, resident_bytes},
 };
@@ -62,7 +62,7 @@ fn sample(
     let flushes = host.log_flush_times.count - before.log_flush_times.count;
     let flush_us = host.log_flush_times.sum_us - before.log_flush_times.sum_us;
     let processor_ms = now.processor_ms.zip(previous.processor_ms);
-    let status = server.node.replica().map(NodeHandle::status);
+    let status = server.node.replica().map(effective_status);
     [
         Some(per_second(host.requests - before.requests)),
         Some(per_second(failed(host) - failed(before))),

@@ -1,4 +1,5 @@
-//! Problems after data folders were lost: two clusters with the same options, a lost majority, a fenced node.
+//! Problems after data folders were lost: two clusters with the same options, a lost majority, a fenced node,
+//! and a new node that has taken its cluster id from such a node.
 
 use api::node::{Founder, KnownMember};
 use host_io::{ANOTHER_DISK, FENCED, TWO_CLUSTERS};
@@ -10,6 +11,10 @@ use super::{
     node_report::NodeReport,
 };
 
+/// So many leading digits of a cluster's id depend on the backup that it was restored from. The rest follows from its
+/// options.
+const BACKUP_DIGITS: usize = 8;
+
 /// Checks for lost folders, and applies `rules` unless their advice, such as to replace a node, could destroy data.
 pub(super) fn check(
     reports: &[NodeReport],
@@ -18,9 +23,11 @@ pub(super) fn check(
 ) -> Vec<Finding> {
     let fenced = reports.iter().filter(|report| report.is_fenced());
     let mut findings: Vec<Finding> = fenced.map(|report| fenced_node(report, reference)).collect();
+    let misjoined = reports.iter().filter(|report| report.has_joined_wrong_cluster(reference));
+    findings.extend(misjoined.map(|report| wrong_cluster(report, reference)));
     if let Some(finding) = two_clusters(reports).or_else(|| lost_majority(reports, reference)) {
         findings.insert(0, finding);
-    } else if !reference.is_fenced() {
+    } else if !reference.is_outsider(reference) {
         findings.extend(rules(reports, reference));
         findings.extend(absent_founders(reports, reference));
     }
@@ -43,6 +50,23 @@ fn fenced_node(report: &NodeReport, reference: &NodeReport) -> Finding {
     Finding::problem("fenced", problem, format!("It {FENCED}")).with(severity)
 }
 
+fn wrong_cluster(report: &NodeReport, reference: &NodeReport) -> Finding {
+    let problem = format!(
+        "{} at {} has joined the wrong cluster: it has stored the cluster id of a node in --join that was fenced or \
+         belonged to another cluster. The members refuse it, so it has no data.",
+        report.name(),
+        report.address
+    );
+    let advice = format!(
+        "Stop it. If `archipel member list` shows it, run `archipel member remove {}`. Then move its data folder away, \
+         and start it again with the addresses of healthy members in --join.",
+        report.status.node.id
+    );
+    let severity =
+        if reference.is_outsider(reference) { Severity::Unavailable } else { Severity::Problem };
+    Finding::problem("wrong-cluster", problem, advice).with(severity)
+}
+
 /// The two clusters may have noticed each other, or only this machine may reach both.
 fn two_clusters(reports: &[NodeReport]) -> Option<Finding> {
     let noticed = refusals(reports).find(|reason| reason.contains(TWO_CLUSTERS)).cloned();
@@ -62,8 +86,20 @@ fn disagreement(one: &NodeReport, other: &NodeReport) -> Option<String> {
     // A first member that has met none of the others cannot have acknowledged anything.
     let has_served =
         |report| known(report).count() > 1 || known(report).count() == founders(report).count();
-    if one.status.cluster != other.status.cluster || !has_served(one) || !has_served(other) {
+    if !has_served(one) || !has_served(other) {
         return None;
+    }
+    if one.status.cluster != other.status.cluster {
+        // Erased first members of a restored cluster form an empty one with another id, so they dispute no disk.
+        let have_disks = known(one).count() > 0 && known(other).count() > 0;
+        if !have_disks || !have_same_options(one, other) {
+            return None;
+        }
+        return Some(format!(
+            "{} and {} were started with the same options, but not from the same backup.",
+            one.name(),
+            other.name()
+        ));
     }
     let founder =
         one.status.bootstrap.as_ref()?.disputed_founder(other.status.bootstrap.as_ref()?)?;
@@ -75,11 +111,18 @@ fn disagreement(one: &NodeReport, other: &NodeReport) -> Option<String> {
     ))
 }
 
+/// True if the cluster ids of two nodes differ at most in the digits that depend on a restored backup.
+fn have_same_options(one: &NodeReport, other: &NodeReport) -> bool {
+    let from_options = one.status.cluster.get(BACKUP_DIGITS..);
+    from_options.is_some() && from_options == other.status.cluster.get(BACKUP_DIGITS..)
+}
+
 /// So many voters have lost their disks, or have never had data, that the others are no majority.
 fn lost_majority(reports: &[NodeReport], reference: &NodeReport) -> Option<Finding> {
     let is_erased = |member: &&KnownMember| {
         let text = format!("node {} {ANOTHER_DISK}", member.id);
         refusals(reports).any(|reason| reason.contains(&text))
+            || has_fenced_successor(member, reports)
     };
     let voters = || reference.members().iter().filter(|member| member.part == "voter");
     let mut erased: Vec<&str> = voters().filter(is_erased).map(|it| it.name.as_str()).collect();
@@ -98,6 +141,13 @@ fn lost_majority(reports: &[NodeReport], reference: &NodeReport) -> Option<Findi
     let advice = "If their disks are just not mounted, stop those nodes and mount them. Otherwise keep the remaining \
                   folders, and follow \"A majority is lost for good\" in `archipel docs disaster`.";
     Some(Finding::problem("lost-majority", problem, advice).with(Severity::Unavailable))
+}
+
+/// True if a fenced node responds in place of this member. Its id differs from the member's if the cluster was
+/// restored, or if the member had joined later.
+pub(super) fn has_fenced_successor(member: &KnownMember, reports: &[NodeReport]) -> bool {
+    let responds = reports.iter().any(|report| report.status.node.id == member.id);
+    !responds && reports.iter().any(|report| report.is_fenced() && report.name() == member.name)
 }
 
 fn is_absent(member: &KnownMember, reference: &NodeReport) -> bool {

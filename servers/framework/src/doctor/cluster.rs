@@ -6,6 +6,7 @@ use api::node::KnownMember;
 
 use super::{
     LEADERLESS_ROLE,
+    bootstrap::has_fenced_successor,
     finding::{Finding, Severity},
     node_report::NodeReport,
 };
@@ -17,6 +18,7 @@ pub fn check_replicated(reports: &[NodeReport], reference: &NodeReport) -> Vec<F
     let members = reports.iter().flat_map(NodeReport::members);
     findings.extend(refused_nodes(
         &members.filter_map(|it| it.refusal.as_deref()).collect(),
+        reports,
         reference,
     ));
     findings.extend(check_leadership(reports, reference));
@@ -33,12 +35,12 @@ pub fn reference<'a>(reports: impl IntoIterator<Item = &'a NodeReport>) -> Optio
     let responding = reports.into_iter().filter(|report| report.responded());
     responding.max_by_key(|report| {
         let serves = is_leader(report) || report.status.role == LEADERLESS_ROLE;
-        (!report.is_fenced(), serves, report.status.term, report.status.commit)
+        (!report.is_outsider(report), serves, report.status.term, report.status.commit)
     })
 }
 
 fn is_leader(report: &NodeReport) -> bool {
-    report.status.role == "leader"
+    report.status.role == "leader" && !report.is_fenced()
 }
 
 pub(super) fn no_response(reports: &[NodeReport]) -> Finding {
@@ -63,7 +65,11 @@ pub fn unresponsive_members<'a>(
 }
 
 fn unreachable_members(reports: &[NodeReport], reference: &NodeReport) -> Vec<Finding> {
-    unresponsive_members(reports, reference).into_iter().map(unreachable_member).collect()
+    let members = unresponsive_members(reports, reference).into_iter();
+    members
+        .filter(|member| !has_fenced_successor(member, reports))
+        .map(unreachable_member)
+        .collect()
 }
 
 fn unreachable_member(member: &KnownMember) -> Finding {
@@ -86,8 +92,21 @@ fn unreachable_member(member: &KnownMember) -> Finding {
 }
 
 /// Nodes that refuse each other's connections, with the reason that is also in their logs. Both nodes report the same.
-pub fn refused_nodes(reasons: &BTreeSet<&str>, reference: &NodeReport) -> Vec<Finding> {
-    reasons.iter().map(|reason| refused_node(&with_names(reason, reference))).collect()
+pub fn refused_nodes(
+    reasons: &BTreeSet<&str>,
+    reports: &[NodeReport],
+    reference: &NodeReport,
+) -> Vec<Finding> {
+    let outsiders = reports.iter().filter(|report| report.is_outsider(reference));
+    let mentions: Vec<String> =
+        outsiders.map(|report| format!("node {}", report.status.node.id)).collect();
+    // Such a reason blames the addresses or the options, although they are correct.
+    let is_misleading = |reason: &str| {
+        !reason.contains(host_io::ANOTHER_DISK)
+            && mentions.iter().any(|mention| reason.contains(mention))
+    };
+    let reasons = reasons.iter().filter(|reason| !is_misleading(reason));
+    reasons.map(|reason| refused_node(&with_names(reason, reference))).collect()
 }
 
 /// Replaces the ids of the members in a text with their names.
@@ -234,6 +253,7 @@ pub fn other_clusters(reports: &[NodeReport], reference: &NodeReport) -> Vec<Fin
     let others =
         reports.iter().filter(|report| report.responded() && report.status.cluster != *cluster);
     others
+        .filter(|other| !other.is_outsider(reference))
         .map(|other| {
             Finding::problem(
                 "another-cluster",
@@ -400,6 +420,43 @@ mod tests {
         let findings = check(&rest);
         let no_leader = findings.iter().find(|finding| finding.code == "no-leader").unwrap();
         assert!(!no_leader.advice.contains("network"), "{}", no_leader.advice);
+    }
+
+    #[test]
+    fn a_learner_of_an_earlier_version_that_has_joined_the_wrong_cluster_is_named() {
+        let mut leader = node("1", "leader", Some([true, true, false]));
+        leader.status.members[2].refusal = Some("node 3 belongs to cluster d.".into());
+        let mut joiner = node("3", "follower", None);
+        joiner.status.cluster = "d".into();
+        joiner.status.members.clear();
+        let mut all = [leader, node("2", "follower", None), joiner];
+        assert_eq!(codes(&all), [("wrong-cluster", Problem)]);
+        // The advice gives up the node's folder, so it is never given for a node with data.
+        all[2].status.log.last = 1;
+        assert_eq!(codes(&all), [("refused", Problem), ("another-cluster", Problem)]);
+    }
+
+    #[test]
+    fn an_empty_cluster_beside_a_restored_node_is_not_blamed_on_the_options() {
+        let member_of = |id, role, cluster: &str| {
+            let mut report = node(id, role, None);
+            let founders = json!([{ "id": "1", "disk": cluster }, { "id": "2", "disk": cluster }]);
+            report.status.bootstrap =
+                Some(api::read(&json!({ "founders": founders, "state": "serving" })));
+            report.status.cluster = cluster.into();
+            report.status.log.last = 1;
+            report
+        };
+        let empty = "3a47846b71a40a420cfb7c59bc7a28d2";
+        let beside = |cluster| {
+            codes(&[
+                member_of("1", "leader", empty),
+                member_of("2", "follower", empty),
+                member_of("3", "follower", cluster),
+            ])
+        };
+        assert_eq!(beside("44ad344e71a40a420cfb7c59bc7a28d2"), [("two-clusters", Problem)]);
+        assert_eq!(beside("44ad344e000000000000000000000000"), [("another-cluster", Problem)]);
     }
 
     #[test]

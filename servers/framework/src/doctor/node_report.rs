@@ -3,6 +3,8 @@
 use api::node::{KnownMember, NodeStatus};
 use serde_json::Value;
 
+use crate::Isolation;
+
 /// The response of one node.
 #[derive(Clone, Debug, Default)]
 pub struct NodeReport {
@@ -51,6 +53,37 @@ impl NodeReport {
     #[must_use]
     pub fn is_fenced(&self) -> bool {
         self.status.bootstrap.as_ref().is_some_and(|bootstrap| bootstrap.state == "fenced")
+    }
+
+    /// Why the node is out of contact with its cluster. Earlier versions report only that they are fenced.
+    #[must_use]
+    pub fn isolation(&self) -> Option<Isolation> {
+        if self.is_fenced() {
+            return Some(Isolation::Fenced);
+        }
+        Isolation::of_name(self.status.isolation.as_deref()?)
+    }
+
+    /// True if the node was started to join the cluster of `reference`, but has stored the id of another cluster, and
+    /// so has never received any data.
+    #[must_use]
+    pub fn has_joined_wrong_cluster(&self, reference: &Self) -> bool {
+        if self.isolation() == Some(Isolation::WrongCluster) {
+            return true;
+        }
+        let own = &self.status;
+        let is_foreign = !own.cluster.is_empty() && own.cluster != reference.status.cluster;
+        // A first member knows the other first members from its start, and no other cluster lists its id.
+        let is_listed = reference.members().iter().any(|member| member.id == own.node.id);
+        let was_started_to_join = is_listed || own.members.is_empty();
+        is_foreign && was_started_to_join && own.log.last == 0 && !reference.is_fenced()
+    }
+
+    /// True if the node is fenced or has joined the wrong cluster. That explains why its cluster id differs, and why
+    /// other nodes refuse it, so neither is a finding of its own.
+    #[must_use]
+    pub fn is_outsider(&self, reference: &Self) -> bool {
+        self.is_fenced() || self.has_joined_wrong_cluster(reference)
     }
 
     /// The members that the node knows.

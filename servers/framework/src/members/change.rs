@@ -5,7 +5,7 @@ use kernel::{Member, NodeId};
 use raft::{MembershipChange, Request};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{describe::json_with_part, find, invalid_field};
+use super::{describe::json_with_part, find_current, invalid_field};
 use crate::{
     api_request::ApiRequest,
     error::ApiError,
@@ -54,11 +54,11 @@ pub(crate) async fn promote(
     request: &ApiRequest,
 ) -> Result<ApiResponse, ApiError> {
     let Promotion { replacing } = request.parse_or(invalid_field)?;
-    let status = server.node.status();
-    let node = find(&status.membership, &request.path_parameter)?;
-    let member = status.membership.members.get(&node).cloned().unwrap_or_default();
-    let replacing =
-        replacing.map(|name| find(&status.membership, &text(name, "replacing")?)).transpose()?;
+    let (node, member) = find_current(server, &request.path_parameter).await?;
+    let replacing = match replacing {
+        Some(name) => Some(find_current(server, &text(name, "replacing")?).await?.0),
+        None => None,
+    };
     change(server, MembershipChange::Promote { node, replacing }).await?;
     Ok(ApiResponse::ok(&json_with_part(node, &member, "voter")))
 }
@@ -68,9 +68,7 @@ pub(crate) async fn remove(
     server: &NodeServer,
     request: &ApiRequest,
 ) -> Result<ApiResponse, ApiError> {
-    let status = server.node.status();
-    let node = find(&status.membership, &request.path_parameter)?;
-    let member = status.membership.members.get(&node).cloned().unwrap_or_default();
+    let (node, member) = find_current(server, &request.path_parameter).await?;
     change(server, MembershipChange::Remove { node }).await?;
     Ok(ApiResponse::ok(&json_with_part(node, &member, "none")))
 }

@@ -3,7 +3,7 @@
 use api::node::{ListedMember, Members};
 use kernel::{Member, Membership, NodeId};
 
-use crate::{node_server::NodeServer, response::ApiResponse};
+use crate::{effective_status, node_server::NodeServer, response::ApiResponse};
 
 /// The name of `node`, or its id if it has none.
 pub fn member_name(membership: &Membership, node: NodeId) -> String {
@@ -25,7 +25,7 @@ pub(super) fn json_with_part(node: NodeId, member: &Member, part: &str) -> Liste
 
 /// `GET /members`: the current configuration according to this node.
 pub(crate) fn list(server: &NodeServer) -> ApiResponse {
-    let status = server.node.status();
+    let status = effective_status(&server.node);
     let membership = &status.membership;
     ApiResponse::ok(&Members {
         system: server.api.system.into(),
@@ -33,6 +33,7 @@ pub(crate) fn list(server: &NodeServer) -> ApiResponse {
         joint: membership.is_joint(),
         leader: status.leader.map(|leader| member_name(membership, leader)),
         members: membership.members.keys().map(|node| member_json(membership, *node)).collect(),
+        isolation: server.isolation().map(|isolation| isolation.name().into()),
         bootstrap: Some(crate::bootstrap_json(&server.node.bootstrap())),
     })
 }

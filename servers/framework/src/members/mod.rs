@@ -11,14 +11,29 @@ pub(crate) use describe::{list, member_json};
 pub(crate) use transfer::transfer;
 
 use hyper::StatusCode;
-use kernel::{Membership, NodeId};
+use kernel::{Member, Membership, NodeId};
 
-use crate::error::ApiError;
+use crate::{error::ApiError, node_server::NodeServer, outcome};
 
 /// The error for a field that should describe a member.
 #[must_use]
 pub fn invalid_field(field: &api::Field) -> ApiError {
     crate::fields::invalid_as(field, "bad_member")
+}
+
+/// Finds a member of the node's cluster by its id or name. The node's own list may be outdated, so the member counts as
+/// missing only after a majority has confirmed the list. Without a majority, the error makes clients try another node.
+async fn find_current(server: &NodeServer, name_or_id: &str) -> Result<(NodeId, Member), ApiError> {
+    let look_up = || -> Result<(NodeId, Member), ApiError> {
+        let status = server.node.status();
+        let node = find(&status.membership, name_or_id)?;
+        Ok((node, status.membership.members.get(&node).cloned().unwrap_or_default()))
+    };
+    if let Ok(found) = look_up() {
+        return Ok(found);
+    }
+    server.read().await.map_err(outcome::read_error)?;
+    look_up()
 }
 
 /// Finds a member by its id in decimal digits, or by its name.

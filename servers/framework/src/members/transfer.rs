@@ -6,7 +6,7 @@ use api::node::{NewLeader, Transfer};
 use raft::{Request, Status};
 use tokio::time::sleep;
 
-use super::{find, member_name};
+use super::{find_current, member_name};
 use crate::{
     api_request::ApiRequest, error::ApiError, node_server::NodeServer, outcome,
     response::ApiResponse,
@@ -24,8 +24,11 @@ pub(crate) async fn transfer(
     request: &ApiRequest,
 ) -> Result<ApiResponse, ApiError> {
     let Transfer { to } = request.parse_or(super::invalid_field)?;
+    let to = match to {
+        Some(name_or_id) => Some(find_current(server, &name_or_id).await?.0),
+        None => None,
+    };
     let before = server.node.status();
-    let to = to.map(|name_or_id| find(&before.membership, &name_or_id)).transpose()?;
     let response = |now: &Status, leader| {
         let name = member_name(&now.membership, leader);
         ApiResponse::ok(&NewLeader { leader: name, term: now.term.0 })

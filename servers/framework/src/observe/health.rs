@@ -8,7 +8,7 @@ use raft::Request;
 use tokio::time::timeout;
 
 use crate::{
-    Exclusion,
+    Exclusion, Isolation,
     error::ApiError,
     members::member_name,
     node_handle::{LeaderlessNode, NodeHandle, NodeKind},
@@ -37,9 +37,14 @@ pub(crate) fn health(server: &CommonServer) -> Result<ApiResponse, ApiError> {
 
 /// Why the node cannot serve requests; empty if it can.
 pub(super) fn unavailable_reason(server: &CommonServer) -> &'static str {
+    match server.isolation() {
+        Some(Isolation::Fenced) => return "FENCED",
+        Some(Isolation::Removed) => return "REMOVED",
+        Some(Isolation::WrongCluster) => return "WRONG CLUSTER",
+        Some(Isolation::NoLeader) => return NO_LEADER,
+        None => {}
+    }
     match &server.node {
-        NodeKind::Replica(node) if node.status().leader.is_none() => NO_LEADER,
-        node if node.bootstrap().is_fenced => "FENCED",
         NodeKind::Leaderless(node) if !node.is_ready() => match node.exclusion() {
             Some(Exclusion::Removed) => "REMOVED",
             Some(Exclusion::OldCopy) => "OLD COPY",

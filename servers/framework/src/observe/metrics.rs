@@ -50,7 +50,7 @@ pub(crate) async fn metrics(server: &Arc<CommonServer>) -> ApiResponse {
 }
 
 fn raft_metrics(node: &NodeHandle, page: &mut MetricsPage) {
-    let status = node.status();
+    let status = crate::effective_status(node);
     let as_number = u64::from;
     page.gauge("raft_term", "Current term.", status.term.0);
     page.gauge(

@@ -15,8 +15,8 @@ use tokio::time::timeout;
 
 use super::health::{self, PROBE_TIMEOUT};
 use crate::{
-    api_request::ApiRequest, consistency::local_view, error::ApiError, node_server::CommonServer,
-    response::ApiResponse,
+    api_request::ApiRequest, consistency::local_view, effective_status, error::ApiError,
+    node_server::CommonServer, response::ApiResponse,
 };
 
 /// The checks by their names in etcd, each with its result.
@@ -73,7 +73,8 @@ async fn local_read(server: &CommonServer) -> Result<(), String> {
         return Err("the node has stopped".to_owned());
     }
     // Before a node has found a leader, it does not allow reads of its tables. It is alive nevertheless.
-    let Some(node) = server.node.replica().filter(|node| node.status().leader.is_some()) else {
+    let Some(node) = server.node.replica().filter(|node| effective_status(node).leader.is_some())
+    else {
         return Ok(());
     };
     let read = timeout(PROBE_TIMEOUT, local_view(node)).await;

@@ -8,6 +8,7 @@ use host_io::{BootstrapStatus, LinkState, LinkStatus};
 use kernel::{FormatVersion, NodeId, PeerId};
 
 use crate::{
+    effective_status,
     members::{member_json, member_name},
     node_server::{CommonServer, NodeServer},
     response::ApiResponse,
@@ -15,7 +16,7 @@ use crate::{
 
 /// The state of the node and its cluster. A leader adds the progress of the other members.
 pub(crate) fn status(server: &NodeServer) -> ApiResponse {
-    let status = server.node.status();
+    let status = effective_status(&server.node);
     let membership = &status.membership;
     let leader = status.leader.map(|leader| {
         let address = membership.members.get(&leader).map(|member| &member.client_address);
@@ -61,6 +62,7 @@ pub(crate) fn status(server: &NodeServer) -> ApiResponse {
         disk_full: status.disk_full,
         joint: membership.is_joint(),
         members: membership.members.keys().map(member).collect(),
+        isolation: server.isolation().map(|isolation| isolation.name().into()),
         bootstrap: Some(bootstrap_json(&server.node.bootstrap())),
         machine: machine_json(server),
         limits: Some(super::storage_limits::current(server)),

@@ -80,6 +80,15 @@ impl Client {
                 }
                 None => self.refuse_unsupported(spec.name),
             },
+            // A replica that is not connected to its master, whose address is unknown.
+            "role" if self.server.is_cut_off() => {
+                self.reply.list(5);
+                self.reply.bulk(b"slave");
+                self.reply.bulk(b"?");
+                self.reply.integer(0);
+                self.reply.bulk(b"connect");
+                self.reply.integer(-1);
+            }
             "role" => {
                 self.reply.list(3);
                 self.reply.bulk(b"master");

@@ -266,11 +266,20 @@ impl Server {
     }
 
     fn replication_section(&self) -> Section {
-        let status = self.node_server.node.status();
-        let others = status.membership.members.len().saturating_sub(1);
-        Section::new("replication")
-            .with("role", "master")
-            .with("connected_slaves", others)
+        let status = framework::effective_status(&self.node_server.node);
+        let section = Section::new("replication");
+        let section = if self.is_cut_off() {
+            section
+                .with("role", "slave")
+                .with("master_host", "?")
+                .with("master_port", 0)
+                .with("master_link_status", "down")
+                .with("connected_slaves", 0)
+        } else {
+            let others = status.membership.members.len().saturating_sub(1);
+            section.with("role", "master").with("connected_slaves", others)
+        };
+        section
             .with("master_failover_state", "no-failover")
             .with("master_replid", format!("{:040x}", self.node_server.cluster.0))
             .with("master_replid2", format!("{:040x}", 0))

@@ -1,0 +1,95 @@
+//! [`Isolation`]: why a running node is out of contact with its cluster.
+//!
+//! What must never happen: an isolated node names a leader, or gives a definite error that rests on its own list of
+//! members. What must keep working: it still reports its status and that list, marked with the reason, because
+//! operators need both most when a cluster has no majority.
+
+use std::sync::PoisonError;
+
+use crate::{error::ApiError, node_server::CommonServer};
+
+/// Why a node cannot tell who leads its cluster, or who is a member.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Isolation {
+    /// It has lost its data folder, and has met members of its earlier cluster.
+    Fenced,
+    /// A majority has confirmed that it is no longer a member.
+    Removed,
+    /// It was started to join a cluster, but has stored the id of another one.
+    WrongCluster,
+    /// It is partitioned from the leader, or there is no leader.
+    NoLeader,
+}
+
+impl Isolation {
+    /// The value of the field `isolation` in `GET /status` and `GET /members`.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Fenced => "fenced",
+            Self::Removed => "removed",
+            Self::WrongCluster => "wrong-cluster",
+            Self::NoLeader => "no-leader",
+        }
+    }
+
+    /// The isolation that a value of that field stands for.
+    #[must_use]
+    pub fn of_name(name: &str) -> Option<Self> {
+        let all = [Self::Fenced, Self::Removed, Self::WrongCluster, Self::NoLeader];
+        all.into_iter().find(|isolation| isolation.name() == name)
+    }
+
+    /// What has happened to the node with this name, as a sentence.
+    #[must_use]
+    pub fn problem(self, name: &str) -> String {
+        match self {
+            Self::Fenced => format!("{name} is fenced, because it has lost its data folder."),
+            Self::Removed => format!("{name} was removed from the cluster."),
+            Self::WrongCluster => format!("{name} has joined the wrong cluster."),
+            Self::NoLeader => format!("{name} has no contact with a leader."),
+        }
+    }
+}
+
+impl CommonServer {
+    /// Why the node is out of contact with its cluster; `None` while it has a leader. A node of a system without a
+    /// leader is isolated only if it is fenced: see also [`Exclusion`](crate::Exclusion).
+    #[must_use]
+    pub fn isolation(&self) -> Option<Isolation> {
+        if self.node.bootstrap().is_fenced {
+            return Some(Isolation::Fenced);
+        }
+        if self.node.replica()?.status().leader.is_some() {
+            return None;
+        }
+        Some(*self.leaderless_cause.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// The node's isolation, if it lasts until an operator acts.
+    #[must_use]
+    pub fn permanent_isolation(&self) -> Option<Isolation> {
+        self.isolation().filter(|isolation| *isolation != Isolation::NoLeader)
+    }
+
+    /// Records what other nodes have revealed about why this node has no leader. True if the cause has changed.
+    pub fn set_leaderless_cause(&self, cause: Isolation) -> bool {
+        let mut current = self.leaderless_cause.lock().unwrap_or_else(PoisonError::into_inner);
+        std::mem::replace(&mut *current, cause) != cause
+    }
+
+    /// Replaces the advice to wait for a leader if waiting cannot help. The error's code stays the same.
+    pub(crate) fn explain_isolation(&self, error: ApiError) -> ApiError {
+        if error.code() != "no_leader" {
+            return error;
+        }
+        let Some(isolation) = self.permanent_isolation() else {
+            return error;
+        };
+        let problem = isolation.problem("This node");
+        ApiError::unavailable(
+            "no_leader",
+            format!("{problem} Use another node. `archipel doctor` says what to do."),
+        )
+    }
+}
