@@ -116,7 +116,7 @@ impl EtcdService {
             renewals: kv_service::Renewals::new(&node),
             reads: SharedReads::new(&node),
             elections: kv_service::Elections::new(watch_hub),
-            outages: require_leader::report_outages(&node_server.node),
+            outages: require_leader::report_outages(node_server.clone()),
             token: None,
             client: Arc::default(),
             requires_leader: false,

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use framework::{HostClock, NodeHandle};
+use framework::{HostClock, NodeServer};
 use http::HeaderMap;
 use kernel::Refusal;
 use service::{RequestError, RetryBudget};
@@ -45,18 +45,17 @@ pub(super) fn is_required(headers: &HeaderMap) -> bool {
 }
 
 /// Starts one task for all streams, which notifies them again and again during an outage.
-pub(super) fn report_outages(node: &NodeHandle) -> watch::Sender<Outage> {
+pub(super) fn report_outages(server: NodeServer) -> watch::Sender<Outage> {
     // Subscribers never read the initial value.
     let outages = watch::Sender::new(Outage::NoLeader);
     let sender = outages.clone();
-    let node = node.clone();
     tokio::spawn(async move {
         let mut leader_seen_at = Instant::now();
-        while !node.is_stopped() {
+        while !server.node.is_stopped() {
             sleep(POLL_INTERVAL).await;
-            if is_excluded(&node) {
+            if is_excluded(&server) {
                 sender.send_replace(Outage::Excluded);
-            } else if node.status().leader.is_some() {
+            } else if server.isolation().is_none() {
                 leader_seen_at = Instant::now();
             } else if leader_seen_at.elapsed() >= LEADER_TIMEOUT {
                 sender.send_replace(Outage::NoLeader);
@@ -66,9 +65,9 @@ pub(super) fn report_outages(node: &NodeHandle) -> watch::Sender<Outage> {
     outages
 }
 
-fn is_excluded(node: &NodeHandle) -> bool {
-    let status = node.status();
-    node.bootstrap().is_fenced || !status.membership.members.contains_key(&status.me.node)
+fn is_excluded(server: &NodeServer) -> bool {
+    let is_member = server.node.status().membership.contains(server.node.me().node);
+    server.permanent_isolation().is_some() || !is_member
 }
 
 impl EtcdService {
@@ -98,11 +97,10 @@ impl EtcdService {
     /// True if a client that waits should not be told of this error, because the request can succeed once the cluster
     /// has a leader again.
     pub(super) fn may_outwait(&self, error: &Status) -> bool {
-        let node = &self.node_server.node;
         error.code() == Code::Unavailable
             && !self.requires_leader
-            && !node.is_stopped()
-            && !is_excluded(node)
+            && !self.node_server.node.is_stopped()
+            && !is_excluded(&self.node_server)
     }
 
     /// Waits for an outage that ends this client's stream, and returns the error for the client.
