@@ -13,9 +13,6 @@ use crate::{
     modes::Nicks,
 };
 
-/// How many nicknames a line of `NAMES` has.
-const NAMES_AT_ONCE: usize = 10;
-
 /// A channel that the client has joined, as the client knows it.
 #[derive(Debug, Default)]
 pub(crate) struct Channel {
@@ -237,9 +234,7 @@ impl Client {
             })
             .collect();
         let symbol = if modes.has(Flag::Secret) { "@" } else { "=" };
-        for names in names.chunks(NAMES_AT_ONCE) {
-            self.reply("353", &[symbol, &target, &names.join(" ")]);
-        }
+        self.reply_items("353", &[symbol, &target], &names);
         self.reply("366", &[&target, "End of /NAMES list"]);
         Ok(())
     }

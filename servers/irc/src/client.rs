@@ -27,7 +27,7 @@ use crate::{
     capabilities::Capabilities,
     channels::Channel,
     line_stream::{Disconnected, LineStream, ReadLine},
-    message::{Message, has_long_tags},
+    message::{LINE_BYTES, Message, has_long_tags, join_words},
     registration::Registration,
 };
 
@@ -44,6 +44,10 @@ const READ_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const MESSAGE_COMMANDS: [&str; 3] = ["NOTICE", "PRIVMSG", "TAGMSG"];
 /// How long a client may take to register.
 const REGISTRATION_TIMEOUT: Duration = Duration::from_secs(60);
+/// The longest name of a server, in bytes (RFC 2812, section 1.1).
+const SERVER_NAME_BYTES_MAX: usize = 63;
+/// The most bytes of a client's parameter that a reply repeats. Every valid name is shorter.
+const ECHOED_BYTES_MAX: usize = 128;
 
 /// An IRC client.
 pub(crate) struct Client {
@@ -92,10 +96,7 @@ impl Client {
             chat: ChatClient::connect(node_server, client_info).await,
             connection,
             capabilities: Capabilities::default(),
-            server_name: format!(
-                "{}.archipel",
-                node_server.name.replace([' ', ':', '!', '@'], "_")
-            ),
+            server_name: server_name_of(&node_server.name),
             registration: Registration::default(),
             profile: Profile::default(),
             is_registered: false,
@@ -379,6 +380,20 @@ impl Client {
         self.connection.put_line(&format!("{line} :{last}"));
     }
 
+    /// Sends a numeric reply whose last parameter is a list, on as many lines as the items need. No items need no line.
+    pub(crate) fn reply_items(&mut self, numeric: &str, params: &[&str], items: &[String]) {
+        let mut head = format!(":{} {numeric} {}", self.server_name, self.nick());
+        params.iter().for_each(|param| head = format!("{head} {param}"));
+        self.put_list(&head, items);
+    }
+
+    /// Sends lines that begin with `head`, and have as many of the items in their last parameter as fit.
+    pub(crate) fn put_list(&mut self, head: &str, items: &[impl AsRef<str>]) {
+        for list in join_words(items, LINE_BYTES - head.len() - " :".len()) {
+            self.connection.put_line(&format!("{head} :{list}"));
+        }
+    }
+
     /// Sends a numeric reply whose parameters are all single words.
     pub(crate) fn reply_words(&mut self, numeric: &str, words: &[impl AsRef<str>]) {
         let mut line = format!(":{} {numeric} {}", self.server_name, self.nick());
@@ -452,6 +467,13 @@ impl Client {
     }
 }
 
+/// The name of a node in messages. It is limited, so that every reply has room for its parameters.
+fn server_name_of(node_name: &str) -> String {
+    const DOMAIN: &str = ".archipel";
+    let name = &node_name[..node_name.floor_char_boundary(SERVER_NAME_BYTES_MAX - DOMAIN.len())];
+    name.replace([' ', ':', '!', '@'], "_") + DOMAIN
+}
+
 /// The room of a channel name; nothing if the name is not valid.
 pub(crate) fn parse_channel(name: &str) -> Option<Bytes> {
     let room = chat::names::casefold(name.strip_prefix('#')?.as_bytes());
@@ -480,9 +502,11 @@ pub(crate) fn short_text(text: &str) -> &str {
     &text[..text.floor_char_boundary(TOPIC_BYTES_MAX)]
 }
 
-/// Makes a text fit for a parameter that is not the last one: without spaces or a leading colon, and not empty.
+/// Makes a text fit for a parameter that is not the last one: without spaces or a leading colon, not empty, and short
+/// enough to leave room for the parameters after it.
 pub(crate) fn middle_parameter(text: &str) -> String {
     let text = text.split(' ').next().unwrap_or_default().trim_start_matches(':');
+    let text = &text[..text.floor_char_boundary(ECHOED_BYTES_MAX)];
     if text.is_empty() { "*".to_owned() } else { text.to_owned() }
 }
 

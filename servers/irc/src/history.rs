@@ -96,23 +96,12 @@ impl Client {
                 self.collect_messages(
                     room,
                     HistoryRange::Before(u64::MAX),
-                    after + 1..u64::MAX,
+                    after.saturating_add(1)..u64::MAX,
                     limit,
                 )
                 .await?
             }
-            "AROUND" => {
-                let (epoch, mut lines) = self
-                    .collect_messages(room, HistoryRange::Before(before), 0..u64::MAX, limit / 2)
-                    .await?;
-                let rest = limit - lines.len();
-                lines.extend(
-                    self.collect_messages(room, HistoryRange::After(before - 1), 0..u64::MAX, rest)
-                        .await?
-                        .1,
-                );
-                (epoch, lines)
-            }
+            "AROUND" => self.collect_around(room, before, limit).await?,
             "BETWEEN" => {
                 let Some((end, other_after)) = self.resolve_reference(room, to).await? else {
                     return Ok(Err(invalid_reference));
@@ -164,7 +153,26 @@ impl Client {
         }
     }
 
-    /// Collects up to `limit` messages from as many pages as necessary. Changes of topic and kicks are left out.
+    /// Collects up to `limit` messages around the one with this number, which begins the later half. If one side has
+    /// too few, the other one fills the page.
+    async fn collect_around(
+        &self,
+        room: &Bytes,
+        number: u64,
+        limit: usize,
+    ) -> Result<(u64, Messages), ApiError> {
+        let (epoch, mut earlier) =
+            self.collect_messages(room, HistoryRange::Before(number), 0..u64::MAX, limit).await?;
+        let later_max = limit - earlier.len().min(limit / 2);
+        let from_number = HistoryRange::After(number - 1);
+        let (_, later) = self.collect_messages(room, from_number, 0..u64::MAX, later_max).await?;
+        earlier.drain(..(earlier.len() + later.len()).saturating_sub(limit));
+        earlier.extend(later);
+        Ok((epoch, earlier))
+    }
+
+    /// Collects up to `limit` messages from as many pages as necessary. Only those that the client will be sent count,
+    /// because it takes a short page for the end of the history.
     async fn collect_messages(
         &self,
         room: &Bytes,
@@ -186,7 +194,7 @@ impl Client {
                 if is_backward { HistoryRange::Before(*first) } else { HistoryRange::After(*last) };
             let messages = page.messages.into_iter();
             let messages: Messages = messages
-                .filter(|(number, message)| numbers.contains(number) && message.kind.is_from_user())
+                .filter(|(number, message)| numbers.contains(number) && is_replayed(message))
                 .collect();
             if is_backward {
                 found.splice(0..0, messages);
@@ -212,6 +220,18 @@ impl Client {
         self.end_batch(&batch);
     }
 
+    /// The last message of a room that `CHATHISTORY` would return; nothing if the client can read none.
+    async fn latest_message(&self, room: &Bytes) -> Option<ChatMessage> {
+        // It is usually the very last one, and a client can have a thousand rooms.
+        let latest = HistoryRange::Before(u64::MAX);
+        let (_, last) = self.chat.read_messages(room, latest, 1).await.ok()?.messages.pop()?;
+        if is_replayed(&last) {
+            return Some(last);
+        }
+        let (_, mut messages) = self.collect_messages(room, latest, 0..u64::MAX, 1).await.ok()?;
+        messages.pop().map(|(_, message)| message)
+    }
+
     /// `CHATHISTORY TARGETS`: the channels and users whose last message was posted between two times.
     async fn send_targets(&mut self, message: &Message) -> Result<(), ApiError> {
         let time =
@@ -228,8 +248,7 @@ impl Client {
         }
         let mut found = Vec::new();
         for room in rooms {
-            let page = self.chat.read_messages(&room, HistoryRange::Before(u64::MAX), 1).await;
-            if let Some((_, line)) = page.ok().as_ref().and_then(|page| page.messages.last())
+            if let Some(line) = self.latest_message(&room).await
                 && start.min(end) < line.time_ms
                 && line.time_ms < start.max(end)
             {
@@ -237,6 +256,10 @@ impl Client {
             }
         }
         found.sort();
+        // As with `BETWEEN`, the page begins at the first of the two times.
+        if start > end {
+            found.drain(..found.len().saturating_sub(limit as usize));
+        }
         let batch = self.begin_batch("draft/chathistory-targets", "");
         let tag =
             if self.capabilities.has("batch") { format!("@batch={batch} ") } else { String::new() };
@@ -251,4 +274,10 @@ impl Client {
         self.end_batch(&batch);
         Ok(())
     }
+}
+
+/// True if `CHATHISTORY` returns this message. Deleted messages are left out, and so are the records of topics, kicks,
+/// edits and deletions.
+const fn is_replayed(message: &ChatMessage) -> bool {
+    message.kind.is_from_user() && !message.is_deleted()
 }

@@ -14,6 +14,8 @@ use tokio::{
 };
 use tokio_tungstenite::tungstenite;
 
+use crate::message::LINE_BYTES;
+
 /// The longest line of a client, in bytes: the maximum for tags and for the message.
 const LINE_BYTES_MAX: usize = 9 << 10;
 
@@ -189,14 +191,38 @@ impl LineStream {
     }
 }
 
-/// Adds the end of a line. Line breaks inside become spaces, so that it stays one line.
+/// Encodes a line for a client. Line breaks inside become spaces, so that it stays one line.
+///
+/// Every line passes through here, and is cut to the 512 bytes that IRC allows after the tags. That shortens the free
+/// text at its end, such as a topic or a reason. Callers split lists and messages, of which nothing may be lost.
 pub(crate) fn with_line_end(line: &str) -> String {
-    line.replace(['\r', '\n', '\0'], " ") + "\r\n"
+    let mut line = line.replace(['\r', '\n', '\0'], " ");
+    let tags_bytes = match line.split_once(' ') {
+        Some((tags, _)) if tags.starts_with('@') => tags.len() + 1,
+        _ => 0,
+    };
+    line.truncate(line.floor_char_boundary(tags_bytes + LINE_BYTES));
+    line + "\r\n"
 }
 
 fn decode_line(line: &[u8]) -> ReadLine {
     match str::from_utf8(line) {
         Ok(line) => ReadLine::Line(line.trim_end_matches(['\r', '\n']).to_owned()),
         Err(_) => ReadLine::NotText,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::with_line_end;
+
+    #[test]
+    fn a_line_is_cut_between_characters_and_its_tags_do_not_count() {
+        let longest = format!("PING :{}", "x".repeat(504));
+        assert_eq!(with_line_end(&longest), format!("{longest}\r\n"));
+        assert_eq!(with_line_end(&format!("{longest}y")), format!("{longest}\r\n"));
+        let tagged = format!("@a={} {longest}", "t".repeat(4000));
+        assert_eq!(with_line_end(&format!("{tagged}y")), format!("{tagged}\r\n"));
+        assert_eq!(with_line_end(&format!("PING :x{}", "ä".repeat(300))).len(), 511);
     }
 }

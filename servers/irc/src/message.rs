@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 /// The most parameters that a message has (RFC 2812, section 2.3).
-const PARAMS_MAX: usize = 15;
+pub(crate) const PARAMS_MAX: usize = 15;
 
 /// The most bytes of tags from a client, with the `@` before them and the space after them.
 const TAGS_BYTES_MAX: usize = 4096;
@@ -139,9 +139,24 @@ fn split_text(mut text: &str, bytes_max: usize) -> Vec<&str> {
     parts
 }
 
+/// Joins words by spaces, into as few lists of at most `bytes_max` bytes as possible. No words give no list.
+pub(crate) fn join_words(words: &[impl AsRef<str>], bytes_max: usize) -> Vec<String> {
+    let mut lists: Vec<String> = Vec::new();
+    for word in words.iter().map(AsRef::as_ref) {
+        match lists.last_mut() {
+            Some(list) if list.len() + 1 + word.len() <= bytes_max => {
+                list.push(' ');
+                list.push_str(word);
+            }
+            _ => lists.push(word.to_owned()),
+        }
+    }
+    lists
+}
+
 #[cfg(test)]
 mod tests {
-    use super::{Message, escape_tag, has_long_tags, split_lines, split_text};
+    use super::{Message, escape_tag, has_long_tags, join_words, split_lines, split_text};
 
     fn parse(line: &str) -> (String, Vec<String>) {
         let message = Message::parse(line).unwrap();
@@ -183,6 +198,12 @@ mod tests {
         assert!(
             !has_long_tags(&"x".repeat(5000)) && has_long_tags(&format!("@{}", "x".repeat(5000)))
         );
+    }
+
+    #[test]
+    fn words_fill_a_list_up_to_its_limit() {
+        assert_eq!(join_words(&["one", "two", "three", "four"], 7), ["one two", "three", "four"]);
+        assert_eq!(join_words(&["one", "two"], 6), ["one", "two"]);
     }
 
     #[test]

@@ -11,7 +11,7 @@ use system_access::chat::errors::storage_error;
 
 use crate::{
     client::{Client, middle_parameter, source, text},
-    message::Message,
+    message::{LINE_BYTES, Message, PARAMS_MAX},
 };
 
 /// The flags of channels with their letters. `n` means the opposite of its flag.
@@ -266,13 +266,13 @@ impl Client {
         Ok(())
     }
 
-    /// Sends changed modes to the client, and notes what it needs to know of them.
+    /// Sends changed modes to the client, and notes what it needs to know of them. Without a `user`, they have lapsed.
     pub(crate) fn send_changed_modes(&mut self, room: &Bytes, user: &Bytes, modes: &[Mode]) {
         let target = self.target(room);
         let Some(channel) = self.channels.get_mut(room) else {
             return;
         };
-        let (mut letters, mut params, mut sign) = (String::new(), String::new(), None);
+        let mut changes = Vec::new();
         for mode in modes {
             let (letter, is_set, param) = match mode {
                 Mode::Flag(flag, is_set) => {
@@ -300,15 +300,54 @@ impl Client {
                     (list.expect("all lists have a letter").0, *is_set, Some(text(mask)))
                 }
             };
-            if sign.replace(is_set) != Some(is_set) {
-                letters.push(if is_set { '+' } else { '-' });
-            }
-            letters.push(letter);
             let param = param.map(|param| if param.is_empty() { "*".to_owned() } else { param });
-            param.iter().for_each(|param| params = format!("{params} {param}"));
+            changes.push(ModeChange { letter, is_set, param });
         }
-        self.connection.put_line(&format!("{} MODE {target} {letters}{params}", source(user)));
+        let source = if user.is_empty() { format!(":{}", self.server_name) } else { source(user) };
+        let head = format!("{source} MODE {target} ");
+        for part in format_changes(&changes, LINE_BYTES - head.len()) {
+            self.connection.put_line(&format!("{head}{part}"));
+        }
     }
+}
+
+/// One changed mode, as `MODE` shows it.
+struct ModeChange {
+    letter: char,
+    is_set: bool,
+    param: Option<String>,
+}
+
+/// Formats changes like `+ov-m anna bo`, in parts that each fit into one message and have at most `bytes_max` bytes.
+fn format_changes(mut changes: &[ModeChange], bytes_max: usize) -> Vec<String> {
+    let mut parts = Vec::new();
+    while !changes.is_empty() {
+        // The channel and the letters are parameters too.
+        let mut count = changes.len().min(PARAMS_MAX - 2);
+        while count > 1 && join_changes(&changes[..count]).len() > bytes_max {
+            count -= 1;
+        }
+        parts.push(join_changes(&changes[..count]));
+        changes = &changes[count..];
+    }
+    parts
+}
+
+fn join_changes(changes: &[ModeChange]) -> String {
+    let mut letters = String::new();
+    let mut params = String::new();
+    let mut sign = None;
+    for change in changes {
+        if sign.replace(change.is_set) != Some(change.is_set) {
+            letters.push(if change.is_set { '+' } else { '-' });
+        }
+        letters.push(change.letter);
+        if let Some(param) = &change.param {
+            params.push(' ');
+            params.push_str(param);
+        }
+    }
+    letters + &params
 }
 
 fn or_star(part: &str) -> &str {

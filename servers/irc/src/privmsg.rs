@@ -150,17 +150,19 @@ impl Client {
             return;
         }
         let target = self.target_for_message(room, is_own);
-        let (command, body) = match message.command {
-            UnstoredCommand::Message => ("PRIVMSG", format!(" :{}", text(&message.text))),
-            UnstoredCommand::Notice => ("NOTICE", format!(" :{}", text(&message.text))),
-            UnstoredCommand::Tags => ("TAGMSG", String::new()),
+        let source = source(user);
+        let body = text(&message.text);
+        let line = match message.command {
+            UnstoredCommand::Message => fit_ctcp(format!("{source} PRIVMSG {target} :{body}")),
+            UnstoredCommand::Notice => fit_ctcp(format!("{source} NOTICE {target} :{body}")),
+            UnstoredCommand::Tags => format!("{source} TAGMSG {target}"),
         };
         let mut tags = if has_tags { format_tags(&message.tags) } else { Vec::new() };
         if self.capabilities.has("server-time") {
             tags.push(format!("time={}", server_time::format(host_io::wall_ms())));
         }
         let tags = join_tags(&tags);
-        self.connection.put_line(&format!("{tags}{} {command} {target}{body}", source(user)));
+        self.connection.put_line(&format!("{tags}{line}"));
     }
 
     /// To whom a message is addressed, as this client sees it.
@@ -226,7 +228,12 @@ impl Client {
         let cluster = self.chat.server.cluster;
         let mut lines = String::new();
         let bytes_max = LINE_BYTES - head.len() - tail.len();
-        for (index, part) in split_lines(&body, bytes_max).iter().enumerate() {
+        let parts = match message.kind {
+            // A second line would replace the topic, or kick the user again. So these texts are cut instead.
+            MessageKind::Topic | MessageKind::Kick => vec![body.as_str()],
+            _ => split_lines(&body, bytes_max),
+        };
+        for (index, part) in parts.iter().enumerate() {
             let mut tags = Vec::new();
             if let Some(batch) = batch.filter(|_| self.capabilities.has("batch")) {
                 tags.push(format!("batch={batch}"));
@@ -249,6 +256,15 @@ impl Client {
         }
         lines
     }
+}
+
+/// Cuts a line with a CTCP request that is too long, and closes the request again. A request cannot be split.
+fn fit_ctcp(mut line: String) -> String {
+    if line.len() > LINE_BYTES {
+        line.truncate(line.floor_char_boundary(LINE_BYTES - CTCP_DELIMITER.len_utf8()));
+        line.push(CTCP_DELIMITER);
+    }
+    line
 }
 
 /// Formats tags that a client has sent, and the id of a message. Other fields of a message are for programs that do not

@@ -4,10 +4,7 @@ use std::time::Duration;
 
 use base64::{Engine, engine::general_purpose::STANDARD};
 use bytes::Bytes;
-use chat::{
-    Query, Response,
-    modes::{MASKS_MAX, MODES_MAX},
-};
+use chat::modes::{MASKS_MAX, MODES_MAX};
 use framework::error::ApiError;
 use system_access::chat::{NickRequest, ResumeFrom};
 use tokio::time::{Instant, sleep};
@@ -15,7 +12,7 @@ use tokio::time::{Instant, sleep};
 use crate::{
     capabilities::Capabilities,
     client::{Client, middle_parameter, short_text, source, text},
-    message::Message,
+    message::{LINE_BYTES, Message},
     modes::{CHANMODES, CHANNEL_MODES},
     privmsg::TARGETS_MAX,
 };
@@ -120,7 +117,8 @@ impl Client {
                 match self.capabilities.with_request(names) {
                     Some(capabilities) => {
                         self.capabilities = capabilities;
-                        format!("ACK :{names}")
+                        self.acknowledge_capabilities(names);
+                        return;
                     }
                     None => format!("NAK :{names}"),
                 }
@@ -136,6 +134,17 @@ impl Client {
         };
         let line = format!(":{} CAP {} {reply}", self.server_name, self.nick());
         self.connection.put_line(&line);
+    }
+
+    fn acknowledge_capabilities(&mut self, names: &str) {
+        let head = format!(":{} CAP {} ACK", self.server_name, self.nick());
+        let line = format!("{head} :{names}");
+        if line.len() <= LINE_BYTES {
+            // Some clients compare the list with their request, byte by byte.
+            self.connection.put_line(&line);
+        } else {
+            self.put_list(&head, &names.split_ascii_whitespace().collect::<Vec<_>>());
+        }
     }
 
     /// Claims the nickname and completes registration.
@@ -213,11 +222,10 @@ impl Client {
         if !self.chat.subscription.has_password() || self.capabilities.has("draft/chathistory") {
             return Ok(());
         }
-        let query = Query::DirectPartners { user: self.chat.user.clone() };
-        let Response::Names(partners) = self.chat.service.query(&query).await? else {
-            return Ok(());
-        };
-        for partner in partners.iter().take(PARTNERS_MAX) {
+        let mut conversations = self.chat.conversations().await?;
+        // Conversations without unread messages come last, so that they do not use up the limit.
+        conversations.sort_by_key(|(_, details)| details.last_read >= details.last);
+        for (partner, _) in conversations.iter().take(PARTNERS_MAX) {
             let room = self.room_of_target(&text(partner));
             self.chat.join_room(&room, ResumeFrom::LastRead).await?;
             self.send_history(&room).await?;

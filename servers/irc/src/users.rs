@@ -15,8 +15,8 @@ use crate::{
     server_time,
 };
 
-/// The most nicknames in one `ISON` or `USERHOST`: as many as fit into a line.
-const NICKS_MAX: usize = 64;
+/// The most nicknames in one `ISON` or `USERHOST`: as many as fit into a line of 512 bytes.
+const NICKS_MAX: usize = 256;
 
 impl Client {
     /// A connected user: the nickname in the user's spelling, and the status.
@@ -169,9 +169,7 @@ impl Client {
                     .collect();
                 let user = text(&user);
                 self.reply("311", &[&user, &user_name, &shown_host(&user), "*", &real_name]);
-                for channels in channels.chunks(8) {
-                    self.reply("319", &[&user, &channels.join(" ")]);
-                }
+                self.reply_items("319", &[&user], &channels);
                 if status == PresenceStatus::Away {
                     self.reply_away(&user).await?;
                 }
@@ -241,10 +239,15 @@ impl Client {
         for name in nicks.filter(|name| !name.is_empty()).take(NICKS_MAX) {
             users.extend(self.find_user(name).await?);
         }
+        let numeric = if message.command == "ISON" { "303" } else { "302" };
+        if users.is_empty() {
+            self.reply(numeric, &[""]);
+            return Ok(());
+        }
         let users = users.iter();
         if message.command == "ISON" {
             let names: Vec<String> = users.map(|(user, _)| text(user)).collect();
-            self.reply("303", &[&names.join(" ")]);
+            self.reply_items(numeric, &[], &names);
             return Ok(());
         }
         let entries = users.map(|(user, status)| {
@@ -253,7 +256,7 @@ impl Client {
             format!("{user}={sign}{user}@{}", shown_host(&user))
         });
         let entries: Vec<String> = entries.take(5).collect();
-        self.reply("302", &[&entries.join(" ")]);
+        self.reply_items(numeric, &[], &entries);
         Ok(())
     }
 }

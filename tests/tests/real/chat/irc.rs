@@ -17,7 +17,7 @@ use tokio_tungstenite::{
 
 use super::{SYSTEM, websocket_client::WebSocketClient};
 
-/// An IRC client.
+/// An IRC client. It fails the test if a line of the server exceeds 512 bytes, tags aside.
 pub(super) struct IrcClient(BufReader<TcpStream>);
 
 impl IrcClient {
@@ -60,6 +60,9 @@ impl IrcClient {
             assert!(start.elapsed() < TIMEOUT, "no line has {text:?}:\n{received}");
             assert!(self.0.read_line(&mut received).unwrap() > 0, "gone before {text:?}");
             let line = received.lines().last().unwrap_or_default().to_owned();
+            let untagged = line.strip_prefix('@').and_then(|tagged| tagged.split_once(' '));
+            let untagged = untagged.map_or(line.as_str(), |(_, rest)| rest);
+            assert!(untagged.len() + "\r\n".len() <= 512, "the line is too long: {line}");
             self.answer_ping(&line);
         }
         received

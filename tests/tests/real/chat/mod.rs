@@ -6,6 +6,8 @@ mod edits;
 pub(super) mod full_disk;
 mod irc;
 mod irc_channels;
+mod irc_history;
+mod irc_line_lengths;
 mod irc_missed;
 mod irc_programs;
 mod lapses;
