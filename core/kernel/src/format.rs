@@ -63,7 +63,8 @@ impl FormatVersion {
     ///     the store's chunks has its own error. A node can read the clock of a stalled leader. Nodes exchange hellos.
     ///     A script that is stopped invalidates no caches and aborts no `WATCH`.
     /// 18. The chat deletes the read positions of deleted rooms.
-    pub const LATEST: Self = Self(18);
+    /// 19. Every way to close or silence a chat room without an owner lapses. Guests keep what they could read.
+    pub const LATEST: Self = Self(19);
 
     /// The format that the group writes, according to its tables.
     ///

@@ -39,6 +39,19 @@ impl AddressRange {
         Self { first: address & mask(prefix_bits), prefix_bits }
     }
 
+    /// True if the range is no wider than the addresses of one user.
+    pub(crate) const fn is_of_one_user(&self) -> bool {
+        // The network `::/64` contains all IPv4 addresses.
+        self.prefix_bits == 128
+            || self.prefix_bits >= USER_BITS_V6 && self.first & mask(USER_BITS_V6) != 0
+    }
+
+    /// True if the range is wider than a provider's usual network: 16 bits in IPv4, and 32 bits in IPv6.
+    pub(crate) const fn is_sweeping(&self) -> bool {
+        let is_ipv4 = self.first & mask(USER_BITS_V6) == 0;
+        self.prefix_bits < if is_ipv4 { MAPPED_BITS + 16 } else { 32 }
+    }
+
     /// True if the address is in the range.
     #[must_use]
     pub fn contains(&self, address: IpAddr) -> bool {

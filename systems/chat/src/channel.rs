@@ -15,6 +15,7 @@ use crate::{
     state_machine::{
         lapse,
         modes::{is_full, is_vacant},
+        restrictions,
     },
     store::{
         bans, messages,
@@ -157,8 +158,9 @@ pub fn would_takeover_delete(
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.
 pub fn must_report_read(view: &ReadView, room: &Bytes, user: &Bytes) -> Result<bool, FatalError> {
-    Ok(lapse::is_new_use(view, room, user)?
-        && FormatVersion::of_group(view)? >= HIDDEN_HISTORY_SINCE)
+    let format = FormatVersion::of_group(view)?;
+    Ok(format >= HIDDEN_HISTORY_SINCE && lapse::is_new_use(view, room, user, format)?
+        || restrictions::is_new_use(view, room, user)?)
 }
 
 /// How a user can enter a room.

@@ -29,8 +29,10 @@
 //!    report for [`NODE_TIMEOUT_MS`], or restarts, its users count as disconnected.
 //! 8. Each log entry does a bounded amount of work. Timers that exceed it continue at the next tick.
 //! 9. No message gains readers because a mode, an owner or a nickname has lapsed. Only an operator can open a history.
-//! 10. A lapse deletes nothing. Public messages stay public, and an account keeps what it could read.
-//! 11. The modes of a room lapse only after a period without any use, and then the room is open again.
+//! 10. A lapse deletes nothing. Public messages stay public, and a user keeps what they could read while they keep
+//!     their nickname.
+//! 11. The modes of a room without an owner lapse after a period in which no user who may speak there has used it, or
+//!     after a visitor who has taken it over has kept the public out for a day. Then the room is open again.
 //!
 //! The state machine notifies nobody. Each node reads the feed after it has applied entries, and forwards new events to
 //! its clients. The feed is a ring buffer: a node that has missed too many events reads the rooms instead.
@@ -145,3 +147,7 @@ pub const INHERITED_HISTORY_SINCE: kernel::FormatVersion = kernel::FormatVersion
 /// Since this format a lapse hides messages instead of deleting them, and all replicas know [`Command::ReportReads`]
 /// and [`Command::Purge`].
 pub const HIDDEN_HISTORY_SINCE: kernel::FormatVersion = kernel::FormatVersion(17);
+
+/// Since this format every way to close or silence a room without an owner lapses, whoever its operators are. Guests
+/// keep what they could read, as accounts do.
+pub const COMPLETE_LAPSE_SINCE: kernel::FormatVersion = kernel::FormatVersion(19);

@@ -124,7 +124,7 @@ pub enum UserAction {
     },
     /// The user has another nickname now.
     Renamed(Bytes),
-    /// The user has changed modes of the room.
+    /// The user has changed modes of the room. If the nickname is empty, the modes have lapsed.
     ChangedModes(Vec<Mode>),
     /// The user has invited another one to a room.
     Invited {
@@ -300,6 +300,29 @@ pub(crate) fn matches_everybody(mask: &[u8]) -> bool {
         || extremes
             .iter()
             .all(|(name, address)| matches_user(mask, name, Some(IpAddr::from(*address))))
+}
+
+/// True if a mask can match only one nickname. `*!*anna@*` names a user too, but also matches `joanna`.
+pub(crate) fn matches_one_name(mask: &[u8]) -> bool {
+    let is_literal = |part: &[u8]| !part.iter().any(|byte| b"*?".contains(byte));
+    let (source, host) = split_host(mask);
+    // The nickname is also the user name, and the end of the host.
+    source.split(|byte| *byte == b'!').any(is_literal)
+        || host.starts_with(HOST_PREFIX) && is_literal(host)
+}
+
+/// True if a mask matches so many users that a list of such masks can cover nearly everybody: it fixes fewer than three
+/// characters of the nickname, and no narrow range of addresses.
+pub(crate) fn is_sweeping_mask(mask: &[u8]) -> bool {
+    let fixed_bytes = split_host(mask).0.iter().filter(|byte| !b"*?!".contains(byte)).count();
+    fixed_bytes < 3
+        && !matches_one_name(mask)
+        && range_of_mask(mask).is_none_or(|range| range.is_sweeping())
+}
+
+/// The addresses to which a mask is limited, if its host is a range.
+pub(crate) fn range_of_mask(mask: &[u8]) -> Option<AddressRange> {
+    range_of_host(split_host(mask).1)
 }
 
 /// Splits a mask at its `@`. Without one, it covers all hosts.

@@ -315,17 +315,28 @@ fn page(
     Ok(page)
 }
 
-/// Lists the partners of a user's direct conversations. Conversations of an earlier owner of the nickname are left out.
+/// Lists the partners of a user's direct conversations, at most one page. Conversations of an earlier owner of the
+/// nickname are left out, and do not count towards the page.
 fn partners(view: &ReadView, user: &Bytes) -> Result<Vec<Bytes>, ApplyError> {
     let mut partners = Vec::new();
-    for other in rooms::partners(view, &casefold(user))? {
-        let room = direct_room(user, &other);
-        if !page(view, (&room, user), None, HistoryRange::Before(u64::MAX), 1)?.messages.is_empty()
-        {
-            partners.push(other);
+    let mut after = Bytes::new();
+    loop {
+        let candidates = rooms::partners(view, &casefold(user), &after)?;
+        if candidates.is_empty() {
+            return Ok(partners);
+        }
+        for other in candidates {
+            let room = direct_room(user, &other);
+            let latest = page(view, (&room, user), None, HistoryRange::Before(u64::MAX), 1)?;
+            if !latest.messages.is_empty() {
+                partners.push(other.clone());
+            }
+            if partners.len() == PAGE_MAX as usize {
+                return Ok(partners);
+            }
+            after = other;
         }
     }
-    Ok(partners)
 }
 
 /// A room, and what a user may read of it. A channel begins with the first of those messages. `refusal` says why the

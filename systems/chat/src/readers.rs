@@ -4,6 +4,7 @@
 //! posted since the last lapse   whoever may enter the room
 //! hidden by a lapse             whoever could read them then, while they keep their nickname
 //! posted in public              everybody who is not banned, unless the owner or the founder has closed the room
+//! posted under a lapsed ban     the same, except the users whom that ban covers
 //! ```
 //! A nickname without a password can get another owner. So whoever has access only by their nickname reads only what
 //! was posted since they took it. That applies to direct conversations, and to the guests of a closed room who match a
@@ -22,7 +23,7 @@ use crate::{
     room::{Role, RoomDetails},
     store::{
         audiences::{self, EVERYBODY},
-        messages, modes, nick_owners,
+        lapsed_bans, messages, modes, nick_owners,
         rooms::{self, Room},
     },
 };
@@ -49,7 +50,7 @@ impl Readable {
 
     /// What a user may read of a room. `is_admitted` says whether they may enter it.
     pub(crate) fn of_user(
-        view: &ReadView,
+        view: &impl ReadTables,
         (room, stored_room): (&[u8], &Room),
         user: &[u8],
         is_admitted: bool,
@@ -72,19 +73,27 @@ impl Readable {
         let stays_public = (state.is_inherited || inherited_last > 0)
             && (is_admitted || role != Role::Banned && !is_singled_out(view, room, &name)?);
         let mut ranges = Vec::new();
-        let mut add = |granted: Vec<Range<u64>>, first: u64| {
-            ranges.extend(granted.into_iter().map(|range| range.start.max(first)..range.end));
-        };
         if state.public_last >= all.start {
-            add(audiences::grants(view, room, EVERYBODY)?, if stays_public { 0 } else { first });
-        }
-        if let Some(since) = since.filter(|_| state.hidden_last >= all.start) {
-            add(audiences::grants(view, room, (&name, since))?, state.purged_last + 1);
+            let first_public = if stays_public { 0 } else { first };
+            ranges.extend(clip(audiences::grants(view, room, EVERYBODY)?, first_public));
         }
         if stays_public {
             ranges.push(0..inherited_last + 1);
         }
         ranges.push(first.max(state.hidden_last + 1)..all.end);
+        for withheld in lapsed_bans::withheld_from(view, room, &name)? {
+            let around = |range: Range<u64>| {
+                [
+                    range.start..range.end.min(withheld.start),
+                    range.start.max(withheld.end)..range.end,
+                ]
+            };
+            ranges = ranges.into_iter().flat_map(around).filter(|part| !part.is_empty()).collect();
+        }
+        if let Some(since) = since.filter(|_| state.hidden_last >= all.start) {
+            let granted = audiences::grants(view, room, (&name, since))?;
+            ranges.extend(clip(granted, state.purged_last + 1));
+        }
         Ok(Self::new(ranges, all))
     }
 
@@ -122,7 +131,7 @@ impl Readable {
     /// Reads at most `limit` messages, from number `from` on and before number `end`.
     pub(crate) fn messages(
         &self,
-        view: &ReadView,
+        view: &impl ReadTables,
         room: &[u8],
         (from, end): (u64, u64),
         limit: usize,
@@ -179,6 +188,11 @@ impl Readable {
             && self.range_of(number).is_none_or(|range| range.end <= stored_room.last)
             && !self.contains(messages::seek(view, room, stored_room, message.edited_ms)?))
     }
+}
+
+/// The parts of these ranges from `first` on.
+fn clip(ranges: Vec<Range<u64>>, first: u64) -> impl Iterator<Item = Range<u64>> {
+    ranges.into_iter().map(move |range| range.start.max(first)..range.end)
 }
 
 /// True if a user who has joined a room may be sent this message as an event.
@@ -260,7 +274,7 @@ pub(crate) fn needs_mask(
 }
 
 /// True if a user is banned by a mask that does not ban everybody.
-fn is_singled_out(view: &ReadView, room: &[u8], name: &[u8]) -> Result<bool, FatalError> {
+fn is_singled_out(view: &impl ReadTables, room: &[u8], name: &[u8]) -> Result<bool, FatalError> {
     let address = nick_owners::find(view, name)?.and_then(|owner| owner.address);
     let bans_user = |mask: &[u8]| matches_user(mask, name, address) && !matches_everybody(mask);
     Ok(modes::masks(view, room, MaskList::Bans)?.iter().any(|it| bans_user(&it.mask))

@@ -425,7 +425,7 @@ impl Model {
                 let bans = &mut self.rooms.get_mut(name).expect("the room exists").bans;
                 bans.retain(|ban| !ban.name.is_empty() || ban.subject != subject);
                 if matches!(change, RoomChange::BanAddresses(_)) {
-                    bans.push(Ban { name: Bytes::new(), subject });
+                    bans.push(Ban { name: Bytes::new(), subject, first_message: 0 });
                 }
             }
             RoomChange::Private(is_private) => {
@@ -472,7 +472,8 @@ impl Model {
         let room = self.rooms.get_mut(room).expect("the room exists");
         room.bans.retain(|ban| ban.name != name);
         if let Some(claim) = claim.filter(|_| role == Role::Banned && self.has_edits) {
-            let mut ban = |subject| room.bans.push(Ban { name: name.clone(), subject });
+            let mut ban =
+                |subject| room.bans.push(Ban { name: name.clone(), subject, first_message: 0 });
             ban(BanSubject::Client(claim.client));
             if let Some(address) = claim.address.filter(|_| has_address) {
                 ban(BanSubject::Addresses(AddressRange::of_user(address)));

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use kernel::{Entry, FatalError, Tables};
 
 use super::{
-    ApplyError, refusal,
+    ApplyError, lapse, refusal,
     rooms::{change_room, schedule_review},
 };
 use crate::{
@@ -23,12 +23,12 @@ use crate::{
     room::Role,
     store::{
         audiences::{self, EVERYBODY, Visit},
-        messages, modes, nick_owners, positions,
+        lapsed_bans, messages, modes, nick_owners, positions,
         rooms::{self, Room},
     },
 };
 
-/// The most users whose rights one entry examines. A room with more keeps its modes until its messages have expired.
+/// The most users whose rights one entry examines. The lapse of a room with more takes several entries.
 pub(super) const NAMES_MAX: usize = PAGE_MAX as usize;
 
 /// The most read positions that are searched for the visitors of a room whose visits were not recorded.
@@ -39,15 +39,45 @@ pub(super) fn known_names(
     tables: &Tables,
     room: &Bytes,
 ) -> Result<Option<BTreeSet<Bytes>>, FatalError> {
-    let mut names = BTreeSet::from_iter(rooms::names_with_role(tables, room, NAMES_MAX + 1)?);
-    names.extend(modes::names_with_privileges(tables, room, NAMES_MAX + 1)?);
-    names.extend(audiences::visitors(tables, room, NAMES_MAX + 1)?);
+    let names = known_names_after(tables, room, &[])?;
+    Ok((names.len() <= NAMES_MAX).then_some(names))
+}
+
+/// Those of the [`known_names`] that sort after `after`. If they are more than [`NAMES_MAX`], only the first
+/// [`NAMES_MAX`] of the result are sure to have no gaps.
+pub(super) fn known_names_after(
+    tables: &Tables,
+    room: &Bytes,
+    after: &[u8],
+) -> Result<BTreeSet<Bytes>, FatalError> {
+    let limit = NAMES_MAX + 1;
+    let mut names = BTreeSet::from_iter(rooms::names_with_role(tables, room, after, limit)?);
+    names.extend(modes::names_with_privileges(tables, room, after, limit)?);
+    names.extend(audiences::visitors(tables, room, after, limit)?);
     for list in [MaskList::Invited, MaskList::Exceptions] {
         let masks = modes::masks(tables, room, list)?;
         let users = masks.iter().filter_map(|it| user_of_mask(&it.mask));
         names.extend(users.filter(|user| is_user(user)).map(|user| casefold(&user)));
     }
-    Ok((names.len() <= NAMES_MAX).then_some(names))
+    names.retain(|name| &name[..] > after);
+    Ok(names)
+}
+
+/// Grants these users what they can read of a closed room, ahead of the entry that hides its messages.
+pub(super) fn grant_ahead(
+    room: &Bytes,
+    names: &BTreeSet<Bytes>,
+    tables: &mut Tables,
+) -> Result<(), FatalError> {
+    let stored_room = rooms::existing(tables, room)?;
+    let first = stored_room.first.max(audiences::state(tables, room)?.hidden_last + 1);
+    let key_changes = modes::find(tables, room)?.unwrap_or_default().key_changes;
+    for name in names {
+        let visit = audiences::visit(tables, room, name)?;
+        let visit = visit.filter(|visit| visit.key_changes == key_changes);
+        grant_readable((room, name), visit, first..stored_room.last + 1, tables)?;
+    }
+    Ok(())
 }
 
 /// Hides the messages of a closed room up to `last`, and grants each of these users what they can read of them. Returns
@@ -72,8 +102,11 @@ pub(super) fn hide(
     }
     let numbers = stored_room.first.max(state.hidden_last + 1)..last + 1;
     for name in &names {
-        let traced =
-            positions.get(name).map(|&last| Visit { key_changes: modes.key_changes, last });
+        let traced = positions.get(name).map(|&last| Visit {
+            key_changes: modes.key_changes,
+            last,
+            since: None,
+        });
         let visit = audiences::visit(tables, room, name)?.or(traced);
         let visit = visit.filter(|visit| visit.key_changes == modes.key_changes);
         grant_readable((room, name), visit, numbers.clone(), tables)?;
@@ -95,15 +128,23 @@ fn grant_readable(
     let Some(owner) = nick_owners::find(tables, name)? else {
         return Ok(());
     };
-    let last = match (refusal(tables, room, name)?, visit) {
+    let refusal = refusal(tables, room, name)?;
+    let last = match (refusal, visit) {
         (None, _) => u64::MAX,
         (Some(Failure::Key), Some(visit)) => visit.last,
         (Some(_), _) => return Ok(()),
     };
     numbers.end = numbers.end.min(last.saturating_add(1));
     let settings = rooms::settings(tables, room)?;
-    if rooms::role(tables, room, &settings, name)? == Role::Guest
-        && (last < u64::MAX || readers::needs_mask(tables, (room, settings.is_private), name)?)
+    let role = rooms::role(tables, room, &settings, name)?;
+    // A room can lapse with users in it, and their presence opens nothing from before they took the nickname.
+    let is_admitted_by_name = refusal.is_none()
+        && lapse::is_complete(tables)?
+        && readers::is_admitted_by_name(tables, (room, settings.is_private), (name, role))?;
+    if role == Role::Guest
+        && (last < u64::MAX
+            || is_admitted_by_name
+            || readers::needs_mask(tables, (room, settings.is_private), name)?)
     {
         numbers.start = messages::first_since(tables, room, numbers.clone(), owner.since)?;
     }
@@ -153,8 +194,8 @@ pub(super) fn purge(
     Ok(Response::Done)
 }
 
-/// Deletes the grants of expired messages, and erases purged ones. Returns the number of steps, which is below `limit`
-/// if nothing is left to do.
+/// Deletes the grants and the lapsed bans of expired messages, and erases purged messages. Returns the number of steps,
+/// which is below `limit` if nothing is left to do.
 pub(super) fn free_space(
     room: &Bytes,
     first: u64,
@@ -162,6 +203,9 @@ pub(super) fn free_space(
     tables: &mut Tables,
 ) -> Result<usize, FatalError> {
     let mut steps = audiences::delete_grants_before(tables, room, first, limit)?;
+    if lapse::is_complete(tables)? {
+        steps += lapsed_bans::delete_before(tables, room, first, limit - steps)?;
+    }
     let state = audiences::state(tables, room)?;
     let purged = first.max(state.erased_last + 1)..state.purged_last + 1;
     if purged.is_empty() {

@@ -3,33 +3,47 @@
 //!
 //! ```text
 //! an operator closes the room           what was posted while it was open is granted to everybody
-//! vacant, and unused for some time      the rest is hidden and granted to those who can read it; the modes end
+//! empty, and unused for some time       the rest is hidden and granted to those who can read it; the modes end
+//! silenced or locked out for too long   the same, although the room is in use                     restrictions.rs
 //! a guest becomes its operator          the same for the messages that this guest cannot read; the modes stay
 //! ```
-//! A room is vacant if it has no owner, no operators and no users. Bans of some users outlast a lapse, because those
-//! users would otherwise become readers.
+//! Only a room without an owner lapses. Its operators lose their status then, unless a former owner has appointed them.
+//! Bans of particular users outlast a lapse, and `wide_bans.rs` ends the others. Formats 17 and 18 lapse only a vacant
+//! room, which also has no operators, and end only the bans of everybody.
+
+use alloc::{collections::BTreeSet, vec::Vec};
 
 use bytes::Bytes;
-use kernel::{ClusterTime, FatalError, Tables, tables::ReadTables};
+use kernel::{ClusterTime, FatalError, FormatVersion, Tables, tables::ReadTables};
 
 use super::{
     ApplyError,
     hiding::{self, NAMES_MAX},
     modes::{has_bans, is_vacant},
-    old_lapse, refusal, require_access,
+    old_lapse, refusal, require_access, restrictions,
+    rooms::schedule_review,
+    wide_bans,
 };
 use crate::{
-    HIDDEN_HISTORY_SINCE,
-    modes::{Flag, MaskList, RoomModes, matches_everybody},
+    COMPLETE_LAPSE_SINCE, HIDDEN_HISTORY_SINCE, REPORT_MAX,
+    feed::{self, Event},
+    modes::{Flag, MaskList, Mode, RoomModes, UserAction, matches_everybody},
     names::{casefold, is_group_room},
     readers,
     room::Role,
     store::{
+        self,
         audiences::{self, EVERYBODY, LapseState, Visit},
-        modes, nick_owners,
+        bans, lapsed_bans, modes, nick_owners, presence,
+        restrictions::RestrictionState,
         rooms::{self, RoomSettings},
     },
 };
+
+/// True if the group has reached [`COMPLETE_LAPSE_SINCE`].
+pub(super) fn is_complete(tables: &mut Tables) -> Result<bool, FatalError> {
+    Ok(tables.group_format()? >= COMPLETE_LAPSE_SINCE)
+}
 
 /// True if the group has reached [`HIDDEN_HISTORY_SINCE`].
 pub(super) fn hides_history(tables: &mut Tables) -> Result<bool, FatalError> {
@@ -44,14 +58,15 @@ fn can_lapse(view: &impl ReadTables, room: &[u8]) -> Result<bool, FatalError> {
 }
 
 /// True if a visitor without a nickname cannot read what is posted in the room.
-fn is_closed(view: &impl ReadTables, room: &Bytes) -> Result<bool, FatalError> {
+pub(super) fn is_closed(view: &impl ReadTables, room: &Bytes) -> Result<bool, FatalError> {
     Ok(modes::find(view, room)?.is_some_and(|modes| modes.has(Flag::Secret))
         || refusal(view, room, &Bytes::new())?.is_some())
 }
 
-/// Makes a change that may close or open a room, and records which messages were posted in public.
+/// Makes a user's change that may close or open a room, and records which messages were posted in public.
 pub(super) fn track_closing<T>(
     room: &Bytes,
+    user: &Bytes,
     tables: &mut Tables,
     change: impl FnOnce(&mut Tables) -> Result<T, ApplyError>,
 ) -> Result<T, ApplyError> {
@@ -71,19 +86,23 @@ pub(super) fn track_closing<T>(
             (state.opened_after, state.has_all_visits) = (last, true);
         })?;
     }
+    if is_complete(tables)? {
+        restrictions::record_change(room, user, tables)?;
+    }
     Ok(result)
 }
 
-/// True if [`record_use`] would change something.
+/// True if this use of a room postpones its abandonment, or is a visit that must be stored in this format.
 pub(crate) fn is_new_use(
     view: &impl ReadTables,
     room: &Bytes,
     user: &Bytes,
+    format: FormatVersion,
 ) -> Result<bool, FatalError> {
     // Those who are kept out cannot keep the name blocked.
     Ok(is_group_room(room)
         && (audiences::state(view, room)?.deadline.is_some()
-            || new_visit(view, room, &casefold(user))?.is_some())
+            || new_visit(view, room, &casefold(user), format)?.is_some())
         && refusal(view, room, user)?.is_none())
 }
 
@@ -93,22 +112,27 @@ pub(super) fn record_use(
     user: &Bytes,
     tables: &mut Tables,
 ) -> Result<(), FatalError> {
-    if !hides_history(tables)? || !is_new_use(tables, room, user)? {
+    let format = tables.group_format()?;
+    if format >= COMPLETE_LAPSE_SINCE {
+        restrictions::record_use(room, user, tables)?;
+    }
+    if format < HIDDEN_HISTORY_SINCE || !is_new_use(tables, room, user, format)? {
         return Ok(());
     }
     let name = casefold(user);
-    if let Some(visit) = new_visit(tables, room, &name)? {
+    if let Some(visit) = new_visit(tables, room, &name, format)? {
         audiences::save_visit(tables, room, &name, visit)?;
     }
     audiences::change_state(tables, room, |state| state.deadline = None)
 }
 
-/// The visit to store for an account that uses a closed room. Nothing else would show later that it knows the key, or
-/// the name of a secret room.
+/// The visit to store for a user of a closed room. Nothing else would show later that they know the key, or the name of
+/// a secret room.
 fn new_visit(
     view: &impl ReadTables,
     room: &Bytes,
     name: &Bytes,
+    format: FormatVersion,
 ) -> Result<Option<Visit>, FatalError> {
     let admits_guests =
         |modes: &RoomModes| !modes.key.is_empty() || modes.has_masks || modes.has(Flag::Secret);
@@ -116,8 +140,12 @@ fn new_visit(
     else {
         return Ok(None);
     };
-    let has_password = nick_owners::find(view, name)?.is_some_and(|it| !it.password.is_empty());
-    if !has_password || !can_lapse(view, room)? || !is_closed(view, room)? {
+    let Some(owner) = nick_owners::find(view, name)? else {
+        return Ok(None);
+    };
+    let since = owner.password.is_empty().then_some(owner.since);
+    let is_recorded = since.is_none() || format >= COMPLETE_LAPSE_SINCE;
+    if !is_recorded || !can_lapse(view, room)? || !is_closed(view, room)? {
         return Ok(None);
     }
     let can_return =
@@ -125,14 +153,49 @@ fn new_visit(
     let last = if can_return { u64::MAX } else { rooms::existing(view, room)?.last };
     let before = audiences::visit(view, room, name)?;
     let is_known = before.is_some_and(|it| it.key_changes == key_changes && it.last >= last);
-    Ok((!is_known).then_some(Visit { key_changes, last }))
+    Ok((!is_known).then_some(Visit { key_changes, last, since }))
 }
 
-/// Reviews the modes of a room. If it is vacant, they lapse at `deadline` unless it is used before. Returns the number
-/// of steps that this took.
+/// Reviews the modes of a room, and ends them if they are due to lapse. Returns the number of steps that this took.
 pub(super) fn review(
     room: &Bytes,
-    (now, deadline): (ClusterTime, ClusterTime),
+    now: ClusterTime,
+    next_review: ClusterTime,
+    tables: &mut Tables,
+) -> Result<usize, FatalError> {
+    if !is_complete(tables)? {
+        return review_if_vacant(room, now, next_review, tables);
+    }
+    if !store::restrictions::state(tables, room)?.lapsed_through.is_empty() {
+        return advance_lapse(room, now, tables);
+    }
+    let is_locked_out = restrictions::review_lockout(room, tables)?;
+    let settings = rooms::settings(tables, room)?;
+    let has_modes = settings.is_private || modes::find(tables, room)?.is_some();
+    if !has_modes && bans::list(tables, room)?.is_empty() {
+        return Ok(0);
+    }
+    let mut steps = modes::delete_stale_privileges(tables, room, NAMES_MAX)?;
+    if !settings.owner.is_empty() {
+        return Ok(steps);
+    }
+    steps += audiences::delete_stale_visits(tables, room, NAMES_MAX)?;
+    let is_empty = presence::count_users(tables, room)? == 0;
+    let is_abandoned = review_deadline(room, is_empty, now, next_review, tables)?;
+    if is_abandoned
+        || is_locked_out
+        || restrictions::review_silence(room, now, next_review, tables)?
+    {
+        steps += advance_lapse(room, now, tables)?;
+    }
+    Ok(steps)
+}
+
+/// The review in formats 17 and 18. It never changes, because all builds must apply their entries alike.
+fn review_if_vacant(
+    room: &Bytes,
+    now: ClusterTime,
+    next_review: ClusterTime,
     tables: &mut Tables,
 ) -> Result<usize, FatalError> {
     let settings = rooms::settings(tables, room)?;
@@ -140,23 +203,104 @@ pub(super) fn review(
         return Ok(0);
     }
     let mut steps = modes::delete_stale_privileges(tables, room, NAMES_MAX)?;
-    let deadline = match audiences::state(tables, room)?.deadline {
-        _ if !is_vacant(tables, room, &settings)? => None,
-        None => Some(deadline),
-        Some(deadline) if now < deadline => Some(deadline),
-        Some(_) => {
-            steps += end_modes(room, tables)?;
-            None
-        }
-    };
-    audiences::change_state(tables, room, |state| state.deadline = deadline)?;
+    let is_vacant = is_vacant(tables, room, &settings)?;
+    if review_deadline(room, is_vacant, now, next_review, tables)? {
+        steps += match hiding::known_names(tables, room)? {
+            Some(names) => end_modes(room, &names, tables)?,
+            None => NAMES_MAX,
+        };
+    }
     Ok(steps)
 }
 
-fn end_modes(room: &Bytes, tables: &mut Tables) -> Result<usize, FatalError> {
-    let Some(names) = hiding::known_names(tables, room)? else {
+/// Gives an idle room until the next review to be used. Returns true if it has let that deadline pass.
+fn review_deadline(
+    room: &Bytes,
+    is_idle: bool,
+    now: ClusterTime,
+    next_review: ClusterTime,
+    tables: &mut Tables,
+) -> Result<bool, FatalError> {
+    let stored = audiences::state(tables, room)?.deadline;
+    let has_passed = is_idle && stored.is_some_and(|deadline| deadline <= now);
+    let deadline = if is_idle && !has_passed { stored.or(Some(next_review)) } else { None };
+    audiences::change_state(tables, room, |state| state.deadline = deadline)?;
+    Ok(has_passed)
+}
+
+/// Begins or continues a lapse. While too many users are left for one entry, it ends the rights of some of them, and
+/// the next tick continues. Returns the number of steps that this took.
+fn advance_lapse(room: &Bytes, now: ClusterTime, tables: &mut Tables) -> Result<usize, FatalError> {
+    let after = store::restrictions::state(tables, room)?.lapsed_through;
+    let mut names = hiding::known_names_after(tables, room, &after)?;
+    if names.len() > NAMES_MAX {
+        let batch: BTreeSet<Bytes> = names.into_iter().take(NAMES_MAX).collect();
+        if is_closed(tables, room)? {
+            hiding::grant_ahead(room, &batch, tables)?;
+        }
+        for name in &batch {
+            revoke_rights(room, name, tables)?;
+            audiences::delete_visit(tables, room, name)?;
+        }
+        let last_name = batch.last().cloned().unwrap_or_default();
+        store::restrictions::change_state(tables, room, |state| state.lapsed_through = last_name)?;
+        schedule_review(room, rooms::settings(tables, room)?, now, tables)?;
         return Ok(NAMES_MAX);
-    };
+    }
+    let users = presence::list_room(tables, room)?;
+    if !users.is_empty() {
+        announce_lapse(room, tables)?;
+    }
+    names.extend(users.iter().map(|present| casefold(&present.user)));
+    let steps = end_modes(room, &names, tables)?;
+    store::restrictions::change_state(tables, room, |state| {
+        state.deadline = None;
+        state.was_locked = false;
+        state.bans_shared_address = false;
+        state.lapsed_through = Bytes::new();
+    })?;
+    Ok(steps)
+}
+
+/// Tells the users in a room which of its modes are about to end.
+fn announce_lapse(room: &Bytes, tables: &mut Tables) -> Result<(), FatalError> {
+    let modes = modes::find(tables, room)?.unwrap_or_default();
+    let flags = [Flag::Moderated, Flag::OpenToOutside, Flag::Secret, Flag::TopicLocked];
+    let set_flags = flags.into_iter().filter(|flag| modes.has(*flag));
+    let mut ended: Vec<Mode> = set_flags.map(|flag| Mode::Flag(flag, false)).collect();
+    if !modes.key.is_empty() {
+        ended.push(Mode::Key(Bytes::new()));
+    }
+    if modes.user_limit > 0 {
+        ended.push(Mode::UserLimit(0));
+    }
+    let privileged = modes::privileged_users(tables, room)?.into_iter();
+    let voiced = privileged.filter(|(_, privileges)| privileges.has_voice);
+    // No event lists more users than a report does.
+    ended.extend(voiced.take(REPORT_MAX).map(|(name, _)| Mode::Voice(name, false)));
+    if !ended.is_empty() {
+        let action = UserAction::ChangedModes(ended);
+        feed::add(tables, Event::Action { room: room.clone(), user: Bytes::new(), action })?;
+    }
+    // On this event, the servers read whether the room is private and who its operators are.
+    feed::add(tables, Event::Changed { room: room.clone() })
+}
+
+/// Ends a user's privileges and membership. A ban stays, and so does an appointment by a former owner.
+fn revoke_rights(room: &Bytes, name: &Bytes, tables: &mut Tables) -> Result<(), FatalError> {
+    modes::revoke_privileges(tables, room, name)?;
+    if rooms::role_row(tables, room, name)? == Some(Role::Member) {
+        rooms::set_role(tables, room, name, Role::Guest)?;
+    }
+    Ok(())
+}
+
+/// Opens a room, in which only these users have rights. Returns the number of steps that this took.
+fn end_modes(
+    room: &Bytes,
+    names: &BTreeSet<Bytes>,
+    tables: &mut Tables,
+) -> Result<usize, FatalError> {
     let mut steps = names.len();
     let was_closed = is_closed(tables, room)?;
     if was_closed {
@@ -168,17 +312,29 @@ fn end_modes(room: &Bytes, tables: &mut Tables) -> Result<usize, FatalError> {
     let settings = RoomSettings { is_private: false, ..rooms::settings(tables, room)? };
     rooms::save_settings(tables, room, &settings)?;
     modes::remove_bans(tables, room, matches_everybody)?;
+    let is_complete = is_complete(tables)?;
+    if is_complete {
+        wide_bans::lift(room, names, tables)?;
+    }
     if !has_bans(tables, room)? {
         // The list of names has limited the number of rows.
-        rooms::clear_roles(tables, room, NAMES_MAX)?;
+        if is_complete {
+            names.iter().try_for_each(|name| revoke_rights(room, name, tables))?;
+        } else {
+            rooms::clear_roles(tables, room, NAMES_MAX)?;
+        }
         return Ok(steps + modes::clear(tables, room, 2 * NAMES_MAX)?);
     }
-    // Invitations must not admit anybody once other people have closed the room. In an open one they only exempt from
-    // its bans.
-    for name in names.iter().filter(|_| was_closed) {
-        modes::revoke_privileges(tables, room, name)?;
-        if rooms::role_row(tables, room, name)? == Some(Role::Member) {
-            rooms::set_role(tables, room, name, Role::Guest)?;
+    for name in names {
+        // Invitations must not admit anybody once other people have closed the room. In an open one they only exempt
+        // from its bans.
+        if was_closed {
+            revoke_rights(room, name, tables)?;
+        } else if is_complete {
+            modes::change_privileges(tables, room, name, |privileges| {
+                privileges.is_operator = false;
+                privileges.has_voice = false;
+            })?;
         }
     }
     for invited in modes::masks(tables, room, MaskList::Invited)? {
@@ -209,6 +365,9 @@ pub(super) fn before_takeover(
     if nick_owners::find(tables, &casefold(user))?.is_none() {
         return Ok(false);
     }
+    if is_complete(tables)? && !restrictions::allows_takeover(tables, room)? {
+        return Ok(false);
+    }
     let (stored_room, details) = require_access(tables, room, user)?;
     if is_closed(tables, room)? {
         let first = readers::first_readable(tables, &details, user)?;
@@ -220,6 +379,9 @@ pub(super) fn before_takeover(
         }
     } else if stored_room.first <= stored_room.last {
         inherit(room, tables)?;
+        if is_complete(tables)? {
+            restrictions::record_takeover(room, user, tables)?;
+        }
     }
     if modes::find(tables, room)?.is_none() {
         // Only the privileges in rooms with modes are reviewed.
@@ -234,6 +396,13 @@ pub(super) fn clear(room: &Bytes, limit: usize, tables: &mut Tables) -> Result<u
         return Ok(0);
     }
     audiences::change_state(tables, room, |state| *state = LapseState::default())?;
-    Ok(audiences::delete_grants_before(tables, room, u64::MAX, limit)?
-        + audiences::clear_visits(tables, room, limit)?)
+    let mut deleted = audiences::delete_grants_before(tables, room, u64::MAX, limit)?
+        + audiences::clear_visits(tables, room, limit)?;
+    if is_complete(tables)? {
+        store::restrictions::change_state(tables, room, |state| {
+            *state = RestrictionState::default();
+        })?;
+        deleted += lapsed_bans::delete_before(tables, room, u64::MAX, limit)?;
+    }
+    Ok(deleted)
 }

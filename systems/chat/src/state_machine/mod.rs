@@ -11,6 +11,8 @@
 //!       ─▶ report   presence reports of the nodes           │       └▶ feed
 //!       ─▶ time     due timers, at a tick                  ─┘
 //! ```
+//! `restrictions` and `wide_bans` belong to `lapse`: they decide when a room that is in use lapses, and which bans end.
+//!
 //! The machine has no fields: all of its state is in the tables.
 
 mod edits;
@@ -20,9 +22,11 @@ pub(crate) mod modes;
 mod nicks;
 mod old_lapse;
 mod report;
+pub(crate) mod restrictions;
 mod roles;
 mod rooms;
 mod time;
+mod wide_bans;
 
 use alloc::{boxed::Box, string::String};
 
@@ -134,6 +138,8 @@ impl StateMachine for ChatMachine {
         feed::check(view)?;
         presence::check(view)?;
         store::audiences::check(view)?;
+        store::restrictions::check(view)?;
+        store::lapsed_bans::check(view)?;
         store::rooms::check(view)
     }
 }
@@ -174,7 +180,7 @@ fn dispatch(command: &Command, entry: &Entry, tables: &mut Tables) -> Result<Res
         Command::PostMessage(post) => rooms::post_message(post, entry, tables),
         Command::EditMessage(edit) => edits::edit_message(edit, entry, tables),
         Command::ChangeRoom { room, user, change } => {
-            lapse::track_closing(room, tables, |tables| {
+            lapse::track_closing(room, user, tables, |tables| {
                 rooms::change_room((room, user), change, entry, tables)
             })
         }

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use kernel::{FatalError, FormatVersion, Tables};
 
-use super::ApplyError;
+use super::{ApplyError, lapse};
 use crate::{
     EDITS_SINCE,
     address_range::AddressRange,
@@ -43,7 +43,9 @@ pub(super) fn set_role(
             let address = owner.address.filter(|_| has_address).map(AddressRange::of_user);
             [Some(BanSubject::Client(owner.client)), address.map(BanSubject::Addresses)]
         });
-        new.extend(subjects.flatten().map(|subject| Ban { name: name.clone(), subject }));
+        for subject in subjects.flatten() {
+            new.push(new_ban(room, name.clone(), subject, tables)?);
+        }
     }
     if !bans::update(tables, room, |ban| ban.name != name, new)? {
         return Err(Failure::ManyBans.into());
@@ -62,12 +64,26 @@ pub(super) fn set_address_ban(
     tables: &mut Tables,
 ) -> Result<(), ApplyError> {
     let subject = BanSubject::Addresses(range);
-    let new = is_banned.then(|| Ban { name: Bytes::new(), subject });
+    let new = if is_banned { Some(new_ban(room, Bytes::new(), subject, tables)?) } else { None };
     let is_other = |ban: &Ban| !ban.name.is_empty() || ban.subject != subject;
     if !bans::update(tables, room, is_other, new)? {
         return Err(Failure::ManyBans.into());
     }
     Ok(modes::remove_bans(tables, room, |mask| addresses_of_mask(mask) == Some(range))?)
+}
+
+/// A ban that begins now. One of addresses can lapse, and must then still withhold the messages from now on.
+fn new_ban(
+    room: &Bytes,
+    name: Bytes,
+    subject: BanSubject,
+    tables: &mut Tables,
+) -> Result<Ban, FatalError> {
+    let mut ban = Ban { name, subject, first_message: 0 };
+    if ban.addresses().is_some() && lapse::is_complete(tables)? {
+        ban.first_message = rooms::existing(tables, room)?.last + 1;
+    }
+    Ok(ban)
 }
 
 /// True if a user may delete what others have written. Who is operator only because they came first may not.

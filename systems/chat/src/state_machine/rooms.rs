@@ -391,7 +391,7 @@ pub(super) fn review(
     rooms::save_settings(tables, name, &settings)?;
     timers::add(tables, settings.next_review, &TimerEvent::ReviewRoom(name.clone()))?;
     if hides_history && steps < limit {
-        steps += lapse::review(name, (now, settings.next_review), tables)?;
+        steps += lapse::review(name, now, settings.next_review, tables)?;
     }
     Ok(steps)
 }

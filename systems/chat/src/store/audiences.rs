@@ -4,10 +4,10 @@
 //! lapses        room             ─▶ `LapseState`
 //! grants        room, name, last ─▶ first u64 | since u64
 //! grants by end room, last, name ─▶ nothing
-//! visits        room, name       ─▶ key changes u64 | last u64
+//! visits        room, name       ─▶ key changes u64 | last u64 | since u64, only for a nickname without a password
 //! ```
 //! A grant lets one owner of a nickname, or everybody, read a range of messages. Numbers in keys are big-endian. All of
-//! this came with format 17.
+//! this came with format 17, and the visits of nicknames without a password with format 19.
 
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -18,7 +18,7 @@ use kernel::{
     tables::{ReadTables, each_row, prefix_end},
 };
 
-use super::{corrupt, name_key, names_in_room};
+use super::{corrupt, name_key, names_in_room, nick_owners};
 use crate::room::take_flag;
 
 const LAPSES: TableId = TableId(84);
@@ -55,13 +55,15 @@ pub(crate) struct LapseState {
     pub(crate) has_all_visits: bool,
 }
 
-/// An account has used a closed room as a guest.
+/// A user has used a closed room as a guest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Visit {
     /// How often the key had been changed by then.
     pub(crate) key_changes: u64,
-    /// The last message that the account could read; [`u64::MAX`] if it has shown the key, or needs none.
+    /// The last message that the user could read; [`u64::MAX`] if they have shown the key, or need none.
     pub(crate) last: u64,
+    /// Since when the user has the nickname, if it had no password and can therefore pass to somebody else.
+    pub(crate) since: Option<ClusterTime>,
 }
 
 /// Reads the state of a room. A room without a row has the default one.
@@ -155,33 +157,67 @@ fn delete_grant(
     tables.delete(GRANTS_BY_END, &end_key(room, last, name)).map(drop)
 }
 
-/// Reads the latest visit of an account.
+/// Reads the latest visit of a user. That of an earlier owner of the nickname does not count.
 pub(crate) fn visit(
     view: &impl ReadTables,
     room: &[u8],
     name: &[u8],
 ) -> Result<Option<Visit>, FatalError> {
-    let row = view.get(VISITS, &visit_key(room, name))?.map(decode_pair).transpose()?;
-    Ok(row.map(|(key_changes, last)| Visit { key_changes, last }))
+    let Some(row) = view.get(VISITS, &visit_key(room, name))? else {
+        return Ok(None);
+    };
+    let visit = Visit::from_bytes(row).map_err(corrupt)?;
+    if let Some(since) = visit.since
+        && nick_owners::find(view, name)?.is_none_or(|owner| owner.since != since)
+    {
+        return Ok(None);
+    }
+    Ok(Some(visit))
 }
 
-/// Writes the latest visit of an account.
+/// Writes the latest visit of a user.
 pub(crate) fn save_visit(
     tables: &mut Tables,
     room: &[u8],
     name: &[u8],
     visit: Visit,
 ) -> Result<(), FatalError> {
-    tables.put(VISITS, &visit_key(room, name), &encode_pair(visit.key_changes, visit.last))
+    tables.put(VISITS, &visit_key(room, name), &visit.to_bytes())
 }
 
-/// Lists at most `limit` accounts that have visited a room.
+/// Deletes the visit of a user, if there is one.
+pub(crate) fn delete_visit(
+    tables: &mut Tables,
+    room: &[u8],
+    name: &[u8],
+) -> Result<(), FatalError> {
+    tables.delete(VISITS, &visit_key(room, name)).map(drop)
+}
+
+/// Lists at most `limit` nicknames after `after` whose present or former owner has visited a room.
 pub(crate) fn visitors(
     view: &impl ReadTables,
     room: &[u8],
+    after: &[u8],
     limit: usize,
 ) -> Result<Vec<Bytes>, FatalError> {
-    names_in_room(view, VISITS, room, limit)
+    names_in_room(view, VISITS, room, after, limit)
+}
+
+/// Deletes the visits of users who no longer have their nickname, among the first `limit` ones. Returns how many visits
+/// were examined.
+pub(crate) fn delete_stale_visits(
+    tables: &mut Tables,
+    room: &[u8],
+    limit: usize,
+) -> Result<usize, FatalError> {
+    let names = visitors(tables, room, &[], limit)?;
+    for name in &names {
+        if visit(tables, room, name)?.is_none() {
+            delete_visit(tables, room, name)?;
+        }
+    }
+    Ok(names.len())
 }
 
 /// Deletes at most `limit` visits of a room. Returns how many were deleted.
@@ -190,8 +226,8 @@ pub(crate) fn clear_visits(
     room: &[u8],
     limit: usize,
 ) -> Result<usize, FatalError> {
-    let names = visitors(tables, room, limit)?;
-    names.iter().try_for_each(|name| tables.delete(VISITS, &visit_key(room, name)).map(drop))?;
+    let names = visitors(tables, room, &[], limit)?;
+    names.iter().try_for_each(|name| delete_visit(tables, room, name))?;
     Ok(names.len())
 }
 
@@ -232,6 +268,24 @@ fn encode_pair(one: u64, other: u64) -> Vec<u8> {
 fn decode_pair(row: Bytes) -> Result<(u64, u64), FatalError> {
     let mut reader = Reader::new(row);
     Ok((reader.take_u64().map_err(corrupt)?, reader.take_u64().map_err(corrupt)?))
+}
+
+impl Wire for Visit {
+    fn encode(&self, writer: &mut Writer) {
+        writer.put_u64(self.key_changes);
+        writer.put_u64(self.last);
+        if let Some(since) = self.since {
+            since.encode(writer);
+        }
+    }
+
+    fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
+        Ok(Self {
+            key_changes: reader.take_u64()?,
+            last: reader.take_u64()?,
+            since: if reader.remaining() == 0 { None } else { Some(ClusterTime::decode(reader)?) },
+        })
+    }
 }
 
 impl Wire for LapseState {

@@ -3,6 +3,7 @@
 //! ```text
 //! room ─▶ bans, each: name | 1 u8 | client u128
 //!                     name | 2 u8 | address range
+//!                     name | 3 u8 | address range | first message u64      since format 19
 //! ```
 //! A room has one row, so that a room without bans costs a single read. The name is that of the banned user; it is
 //! empty if an operator has named the range. Lifting the ban of a name also removes its bans here.
@@ -25,6 +26,18 @@ pub(crate) struct Ban {
     /// The nickname of the banned user in lower case; empty if an operator has named the range.
     pub(crate) name: Bytes,
     pub(crate) subject: BanSubject,
+    /// For a ban of addresses, the number of the first message that is posted under it; 0 if that is unknown.
+    pub(crate) first_message: u64,
+}
+
+impl Ban {
+    /// The banned addresses; nothing if a client is banned.
+    pub(crate) const fn addresses(&self) -> Option<AddressRange> {
+        match self.subject {
+            BanSubject::Addresses(range) => Some(range),
+            BanSubject::Client(_) => None,
+        }
+    }
 }
 
 /// Whom a ban covers.
@@ -48,11 +61,7 @@ pub(crate) fn named_ranges(
     room: &[u8],
 ) -> Result<Vec<AddressRange>, FatalError> {
     let bans = list(view, room)?.into_iter().filter(|ban| ban.name.is_empty());
-    let ranges = bans.filter_map(|ban| match ban.subject {
-        BanSubject::Addresses(range) => Some(range),
-        BanSubject::Client(_) => None,
-    });
-    Ok(ranges.collect())
+    Ok(bans.filter_map(|ban| ban.addresses()).collect())
 }
 
 /// True if the client that has this nickname is banned, or its address.
@@ -110,21 +119,27 @@ impl Wire for Ban {
                 writer.put_u8(1);
                 client.encode(writer);
             }
-            BanSubject::Addresses(range) => {
+            BanSubject::Addresses(range) if self.first_message == 0 => {
                 writer.put_u8(2);
                 range.encode(writer);
+            }
+            BanSubject::Addresses(range) => {
+                writer.put_u8(3);
+                range.encode(writer);
+                writer.put_u64(self.first_message);
             }
         }
     }
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
-        Ok(Self {
-            name: reader.take_bytes()?,
-            subject: match reader.take_u8()? {
-                1 => BanSubject::Client(ClientId::decode(reader)?),
-                2 => BanSubject::Addresses(AddressRange::decode(reader)?),
-                _ => return Err(DecodeError("a ban of kind 1 or 2")),
-            },
-        })
+        let name = reader.take_bytes()?;
+        let kind = reader.take_u8()?;
+        let subject = match kind {
+            1 => BanSubject::Client(ClientId::decode(reader)?),
+            2 | 3 => BanSubject::Addresses(AddressRange::decode(reader)?),
+            _ => return Err(DecodeError("a ban of kind 1 to 3")),
+        };
+        let first_message = if kind == 3 { reader.take_u64()? } else { 0 };
+        Ok(Self { name, subject, first_message })
     }
 }

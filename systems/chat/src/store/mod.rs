@@ -24,8 +24,10 @@
 //! table 84 lapses         room                    which messages are hidden                 audiences.rs
 //! table 85 grants         room, name, number      a range of messages that the user may read
 //! table 86 grants by end  room, number, name      nothing: an index of the grants by their last message
-//! table 87 visits         room, name              an account has used the closed room
+//! table 87 visits         room, name              a user has used the closed room
 //! table 88 sweep                                  the next read position to check           positions.rs
+//! table 89 restrictions   room                    for how long the room has been restricted
+//! table 90 lapsed bans    room, number            who may not read the messages up to this one
 //! ```
 //! A name in a key is preceded by its length in one byte, so that the rows of a room are not mixed with those of
 //! another. All names are in lower case, by IRC's casemapping `ascii`.
@@ -33,6 +35,7 @@
 pub(crate) mod audiences;
 pub(crate) mod bans;
 pub(crate) mod counters;
+pub(crate) mod lapsed_bans;
 pub(crate) mod messages;
 pub(crate) mod modes;
 pub(crate) mod nick_owners;
@@ -40,6 +43,7 @@ pub(crate) mod nodes;
 pub(crate) mod positions;
 pub(crate) mod presence;
 pub(crate) mod profiles;
+pub(crate) mod restrictions;
 pub(crate) mod rooms;
 pub(crate) mod timers;
 
@@ -48,7 +52,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use kernel::{
     DecodeError, FatalError, TableId,
-    tables::{ReadTables, prefix_end},
+    tables::{ReadTables, prefix_end, successor},
 };
 
 /// Encodes a name as the beginning of a key. Stored names are far shorter than 255 bytes, so a read with a longer one
@@ -61,15 +65,17 @@ pub(crate) fn name_key(name: &[u8]) -> Vec<u8> {
     key
 }
 
-/// Lists at most `limit` names of a room, in a table whose keys are a room and a name.
+/// Lists at most `limit` names of a room that sort after `after`, in a table whose keys are a room and a name.
 fn names_in_room(
     view: &impl ReadTables,
     table: TableId,
     room: &[u8],
+    after: &[u8],
     limit: usize,
 ) -> Result<Vec<Bytes>, FatalError> {
     let prefix = name_key(room);
-    let rows = view.scan(table, &prefix, prefix_end(&prefix).as_deref(), limit)?;
+    let from = successor(&[&prefix, after].concat());
+    let rows = view.scan(table, &from, prefix_end(&prefix).as_deref(), limit)?;
     Ok(rows.into_iter().map(|(key, _)| key.slice(prefix.len()..)).collect())
 }
 

@@ -171,13 +171,14 @@ pub(crate) fn privileged_users(
     Ok(users)
 }
 
-/// Lists at most `limit` nicknames whose present or former owner has privileges in a room.
+/// Lists at most `limit` nicknames after `after` whose present or former owner has privileges in a room.
 pub(crate) fn names_with_privileges(
     view: &impl ReadTables,
     room: &[u8],
+    after: &[u8],
     limit: usize,
 ) -> Result<Vec<Bytes>, FatalError> {
-    names_in_room(view, PRIVILEGES, room, limit)
+    names_in_room(view, PRIVILEGES, room, after, limit)
 }
 
 /// Deletes the privileges of users who no longer have their nickname, among the first `limit` ones.

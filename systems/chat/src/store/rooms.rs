@@ -160,11 +160,13 @@ fn partners_of(room: &[u8]) -> impl Iterator<Item = (&[u8], &[u8])> {
     direct_room_users(room).into_iter().flat_map(|(one, other)| [(one, other), (other, one)])
 }
 
-/// Lists the users who share a direct room with a user, at most one page.
-pub(crate) fn partners(view: &impl ReadTables, name: &[u8]) -> Result<Vec<Bytes>, FatalError> {
-    let prefix = name_key(name);
-    let rows = view.scan(PARTNERS, &prefix, prefix_end(&prefix).as_deref(), PAGE_MAX as usize)?;
-    Ok(rows.into_iter().map(|(key, _)| key.slice(prefix.len()..)).collect())
+/// Lists the users after `after` who share a direct room with a user, at most one page.
+pub(crate) fn partners(
+    view: &impl ReadTables,
+    name: &[u8],
+    after: &[u8],
+) -> Result<Vec<Bytes>, FatalError> {
+    names_in_room(view, PARTNERS, name, after, PAGE_MAX as usize)
 }
 
 /// The role of a user in a room. Both names must be in lower case.
@@ -267,13 +269,14 @@ pub(crate) fn with_role(
     Ok(names)
 }
 
-/// Lists at most `limit` users who have kept a role in a room.
+/// Lists at most `limit` users after `after` who have kept a role in a room.
 pub(crate) fn names_with_role(
     view: &impl ReadTables,
     room: &[u8],
+    after: &[u8],
     limit: usize,
 ) -> Result<Vec<Bytes>, FatalError> {
-    names_in_room(view, ROLES, room, limit)
+    names_in_room(view, ROLES, room, after, limit)
 }
 
 /// Sets the role of a user.

@@ -159,9 +159,8 @@ impl Run {
         let key = channel::room_modes(&self.chat.0.read_view(), &ROOM).unwrap().key;
         let needs_key = self.room(user) == Response::Failed(Failure::Key);
         let key = if has_key { key } else { Bytes::new() };
-        // An account would stay operator, and the room would never be abandoned again.
-        let takes_operator = !ACCOUNTS.contains(&user);
-        let command = Command::EnterRoom { room: ROOM, user: user.into(), key, takes_operator };
+        let command =
+            Command::EnterRoom { room: ROOM, user: user.into(), key, takes_operator: true };
         if self.chat.apply(&command).is_ok() {
             self.chat.report(user, PresenceChange::Present(PresenceStatus::Online));
             self.used_ms = self.chat.0.wall_ms();

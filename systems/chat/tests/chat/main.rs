@@ -9,6 +9,7 @@ mod modes;
 mod old_lapse;
 mod overhead;
 mod random;
+mod reopening;
 mod scripts;
 mod store;
 mod wrong_clock;

@@ -214,3 +214,76 @@ async fn reading_a_closed_room_counts_as_using_it() {
         assert_eq!(node.http_history(&token), ["public!", "secret!"]);
     }
 }
+
+#[tokio::test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+async fn a_visitor_with_a_password_cannot_keep_a_channel_closed() {
+    let node = Node::start("chat-lapse-account").await;
+    node.create_public_room().await;
+    let mut vic = node.take_over("vic");
+    vic.ask(&format!("REGISTER * * {PASSWORD}\r\nMODE #general +i\r\nPRIVMSG #general :secret!"));
+    let mut eve = IrcClient::connect_as(node.irc_port, "eve");
+    assert!(eve.ask("JOIN #general").contains(" 473 "));
+    vic.ask("PART #general");
+    wait_until("eve can join", || eve.ask("JOIN #general").contains("@eve"));
+    assert_eq!(irc_history(&mut eve), ["public!"]);
+    node.assert_history("vic", &["public!", "secret!"]).await;
+}
+
+#[tokio::test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+async fn a_ban_of_all_addresses_lapses_although_strangers_keep_reading() {
+    let node = Node::start("chat-lapse-range").await;
+    node.create_public_room().await;
+    let mut vic = WebSocketClient::connect_as(node.cluster.client_ports()[0], "vic").await;
+    vic.send_until(json!({ "type": "join", "key": "" }), "joined").await;
+    vic.send_until(json!({ "type": "ban", "range": "0.0.0.0/0" }), "done").await;
+    vic.send_until(json!({ "type": "message", "content": "banned!", "ref": 1 }), "ack").await;
+    let mut eve = IrcClient::connect_as(node.irc_port, "eve");
+    assert!(eve.ask("JOIN #general").contains(" 474 "));
+    vic.send_until(json!({ "type": "leave" }), "left").await;
+    wait_until("eve can join", || {
+        node.get("/rooms/general/messages");
+        eve.ask("JOIN #general").contains("@eve")
+    });
+    assert_eq!(irc_history(&mut eve), ["public!"]);
+}
+
+#[tokio::test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+async fn the_users_of_a_silenced_channel_are_told_when_its_modes_lapse() {
+    let node = Node::start("chat-lapse-silenced").await;
+    node.create_public_room().await;
+    let mut vic = node.take_over("vic");
+    let mut eve = IrcClient::connect_as(node.irc_port, "eve");
+    eve.join("#general");
+    vic.ask("MODE #general +ml 2");
+    assert!(eve.ask("PRIVMSG #general :hello?").contains(" 404 "));
+    vic.ask("PART #general");
+    assert_eq!(eve.read_line_with("MODE #general -m"), ":node1.archipel MODE #general -ml");
+    assert!(!eve.ask("PRIVMSG #general :hello!").contains(" 404 "));
+}
+
+#[tokio::test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+async fn a_guest_who_keeps_their_nickname_keeps_the_history_of_a_channel_with_a_key() {
+    let node = Node::start("chat-lapse-guest").await;
+    node.create_public_room().await;
+    let mut vic = node.take_over("vic");
+    vic.ask("MODE #general +ks sesame\r\nPRIVMSG #general :secret!");
+    let connect_with_pass = || {
+        let mut gus = IrcClient::connect(node.irc_port);
+        gus.send("PASS mine\r\nNICK gus\r\nUSER gus 0 * :gus\r\nJOIN #general sesame");
+        gus.read_line_with(" 366 ");
+        gus
+    };
+    let mut gus = connect_with_pass();
+    gus.send("QUIT");
+    gus.read_line_with("ERROR");
+    let mut next_vic = node.quit(vic, "vic");
+    node.wait_for_lapse();
+    assert_eq!(irc_history(&mut connect_with_pass()), ["public!", "secret!"]);
+    // Nothing shows that this is the same person, and the key has lapsed.
+    next_vic.ask("JOIN #general sesame");
+    assert_eq!(irc_history(&mut next_vic), ["public!"]);
+}
