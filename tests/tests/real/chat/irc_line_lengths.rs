@@ -95,26 +95,30 @@ fn long_texts_are_cut_and_long_messages_are_split() {
     let [anna, bo, vic] = &mut users[..] else { unreachable!() };
     let (den, text) = (channel(0), long_text());
 
-    anna.ask(&format!(
-        "TOPIC {den} :{text}\r\nAWAY :{text}\r\nPRIVMSG {den} :{}",
-        "ö".repeat(2000)
-    ));
+    anna.ask(&format!("AWAY :{text}"));
+    bo.read_line_with(" AWAY :ä");
+    anna.ask(&format!("TOPIC {den} :{text}\r\nPRIVMSG {den} :{}", "ö".repeat(2000)));
     anna.ask(&format!("PRIVMSG {den} :\u{1}ACTION {}\u{1}", "ü".repeat(2000)));
     anna.ask(&format!("PRIVMSG {den} :\u{1}PING {}\u{1}", "é".repeat(2000)));
-    anna.ask(&format!("KICK {den} {} :{text}", nick(2)));
-    let lines = bo.ask("TIME");
+    anna.ask(&format!("KICK {den} {} :{text}\r\nPRIVMSG {den} :the end", nick(2)));
+    let lines = bo.read_until("the end");
     assert_eq!((lines.matches('ö').count(), lines.matches('ü').count()), (2000, 2000));
-    for once in [" TOPIC ", " KICK ", " AWAY ", "é\u{1}\n"] {
+    for once in [" TOPIC ", " KICK ", "é\u{1}\r\n"] {
         assert_eq!(lines.matches(once).count(), 1, "{once}: {lines}");
     }
 
-    vic.ask("TIME");
-    vic.join(&den);
-    vic.ask(&format!("PART {den} :{text}"));
-    vic.join(&den);
-    vic.send(&format!("QUIT :{text}"));
+    // A node reports only the latest presence of a user, so each change must arrive before the next one.
+    vic.read_line_with(" KICK ");
+    wait_until("the kick is reported", || {
+        bo.ask(&format!("WHO {den}")).matches(" 352 ").count() == 2
+    });
+    for (command, event) in [(format!("PART {den}"), " PART "), ("QUIT".to_owned(), " QUIT ")] {
+        vic.join(&den);
+        bo.read_line_with(" JOIN ");
+        vic.send(&format!("{command} :{text}"));
+        bo.read_line_with(event);
+    }
     vic.read_line_with("ERROR");
-    bo.read_line_with(" QUIT ");
     for (request, reply) in [
         (format!("TOPIC {den}"), " 332 "),
         ("LIST".to_owned(), " 322 "),
