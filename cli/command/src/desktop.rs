@@ -2,7 +2,7 @@
 
 use std::{env, path::PathBuf};
 
-pub use system::{open_in_browser, prepare_console};
+pub use system::{open_in_browser, open_in_browser_before_exit, prepare_console};
 
 /// The user's language as a tag such as `fr_FR.UTF-8` or `fr-FR`, if it is known.
 pub fn language_tag() -> Option<String> {
@@ -38,6 +38,11 @@ mod system {
             .spawn();
     }
 
+    /// The same for a command that ends right afterwards. The opener is a process of its own, which outlives it.
+    pub fn open_in_browser_before_exit(address: &str) {
+        open_in_browser(address);
+    }
+
     /// Lets the terminal interpret escape codes, which it always does here.
     pub const fn prepare_console() {}
 
@@ -56,6 +61,11 @@ mod system {
         // The call can wait for a dialog, and the page's server has to start meanwhile.
         let address = address.to_owned();
         std::thread::spawn(|| open::that_detached(address));
+    }
+
+    /// The same for a command that ends right afterwards, which would end the thread before it has opened anything.
+    pub fn open_in_browser_before_exit(address: &str) {
+        let _ = open::that_detached(address);
     }
 
     /// Lets the console interpret escape codes.

@@ -38,7 +38,7 @@ use crate::{
 pub(crate) use files::WITHOUT_MODULES;
 pub(crate) use files::{CLUSTER_PAGE, file_with_modules, file_without_modules, pages};
 pub(crate) use runs::Runs;
-pub(crate) use serve::{ServedFile, Site, is_same_origin, serve};
+pub(crate) use serve::{EditorBackend, ServedFile, Site, is_same_origin, serve};
 
 /// Simulate a cluster in the browser, and inject faults.
 ///

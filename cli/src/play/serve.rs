@@ -14,10 +14,14 @@ use http_body_util::{BodyExt, Full, Limited};
 use hyper::{
     HeaderMap, Method, Request, Response, StatusCode,
     body::Incoming,
-    header::{AUTHORIZATION, CACHE_CONTROL, CONTENT_TYPE, HOST, ORIGIN, X_CONTENT_TYPE_OPTIONS},
+    header::{
+        AUTHORIZATION, CACHE_CONTROL, CONTENT_TYPE, HOST, HeaderValue, ORIGIN,
+        X_CONTENT_TYPE_OPTIONS,
+    },
 };
 
 use super::runs::Runs;
+use crate::learn::Identity;
 
 /// The most bytes of a request.
 const REQUEST_BYTES_MAX: usize = 64 << 10;
@@ -48,15 +52,26 @@ impl From<&'static PageFile> for ServedFile {
     }
 }
 
+/// What `archipel learn` serves below `/learn/`.
+#[derive(Debug)]
+pub(crate) struct EditorBackend {
+    pub(crate) machine: Machine,
+    pub(crate) identity: Identity,
+}
+
 /// A site, and who may use it.
 struct Server {
     site: Site,
-    machine: Option<Machine>,
+    backend: Option<EditorBackend>,
     is_on_loopback: bool,
 }
 
-/// Serves the site until the program is stopped. With a `machine`, pages that have its secret can run programs.
-pub(crate) fn serve(listener: TcpListener, site: Site, machine: Option<Machine>) -> CommandResult {
+/// Serves the site until the program is stopped. With a `backend`, pages that have its secret can run programs.
+pub(crate) fn serve(
+    listener: TcpListener,
+    site: Site,
+    backend: Option<EditorBackend>,
+) -> CommandResult {
     let server_error = |error| {
         CommandError::new(
             Exit::InternalError,
@@ -68,7 +83,7 @@ pub(crate) fn serve(listener: TcpListener, site: Site, machine: Option<Machine>)
         listener.set_nonblocking(true).map_err(server_error)?;
         let listener = tokio::net::TcpListener::from_std(listener).map_err(server_error)?;
         let is_on_loopback = listener.local_addr().map_err(server_error)?.ip().is_loopback();
-        let server = Arc::new(Server { site, machine, is_on_loopback });
+        let server = Arc::new(Server { site, backend, is_on_loopback });
         page_server::serve(listener, server, |server, request| async move {
             Some(server.respond(request).await)
         })
@@ -86,22 +101,30 @@ impl Server {
             );
         }
         let path = request.uri().path().trim_start_matches('/').to_owned();
-        match path.strip_prefix("learn/").zip(self.machine.as_ref()) {
-            Some((action, machine)) => use_machine(machine, action, request).await,
+        match path.strip_prefix("learn/").zip(self.backend.as_ref()) {
+            Some((action, backend)) => use_machine(backend, action, request).await,
             None => self.site.respond(&path, request).await,
         }
     }
 }
 
 async fn use_machine(
-    machine: &Machine,
+    backend: &EditorBackend,
     action: &str,
     request: Request<Incoming>,
 ) -> Response<Full<Bytes>> {
     if request.method() != Method::POST {
         return text(StatusCode::METHOD_NOT_ALLOWED, "Only POST is allowed here.\n");
     }
-    if !request.headers().get(AUTHORIZATION).is_some_and(|value| machine.admits(value.as_bytes())) {
+    let EditorBackend { machine, identity } = backend;
+    let authorization = request.headers().get(AUTHORIZATION);
+    let authorization = authorization.map(HeaderValue::as_bytes).unwrap_or_default();
+    if action == "identify"
+        && let Some(body) = identity.respond(authorization, &machine.folder())
+    {
+        return respond(StatusCode::OK, "application/json", "no-store", body.into());
+    }
+    if !machine.admits(authorization) {
         return text(
             StatusCode::UNAUTHORIZED,
             "This needs the secret in the address that the command has printed.\n",

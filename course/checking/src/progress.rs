@@ -1,4 +1,5 @@
-//! [`CourseProgress`]: the labs, projects and exercises that this user has solved, and the hints that were shown.
+//! [`CourseProgress`]: the labs, projects and exercises that this user has solved, the hints that were shown, and
+//! the folders in which the user has worked.
 //!
 //! It is the file `archipel/course.json` below `XDG_STATE_HOME`, or else below `~/.local/state`, which on Windows is
 //! `%LOCALAPPDATA%`. Losing it loses no work.
@@ -10,11 +11,16 @@ use std::{
     process,
 };
 
-use folder::definition::progress_key;
+use folder::{LearnerFolder, definition::progress_key};
 use labs::{Grade, Lab};
 use projects::{Project, ProjectStage};
 use serde_json::{Map, Value, json};
 use tester::scenes::Scene;
+
+/// The entry whose field `recent` lists the learner's folders. No lab can have this name.
+const FOLDERS_ENTRY: &str = ".folders";
+/// More than a learner who solves every lab in every language has.
+const FOLDERS_MAX: usize = 200;
 
 /// For the name of each lab and exercise: `solved`, the broken `rule`, and the number of `hints` and `hints:RULE`.
 /// A lab also has the scene that has `failed`, with the program.
@@ -109,6 +115,7 @@ impl ProgressFile {
             if grade.is_solved() {
                 progress.set_solved(&key);
             }
+            progress.note_folder_of(program);
         });
     }
 }
@@ -213,6 +220,28 @@ impl CourseProgress {
     pub(crate) fn hints_seen(&self, name: &str, rule: Option<&str>) -> usize {
         let count = self.0.get(name).and_then(|entry| entry[hints_field(rule)].as_u64());
         count.and_then(|count| u8::try_from(count).ok()).map_or(0, usize::from)
+    }
+
+    /// The folders of labs in which the learner has worked, the most recent first. They may no longer exist.
+    #[must_use]
+    pub fn recent_folders(&self) -> Vec<PathBuf> {
+        let paths = self.0.get(FOLDERS_ENTRY).and_then(|entry| entry["recent"].as_array());
+        paths.into_iter().flatten().filter_map(Value::as_str).map(PathBuf::from).collect()
+    }
+
+    /// Makes the folder of this program the most recent one, if it is the folder of a lab.
+    pub fn note_folder_of(&mut self, program: &Path) {
+        let folder = LearnerFolder::at(program);
+        if !folder.has_lab_file() {
+            return;
+        }
+        let Ok(path) = dunce::canonicalize(folder.path()) else { return };
+        let mut folders = self.recent_folders();
+        folders.retain(|known| *known != path);
+        folders.insert(0, path);
+        folders.truncate(FOLDERS_MAX);
+        let paths: Value = folders.iter().filter_map(|folder| folder.to_str()).collect();
+        self.set(FOLDERS_ENTRY, "recent", paths);
     }
 
     /// Marks it as solved.

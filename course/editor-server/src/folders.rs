@@ -6,10 +6,11 @@ use std::{
     hash::{DefaultHasher, Hash, Hasher},
     io::ErrorKind,
     path::{Path, PathBuf},
+    sync::{Mutex, PoisonError},
 };
 
-use folder::{LearnerFolder, Reader, Sources, folder_names, second_folder_names};
-use labs::{PageLab, Version};
+use folder::{LearnerFolder, Reader, Sources, all_folder_names, folder_names, second_folder_names};
+use labs::{Lab, PageLab, Version, labs};
 use serde_json::{Value, json};
 use tester::{language::Language, translate};
 
@@ -17,21 +18,43 @@ use crate::modules;
 
 const PROGRAM_BYTES_MAX: usize = 256 << 10;
 
-/// Where the folders are.
+/// The folders that the page uses.
 #[derive(Debug)]
 pub(crate) struct Folders {
-    pub(crate) root: PathBuf,
-    /// The lab's folder in which the command was started, whatever its name is.
-    current: Option<PathBuf>,
+    /// It changes when the learner chooses to continue in an earlier folder.
+    workspace: Mutex<Workspace>,
     adapt: fn(&str) -> String,
 }
 
-impl Folders {
-    pub(crate) fn new(folder: PathBuf, adapt: fn(&str) -> String) -> Self {
-        match folder.parent().filter(|_| LearnerFolder::new(&folder).has_lab_file()) {
-            Some(parent) => Self { root: parent.to_owned(), current: Some(folder), adapt },
-            None => Self { root: folder, current: None, adapt },
+/// A folder that contains the folders of labs.
+#[derive(Clone, Debug)]
+pub(crate) struct Workspace {
+    pub(crate) root: PathBuf,
+    /// The lab's folder in which the command was started, whatever its name is.
+    current: Option<PathBuf>,
+}
+
+impl Workspace {
+    /// The workspace in this folder, or around it if it is the folder of a lab.
+    pub(crate) fn at(folder: PathBuf) -> Self {
+        match folder.parent() {
+            Some(parent) if LearnerFolder::new(&folder).has_lab_file() => {
+                Self { root: parent.to_owned(), current: Some(folder) }
+            }
+            _ => Self { root: folder, current: None },
         }
+    }
+
+    /// True if it contains the folder of any lab.
+    pub(crate) fn has_labs(&self) -> bool {
+        self.current.is_some() || labs().any(|lab| self.has_folder_of(lab))
+    }
+
+    /// True if it contains a folder of this lab, in any language and with either starter.
+    pub(crate) fn has_folder_of(&self, lab: &Lab) -> bool {
+        let named = all_folder_names(lab).map(|name| self.root.join(name));
+        let mut paths = self.current.iter().cloned().chain(named);
+        paths.any(|path| LearnerFolder::new(path).lab_name().as_ref() == Some(&lab.name))
     }
 
     /// The folder of a lab with its program, which may not exist yet. It is named like the lab. If that name is taken,
@@ -62,13 +85,33 @@ impl Folders {
             )
         })
     }
+}
+
+impl Folders {
+    pub(crate) fn new(folder: PathBuf, adapt: fn(&str) -> String) -> Self {
+        Self { workspace: Mutex::new(Workspace::at(folder)), adapt }
+    }
+
+    pub(crate) fn workspace(&self) -> Workspace {
+        self.workspace.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    pub(crate) fn switch_to(&self, workspace: Workspace) {
+        *self.workspace.lock().unwrap_or_else(PoisonError::into_inner) = workspace;
+    }
+
+    /// See [`Workspace::find`].
+    pub(crate) fn find(&self, request: &Value) -> Result<LearnerFolder, String> {
+        self.workspace().find(request)
+    }
 
     pub(crate) fn read(&self, request: &Value) -> Result<Value, String> {
         let (folder, named) = (self.find(request)?, PageLab::of(request)?);
         let (file, stored) = (folder.given(), read_program(&folder, named.language)?);
         let text =
             stored.as_ref().map(|text| text.trim_start_matches('\u{feff}').replace("\r\n", "\n"));
-        let place = file.strip_prefix(self.root.parent().unwrap_or(&self.root)).unwrap_or(file);
+        let root = self.workspace().root;
+        let place = file.strip_prefix(root.parent().unwrap_or(&root)).unwrap_or(file);
         Ok(
             json!({ "text": text, "version": stored.as_deref().map(version), "place": place.to_string_lossy() }),
         )

@@ -8,6 +8,8 @@
 //! | `read` | `lab`, `language`, `lang`, and perhaps `short` | the program's `text`, `version` and `place` |
 //! | `modules` | the same | the text of each other file, by its path |
 //! | `write` | the same, `text`, the `version` that it replaces, and perhaps `modules` | what is stored afterwards |
+//! | `find-earlier` | those of `read` | another `folder` with labs, and if it `hasProgram`; or `isMissing` |
+//! | `use-earlier` | the same | nothing; from now on, all labs are in that folder |
 //! | `start` | a new `id`, and a `request` | the first line that a new [`worker`] writes |
 //! | `continue` | `id`, and perhaps a `request` | its next line, or `{hasEnded}` |
 //! | `stop` | `id` | |
@@ -16,6 +18,7 @@
 //! Whoever can send these runs code with the user's rights. So each needs the secret of this start, in a header that no
 //! link or form can set. The server has checked `Host` and `Origin` before.
 
+mod earlier_work;
 mod folders;
 mod modules;
 mod system;
@@ -39,7 +42,11 @@ use tokio::{
     process::{Child, ChildStdin, ChildStdout, Command},
 };
 
-use self::{folders::Folders, system::SystemProcess};
+use self::{
+    earlier_work::EarlierWork,
+    folders::{Folders, Workspace},
+    system::SystemProcess,
+};
 
 /// The most workers. Another one ends the oldest.
 const WORKERS_MAX: usize = 8;
@@ -90,16 +97,20 @@ impl Machine {
     }
 
     /// The folder that has the labs' folders.
-    pub fn folder(&self) -> &std::path::Path {
-        &self.folders.root
+    pub fn folder(&self) -> PathBuf {
+        self.folders.workspace().root
     }
 
-    /// True if an `Authorization` header has the secret. The time does not depend on where they differ.
+    /// The folder in which the learner has worked last, if [`Self::folder`] contains no lab.
+    pub fn earlier_folder(&self) -> Option<PathBuf> {
+        let workspace =
+            earlier_work::last_used_instead_of(&self.folders.workspace(), &self.progress.load());
+        workspace.map(|workspace| workspace.root)
+    }
+
+    /// True if an `Authorization` header has the secret.
     pub fn admits(&self, authorization: &[u8]) -> bool {
-        let expected = format!("Bearer {}", self.secret);
-        let difference =
-            expected.bytes().zip(authorization).fold(0, |all, (one, other)| all | (one ^ other));
-        expected.len() == authorization.len() && difference == 0
+        is_bearer(authorization, &self.secret)
     }
 
     /// Carries out an action, and returns its response in JSON.
@@ -123,7 +134,32 @@ impl Machine {
             }
             "read" => self.folders.read(fields)?,
             "modules" => modules::read(&self.folders.find(fields)?, PageLab::of(fields)?)?,
-            "write" => self.folders.write(fields)?,
+            "write" => {
+                let stored = self.folders.write(fields)?;
+                // A request without a version creates the folder. Later ones come with every key.
+                if fields["version"].is_null() {
+                    self.note_folder(fields)?;
+                }
+                stored
+            }
+            "find-earlier" => {
+                // Earlier releases noted no folders, so a lab that is merely opened counts too.
+                self.note_folder(fields)?;
+                match self.find_earlier_work(fields) {
+                    Some(EarlierWork { workspace, has_program }) => {
+                        json!({ "folder": workspace.root.to_string_lossy(), "hasProgram": has_program })
+                    }
+                    None => json!({ "isMissing": self.is_solved_without_folder(fields)? }),
+                }
+            }
+            "use-earlier" => {
+                let language = PageLab::of(fields)?.language;
+                let earlier = self.find_earlier_work(fields).ok_or_else(|| {
+                    language.choose(["That folder no longer exists.", "Ce dossier n'existe plus."])
+                })?;
+                self.folders.switch_to(earlier.workspace);
+                json!({})
+            }
             "start" => {
                 let mut request = fields["request"].clone();
                 if request["ask"].as_str().ok_or("a worker begins with a request")? == "check" {
@@ -160,6 +196,24 @@ impl Machine {
         Ok(response.to_string())
     }
 
+    /// Notes the folder of the requested program in the learner's progress, if that folder exists.
+    fn note_folder(&self, fields: &Value) -> Result<(), String> {
+        let folder = self.folders.find(fields)?;
+        self.progress.update(|progress| progress.note_folder_of(folder.given()));
+        Ok(())
+    }
+
+    fn find_earlier_work(&self, fields: &Value) -> Option<EarlierWork> {
+        earlier_work::find(&self.folders.workspace(), &self.progress.load(), fields)
+    }
+
+    /// True if the lab is solved, but in no folder that is here or has been noted. Earlier releases noted none.
+    fn is_solved_without_folder(&self, fields: &Value) -> Result<bool, String> {
+        let lab = PageLab::of(fields)?.lab;
+        let is_solved = self.progress.load().is_solved(&progress_key(lab));
+        Ok(is_solved && !self.folders.workspace().has_folder_of(lab))
+    }
+
     fn start(&self, id: &str) -> io::Result<Pipes> {
         let mut command = Command::new(&self.program);
         command.args(["learn", "--session"]).stdin(Stdio::piped()).stdout(Stdio::piped());
@@ -178,6 +232,21 @@ impl Machine {
     fn lock(&self) -> MutexGuard<'_, Vec<Worker>> {
         self.workers.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// True if an `Authorization` header has this token. The time does not depend on where they differ.
+#[must_use]
+pub fn is_bearer(authorization: &[u8], token: &str) -> bool {
+    let expected = format!("Bearer {token}");
+    let difference =
+        expected.bytes().zip(authorization).fold(0, |all, (one, other)| all | (one ^ other));
+    expected.len() == authorization.len() && difference == 0
+}
+
+/// The folder that has the labs' folders if the command is started in `folder`.
+#[must_use]
+pub fn labs_folder(folder: PathBuf) -> PathBuf {
+    Workspace::at(folder).root
 }
 
 /// Writes the request unless it is null, and reads a line.

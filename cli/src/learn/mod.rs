@@ -1,8 +1,16 @@
 //! `archipel learn`: the course. Its figures are the cluster of `archipel play`.
+//!
+//! ```text
+//!   start     opens the course in the running server, or starts one
+//!   running   how a second command finds the running server
+//! ```
+
+mod running;
+mod start;
 
 use std::{
-    net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener},
-    path::{self, Path, PathBuf},
+    net::IpAddr,
+    path::{Path, PathBuf},
 };
 
 use book::{Language, example_programs, site_file, site_files};
@@ -11,11 +19,10 @@ use command::{
     desktop,
     exit::{CommandError, CommandResult, Exit},
     invocation::{self, Invocation},
-    table::escape_line,
 };
-use editor_server::Machine;
-use tester::translate;
 
+pub(crate) use self::running::Identity;
+use self::start::GivenOptions;
 use crate::{
     lab::{self, progress_file},
     play::{self, EDITOR_FILES, Runs, ServedFile, Site},
@@ -29,12 +36,17 @@ const PLAY: &str = "play/";
 /// Its figures and questions need only a browser, and no network. What you write in a lab's page is saved in a folder
 /// here, and is checked with this machine's Python or Node. That needs the secret in the address that this command
 /// opens: keep it to yourself.
+///
+/// If the course is already running, this command opens it again and ends.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
   archipel learn
   archipel learn --lang fr
   archipel learn queue-labs/echo
+
+Get help when you are stuck:
+  archipel learn troubleshooting
 
 Write the programs of the pages:
   archipel learn --examples examples
@@ -45,10 +57,13 @@ Write a container for the lessons:
 Write the course for any web server:
   archipel learn --out site")]
 pub(crate) struct LearnOptions {
+    // This field must come first, because clap removes each option from the matches when it fills its field.
+    #[command(flatten)]
+    given: GivenOptions,
     /// The page to open, such as queue-labs/echo.
     #[arg(value_name = "PAGE", conflicts_with = "out")]
     page: Option<String>,
-    /// The port on this machine; 0 chooses a free one.
+    /// The port on this machine; 0 chooses a free one. If the default is taken, the next free port is used.
     #[arg(long, value_name = "PORT", default_value_t = 7500)]
     port: u16,
     /// The address to listen on, such as 0.0.0.0 in a container.
@@ -103,53 +118,27 @@ pub(crate) fn run(options: &LearnOptions) -> CommandResult {
         );
         return Ok(Exit::Success);
     }
-    let language = language(options.lang.as_deref()).tag();
+    let language = language(options.lang.as_deref());
+    let tag = language.tag();
     let page = options
         .page
         .as_ref()
         .map_or_else(String::new, |page| format!("{}.html", page.trim_end_matches(".html")));
-    if !page.is_empty() && site_file(&format!("{language}/{page}")).is_none() {
+    if !page.is_empty() && site_file(&format!("{tag}/{page}")).is_none() {
         return Err(CommandError::usage(format!(
             "The course has no page {page}. `archipel learn` opens its contents."
         )));
     }
-    serve(options, &format!("{language}/{page}"))
+    start::open(options, &format!("{tag}/{page}"), language)
 }
 
-fn serve(options: &LearnOptions, page: &str) -> CommandResult {
-    let folder = dunce::canonicalize(&options.dir).or_else(|_| path::absolute(&options.dir));
-    let folder = folder.map_err(|error| CommandError::usage(format!("--dir: {error}.")))?;
-    let half = || format!("{:032x}", u128::from_le_bytes(host_io::random_secret()));
-    let secret = format!("{}{}", half(), half());
-    let machine = Machine::new(folder, invocation::adapt, progress_file(), secret.clone());
-    // A failed lab names a page, and the course is often open already.
-    let is_taken =
-        options.page.is_some() && TcpListener::bind((options.listen, options.port)).is_err();
-    let listener = play::listen((options.listen, if is_taken { 0 } else { options.port }).into())?;
-    let site = if play::pages().is_some() {
+/// The pages of the course, with the cluster and the editor.
+fn site() -> Site {
+    if play::pages().is_some() {
         Site { find: |name| find(name, play::file_with_modules), runs: None }
     } else {
         Site { find: |name| find(name, play::file_without_modules), runs: Some(Runs::new()) }
-    };
-    let host =
-        if options.listen.is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { options.listen };
-    let address =
-        SocketAddr::new(host, listener.local_addr().map_or(options.port, |address| address.port()));
-    // A browser sends the fragment to no server.
-    let page = format!("http://{address}/{page}#token={secret}");
-    let folder = escape_line(&machine.folder().to_string_lossy());
-    let text = translate!(
-        language(options.lang.as_deref()),
-        "The course is at {page}\nYour labs are saved in {folder}.\n\
-         Whoever has this address can run programs here. Stop with Ctrl-C.",
-        "Le cours est à l'adresse {page}\nVos TP sont enregistrés dans {folder}.\n\
-         Quiconque a cette adresse peut lancer des programmes ici. Ctrl-C arrête."
-    );
-    println!("{text}");
-    if !options.no_open {
-        desktop::open_in_browser(&page);
     }
-    play::serve(listener, site, Some(machine))
 }
 
 /// Writes the programs that are missing. The pages ask readers to change them, so none is overwritten.
