@@ -27,15 +27,37 @@ window.learner = {
     return scrollHeight === area.previousSibling.offsetHeight;
   },
 
-  /** The widths at which the two layers wrap differently, in steps of a fraction of a pixel over one letter. */
-  driftingWidths() {
-    const lines = Array.from({ length: 8 }, (_, index) => `${"f(1), ".repeat(7)}x\u00a0${"x".repeat(index)}`);
-    learner.type(lines.join("\n"));
-    const { style } = learner.area().closest(".frame");
-    return Array.from({ length: 64 }, (_, step) => 420 + step / 8).filter((width) => {
-      style.width = `${width}px`;
-      return !learner.wrapsAlike();
-    });
+  row: (line) => document.querySelector(".lab .rows").children[line - 1],
+  frame: () => learner.area().closest(".frame"),
+
+  /** The labs of the page whose starter in this programming language is wider than its editor. */
+  async listWideStarters(language) {
+    await learner.choose(language);
+    const wide = [];
+    for (const [index, lab] of document.querySelectorAll(".lab").entries()) {
+      const { starter } = lab.querySelector(`[data-language=${language}]`).dataset;
+      await learner.until(() => lab.querySelector("textarea")?.value === starter);
+      lab.querySelector(".programs")?.children[index].click();
+      const { scrollWidth, clientWidth } = lab.querySelector(".frame");
+      // A hidden editor has no width, and must not pass.
+      if (scrollWidth > clientWidth || clientWidth === 0) wide.push(`${lab.dataset.lab} needs ${scrollWidth} pixels`);
+    }
+    return wide;
+  },
+
+  /** The place of a word's first letter among the visible letters of a line. It must not be in a coloured token. */
+  findWord(line, word) {
+    const node = [...learner.row(line).childNodes].find((child) => child.data?.includes(word));
+    const range = new Range();
+    range.setStart(node, node.data.indexOf(word));
+    range.setEnd(node, node.data.indexOf(word) + 1);
+    const { left, top, height } = range.getBoundingClientRect();
+    return { x: left + 1, y: top + height / 2 };
+  },
+
+  seesWord(line, word) {
+    const { x, y } = learner.findWord(line, word);
+    return document.elementFromPoint(x, y) === learner.area();
   },
 
   /** True if the top of an element is on the screen, and nothing but the editor's own text area covers it. */

@@ -45,12 +45,19 @@ pub(super) fn text_of(browser: &mut Browser, selector: &str) -> String {
 
 /// Waits for the end of a check, however long it takes while it makes progress. Returns what the page says.
 pub(super) fn result(browser: &mut Browser) -> String {
+    result_of(browser, ".lab")
+}
+
+/// The same for the lab that a selector finds, if the page has several.
+pub(super) fn result_of(browser: &mut Browser, lab: &str) -> String {
+    let result = format!("{lab} .result");
     loop {
-        let seen = json!(text_of(browser, ".lab .result"));
-        let has_changed = format!("document.querySelector('.lab .result').textContent !== {seen}");
-        let state = format!("learner.isChecking() ? {has_changed} : 'ended'");
+        let seen = json!(text_of(browser, &result));
+        let has_changed = format!("document.querySelector({result:?}).textContent !== {seen}");
+        let state =
+            format!("document.querySelector('{lab} .run').disabled ? {has_changed} : 'ended'");
         if browser.wait_for_value(&state) == "ended" {
-            return text_of(browser, ".lab .result");
+            return text_of(browser, &result);
         }
     }
 }

@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 
 use crate::play::learn_labs::code;
 
-const ANNOUNCEMENT: &str = "The course is at http://";
+pub(super) const ANNOUNCEMENT: &str = "The course is at http://";
 
 /// A running `archipel learn` with folders and progress of its own.
 pub(super) struct Learn {
@@ -39,9 +39,21 @@ impl Learn {
 
     /// Ends the server if it runs, and starts another one on the same port.
     pub(super) fn restart(&mut self) {
+        self.restart_in("labs");
+    }
+
+    /// The same in another folder beside `labs`, with the same progress.
+    pub(super) fn restart_in(&mut self, name: &str) {
         self.process.kill();
-        let port = self.host.rsplit(':').next().unwrap().parse().unwrap();
-        (self.process, self.host, self.secret) = serve(&self.folder, port, |_| {});
+        let folder = self.folder.join(name);
+        fs::create_dir_all(&folder).unwrap();
+        (self.process, self.host, self.secret) = serve(&self.folder, self.port(), |command| {
+            command.current_dir(folder);
+        });
+    }
+
+    pub(super) fn port(&self) -> u16 {
+        self.host.rsplit(':').next().unwrap().parse().unwrap()
     }
 
     /// The learner's terminal, in the same folder.
@@ -58,7 +70,7 @@ impl Learn {
         send(&self.host, request_line, headers, body)
     }
 
-    fn post(&self, action: &str, fields: &Value) -> (u16, String) {
+    pub(super) fn post(&self, action: &str, fields: &Value) -> (u16, String) {
         let headers = format!(
             "Host: {0}\r\nOrigin: http://{0}\r\nAuthorization: Bearer {1}",
             self.host, self.secret
@@ -99,7 +111,7 @@ fn serve(
     (process, host.to_owned(), secret.trim().to_owned())
 }
 
-fn command_in(folder: &Folder) -> Command {
+pub(super) fn command_in(folder: &Folder) -> Command {
     let mut command = archipel();
     command
         .current_dir(folder.join("labs"))
@@ -108,7 +120,7 @@ fn command_in(folder: &Folder) -> Command {
     command
 }
 
-fn program(lab: &str, text: &str, version: &Value) -> Value {
+pub(super) fn program(lab: &str, text: &str, version: &Value) -> Value {
     json!({ "lab": lab, "language": "Python", "lang": "en", "text": text, "version": version })
 }
 
@@ -124,9 +136,20 @@ fn without_the_secret_of_this_start_the_book_can_only_be_read() {
         (format!("Host: {}", learn.host), program("echo", "", &Value::Null).to_string());
     let bearer = |secret: &str| format!("{host}\r\nAuthorization: Bearer {secret}");
     for headers in [host.clone(), bearer(""), bearer(&other.secret), bearer(&learn.secret[..63])] {
-        for action in
-            ["progress", "solved", "read", "modules", "write", "start", "continue", "stop", "up"]
-        {
+        for action in [
+            "progress",
+            "solved",
+            "read",
+            "modules",
+            "write",
+            "start",
+            "continue",
+            "stop",
+            "up",
+            "find-earlier",
+            "use-earlier",
+            "identify",
+        ] {
             assert_eq!(
                 learn.send(&format!("POST /learn/{action}"), &headers, &fields).0,
                 401,

@@ -1,4 +1,4 @@
-//! Typing with real keys in Chromium and in Firefox: undo, brackets, indentation, and where the lines wrap.
+//! Typing with real keys in Chromium and in Firefox: undo, brackets and indentation.
 
 use std::fs;
 
@@ -130,7 +130,6 @@ fn assert_typing_works(browser: &mut impl Driver) {
     assert_undo_stays_in_its_program(browser, &learn);
     assert_undo_goes_by_words_and_through_replacements(browser);
     assert_keys_help(browser);
-    assert_eq!(browser.evaluate("learner.driftingWidths()"), json!([]));
 }
 
 #[test]

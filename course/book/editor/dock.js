@@ -8,6 +8,14 @@ import { button, create, texts } from "./texts.js";
 /** A lab becomes current when its heading rises above this share of the window's height. */
 const READING_LINE = 0.35;
 
+/** The font sizes of the code in pixels. The smaller one is for starters that would not fit otherwise. */
+const CODE_SIZE = 13;
+const SMALL_CODE_SIZE = 12;
+/** What the editor needs beside its letters: line numbers, paddings, borders and a scroll bar. In pixels. */
+const EDITOR_MARGINS = 88;
+/** The text on the left keeps at least the width of a phone. In pixels. */
+const TEXT_WIDTH_MIN = 380;
+
 /** @type {HTMLElement[]} */
 const labs = [];
 let isDocked = true;
@@ -47,6 +55,38 @@ function show(current) {
   });
 }
 
+/** The number of letters in the longest line of the page's starters, in any programming language. */
+function countStarterColumns() {
+  const panels = labs.flatMap((lab) => [...lab.querySelectorAll("[data-starter]")]);
+  const lines = panels.flatMap((panel) => (panel.getAttribute("data-starter") ?? "").split("\n"));
+  return Math.max(...lines.map((line) => line.length));
+}
+
+/** The width of an editor in which every starter fits. Fonts differ between systems. @param {number} fontSize */
+function measureEditor(fontSize) {
+  const ruler = create("div", { className: "code-ruler" });
+  ruler.style.fontSize = `${fontSize}px`;
+  ruler.style.width = `${countStarterColumns()}ch`;
+  document.body.append(ruler);
+  const width = Math.ceil(ruler.getBoundingClientRect().width) + EDITOR_MARGINS;
+  ruler.remove();
+  return width;
+}
+
+/** Gives the editor as much of the window as the starters need, and the text the rest. */
+function fitStarters() {
+  const available = document.documentElement.clientWidth - TEXT_WIDTH_MIN;
+  const fontSize = measureEditor(CODE_SIZE) <= available ? CODE_SIZE : SMALL_CODE_SIZE;
+  document.body.style.setProperty("--docked-code-size", `${fontSize}px`);
+  document.body.style.setProperty("--starter-width", `${Math.min(measureEditor(fontSize), available)}px`);
+}
+
+/** Scrolls to the text about a lab, and shows its editor. @param {HTMLElement} lab */
+export function goToLab(lab) {
+  headingOf(lab).scrollIntoView();
+  if (labs.includes(lab)) show(lab);
+}
+
 function followReader() {
   if (labs[0].closest("[hidden]")) return; // The results of a search are shown.
   const lab = findLabBeingRead();
@@ -75,6 +115,8 @@ export function dockLabs(all) {
   labs.push(...all.filter((lab) => lab.closest(".step") || path.endsWith(`/${lab.dataset.page}`)));
   if (!article || labs.length === 0) return;
   labs.forEach(addButtons);
+  fitStarters();
+  addEventListener("resize", fitStarters);
   beingRead = findLabBeingRead();
   show(beingRead);
   addEventListener("scroll", followReader);

@@ -1,5 +1,8 @@
-// The editor: a text area with invisible letters, over a copy of its lines with numbers and syntax colours. Both wrap
-// in the same places. So typing, searching and screen readers work as in any other text area.
+// The editor: a text area with invisible letters, over a copy of its lines with numbers and syntax colours. So typing,
+// searching and screen readers work as in any other text area.
+//
+// A long line scrolls sideways. A text area cannot indent the rest of a wrapped line, which would begin in column 0 and
+// hide the structure of a Python program.
 
 import { directionOf, editFor } from "./keys.js";
 import { INVISIBLE, matchBrackets, tokenize } from "./syntax.js";
@@ -37,6 +40,8 @@ addEventListener("keydown", (event) => {
 export class Editor {
   #area = /** @type {HTMLTextAreaElement} */ (create("textarea", { spellcheck: false, autocapitalize: "off" }));
   #rows = create("div", { className: "rows", inert: true, translate: false });
+  /** An empty box that is put at the cursor, to scroll there. */
+  #cursorMark = create("div", { className: "cursor-mark" });
   #frame = create("div", { className: "frame", tabIndex: -1 });
   /** @type {import("./syntax.js").Token[]} */
   #tokens = [];
@@ -61,6 +66,7 @@ export class Editor {
     this.options = options;
     Object.assign(area, { value: options.text, selectionStart: 0, selectionEnd: 0, ariaLabel: texts.program });
     area.setAttribute("autocorrect", "off");
+    area.setAttribute("wrap", "off");
     area.setAttribute("aria-description", texts.leaveEditor);
     this.#before = this.#state();
     // The program may have been changed elsewhere since its last editor was closed.
@@ -73,7 +79,7 @@ export class Editor {
     for (const name of ["keyup", "click"]) area.addEventListener(name, () => this.#draw());
     this.#tokens = tokenize(area.value, options.language);
     this.#draw();
-    frame.append(create("div", { className: "sheet" }, this.#rows, area));
+    frame.append(create("div", { className: "sheet" }, this.#cursorMark, this.#rows, area));
     host.replaceChildren(frame);
 
     // A session hides all parts but one, and what is hidden cannot be scrolled.
@@ -154,7 +160,11 @@ export class Editor {
   }
 
   #revealCursor() {
-    this.#row(this.#lineAt(this.#area.selectionStart))?.scrollIntoView({ block: "nearest" });
+    const linesBefore = this.read().slice(0, this.#area.selectionStart).split("\n");
+    const column = (linesBefore.at(-1) ?? "").replaceAll("\t", "    ").length;
+    this.#cursorMark.style.top = `${this.#row(linesBefore.length)?.offsetTop ?? 0}px`;
+    this.#cursorMark.style.left = `${column}ch`;
+    this.#cursorMark.scrollIntoView({ block: "nearest", inline: "nearest" });
   }
 
   /** @returns {State} */

@@ -3,10 +3,11 @@
 import { decodeText, downloadZip, openZip } from "./archive.js";
 import { downloadAll, findBackup, listSolved, loadAll } from "./backup.js";
 import { Draft } from "./draft.js";
+import { offerEarlierWork } from "./earlier-work.js";
 import { languageOf, loadLibrary, packFolder, unpackFolder, withoutLibrary } from "./folder.js";
 import { UnreachableError, askMachine, machine, openMachine } from "./machine.js";
 import { placeOfLab } from "./places.js";
-import { drawProgress, drawResult } from "./result.js";
+import { drawError, drawProgress, drawResult } from "./result.js";
 import { hasSandbox, openSandbox } from "./sandbox.js";
 import { durable } from "./stored.js";
 import { systemButton } from "./system.js";
@@ -110,6 +111,7 @@ class Lab {
     const [onRun, begin] = [() => this.check(), () => this.carryOver()];
     this.draft = await Draft.open({ place: placeOfLab(this.program), language, starter, view, onRun, begin });
     this.showTodo(() => 0);
+    await offerEarlierWork(this.draft, this.program, this.up);
   }
 
   async reset() {
@@ -188,7 +190,7 @@ class Lab {
     try {
       await this.runCheck(await this.save());
     } catch (error) {
-      this.result.replaceChildren(create("p", { className: "verdict bad" }, ...withCode(messageOf(error))));
+      drawError(this.result, messageOf(error), this.up);
     }
     [this.runButton.disabled, this.stopButton.disabled, this.result.ariaBusy] = [false, true, "false"];
     // Below a tall editor, the result may begin outside the window.
@@ -221,8 +223,8 @@ class Lab {
       if (result.isSolved) await askMachine("solved", { lab: this.name });
     }
     if (result.error) throw new Error(result.error);
-    const nextSession = this.section.closest(".step") ? this.section.dataset.nextSession : undefined;
-    drawResult(this.result, result, { up: this.up, session, nextSession, showLine: (line) => editor.goToLine(line) });
+    const showLine = (/** @type {number} */ line) => editor.goToLine(line);
+    drawResult(this.result, result, { lab: this.section, up: this.up, session, showLine });
     if (result.line && editor.read() === request.program) {
       editor.markError(result.line);
       editor.showLine(result.line);

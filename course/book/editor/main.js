@@ -4,6 +4,8 @@
 //                         ─▶ places              the saved program, in a folder or in the browser
 //                         ─▶ copies              unsaved texts and earlier versions, which `versions` shows
 //                ─▶ todos                        where the learner has something to write
+//                ─▶ result ─▶ next-step          the verdict, and where a solved lab leads
+//                ─▶ earlier-work                 the offer to use the folder in which the learner has worked before
 //                ─▶ backup ─▶ folder ─▶ archive  all work, or a lab's folder, as a ZIP file
 //                ─▶ machine                      `archipel learn` runs it with the reader's Python or Node
 //                ─▶ sandbox ─▶ worker ─▶ python  or the browser runs it, with driver.py and event_loop.py

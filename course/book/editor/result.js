@@ -1,6 +1,7 @@
 // The progress and the result of a check. `course/labs/src/responder.rs` provides both.
 
-import { button, create, texts, withCode } from "./texts.js";
+import { drawNextStep } from "./next-step.js";
+import { button, create, helpLink, linkTo, texts, withCode } from "./texts.js";
 
 /**
  * @typedef {{ name: string, summary: string, passed: boolean }} Scene
@@ -20,34 +21,52 @@ export function drawProgress(host, { scenes, counts, done, total }) {
 }
 
 /**
- * @param {HTMLElement} host
- * @param {Verdict & Progress & { cost?: Cost | null }} result
- * @param {object} context
- * @param {string} context.up
- * @param {import("./sandbox.js").Session} context.session
- * @param {string} [context.nextSession] The page of the course's next session, such as `sessions/03`.
- * @param {(line: number) => void} context.showLine
+ * @typedef {object} ResultContext
+ * @property {HTMLElement} lab The lab's section.
+ * @property {string} up
+ * @property {import("./sandbox.js").Session} session
+ * @property {(line: number) => void} showLine
  */
-export function drawResult(host, { isSolved, counts, story, hints, page, line, run, scenes, cost }, context) {
-  const actions = create("p", { className: "buttons" });
-  if (run) actions.append(button(texts.watch, "watch", () => openPlayer(context.up, run, context.session)));
-  if (line) actions.append(button(`${texts.showLine} ${line}`, "show-line", () => context.showLine(line)));
-  if (page && !location.pathname.endsWith(`/${page}.html`)) {
-    actions.append(create("a", { href: `${context.up}${texts.lang}/${page}.html`, target: "_blank" }, texts.why));
-  }
+
+/**
+ * The verdict comes first, then what the learner can do about it, then the details.
+ * @type {(host: HTMLElement, result: Verdict & Progress & { cost?: Cost | null }, context: ResultContext) => void}
+ */
+export function drawResult(host, result, context) {
+  const { isSolved, counts, story, hints, scenes, cost } = result;
   const heading = create("strong", {}, isSolved ? texts.passed : texts.failed);
+  const verdict = create("p", { className: `verdict ${isSolved ? "good" : "bad"}` }, heading, " ", counts);
   const folded = (/** @type {string} */ title, /** @type {Node} */ content) =>
     create("details", {}, create("summary", {}, title), content);
+  const actions = drawActions(result, context);
+  const summary = isSolved
+    ? [create("div", { className: "success" }, verdict, drawNextStep(context.lab)), cost ? drawCost(cost) : "", actions]
+    : [verdict, actions];
   host.replaceChildren(
-    create("p", { className: `verdict ${isSolved ? "good" : "bad"}` }, heading, " ", counts),
-    isSolved && context.nextSession ? leadToSession(context.up, context.nextSession) : "",
-    actions,
+    ...summary,
     story ? create("pre", { className: "story" }, story) : "",
-    cost ? drawCost(cost) : "",
     ...hints.map((hint) => folded(texts.hint, create("p", {}, ...withCode(hint)))),
     folded(texts.scenes, listScenes(scenes)),
   );
   host.scrollTo(0, 0);
+}
+
+/** Says why there is no verdict. @type {(host: HTMLElement, message: string, up: string) => void} */
+export function drawError(host, message, up) {
+  const verdict = create("p", { className: "verdict bad" }, ...withCode(message));
+  host.replaceChildren(verdict, create("p", { className: "buttons" }, helpLink(up)));
+}
+
+/** @type {(verdict: Verdict, context: ResultContext) => HTMLElement} */
+function drawActions({ isSolved, page, line, run }, { up, session, showLine }) {
+  const actions = create("p", { className: "buttons" });
+  if (run) actions.append(button(texts.watch, "watch", () => openPlayer(up, run, session)));
+  if (line) actions.append(button(`${texts.showLine} ${line}`, "show-line", () => showLine(line)));
+  if (page && !location.pathname.endsWith(`/${page}.html`)) {
+    actions.append(Object.assign(linkTo(up, page, texts.why), { target: "_blank" }));
+  }
+  if (!isSolved) actions.append(helpLink(up));
+  return actions;
 }
 
 /** @type {(cost: Cost) => HTMLElement} */
@@ -56,13 +75,6 @@ function drawCost({ rows, remarks }) {
     create("tr", {}, ...cells.map((cell) => create(row === 0 ? "th" : "td", {}, cell))));
   const paragraphs = remarks.map((remark) => create("p", {}, remark));
   return create("div", { className: "cost" }, create("table", {}, ...lines), ...paragraphs);
-}
-
-/** @type {(up: string, page: string) => HTMLElement} */
-function leadToSession(up, page) {
-  const name = `${texts.session} ${Number(page.split("/").at(-1))}`;
-  const link = create("a", { href: `${up}${texts.lang}/${page}.html` }, name);
-  return create("p", { className: "next-session" }, `${texts.nextSession} `, link, ".");
 }
 
 /**

@@ -10,6 +10,14 @@ const ENGLISH = {
   invisible: "no-break space or invisible character",
   nextTodo: "Next TODO", noTodo: "No TODO is left", nextSession: "Finish this session, then go on to",
   session: "session",
+  nextLab: "Next lab", nextProgram: "Next program:", goToNextSession: "Next session",
+  backToSyllabus: "Back to the syllabus",
+  troubleshooting: "Troubleshooting",
+  programElsewhere: "This is the blank starter. Your program for this lab is in another folder:",
+  labsElsewhere: "This folder has no labs yet. Your earlier labs are in another folder:",
+  useFolder: "Use that folder",
+  programMissing: "You have solved this lab before, but its program is not in this folder. Stop `archipel learn`, and "
+    + "start it in the folder where you worked.",
   keys: "Ctrl+Enter checks. F8 goes to the next TODO.", leaveEditor: "Escape, then Tab leaves the editor.",
   loading: "Starting …",
   passed: "You have solved this lab.",
@@ -75,6 +83,14 @@ const FRENCH = {
   undo: "Annuler", redo: "Rétablir", invisible: "espace insécable ou caractère invisible",
   nextTodo: "TODO suivant", noTodo: "Plus aucun TODO", nextSession: "Terminez cette séance, puis passez à la",
   session: "séance",
+  nextLab: "TP suivant", nextProgram: "Programme suivant :", goToNextSession: "Séance suivante",
+  backToSyllabus: "Retour au programme du cours",
+  troubleshooting: "Dépannage",
+  programElsewhere: "Ceci est le code de départ. Votre programme pour ce TP se trouve dans un autre dossier :",
+  labsElsewhere: "Ce dossier ne contient encore aucun TP. Vos TP précédents se trouvent dans un autre dossier :",
+  useFolder: "Utiliser ce dossier",
+  programMissing: "Vous avez déjà réussi ce TP, mais son programme n'est pas dans ce dossier. Arrêtez "
+    + "`archipel learn`, et relancez-le dans le dossier où vous avez travaillé.",
   keys: "Ctrl+Entrée vérifie. F8 passe au TODO suivant.", leaveEditor: "Échap puis Tab quitte l'éditeur.",
   loading: "Démarrage …",
   passed: "Vous avez réussi ce TP.",
@@ -152,6 +168,16 @@ export function create(tag, properties = {}, ...children) {
 /** @type {(label: string, className: string, onclick: () => void) => HTMLButtonElement} */
 export const button = (label, className, onclick) =>
   /** @type {HTMLButtonElement} */ (create("button", { type: "button", className, onclick }, label));
+
+/**
+ * A link to a page of the book, such as `sessions/03`.
+ * @type {(up: string, page: string, label: string) => HTMLElement}
+ */
+export const linkTo = (up, page, label) => create("a", { href: `${up}${texts.lang}/${page}.html` }, label);
+
+/** The troubleshooting page opens in a new tab, so that the message stays on the screen. @param {string} up */
+export const helpLink = (up) =>
+  Object.assign(linkTo(up, "troubleshooting", texts.troubleshooting), { className: "help", target: "_blank" });
 
 /** A text whose parts between backticks are code. @param {string} text */
 export const withCode = (text) => text.split("`").map((part, index) => (index % 2 ? create("code", {}, part) : part));

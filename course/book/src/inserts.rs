@@ -62,6 +62,7 @@ fn expand_insert(insert: &str, language: Language, up: &str) -> Result<String, S
         "part" => sessions::part_heading(name, language),
         "further" => sessions::further_links(name, language),
         "sessions" => Ok(sessions::list(language, up)),
+        "start" => Ok(start_button(language, up)),
         "loads" => Ok(load::table(language)),
         "lab" | "solution" => {
             let (lab, version) = sessions::lab_and_version(name).ok_or("there is no such lab")?;
@@ -89,6 +90,17 @@ fn expand_insert(insert: &str, language: Language, up: &str) -> Result<String, S
         }
         _ => Err("there is no such kind of insert".to_owned()),
     }
+}
+
+/// The button that leads to session 1. `page/resume.js` points it to the place where the reader has stopped.
+fn start_button(language: Language, up: &str) -> String {
+    let home = up.strip_prefix("../").unwrap_or(up);
+    let label = language.choose(["Start the course", "Commencer le cours"]);
+    let note = language.choose(["Session 1 of 10, 90 minutes", "Séance 1 sur 10, 90 minutes"]);
+    format!(
+        "<p class=\"start\" data-home=\"{home}\"><a class=\"primary\" href=\"{home}sessions/01.html\">{label}</a> \
+         <small>{note}</small></p>"
+    )
 }
 
 fn question_form(question: &Question, language: Language, up: &str) -> Result<String, String> {

@@ -23,10 +23,13 @@ pub(crate) fn start(lab: &Lab, version: Version, language: Language, up: &str) -
             ),
         )
     }));
+    let home = up.strip_prefix("../").unwrap_or(up);
     let help = translate!(
         language,
-        "`archipel lab check --watch` checks again after every save, and `archipel lab hint` gives a hint.",
-        "`archipel lab check --watch` revérifie à chaque enregistrement, et `archipel lab hint` donne un indice."
+        "`archipel lab check --watch` checks again after every save, and `archipel lab hint` gives a hint. If \
+         something does not work, see [Troubleshooting]({home}troubleshooting.md).",
+        "`archipel lab check --watch` revérifie à chaque enregistrement, et `archipel lab hint` donne un indice. Si \
+         quelque chose ne fonctionne pas, voyez la page [Dépannage]({home}troubleshooting.md)."
     );
     format!("{editor}{introduction}\n\n{commands}\n\n{help}")
 }
@@ -61,12 +64,17 @@ fn editor(lab: &Lab, version: Version, language: Language, up: &str) -> String {
     let next = CourseSession::using(lab, version).and_then(CourseSession::following);
     let next = next.map(|next| format!(" data-next-session=\"{}\"", next.page().location()));
     let next = next.unwrap_or_default();
+    let next_lab = lab.number().and_then(|number| Lab::numbered(number + 1));
+    let next_lab = next_lab.map_or_else(String::new, |next_lab| {
+        format!(" data-next-lab=\"{}\"", next_lab.page(language).location())
+    });
     let starters: String = lab.book_languages().filter_map(panel).collect();
     let (name, page, continues) =
         (&lab.name, lab.page(language).location(), lab.continues.join(" "));
     format!(
-        "<section class=\"exercise lab\" data-lab=\"{name}\" data-up=\"{up}\" data-page=\"{page}\"{short}{next} \
-         data-continues=\"{continues}\"><p class=\"title\">{title}</p><p class=\"no-server\" hidden>{no_server}</p>\
+        "<section class=\"exercise lab\" data-lab=\"{name}\" data-up=\"{up}\" data-page=\"{page}\"{short}{next}\
+         {next_lab} data-continues=\"{continues}\"><p class=\"title\">{title}</p>\
+         <p class=\"no-server\" hidden>{no_server}</p>\
          <div class=\"bench\"><div class=\"tabs\">{starters}</div></div>{hints}</section>\n\n"
     )
 }

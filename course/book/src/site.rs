@@ -133,9 +133,10 @@ fn page(links: &Navigation<'_>, view: Option<(&CourseSession, View)>, main: &str
     };
     let (up, other) = (format!("{home}../"), language.other());
     let other_page = format!("{up}{}/{path}", other.tag());
-    let [skip, search, theme, navigation, other_name] = [
+    let [skip, search, help, theme, navigation, other_name] = [
         ["Skip to the text", "Aller au texte"],
         ["Search", "Rechercher"],
+        ["Help", "Aide"],
         ["Light or dark theme", "Thème clair ou sombre"],
         ["Contents", "Sommaire"],
         ["Français", "English"],
@@ -151,6 +152,7 @@ fn page(links: &Navigation<'_>, view: Option<(&CourseSession, View)>, main: &str
          <button id=\"contents-button\" aria-controls=\"contents\" aria-expanded=\"false\">{navigation}</button>\n\
          <a class=\"home\" href=\"{home}index.html\">archipel</a>\n\
          <input type=\"search\" id=\"search\" data-home=\"{home}\" placeholder=\"{search}\" aria-label=\"{search}\">\n\
+         <a class=\"help\" href=\"{home}troubleshooting.html\">{help}</a>\n\
          <a href=\"{other_page}\" hreflang=\"{other_tag}\" lang=\"{other_tag}\">{other_name}</a>\n\
          <button id=\"theme\" aria-label=\"{theme}\" title=\"{theme}\">◐</button>\n</header>\n\
          <nav id=\"contents\" aria-label=\"{navigation}\">\n{list}</nav>\n\

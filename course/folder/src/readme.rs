@@ -31,12 +31,14 @@ pub(crate) fn text(lab: &Lab, code_language: CodeLanguage, language: Language) -
          | command | what it does |\n|---|---|\n\
          | `archipel lab check --watch` | checks your program after every save |\n\
          | `archipel lab check --play` | shows the failure in the browser |\n\
-         | `archipel lab hint` | gives the next hint |\n",
+         | `archipel lab hint` | gives the next hint |\n\
+         | `archipel learn troubleshooting` | explains common errors |\n",
         "{task}\n\n## Dans ce dossier\n\nVotre programme est `main.{extension}`. L'énoncé complet : `{page}`.\n\n\
          | commande | effet |\n|---|---|\n\
          | `archipel lab check --watch` | vérifie votre programme à chaque enregistrement |\n\
          | `archipel lab check --play` | montre l'échec dans le navigateur |\n\
-         | `archipel lab hint` | donne l'indice suivant |\n"
+         | `archipel lab hint` | donne l'indice suivant |\n\
+         | `archipel learn troubleshooting` | explique les erreurs courantes |\n"
     );
     if !code_language.is_in_book() {
         return text + &about_go(lab, code_language, language);

@@ -230,9 +230,11 @@ fn each_project_ends_its_part_and_has_a_section_for_each_stage() {
 }
 
 #[test]
-fn mdbook_loads_every_widget() {
+fn mdbook_loads_every_widget_and_what_the_front_page_needs() {
     let settings = include_str!("../../book.toml");
-    for name in site_files().iter().filter(|name| name.starts_with("page/widgets/")) {
+    let widgets = site_files().into_iter().filter(|name| name.starts_with("page/widgets/"));
+    let front_page = ["page/actions.css", "page/front.css", "page/resume.js"].map(str::to_owned);
+    for name in widgets.chain(front_page) {
         assert!(settings.contains(&format!("\"{name}\"")), "add {name} to book.toml");
     }
 }

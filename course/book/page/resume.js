@@ -1,0 +1,66 @@
+// Remembers the last lesson, lab or part of a session that the reader has opened, and turns the button "Start the
+// course" into a link to that place.
+
+(() => {
+  const LAST_PLACE = "archipel-last-place";
+  /** A page in the folder of a language, such as `sessions/02.html#demo`. Some web servers drop the ending. */
+  const ADDRESS = /^[\w-]+\/[\w-]+(\.html)?(#[\w%-]+)?$/;
+  const language = document.documentElement.lang.startsWith("fr") ? "fr" : "en";
+  const label = { en: "Continue where you stopped", fr: "Reprendre où vous en étiez" }[language];
+
+  /** @typedef {{ address: string, title: string, language: string }} Place */
+
+  /** True for the pages that have something to solve, but not for their views for teachers. */
+  function isPartOfCourse() {
+    const isForTeachers = /-(slides|notes|plan)(\.html)?$/.test(location.pathname);
+    return !isForTeachers && document.querySelector(".question, .exercise, .stages") !== null;
+  }
+
+  /** The title of the page, and of the session's part that the address points to. */
+  function currentTitle() {
+    const title = document.querySelector("main h1")?.textContent ?? "";
+    const target = document.getElementById(location.hash.slice(1));
+    const part = target?.closest(".step")?.querySelector("h2.part")?.firstChild?.textContent?.trim();
+    return part ? `${title} · ${part}` : title;
+  }
+
+  function storePlace() {
+    const page = location.pathname.split("/").slice(-2).join("/");
+    // Any other fragment, such as the secret of `archipel learn`, is left out.
+    const address = ADDRESS.test(page + location.hash) ? page + location.hash : page;
+    try {
+      localStorage.setItem(LAST_PLACE, JSON.stringify({ address, title: currentTitle(), language }));
+    } catch { /* The browser stores nothing. */ }
+  }
+
+  /** @returns {Place | null} */
+  function readPlace() {
+    try {
+      const place = JSON.parse(localStorage.getItem(LAST_PLACE) ?? "null");
+      return ADDRESS.test(place?.address) ? place : null;
+    } catch {
+      return null; // The browser stores nothing, or something else.
+    }
+  }
+
+  /** @param {HTMLElement} start */
+  function offerToContinue(start) {
+    const place = readPlace();
+    const link = start.querySelector("a");
+    if (!place || !link) return;
+    link.href = `${start.dataset.home}${place.address}`;
+    link.textContent = label;
+    start.querySelector("small")?.replaceChildren(place.language === language ? place.title : "");
+  }
+
+  // Unlike DOMContentLoaded, this event also fires when the Back button restores a page.
+  addEventListener("pageshow", () => {
+    const start = /** @type {HTMLElement | null} */ (document.querySelector(".start"));
+    if (start) {
+      offerToContinue(start);
+    } else if (isPartOfCourse()) {
+      storePlace();
+      addEventListener("hashchange", storePlace);
+    }
+  });
+})();
