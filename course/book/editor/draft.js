@@ -62,6 +62,7 @@ export class Draft {
   /** The number of tasks for which the learner is waiting. */
   #awaited = 0;
   #timer = 0;
+  #isPolling = false;
   hasConflict = false;
 
   /** @param {DraftOptions} options */
@@ -90,7 +91,7 @@ export class Draft {
     if (isKept) draft.tell(texts.keptFromBrowser);
     draft.#protect();
     draft.synchronize();
-    draft.#timer = setInterval(() => document.hidden || draft.synchronize(), POLL_MS);
+    draft.#timer = setInterval(() => draft.#poll(), POLL_MS);
     return draft;
   }
 
@@ -190,6 +191,14 @@ export class Draft {
    */
   synchronize(mustExist = false) {
     return this.#enqueue(() => this.#exchange(mustExist));
+  }
+
+  /** Looks for a change outside. On a slow machine, polls would otherwise pile up in the queue and delay a check. */
+  async #poll() {
+    if (document.hidden || this.#isPolling) return;
+    this.#isPolling = true;
+    await this.synchronize();
+    this.#isPolling = false;
   }
 
   /** @param {boolean} mustExist */
