@@ -92,13 +92,19 @@ pub(crate) struct DocsOptions {
     page: Option<String>,
 }
 
+/// The systems whose page has another name than the system has on the command line, with the name of that page.
+const PAGES_OF_SYSTEMS: [(&str, &str); 4] =
+    [("redis", "store"), ("http-redis", "http-store"), ("bank", "shop"), ("shop+bank", "shop")];
+
 fn page_names() -> impl Iterator<Item = &'static str> {
-    PAGES.iter().map(|&(name, _)| name)
+    PAGES.iter().chain(&PAGES_OF_SYSTEMS).map(|&(name, _)| name)
 }
 
 /// Prints a page, or the list of pages.
 pub(crate) fn run(options: &DocsOptions) -> CommandResult {
-    let page = options.page.as_deref();
+    let given = options.page.as_deref();
+    let of_system = PAGES_OF_SYSTEMS.iter().find(|(system, _)| Some(*system) == given);
+    let page = of_system.map(|(_, page)| *page).or(given);
     if let Some((_, text)) = PAGES.iter().find(|(name, _)| Some(*name) == page) {
         print!("{text}");
         return Ok(Exit::Success);

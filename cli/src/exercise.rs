@@ -205,7 +205,7 @@ fn how_to_answer(exercise: &Exercise, language: Language) -> String {
                 "Cause faults there, and pass on the `actions` from the address of the page:",
                 "Provoquez-y des pannes, et transmettez les `actions` de l'adresse de la page :",
             ]);
-            format!("{text}\n  archipel exercise {id} --actions 1000:write:0@1,1100:kill:1")
+            format!("{text}\n  archipel exercise {id} --actions 1000:write:0@1,1100:power-cut:1")
         }
     }
 }

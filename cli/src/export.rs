@@ -1,4 +1,4 @@
-//! `archipel export --rdb FILE`: fetches the data of a replicated store with `SYNC`, as `redis-cli --rdb` does.
+//! `archipel export --rdb FILE`: fetches the data of a Redis-compatible store with `SYNC`, as `redis-cli --rdb` does.
 
 use std::{
     io::{self, IsTerminal, Write},
@@ -20,7 +20,7 @@ use serde_json::json;
 
 use crate::output_file::OutputFile;
 
-/// Export the replicated store as a file that Redis or Valkey loads.
+/// Export the Redis-compatible store as a file that Redis or Valkey loads.
 ///
 /// The file has all databases, expiry times and functions of one moment, with every write that was acknowledged before
 /// the export began. Clients continue meanwhile. If the store has users, the export needs the role root.

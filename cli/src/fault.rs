@@ -20,13 +20,15 @@ use serde_json::Value;
 /// How long `archipel up` may take to accept a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Inject faults into `archipel up` or `archipel lab up`: kill nodes and cut links.
+/// Inject faults into `archipel up` or `archipel lab up`: kill or pause nodes, and partition the network.
 ///
 /// The page of the cluster, whose address `archipel up` shows, can do the same. A restart of `archipel up` ends all
 /// faults. Before the first link is cut, the nodes restart one after the other, unless the cluster was started with
 /// `archipel up --forward-links`.
 ///
 /// For `archipel lab up`, run this in the folder of the lab or project. Its workers count as nodes, and `stop` kills.
+///
+/// `archipel docs faults` compares the faults of all commands.
 #[derive(Debug, Subcommand)]
 pub(crate) enum FaultCommand {
     /// Show the state of the nodes, and which links are cut.
@@ -35,34 +37,54 @@ Examples:
   archipel fault list
   archipel fault list --json")]
     List(Target),
-    /// Shut a node down gracefully. It stays stopped until `archipel fault start`.
+    /// Shut a node down gracefully. It stays stopped until `archipel fault restart`.
     #[command(after_help = "\
 Examples:
   archipel fault stop node2
   archipel fault stop node2 --dir ./other")]
     Stop(OneNode),
-    /// Crash a node with SIGKILL. It stays stopped until `archipel fault start`.
+    /// Kill a node with SIGKILL. Its unflushed data survives. It stays stopped until `archipel fault restart`.
     #[command(after_help = "\
 Examples:
-  archipel fault kill node1")]
+  archipel fault kill node1
+  archipel fault restart node1")]
     Kill(OneNode),
-    /// Pause a node with SIGSTOP, until `archipel fault start`.
+    /// Pause a node with SIGSTOP, until `archipel fault resume`.
     #[command(after_help = "\
 Examples:
   archipel fault pause node1
-  archipel fault start node1")]
+  archipel fault resume node1")]
     Pause(OneNode),
-    /// Start a stopped node again, or continue a paused one.
+    /// Let a paused node continue.
     #[command(after_help = "\
 Examples:
-  archipel fault start node2")]
+  archipel fault resume node1")]
+    Resume(OneNode),
+    /// Start a stopped or killed node again.
+    #[command(after_help = "\
+Examples:
+  archipel fault restart node2")]
+    Restart(OneNode),
+    /// The old name of `restart` and `resume`: it does whichever the node needs.
+    #[command(hide = true)]
     Start(OneNode),
+    /// Partition the network: cut every link between two groups of nodes.
+    #[command(after_help = "\
+Examples:
+  archipel fault partition node1,node2
+  archipel fault partition node1,node2 node4,node5
+  archipel fault heal")]
+    Partition(PartitionOptions),
     /// Cut the link between two nodes. Their connections stay open, but nothing arrives, as in a broken network.
     #[command(after_help = "\
 Examples:
-  archipel fault cut node1 node2
-  archipel fault cut node1 node2 --one-way")]
+  archipel fault cut node1 node2")]
     Cut(CutOptions),
+    /// Cut one direction of a link: nothing that the first node sends reaches the second.
+    #[command(after_help = "\
+Examples:
+  archipel fault one-way node1 node2")]
+    OneWay(TwoNodes),
     /// Cut all links of a node. Clients still reach it.
     #[command(after_help = "\
 Examples:
@@ -74,7 +96,7 @@ Examples:
 Examples:
   archipel fault reset node1 node2")]
     Reset(TwoNodes),
-    /// Restore the link between two nodes, all links of one node, or all links.
+    /// Heal the link between two nodes, all links of one node, or all links.
     #[command(after_help = "\
 Examples:
   archipel fault heal
@@ -119,9 +141,22 @@ pub(crate) struct TwoNodes {
 pub(crate) struct CutOptions {
     #[command(flatten)]
     nodes: TwoNodes,
-    /// Only stop what the first node sends to the second.
-    #[arg(long)]
+    /// The same as `archipel fault one-way`.
+    #[arg(long, hide = true)]
     one_way: bool,
+}
+
+/// The two sides of a partition.
+#[derive(Args, Debug)]
+pub(crate) struct PartitionOptions {
+    /// The nodes on one side, separated by commas.
+    #[arg(value_name = "NODES")]
+    side: String,
+    /// The nodes on the other side. Default: all other nodes.
+    #[arg(value_name = "OTHER_NODES")]
+    other_side: Option<String>,
+    #[command(flatten)]
+    target: Target,
 }
 
 /// Up to two nodes.
@@ -138,14 +173,20 @@ pub(crate) struct HealOptions {
 pub(crate) async fn run(command: &FaultCommand) -> CommandResult {
     let (kind, nodes, target) = match command {
         FaultCommand::List(target) => return list(target).await,
+        FaultCommand::Partition(options) => return partition(options).await,
         FaultCommand::Stop(OneNode { node, target }) => (ActionKind::Stop, vec![node], target),
         FaultCommand::Kill(OneNode { node, target }) => (ActionKind::Kill, vec![node], target),
         FaultCommand::Pause(OneNode { node, target }) => (ActionKind::Pause, vec![node], target),
+        FaultCommand::Resume(OneNode { node, target }) => (ActionKind::Resume, vec![node], target),
+        FaultCommand::Restart(OneNode { node, target }) => {
+            (ActionKind::Restart, vec![node], target)
+        }
         FaultCommand::Start(OneNode { node, target }) => (ActionKind::Start, vec![node], target),
         FaultCommand::Isolate(OneNode { node, target }) => {
             (ActionKind::Isolate, vec![node], target)
         }
-        FaultCommand::Cut(CutOptions { nodes: TwoNodes { nodes, target }, .. }) => {
+        FaultCommand::Cut(CutOptions { nodes: TwoNodes { nodes, target }, .. })
+        | FaultCommand::OneWay(TwoNodes { nodes, target }) => {
             (ActionKind::Cut, nodes.iter().collect(), target)
         }
         FaultCommand::Reset(TwoNodes { nodes, target }) => {
@@ -155,7 +196,10 @@ pub(crate) async fn run(command: &FaultCommand) -> CommandResult {
             (ActionKind::Heal, nodes.iter().collect(), target)
         }
     };
-    let is_one_way = matches!(command, FaultCommand::Cut(CutOptions { one_way: true, .. }));
+    let is_one_way = matches!(
+        command,
+        FaultCommand::OneWay(_) | FaultCommand::Cut(CutOptions { one_way: true, .. })
+    );
     let action = Action { kind, nodes: nodes.into_iter().cloned().collect(), is_one_way };
     let state = target.send(&Request::post("/actions", &action.to_json())).await?;
     if target.json {
@@ -165,6 +209,59 @@ pub(crate) async fn run(command: &FaultCommand) -> CommandResult {
         println!("{}", escape_line(done.as_deref().unwrap_or("Done.")));
     }
     Ok(Exit::Success)
+}
+
+/// Cuts the links between the two sides, one after the other.
+async fn partition(options: &PartitionOptions) -> CommandResult {
+    let target = &options.target;
+    let mut state = target.send(&Request::get("/")).await?;
+    let cluster: ControlledCluster = api::read(&state);
+    let names: Vec<&str> = cluster.nodes.iter().map(|node| node.name.as_str()).collect();
+    let nodes_outside = |nodes: &[&str]| -> Vec<&str> {
+        names.iter().copied().filter(|name| !nodes.contains(name)).collect()
+    };
+
+    // Both sides are checked first, so that a mistake does not leave half of a partition.
+    let side = parse_side(&options.side, &names)?;
+    let other_side = match &options.other_side {
+        Some(list) => parse_side(list, &names)?,
+        None => nodes_outside(&side),
+    };
+    if other_side.is_empty() || side.iter().any(|node| other_side.contains(node)) {
+        let message = "A partition needs a node on each side, and no node can be on both sides.";
+        return Err(CommandError::new(Exit::Refused, message));
+    }
+
+    for one in &side {
+        for other in &other_side {
+            let nodes = vec![(*one).to_owned(), (*other).to_owned()];
+            let cut = Action { kind: ActionKind::Cut, nodes, is_one_way: false };
+            state = target.send(&Request::post("/actions", &cut.to_json())).await?;
+        }
+    }
+    let mut done =
+        format!("The network is partitioned: {} | {}.", side.join(", "), other_side.join(", "));
+    let on_no_side = nodes_outside(&[side, other_side].concat());
+    if !on_no_side.is_empty() {
+        done = format!("{done} The links of {} are unchanged.", on_no_side.join(", "));
+    }
+    if target.json {
+        state["done"] = done.into();
+        print_json(&state);
+    } else {
+        println!("{}", escape_line(&done));
+    }
+    Ok(Exit::Success)
+}
+
+/// The nodes in a list such as `node1,node2`, in the order of the cluster's `names`.
+fn parse_side<'a>(list: &str, names: &[&'a str]) -> CommandResult<Vec<&'a str>> {
+    let given: Vec<&str> = list.split(',').map(str::trim).collect();
+    if let Some(unknown) = given.iter().find(|node| !names.contains(node)) {
+        let message = format!("There is no node {unknown:?}. Choose one of {}.", names.join(", "));
+        return Err(CommandError::new(Exit::Refused, message));
+    }
+    Ok(names.iter().copied().filter(|name| given.contains(name)).collect())
 }
 
 async fn list(target: &Target) -> CommandResult {

@@ -26,9 +26,6 @@ const SIMULATED_AS_MARKET: &[(&str, &str)] = &[
     ("bank", "`market` simulates both services with their messages"),
 ];
 
-/// The simulator accepts `shop` as a name of both services.
-const SIMULATED_AS_SHOP: &[(&str, &str)] = &[("bank", "`shop` simulates both services")];
-
 const WITHOUT_HTTP: &[(&str, &str)] = &[("dht", "its nodes have no HTTP interface")];
 
 const LAYERS: &[Layer] = &[
@@ -51,7 +48,7 @@ const LAYERS: &[Layer] = &[
         name: "simulated cluster",
         place: "simulator/clusters/src/scenario/system_kind.rs",
         has_row: |system, _| system.parse::<SystemKind>().is_ok(),
-        exceptions: SIMULATED_AS_SHOP,
+        exceptions: &[],
     },
     Layer {
         name: "entry in `archipel play`",
@@ -75,7 +72,7 @@ const LAYERS: &[Layer] = &[
             let kind = system.parse::<SystemKind>();
             kind.is_ok_and(|kind| text.contains(&format!("check_promises(SystemKind::{kind:?},")))
         },
-        exceptions: SIMULATED_AS_SHOP,
+        exceptions: &[],
     },
     Layer {
         name: "row for `cargo xtask`",

@@ -87,7 +87,7 @@ fn main() -> ExitCode {
     exit::handle_closed_stdout();
     desktop::prepare_console();
     stop_signals::stop_in_container();
-    let parsed = arguments::parse(std::env::args_os().collect());
+    let parsed = arguments::parse(arguments::redirect_to_dht(std::env::args_os().collect()));
     let wants_json = parsed.as_ref().is_ok_and(ParsedArguments::wants_json);
     parsed.and_then(run).unwrap_or_else(|error| fail(&error, wants_json)).into()
 }

@@ -1,4 +1,4 @@
-//! Sends a request to the store without a leader, which has no sessions that would make a retry safe.
+//! Sends a request to the leaderless store, which has no sessions that would make a retry safe.
 
 use client::{Cluster, Reply, Request, SendError};
 use command::{

@@ -286,7 +286,7 @@ class Labs(Learner):
                 second = wait_for_leader(name, first)
                 self.archipel(f"fault kill {second} --dir {name}")
                 self.assertNotEqual(wait_for_leader(name, first), second)
-                self.archipel(f"fault start {second} --dir {name}")
+                self.archipel(f"fault restart {second} --dir {name}")
                 self.read_until(process, "All processes have started")
                 press_ctrl_c(process)
                 self.assertEqual(process.wait(TIMEOUT_S), 0)

@@ -7,11 +7,15 @@ use api::controls::NamedAction;
 pub enum ActionKind {
     /// Stops a node in an orderly way. It is not restarted.
     Stop,
-    /// Kills a node, as a power failure does. It is not restarted.
+    /// Kills a node's process. What it has written survives, even without a flush. It is not restarted.
     Kill,
     /// Pauses a node: it neither responds nor ends.
     Pause,
-    /// Starts a stopped node, or continues a paused one.
+    /// Lets a paused node continue.
+    Resume,
+    /// Starts a stopped node again.
+    Restart,
+    /// [`Self::Resume`] or [`Self::Restart`], whichever the node needs. Earlier versions have only this one.
     Start,
     /// Cuts the link between two nodes.
     Cut,
@@ -31,10 +35,12 @@ impl ActionKind {
 }
 
 /// Each kind with its name, and the least and the most nodes that it is about.
-const KINDS: [(ActionKind, &str, usize, usize); 8] = [
+const KINDS: [(ActionKind, &str, usize, usize); 10] = [
     (ActionKind::Stop, "stop", 1, 1),
     (ActionKind::Kill, "kill", 1, 1),
     (ActionKind::Pause, "pause", 1, 1),
+    (ActionKind::Resume, "resume", 1, 1),
+    (ActionKind::Restart, "restart", 1, 1),
     (ActionKind::Start, "start", 1, 1),
     (ActionKind::Cut, "cut", 2, 2),
     (ActionKind::Isolate, "isolate", 1, 1),
@@ -76,7 +82,8 @@ impl Action<usize> {
             serde_json::from_slice(body).map_err(|error| format!("This is no action: {error}."))?;
         let known = KINDS.iter().find(|(_, known, ..)| *known == name);
         let &(kind, _, min, max) = known.ok_or_else(|| {
-            let names: Vec<&str> = KINDS.iter().map(|(_, name, ..)| *name).collect();
+            let current = KINDS.iter().filter(|(kind, ..)| *kind != ActionKind::Start);
+            let names: Vec<&str> = current.map(|(_, name, ..)| *name).collect();
             format!("There is no action {name:?}. Choose one of {}.", names.join(", "))
         })?;
         let given = nodes.unwrap_or_default();

@@ -16,7 +16,7 @@ const TTL_TOLERANCE_MS: u64 = 10_000;
 /// The length of the header of a HyperLogLog.
 const SKETCH_HEADER_BYTES: usize = 16;
 
-pub(crate) const ONLY_IN_TARGET: &str = "only the replicated store has it";
+pub(crate) const ONLY_IN_TARGET: &str = "only the Redis-compatible store has it";
 pub(crate) const ONLY_IN_SOURCE: &str = "only the source has it";
 
 /// What a key has: its decoded value, and when it expires.

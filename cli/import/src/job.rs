@@ -67,7 +67,7 @@ impl<'i> ImportJob<'i> {
         tokio::select! {
             result = self.clean_up(result) => result?,
             signal = signals.next() => return Err(CommandError::new(Exit::Unavailable, format!(
-                "Stopped by {} while cleaning up. The replicated store may keep keys that were copied.",
+                "Stopped by {} while cleaning up. The Redis-compatible store may keep keys that were copied.",
                 signal.name()
             ))),
         }
@@ -208,13 +208,13 @@ impl<'i> ImportJob<'i> {
         } else {
             let keys = bookmarks.join(" and ");
             format!(
-                " To do that all the same, delete {keys} of the replicated store, and start the import again."
+                " To do that all the same, delete {keys} of the Redis-compatible store, and start the import again."
             )
         };
         CommandError::usage(format!(
             "An import was interrupted, and {reason}, so all keys must be copied again. If clients have switched to \
-             the replicated store, that would undo their writes.{first_step} The keys that are there need an option. \
-             {CHOICE}"
+             the Redis-compatible store, that would undo their writes.{first_step} The keys that are there need an \
+             option. {CHOICE}"
         ))
     }
 }
@@ -223,7 +223,7 @@ const CHOICE: &str = "With --existing delete they are deleted first. With --exis
                       too are overwritten, and the others stay.";
 
 fn not_empty(keys: u64) -> CommandError {
-    CommandError::usage(format!("The replicated store already has {keys} keys. {CHOICE}"))
+    CommandError::usage(format!("The Redis-compatible store already has {keys} keys. {CHOICE}"))
 }
 
 fn interrupted_early(keys: u64) -> CommandError {
@@ -234,6 +234,6 @@ fn interrupted_early(keys: u64) -> CommandError {
 
 /// Adds to an error what the import has left in the store, if anything.
 pub(crate) fn with_state(error: &CommandError, left: Option<&str>) -> CommandError {
-    let left = left.unwrap_or("The replicated store was not changed.");
+    let left = left.unwrap_or("The Redis-compatible store was not changed.");
     CommandError::new(error.exit, format!("{} {left}", error.message))
 }

@@ -1,4 +1,5 @@
-//! `archipel import`: copies a live Redis, all shards of a Redis Cluster, or RDB files into a running replicated store.
+//! `archipel import`: copies a live Redis, all shards of a Redis Cluster, or RDB files into a running Redis-compatible
+//! store.
 //!
 //! ```text
 //!   source ─snapshot, changes▶ replica ─▶ feed ─┬▶ snapshot ─┬▶ writer ─▶ store

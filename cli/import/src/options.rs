@@ -15,7 +15,7 @@ use command::{
 
 use crate::{file, server::Server};
 
-/// Copies a live Redis or its files into a running replicated store.
+/// Copies a live Redis or its files into a running Redis-compatible store.
 #[derive(Args, Clone, Debug)]
 pub struct RedisImportOptions {
     /// The Redis or Valkey server to copy, which stays in use, or any node of a Redis Cluster. rediss:// uses TLS. With

@@ -22,7 +22,7 @@ const PRINTED_MAX: usize = 20;
 const CHECKS_PER_UPDATE: u64 = 1000;
 
 pub(crate) const IDEMPOTENT_PRODUCERS: &str = "The source has streams with idempotent producers. Their entries are \
-    copied, but the replicated store has no XADD IDMP.";
+    copied, but the Redis-compatible store has no XADD IDMP.";
 
 /// Something that could not be copied, or differs.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -213,8 +213,8 @@ impl Report {
             count => format!("All keys are copied except for {count} (see above)"),
         };
         self.say(&format!(
-            "{copied}, and changes are copied as they happen. Switch your clients to the replicated store. Then press \
-             Ctrl-C here: until then, no key expires there."
+            "{copied}, and changes are copied as they happen. Switch your clients to the Redis-compatible store. Then \
+             press Ctrl-C here: until then, no key expires there."
         ));
     }
 
@@ -255,7 +255,9 @@ impl Report {
         let except = match written {
             0 => String::new(),
             _ => {
-                format!(", except for {written} that clients have written on the replicated store")
+                format!(
+                    ", except for {written} that clients have written on the Redis-compatible store"
+                )
             }
         };
         match compared {

@@ -47,7 +47,7 @@ impl Server {
     /// The addresses for Redis clients of the nodes of `archipel up`.
     pub const LOCAL_NODES: &str = "127.0.0.1:6379,127.0.0.1:6380,127.0.0.1:6381";
 
-    /// The nodes of a replicated store, whose addresses were given with `option`.
+    /// The nodes of a Redis-compatible store, whose addresses were given with `option`.
     pub fn nodes(
         addresses: &[String],
         option: &str,

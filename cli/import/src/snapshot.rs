@@ -208,11 +208,11 @@ fn decode(
 pub(crate) fn check_has_room(text: &str) -> CommandResult<()> {
     let message = match text.split(' ').next() {
         Some("OOM") => format!(
-            "The replicated store has reached its memory limit: {text} Raise it with CONFIG SET maxmemory, and start \
-             the import again."
+            "The Redis-compatible store has reached its memory limit: {text} Raise it with CONFIG SET maxmemory, and \
+             start the import again."
         ),
         Some("MISCONF") => format!(
-            "The replicated store has no disk space left: {text} Start the import again when it has enough."
+            "The Redis-compatible store has no disk space left: {text} Start the import again when it has enough."
         ),
         _ => return Ok(()),
     };

@@ -21,7 +21,7 @@ pub(crate) const KEYS_PER_STEP: usize = 200;
 /// A command: its name, then its arguments.
 pub(crate) type Args = Vec<Bytes>;
 
-/// A client of the replicated store.
+/// A client of the Redis-compatible store.
 #[derive(Debug)]
 pub(crate) struct Target {
     servers: Vec<Server>,
@@ -206,12 +206,13 @@ pub(crate) fn refusal(reply: &Reply) -> CommandError {
             "If its memory is full, raise maxmemory. Then start the same import again."
         }
         _ if text.contains("unknown command") => {
-            "Give the address for Redis clients of a replicated store with --to. All its nodes must run this version."
+            "Give the address for Redis clients of a Redis-compatible store with --to. All its nodes must run this \
+             version."
         }
         _ => "Start the same import again within an hour, and it continues.",
     };
     CommandError::new(
         Exit::Refused,
-        format!("The replicated store refuses the import: {text}. {advice}"),
+        format!("The Redis-compatible store refuses the import: {text}. {advice}"),
     )
 }

@@ -31,7 +31,7 @@ pub(crate) fn require_database(database: u64) -> Result<(), String> {
     if database < u64::from(DATABASES) {
         return Ok(());
     }
-    Err(format!("the replicated store has the databases 0 to {}", DATABASES - 1))
+    Err(format!("the Redis-compatible store has the databases 0 to {}", DATABASES - 1))
 }
 
 impl SourceValue {
@@ -63,7 +63,7 @@ impl SourceValue {
         if longest.is_none() && !matches!(value, Value::Stream(_)) {
             return Err("it is a collection without items".to_owned());
         }
-        require_size(longest.unwrap_or(0), "the replicated store accepts")?;
+        require_size(longest.unwrap_or(0), "the Redis-compatible store accepts")?;
         Ok(Self { value, content })
     }
 

@@ -76,7 +76,8 @@ pub struct NodeOptions {
     #[arg(long)]
     pub(crate) check: bool,
 
-    /// The system to run. It is the same on all members of a cluster, and is stored in the data folder.
+    /// The system to run. It is the same on all members of a cluster, and is stored in the data folder. With `dht`,
+    /// this command is `archipel dht node`.
     #[arg(
         long,
         value_name = "SYSTEM",

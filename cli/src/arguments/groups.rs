@@ -4,18 +4,28 @@ use std::fmt::Write;
 
 use clap::Command;
 
+/// All that a beginner needs, in the order of use.
+const FIRST_COMMANDS: &str = "\
+Start here:
+  archipel learn                   Open the course in your browser
+  archipel lab new echo --python   Create the first lab, in the folder echo
+  archipel lab check               Test your code, in the folder of a lab
+";
+
 /// The heading of each group, with its commands.
-const GROUPS: [(&str, &[&str]); 4] = [
-    ("Learn", &["learn", "lab", "exercise", "play", "fault", "sim", "chaos", "check", "replay"]),
-    ("Run", &["up", "node", "shop", "dht"]),
-    ("Use", &["kv", "queue", "chat", "dynamo", "docs", "openapi", "completions", "man"]),
+const GROUPS: [(&str, &[&str]); 6] = [
+    ("Learn", &["learn", "lab", "exercise", "play"]),
+    ("Test", &["chaos", "check", "sim"]),
+    ("Run", &["up", "fault", "node", "shop"]),
+    ("Use", &["kv", "queue", "chat", "dynamo", "dht"]),
     (
         "Operate",
         &[
             "status", "doctor", "member", "leader", "backup", "restore", "import", "export",
-            "certs", "user", "bench",
+            "certs", "user", "bench", "replay",
         ],
     ),
+    ("Help", &["docs", "openapi", "completions", "man"]),
 ];
 
 /// The width of the column of names, with the spaces around it.
@@ -23,7 +33,7 @@ const NAME_COLUMNS: usize = 15;
 /// The width of the list.
 const COLUMNS: usize = 80;
 
-/// Replaces clap's single list of commands by the groups.
+/// Replaces clap's single list of commands by the first commands and the groups.
 pub(super) fn with_groups(root: Command) -> Command {
     let mut list = String::new();
     for (heading, names) in GROUPS {
@@ -34,7 +44,8 @@ pub(super) fn with_groups(root: Command) -> Command {
         list.push('\n');
     }
     root.help_template(format!(
-        "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{list}Options:\n{{options}}{{after-help}}"
+        "{{about-with-newline}}\n{FIRST_COMMANDS}\n{{usage-heading}} {{usage}}\n\n\
+         {list}Options:\n{{options}}{{after-help}}"
     ))
 }
 

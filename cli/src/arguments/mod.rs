@@ -1,6 +1,8 @@
 //! The command line, declared with clap: the doc comments of commands and options are their help texts.
 
 mod groups;
+mod lab_twins;
+mod nearest;
 mod old_names;
 mod service_links;
 #[cfg(all(test, unix))]
@@ -17,6 +19,7 @@ use command::{
     exit::{self, CommandError, CommandResult},
     invocation,
 };
+pub(crate) use nearest::redirect_to_dht;
 
 use crate::{
     chaos::ChaosOptions,
@@ -34,15 +37,9 @@ use crate::{
 };
 
 /// A course on distributed systems, with labs, a simulator and real servers.
-///
-/// `archipel learn` opens the course. `archipel lab new echo --python` creates the first lab, and `archipel lab check`
-/// tests your code. `archipel up` starts a real cluster on this machine.
-///
-/// Durations are written as 500ms, 30s, 10m, 2h or 1h30m. The commands and options of earlier versions still work; with
-/// ARCHIPEL_HELP=all, the help lists them too.
 #[derive(Debug, Parser)]
 #[command(name = "archipel", version = version(), arg_required_else_help = true)]
-#[command(after_help = exit::TABLE, max_term_width = 100)]
+#[command(after_help = after_help(), max_term_width = 100)]
 pub(crate) struct Arguments {
     /// The subcommand.
     #[command(subcommand)]
@@ -52,6 +49,14 @@ pub(crate) struct Arguments {
 /// The release, and the newest format of data and messages that it writes.
 fn version() -> String {
     format!("{} (format {})", env!("CARGO_PKG_VERSION"), kernel::FormatVersion::LATEST.0)
+}
+
+fn after_help() -> String {
+    format!(
+        "Durations are written as 500ms, 30s, 10m, 2h or 1h30m. The commands and options of earlier versions still \
+         work; with ARCHIPEL_HELP=all, the help lists them too.\n\n{}",
+        exit::TABLE
+    )
 }
 
 /// All subcommands. The comment of their options is their help text.
@@ -106,11 +111,13 @@ pub(crate) fn parse(mut args: Vec<OsString>) -> CommandResult<ParsedArguments> {
     lab::repair_dashes(&mut args);
     let mut root = command();
     invocation::detect(&root);
+    lab_twins::print_note(&args);
     let matches = root.try_get_matches_from_mut(&args);
     let matches = matches.unwrap_or_else(|error| exit_with(&improve_error(error, &args)));
     old_names::check_units(&root, &matches, &args).map_err(CommandError::usage)?;
     let matches = server_commands::with_config_file(matches, &args)?;
     service_links::warn(&matches);
+    old_names::note_kill(&matches);
     let parsed = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     Ok(ParsedArguments { command: parsed.command, matches })
 }
@@ -133,7 +140,9 @@ fn improve_error(error: clap::Error, args: &[OsString]) -> clap::Error {
         let listed = old_names::listed(Arguments::command());
         return listed.try_get_matches_from(args).err().unwrap_or(error);
     }
-    explain_number(&error).unwrap_or_else(|| suggest_group(error, args))
+    explain_number(&error)
+        .or_else(|| nearest::explain(&error, args))
+        .unwrap_or_else(|| suggest_group(error, args))
 }
 
 /// The error in plain words, if it is about a value that is no number.

@@ -13,6 +13,7 @@ use clap::{
     Arg, ArgMatches, Command,
     builder::{PossibleValue, PossibleValuesParser},
 };
+use labs::mentions_kill;
 
 use super::service_links;
 use crate::server_commands::check_unit;
@@ -107,6 +108,20 @@ fn entries_for_aliases(option: &Arg) -> Vec<Arg> {
         }
     };
     option.get_aliases().into_iter().flatten().map(entry).collect()
+}
+
+/// Prints a note if `kill` is used as the old name of `power-cut`. It is the only old name that is also a current one:
+/// in `fault` and `chaos`, a kill keeps unflushed data.
+pub(super) fn note_kill(matches: &ArgMatches) {
+    if let Some((_, inner)) = matches.subcommand() {
+        return note_kill(inner);
+    }
+    let lists = ["nemesis", "actions", "deeds"].map(|id| matches.try_get_raw(id).ok().flatten());
+    if lists.into_iter().flatten().flatten().any(|list| mentions_kill(&list.to_string_lossy())) {
+        eprintln!(
+            "archipel: Here `kill` is the old name of `power-cut`: the node loses unflushed data. Write `power-cut`."
+        );
+    }
 }
 
 /// Applies [`check_unit`] to the options that `args` has under their current names.

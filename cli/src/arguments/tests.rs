@@ -189,6 +189,20 @@ fn old_spellings_mean_the_same_as_the_current_ones() {
 }
 
 #[test]
+fn the_name_of_a_fault_chooses_a_scenario_of_chaos() {
+    let options = |names| {
+        format!("{:?}", parse(words(&format!("chaos --scenario {names}"))).unwrap().command)
+    };
+    assert_eq!(
+        options("kill,partition,isolate,kill-all"),
+        options("failover,leader-cut-off,leader-cut-off,restart-all")
+    );
+    let args = words("chaos --scenario pause");
+    let error = Arguments::command().try_get_matches_from(&args).unwrap_err();
+    assert!(super::improve_error(error, &args).to_string().contains("The nearest is `random`"));
+}
+
+#[test]
 fn the_number_of_nodes_has_both_names_in_every_command() {
     const NAMES: [&str; 2] = ["nodes", "node-count"];
     let mut count = 0;
@@ -245,6 +259,13 @@ fn the_help_begins_with_the_course_and_the_version_names_the_format() {
         help.starts_with("A course")
             && help.find("\nLearn:").unwrap() < help.find("\nRun:").unwrap()
     );
+    for help in [help, root.render_long_help().to_string()] {
+        let first: Vec<&str> = help.lines().filter(|line| line.starts_with("  ")).take(3).collect();
+        for (line, expected) in first.iter().zip(["learn", "lab new echo --python", "lab check"]) {
+            assert!(line.starts_with(&format!("  archipel {expected}  ")), "{help}");
+            assert!(parse(words(expected)).is_ok(), "{expected}");
+        }
+    }
     let format = kernel::FormatVersion::LATEST.0;
     assert!(root.render_version().ends_with(&format!(" (format {format})\n")));
 }

@@ -68,7 +68,7 @@ pub(super) fn back_up(
     Ok(FinishedBackup { file, from, origin, summary, missing_writes: missing_writes(&stopped) })
 }
 
-/// Writes a backup of the store without a leader, whose nodes each have a log of their own.
+/// Writes a backup of the leaderless store, whose nodes each have a log of their own.
 fn join_replicas(
     system: System,
     configs: &[HostConfig],

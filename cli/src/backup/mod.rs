@@ -38,14 +38,14 @@ use output::Output;
 use rotation::Rotation;
 use watchdog::Watchdog;
 
-/// What a backup of the store without a leader guarantees.
+/// What a backup of the leaderless store guarantees.
 const QUORUM_NOTE: &str = "Each key has every change that a majority of its replicas had stored before the backup \
                            began. Different keys may be from different moments.";
 
 /// Back up a cluster to a file.
 ///
 /// The file has all data as it was at one moment, while clients keep working. Every write that was acknowledged before
-/// the backup began is in it. The store without a leader has no such moment: each key is read from a quorum. The file
+/// the backup began is in it. The leaderless store has no such moment: each key is read from a quorum. The file
 /// gets its name only after it has been checked. If the cluster has users, only root may make a backup.
 #[derive(Args, Debug)]
 #[command(after_help = "\

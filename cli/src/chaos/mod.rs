@@ -16,7 +16,11 @@ use std::{
 use ::chaos::{
     Config, ConfigError, EXAMPLE, Observer, Options, Scenario, ScenarioReport, ScenarioVerdict,
 };
-use clap::{ArgMatches, Args, FromArgMatches, builder::PossibleValuesParser, parser::ValueSource};
+use clap::{
+    ArgMatches, Args, FromArgMatches,
+    builder::{PossibleValue, PossibleValuesParser, TypedValueParser},
+    parser::ValueSource,
+};
 use command::{
     duration::{self, HOUR, SECOND},
     exit::{CommandError, CommandResult, Exit},
@@ -29,9 +33,9 @@ use serde_json::{Value, json};
 
 const FILE_BYTES_MAX: u64 = 64 << 10;
 
-/// Test any server under crashes and partitions.
+/// Test any server under kills, partitions and power cuts.
 ///
-/// Starts the nodes that a short file describes, sends them requests over real sockets, and kills, pauses and cuts off
+/// Starts the nodes that a short file describes, sends them requests over real sockets, and kills, pauses and isolates
 /// nodes meanwhile. Then it checks whether the responses can all be true, and shows those that cannot. The server may
 /// be written in any language. `archipel docs chaos` explains the file.
 #[derive(Args, Debug)]
@@ -61,9 +65,9 @@ pub(crate) struct ChaosOptions {
         long,
         value_name = "NAME",
         value_delimiter = ',',
-        value_parser = PossibleValuesParser::new(Scenario::ALL.map(Scenario::name))
+        value_parser = scenario_parser()
     )]
-    scenario: Vec<String>,
+    scenario: Vec<Scenario>,
     // It comes first, because clap takes `time` out of the matches when it fills that field.
     #[command(flatten)]
     is_time_given: IsTimeGiven,
@@ -85,6 +89,23 @@ pub(crate) struct ChaosOptions {
     /// Print the results as JSON.
     #[arg(long)]
     json: bool,
+}
+
+/// Parses the name of a scenario. The name of a fault chooses the scenario that is about that fault.
+fn scenario_parser() -> impl TypedValueParser<Value = Scenario> {
+    fn possible_value(scenario: Scenario) -> PossibleValue {
+        let faults: &[&str] = match scenario {
+            Scenario::Failover => &["kill"],
+            Scenario::LeaderCutOff => &["partition", "isolate"],
+            Scenario::RestartAll => &["kill-all"],
+            Scenario::NoFault | Scenario::PowerCut | Scenario::Random => &[],
+        };
+        PossibleValue::new(scenario.name()).aliases(faults.iter().copied())
+    }
+    PossibleValuesParser::new(Scenario::ALL.map(possible_value)).map(|name| {
+        let is_named = |scenario: &Scenario| possible_value(*scenario).matches(&name, false);
+        Scenario::ALL.into_iter().find(is_named).expect("only names of scenarios are possible")
+    })
 }
 
 /// True if `--time` is on the command line. It adds no option.
@@ -178,8 +199,7 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
     let _ = rustix::thread::disable_transparent_huge_pages(true);
     let is_chosen = |it: &Scenario| {
         let is_default = *it != Scenario::PowerCut || config.cuts_power();
-        (options.scenario.is_empty() && is_default)
-            || options.scenario.iter().any(|name| name == it.name())
+        (options.scenario.is_empty() && is_default) || options.scenario.contains(it)
     };
     let scenarios: Vec<Scenario> = Scenario::ALL.into_iter().filter(is_chosen).collect();
     let seed =

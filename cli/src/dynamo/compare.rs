@@ -233,7 +233,7 @@ async fn get(cluster: &Cluster, address: &str, key: &str) -> Option<Value> {
     (reply.status == 200).then_some(reply.body)
 }
 
-/// The value of a key, or its siblings. The replicated store returns the whole object that was written.
+/// The value of a key, or its siblings. The Redis-compatible store returns the whole object that was written.
 fn values(body: &Value) -> Vec<String> {
     let of_store = body["value"]["value"].as_str();
     let siblings = body["siblings"].as_array().into_iter().flatten();

@@ -1,4 +1,4 @@
-//! `archipel bench dynamo`: the speed of this store beside that of the replicated store, and of a repair.
+//! `archipel bench dynamo`: the speed of this store beside that of the Redis-compatible store, and of a repair.
 
 use std::{
     path::Path,

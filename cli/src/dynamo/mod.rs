@@ -1,4 +1,4 @@
-//! `archipel dynamo`: reads and writes the store without a leader, and shows what sets it apart.
+//! `archipel dynamo`: reads and writes the leaderless store, and shows what sets it apart.
 //!
 //! ```text
 //!   put  get  change  delete ─▶ exchange     one request, which is never repeated by itself

@@ -26,6 +26,9 @@ const FAULTS: &str = "Faults";
 const WORKLOAD: &str = "Details of workloads";
 const REPEAT: &str = "Repeating a run";
 
+/// The actions that one item of `--actions` stands for. clap would read `Vec<Vec<_>>` as groups of values.
+type ActionItem = Vec<Action>;
+
 /// What decides a run.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct RunOptions {
@@ -59,7 +62,7 @@ pub(crate) struct RunOptions {
     #[arg(long, conflicts_with = "real_time")]
     takes_turns: bool,
 
-    /// The kinds of faults: partition, one-way, loss, duplicate, reorder, pause, clock, kill, or all.
+    /// The kinds of faults: partition, one-way, loss, duplicate, reorder, pause, clock, power-cut, or all.
     #[arg(long, value_name = "KIND,...", value_delimiter = ',', help_heading = FAULTS, value_parser = parse_nemesis)]
     nemesis: Vec<BTreeSet<Nemesis>>,
     /// The mean duration of a fault, and of the time until the next one; a plain number is seconds.
@@ -106,9 +109,9 @@ pub(crate) struct RunOptions {
     /// The same for faults; `none` leaves out all of them.
     #[arg(long, value_name = "LIST", default_value = "all", help_heading = REPEAT)]
     only_faults: Selection,
-    /// Faults at chosen milliseconds, as `archipel lab play` adds them: 500:kill:n1,900:start:n1,1000:cut:n0-n2.
-    #[arg(long, value_name = "LIST", value_delimiter = ',', help_heading = REPEAT)]
-    actions: Vec<Action>,
+    /// Faults at chosen milliseconds, as `archipel lab play` adds them: 500:power-cut:n1,900:restart:n1,1000:cut:n0-n2.
+    #[arg(long, value_name = "LIST", value_delimiter = ',', help_heading = REPEAT, value_parser = Action::parse_item)]
+    actions: Vec<ActionItem>,
 }
 
 impl RunOptions {
@@ -173,7 +176,7 @@ impl RunOptions {
             max_writes_per_key: self.max_writes_per_key,
             requests: self.only_requests.clone(),
             faults: self.only_faults.clone(),
-            actions: self.actions.clone(),
+            actions: self.actions.concat(),
             ..Options::new(self.workload, node_count)
         })
     }

@@ -7,7 +7,7 @@ use player::ModuleNames;
 
 use super::serve::ServedFile;
 
-/// The simulated cluster as WebAssembly, the replicated store, and the judge of the labs.
+/// The simulated cluster as WebAssembly, the Redis-compatible store, and the judge of the labs.
 /// They are empty if `cargo xtask
 /// play` has not built them before this program.
 static CLUSTER: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/cluster.wasm.gz"));

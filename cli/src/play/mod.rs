@@ -42,8 +42,8 @@ pub(crate) use serve::{ServedFile, Site, is_same_origin, serve};
 
 /// Simulate a cluster in the browser, and inject faults.
 ///
-/// Crash a node, cut a link or damage a disk, and watch how the production code reacts, one event at a time, forwards
-/// and backwards.
+/// Cut a node's power, partition the network or damage a disk, and watch how the production code reacts, one event at a
+/// time, forwards and backwards.
 ///
 /// All options of a scenario in `archipel sim --help` work here too, so the options that `archipel sim` prints for a
 /// failure open that run. What you do in the page becomes part of its address, and `archipel sim` repeats the run
@@ -57,7 +57,7 @@ pub(crate) use serve::{ServedFile, Site, is_same_origin, serve};
     after_help = "\
 Examples:
   archipel play
-  archipel play --seed 7 --no-faults --nodes 5 --actions 2500:kill:1
+  archipel play --seed 7 --no-faults --nodes 5 --actions 2500:power-cut:1
   archipel play --mutant b16 --nodes 5
   archipel play --cluster 127.0.0.1:3001
   archipel play --cluster 127.0.0.1:3001 --save recording

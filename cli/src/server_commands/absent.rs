@@ -14,7 +14,7 @@ const COMMANDS: [(&str, &str); 21] = [
     ("up", "Start a cluster on this machine, and keep it running"),
     ("node", "Run one node until Ctrl-C or a signal stops it"),
     ("import", "Import the data of Redis, Valkey or etcd"),
-    ("export", "Export the replicated store as a file that Redis or Valkey loads"),
+    ("export", "Export the Redis-compatible store as a file that Redis or Valkey loads"),
     ("backup", "Back up a cluster to a file"),
     ("restore", "Create a node's data folder from a backup"),
     ("certs", "Create TLS certificates for nodes and clients"),

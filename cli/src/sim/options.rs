@@ -11,7 +11,7 @@ use super::scenario_options::ScenarioOptions;
 /// Search for bugs in simulated clusters with random faults.
 ///
 /// This is deterministic simulation testing. Each cluster runs in one process and in virtual time, while messages are
-/// lost, disks fail, clocks jump and processes crash. At the end, the history of the clients is checked.
+/// lost, disks fail, clocks jump and the power fails. At the end, the history of the clients is checked.
 ///
 /// The seed decides all random choices, so the same seed gives the same run, event for event. Without --seed, many
 /// seeds are run until one fails. For each failure, the command that repeats it is printed, the scenario is shrunk, and
@@ -115,7 +115,7 @@ fn parse_moment(text: &str) -> Result<Duration, String> {
 }
 
 fn after_help() -> String {
-    let faults = Fault::ALL.map(Fault::name).join(", ");
+    let faults = Fault::ALL.map(clusters::fault_name).join(", ");
     format!(
         "\
 A DURATION is written like 250us, 500ms, 10m or 2h, and a RATE like 0.02 or 2%.
@@ -133,10 +133,10 @@ Examples:
   archipel sim
   archipel sim --fresh --search-time 10m
   archipel sim --seeds 5000 --nodes 5 --without membership-change,transfer
-  archipel sim --system store --services --seeds 100
+  archipel sim --system redis --services --seeds 100
   archipel sim --seed 17 --stats
   archipel sim --seed 17 --trace
   archipel sim --seed 17 --page seed17.html --page-at 4.2s
-  archipel sim --seed 7 --no-faults --actions 2500:kill:1"
+  archipel sim --seed 7 --no-faults --actions 2500:power-cut:1"
     )
 }

@@ -50,7 +50,7 @@ pub(super) struct ReadStatistics {
 }
 
 impl NodePair {
-    /// Finds them in a cluster that runs the replicated store.
+    /// Finds them in a cluster that runs the Redis-compatible store.
     pub(super) async fn find(cluster: &Cluster) -> CommandResult<Self> {
         let (mut leader, mut follower) = (None, None);
         for address in cluster.addresses() {

@@ -14,7 +14,11 @@ impl Supervisor {
         let sentence = match (action.kind, &action.nodes[..]) {
             (ActionKind::Stop | ActionKind::Kill, &[node]) => self.stop_node(node, action.kind)?,
             (ActionKind::Pause, &[node]) => self.pause_node(node)?,
-            (ActionKind::Start, &[node]) => self.start_node(node)?,
+            (ActionKind::Resume, &[node]) => self.resume_node(node)?,
+            (ActionKind::Start, &[node]) if self.processes[node].is_paused() => {
+                self.resume_node(node)?
+            }
+            (ActionKind::Restart | ActionKind::Start, &[node]) => self.restart_node(node)?,
             _ => self.change_links(action)?,
         };
         self.event(&sentence);
@@ -43,7 +47,7 @@ impl Supervisor {
         let process = &mut self.processes[node];
         let name = process.name.clone();
         if process.process_id().is_none() {
-            return Err(format!("{name} is not running. Start it first."));
+            return Err(format!("{name} is not running. Restart it first."));
         }
         if process.is_paused() {
             return Err(format!("{name} is paused already."));
@@ -52,15 +56,27 @@ impl Supervisor {
         Ok(format!("{name} is paused: it neither responds nor ends."))
     }
 
-    fn start_node(&mut self, node: usize) -> Result<String, String> {
+    fn resume_node(&mut self, node: usize) -> Result<String, String> {
         let process = &mut self.processes[node];
         let name = process.name.clone();
         if process.is_paused() {
             process.set_paused(false);
             return Ok(format!("{name} continues."));
         }
+        if process.is_held() {
+            return Err(format!("{name} is stopped, not paused. Restart it."));
+        }
+        Err(format!("{name} is not paused."))
+    }
+
+    fn restart_node(&mut self, node: usize) -> Result<String, String> {
+        let process = &mut self.processes[node];
+        let name = process.name.clone();
+        if process.is_paused() {
+            return Err(format!("{name} is paused, not stopped. Resume it."));
+        }
         if !process.is_held() {
-            return Err(format!("{name} is running already."));
+            return Err(format!("{name} is running already. Stop or kill it first."));
         }
         process.release();
         Ok(format!("{name} is started again."))

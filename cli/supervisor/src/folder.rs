@@ -63,7 +63,7 @@ pub(crate) struct ClusterFolder {
     token: String,
     system: System,
     nodes: u16,
-    /// N of the store without a leader, if it was chosen.
+    /// N of the leaderless store, if it was chosen.
     replicas: Option<u8>,
     ports: ClusterPorts,
     /// Nodes that have had data. If the folder of one of them is empty, its data is lost.

@@ -35,7 +35,8 @@ Examples:
   archipel up --tls
   archipel up -- --log json --heartbeat-interval 20ms")]
 pub struct UpOptions {
-    /// The system to run. Default: the system in --dir, or kv for a new cluster.
+    /// The system to run. Default: the system in --dir, or kv for a new cluster. With `dht`, this command is
+    /// `archipel dht up`.
     #[arg(long, value_name = "SYSTEM", value_parser = system::parser())]
     pub system: Option<System>,
 

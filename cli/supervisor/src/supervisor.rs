@@ -412,8 +412,8 @@ impl Supervisor {
                 let name = self.processes[index].name.clone();
                 let folder = self.folder.data_folder(&name);
                 self.event(&format!(
-                    "{} To let it return as a new member, stop it with `archipel fault stop`, move {} away, and start \
-                     it again.",
+                    "{} To let it return as a new member, stop it with `archipel fault stop`, move {} away, and run \
+                     `archipel fault restart`.",
                     new.problem(&name),
                     folder.display()
                 ));

@@ -58,7 +58,7 @@ fn a_learner_cuts_a_link_and_stops_a_node_and_sees_clients_notice() {
     press(&mut browser, "Cut the link");
     wait_for_label(&mut browser, "node1 node2", "cut");
     browser.save_screenshot("cluster-controls-cut");
-    press(&mut browser, "Restore the link");
+    press(&mut browser, "Heal the link");
     wait_for_label(&mut browser, "node1 node2", "works");
 
     // The picture stays current without the node that serves the page, and the pages of the others get the controls.
@@ -76,7 +76,7 @@ fn a_learner_cuts_a_link_and_stops_a_node_and_sees_clients_notice() {
     browser.resize(390, 1400);
     browser.save_screenshot("cluster-controls-phone");
     assert_eq!(browser.evaluate("document.documentElement.scrollWidth <= innerWidth"), true);
-    press(&mut browser, "Start");
+    press(&mut browser, "Restart");
     browser.wait_for("!document.querySelector('.clients').innerText.includes('so far')");
     press(&mut browser, "Stop clients");
     browser.wait_for("document.querySelector('.clients table').hidden");

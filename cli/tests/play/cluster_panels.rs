@@ -20,7 +20,7 @@ const PASSWORD: &str = "a long password";
 
 /// Starts a cluster with one node.
 pub(crate) fn start(system: &str, options: &[&str]) -> Nodes {
-    // The timeouts of the store without a leader are fixed.
+    // The timeouts of the leaderless store are fixed.
     let timeout = if system == "dynamo" { &[][..] } else { &["--request-timeout-ms=600000"] };
     Nodes::start(1, &["--system", system], &[options, timeout].concat())
 }

@@ -13,7 +13,7 @@ const WIDTHS: [u32; 2] = [734, 345];
 /// Runs, each with what its view must show.
 const VIEWS: [(&str, &[&str]); 8] = [
     (
-        "view=messages&seed=7&sessions-percent=0&actions=1000:write:0@2,1000:kill:2&at=1020",
+        "view=messages&seed=7&sessions-percent=0&actions=1000:write:0@2,1000:power-cut:2&at=1020",
         &["writes key0 = 1", "outcome unknown", "down"],
     ),
     (
@@ -26,7 +26,7 @@ const VIEWS: [(&str, &[&str]); 8] = [
         ],
     ),
     (
-        "view=votes&seed=7&actions=1000:kill:1,1170:expire-timer:2,1170:expire-timer:3&at=1600",
+        "view=votes&seed=7&actions=1000:power-cut:1,1170:expire-timer:2,1170:expire-timer:3&at=1600",
         &["term 2: a majority is 2 for node 2 2 for node 3 3 Election of term 3", "elected"],
     ),
     (
@@ -34,7 +34,7 @@ const VIEWS: [(&str, &[&str]); 8] = [
         &["1 term 1 no-op term 1 key0=1 1", "2 term 1 no-op term 2 no-op 2"],
     ),
     (
-        "view=disk&seed=7&sessions-percent=0&actions=990:stall-disk:2,1000:write:0@1,1050:kill:3&at=1060",
+        "view=disk&seed=7&sessions-percent=0&actions=990:stall-disk:2,1000:write:0@1,1050:power-cut:3&at=1060",
         &["2 key0=1 key0=1 not flushed", "3 wiped key0=1 ✓"],
     ),
     (
@@ -45,7 +45,7 @@ const VIEWS: [(&str, &[&str]); 8] = [
     (
         "view=shop&system=shop+bank&seed=158&clients=1&sessions-percent=0&reads-percent=0&at=1390&actions=\
          700:write:0@1,750:write:0@1,800:write:0@1,850:write:0@1,900:write:0@1,950:write:0@1,1000:write:0@1,\
-         1026:kill:1,1300:write:0@2",
+         1026:power-cut:1,1300:write:0@2",
         &["purchase 1 1.34 waiting for the bank", "make payment 1", "Bank payment 1 1.34 paid"],
     ),
 ];
@@ -170,14 +170,14 @@ fn the_figure_of_the_introduction_continues_after_its_end() {
     browser.wait_for(&format!("{} && {}", count(".node.down", 2), button_says("Play")));
     press(&mut browser, "Repair everything");
     for running in [4, 3] {
-        press(&mut browser, "Crash the leader");
+        press(&mut browser, "Cut power to the leader");
         let down = count(".node.down", 5 - running);
         browser
             .wait_for(&[count(".node.up", running), down, count(".node.leader", 1)].join(" && "));
     }
     // The second press finds no leader.
-    press(&mut browser, "Crash the leader");
-    press(&mut browser, "Crash the leader");
+    press(&mut browser, "Cut power to the leader");
+    press(&mut browser, "Cut power to the leader");
     browser.wait_for("document.querySelector('#notice').textContent.startsWith('No node leads')");
     browser.wait_for(&button_says("Pause"));
     press(&mut browser, "Cause a split vote");
@@ -217,6 +217,23 @@ fn a_pause_lasts_although_nothing_happens_during_it() {
     browser.wait_for(&format!("!document.querySelector('#stage .node.paused') && {width} > 100"));
 }
 
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn a_figure_of_an_earlier_version_offers_the_same_faults_under_their_current_names() {
+    let server = PlayServer::start();
+    let mut browser = Browser::start();
+    let run = "seed=7&at=1200&actions=1000:kill:3&offer=kill,start,crash-leader&lang=en";
+    browser.open(&format!("{}figure.html#{run}&{CLUSTER}&controls=break,faults", server.address));
+    browser.wait_for("document.body.classList.contains('ready')");
+    assert!(read(&mut browser, "button").contains("Cut power to the leader"));
+    for (state, buttons) in [("up", "Cut the power Close"), ("down", "Restart Close")] {
+        let node = format!("document.querySelector('#stage .node.{state}')");
+        browser.evaluate(&format!("{node}.dispatchEvent(new MouseEvent('click'))"));
+        assert_eq!(read(&mut browser, "dialog button"), buttons);
+        press(&mut browser, "Close");
+    }
+}
+
 /// Opens the nth figure of a page by itself.
 fn open_figure(course: &Course, browser: &mut Browser, page: &str, index: usize) {
     course.open(browser, page);
@@ -250,7 +267,7 @@ fn a_figure_draws_the_story_of_its_page_and_nothing_else() {
 
     open_figure(&course, &mut browser, "en/distributed-systems/one-of-many.html", 1);
     select_first_node(&mut browser);
-    assert_eq!(read(&mut browser, "dialog button"), "Crash Close");
+    assert_eq!(read(&mut browser, "dialog button"), "Cut the power Close");
 
     open_figure(&course, &mut browser, "en/raft-in-pictures/who-leads.html", 1);
     for _ in 0..16 {

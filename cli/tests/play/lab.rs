@@ -73,9 +73,9 @@ fn a_program_that_shows_role_and_term_is_drawn_as_raft_and_can_be_crashed() {
     browser.wait_for("!!document.querySelector('#stage .node.leader') && !!document.querySelector('#logs .committed')");
     browser.save_screenshot("lab-raft");
     browser.press("0");
-    browser.wait_for(&includes("#dialog fieldset button", "Crash"));
+    browser.wait_for(&includes("#dialog fieldset button", "Cut the power"));
     click(&mut browser, "#dialog fieldset button");
-    browser.wait_for("location.hash.includes(':kill:n0')");
+    browser.wait_for("location.hash.includes(':power-cut:n0')");
     step_until(&mut browser, "!!document.querySelector('#stage .node.down')");
 }
 

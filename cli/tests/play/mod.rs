@@ -109,8 +109,10 @@ fn make_a_run_by_keys(server: &PlayServer) {
     browser.wait_for("document.querySelector('dialog[open] button') === document.activeElement");
     browser.save_screenshot("actions");
     browser.press("Enter");
-    browser.wait_for("location.hash.includes('kill:1') && !document.querySelector('dialog[open]')");
-    browser.wait_for("document.querySelector('#now').innerText.includes('Node 1 crashes.')");
+    browser.wait_for(
+        "location.hash.includes('power-cut:1') && !document.querySelector('dialog[open]')",
+    );
+    browser.wait_for("document.querySelector('#now').innerText.includes('Node 1 loses power.')");
     for _ in 0..12 {
         browser.press("ArrowRight");
     }
@@ -125,7 +127,7 @@ fn make_a_run_by_keys(server: &PlayServer) {
         text.as_str().unwrap().to_owned()
     };
     let (hash, command) = (text_of(&mut browser, "#hash"), text_of(&mut browser, "#command"));
-    assert!(command.contains(":kill:1"), "{command}");
+    assert!(command.contains(":power-cut:1"), "{command}");
     assert_eq!(hash_of(&command), hash, "{command}");
     // Another reader opens the address.
     open(server, &mut browser, address.as_str().unwrap(), &[]);
@@ -146,7 +148,7 @@ fn a_lookup_continues_without_a_stopped_node() {
     browser.press("3");
     browser.wait_for("document.querySelector('dialog[open] button') === document.activeElement");
     browser.press("Enter");
-    browser.wait_for("document.querySelector('#now').innerText.includes('Node 3 crashes.')");
+    browser.wait_for("document.querySelector('#now').innerText.includes('Node 3 loses power.')");
     browser.press("PageDown");
     browser.wait_for(
         "document.querySelector('#now').innerText.includes('No response for two seconds')",
@@ -307,7 +309,7 @@ fn another_page_can_embed_a_figure_and_receive_the_answer() {
     let text = browser.evaluate(script);
     browser.save_screenshot("figure");
     assert_eq!(text[0][0]["isRight"], true, "{text}");
-    assert!(text[0][1]["scenario"].as_str().unwrap().contains(":kill:1"), "{text}");
+    assert!(text[0][1]["scenario"].as_str().unwrap().contains(":power-cut:1"), "{text}");
     assert_eq!(text[1], 2, "only what was asked for, and a button to undo the action: {text}");
     assert!(text[2].as_u64().unwrap() <= 500, "{text}");
 }
@@ -318,7 +320,7 @@ fn single_keys_inject_and_repair_faults() {
     let server = PlayServer::start();
     let mut browser = Browser::start();
     browser.resize(1280, 900);
-    for (key, action) in [("k", ":kill:"), ("p", ":cut:"), ("v", ":expire-timer:")] {
+    for (key, action) in [("k", ":power-cut:"), ("p", ":cut:"), ("v", ":expire-timer:")] {
         open(&server, &mut browser, "#seed=7&no-faults&nodes=5&lang=en&at=900", &[]);
         browser.press(key);
         browser.wait_for(&format!("location.hash.includes('{action}')"));
@@ -367,7 +369,7 @@ fn benchmark_steps_in_both_directions_and_past_actions_are_fast() {
     browser.press("2");
     browser.wait_for("document.querySelector('dialog[open] button') === document.activeElement");
     browser.evaluate("window.since = performance.now(); document.activeElement.click()");
-    browser.wait_for("document.querySelector('#now').innerText.includes('Node 2 crashes.')");
+    browser.wait_for("document.querySelector('#now').innerText.includes('Node 2 loses power.')");
     let took = browser.evaluate("performance.now() - window.since").as_f64().unwrap();
     println!("an action after 20 seconds of cluster time: {took:.0} ms");
     assert!(took < 1_000.0, "{took}");

@@ -99,10 +99,10 @@ fn an_action_can_be_undone_and_a_waiting_client_says_so() {
     browser.press("1");
     browser.wait_for("document.querySelector('dialog[open] button') === document.activeElement");
     browser.press("Enter");
-    browser.wait_for("location.hash.includes(':kill:1')");
+    browser.wait_for("location.hash.includes(':power-cut:1')");
     assert_eq!(browser.evaluate(is_undo_disabled), false);
     click(&mut browser, "#undo");
-    browser.wait_for("!location.hash.includes(':kill:1')");
+    browser.wait_for("!location.hash.includes(':power-cut:1')");
     browser.wait_for(is_undo_disabled);
 }
 

@@ -133,7 +133,7 @@ pub(crate) fn new_cluster(system: &str, count: u16, options: &[&str]) -> (Cluste
     if !options.contains(&"--client-timeout-ms") {
         cluster.add_options(&[CLIENT_TIMEOUT]);
     }
-    // The timeouts of the store without a leader are fixed.
+    // The timeouts of the leaderless store are fixed.
     if system != "dynamo" {
         cluster.add_options(&[REQUEST_TIMEOUT]);
     }

@@ -1,4 +1,4 @@
-//! What the responses of the store without a leader show of a key, and what their contexts cover.
+//! What the responses of the leaderless store show of a key, and what their contexts cover.
 
 use harness::{Folder, wait_until};
 use serde_json::{Value, json};

@@ -39,9 +39,9 @@ fn a_cut_link_stops_replication_until_it_is_restored() {
     put_key(port, "before", "x");
     wait_until("node3 has the key", || has(last, "before"));
 
-    let state = change(&folder, &["cut", "node1", "node3", "--one-way"]);
+    let state = change(&folder, &["one-way", "node1", "node3"]);
     assert_eq!(state["cutLinks"], json!([{ "from": "node1", "to": "node3" }]));
-    // Either of the other two may be the leader.
+    // Either of the other two may be the leader. This is the old spelling.
     change(&folder, &["cut", "node2", "node3", "--one-way"]);
     put_key(port, "during", "x");
     holds_for(WHILE, "nothing passes a cut link", || !has(last, "during"));
@@ -84,20 +84,49 @@ pub(super) fn isolate_leader(folder: &Folder, up: &Up) {
 fn a_stopped_node_is_not_restarted_until_it_is_started() {
     let (folder, port) = (Folder::new("stopped"), free_ports(3));
     let up = Up::start(folder.path(), port, 3, &[]);
-    for action in ["stop", "kill"] {
+    // `start` is the old name of both `restart` and `resume`.
+    for (action, repair) in [("stop", "start"), ("kill", "restart")] {
         change(&folder, &[action, "node2"]);
         up.process.wait_for_line("has stopped, and stays stopped");
         holds_for(WHILE, "the node stays stopped", || status(port + 1).is_null());
         let (_, state) = fault(&folder, &["list"]);
         assert_eq!(state["nodes"][1]["state"], "stopped", "{state}");
         assert_eq!(fault(&folder, &["pause", "node2"]).0, Some(5));
-        change(&folder, &["start", "node2"]);
+        assert_eq!(fault(&folder, &["resume", "node2"]).0, Some(5));
+        change(&folder, &[repair, "node2"]);
         wait_until("the node is back", || status(port + 1).is_object());
     }
-    change(&folder, &["pause", "node3"]);
-    assert_eq!(fault(&folder, &["list"]).1["nodes"][2]["state"], "paused");
-    change(&folder, &["start", "node3"]);
-    wait_until("the node continues", || status(port + 2).is_object());
+    for repair in ["resume", "start"] {
+        change(&folder, &["pause", "node3"]);
+        assert_eq!(fault(&folder, &["restart", "node3"]).0, Some(5));
+        assert_eq!(fault(&folder, &["list"]).1["nodes"][2]["state"], "paused");
+        change(&folder, &[repair, "node3"]);
+        wait_until("the node continues", || status(port + 2).is_object());
+    }
+}
+
+#[test]
+fn a_partition_cuts_the_links_between_its_sides_and_no_others() {
+    let folder = Folder::new("partition");
+    let _up = Up::start_with(&["--forward-links"], folder.path(), free_ports(3), 3, &[]);
+    let cut_links = |state: &Value| {
+        let links = state["cutLinks"].as_array().unwrap().iter();
+        let names = links.map(|link| format!("{}>{}", link["from"], link["to"]));
+        names.collect::<Vec<_>>().join(" ").replace("node", "").replace('"', "")
+    };
+    for (sides, links) in [
+        (&["node1,node2"][..], "1>3 2>3 3>1 3>2"),
+        (&["node1", "node3,node2"], "1>2 1>3 2>1 3>1"),
+        (&["node1", "node3"], "1>3 3>1"),
+    ] {
+        assert_eq!(cut_links(&change(&folder, &[&["partition"], sides].concat())), links);
+        change(&folder, &["heal"]);
+    }
+    for sides in [&["node1,node2,node3"][..], &["node1", "node2,node9"], &["node1,node2", "node2"]]
+    {
+        assert_eq!(fault(&folder, &[&["partition"], sides].concat()).0, Some(5), "{sides:?}");
+        assert_eq!(cut_links(&change(&folder, &["list"])), "", "{sides:?}");
+    }
 }
 
 #[test]

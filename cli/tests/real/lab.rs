@@ -29,7 +29,7 @@ fn test_echo(source: &str, options: &[&str]) -> CommandResult {
 }
 
 /// The program in the manual.
-fn echo_program() -> &'static str {
+pub(super) fn echo_program() -> &'static str {
     let manual = include_str!("../../../docs/lab.md");
     manual.split("```python\n").nth(1).unwrap().split("```").next().unwrap()
 }

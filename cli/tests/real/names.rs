@@ -15,12 +15,49 @@ fn the_help_lists_old_names_only_on_request() {
         (&["node", "--help"], "NODE_ID"),
         (&["up", "-h"], "market"),
         (&["dynamo", "-h"], "\n  change "),
+        (&["fault", "-h"], "\n  start "),
     ] {
         let ordinary = harness::run(archipel().args(command).env_remove("ARCHIPEL_HELP")).success();
         assert!(!ordinary.contains(old), "{ordinary}");
         let all = harness::run(archipel().args(command).env("ARCHIPEL_HELP", "all")).success();
         assert!(all.contains(old), "{all}");
     }
+}
+
+#[test]
+fn every_command_accepts_the_name_of_a_system_or_says_what_to_use() {
+    // What a command says if it does not have the system. All other combinations must succeed.
+    const ADVICE: [(&str, &str); 6] = [
+        ("openapi dht", "`archipel dht`"),
+        ("bench queue --help", "`archipel bench kv`"),
+        ("bench shop --help", "`archipel bench kv`"),
+        ("bench bank --help", "`archipel bench kv`"),
+        ("redis --help", "`redis-cli`"),
+        ("bank --help", "`archipel shop`"),
+    ];
+    for system in ["kv", "redis", "queue", "chat", "dynamo", "dht", "shop", "bank"] {
+        for template in [
+            "up --system SYSTEM --help",
+            "node --system=SYSTEM --help",
+            "sim --system SYSTEM --seed 7 --no-faults --time-limit 100ms",
+            "openapi SYSTEM",
+            "docs SYSTEM",
+            "bench SYSTEM --help",
+            "SYSTEM --help",
+        ] {
+            let line = template.replace("SYSTEM", system);
+            let result = run(&line.split(' ').collect::<Vec<_>>());
+            let advice = ADVICE.iter().find(|(refused, _)| *refused == line);
+            let is_as_expected = match advice {
+                Some((_, advice)) => result.code == Some(2) && result.stderr.contains(advice),
+                None => result.code == Some(0),
+            };
+            assert!(is_as_expected, "{line}: {result:?}");
+        }
+    }
+    assert!(run(&["up", "--system", "dht", "--help"]).stdout.contains(" dht up [OPTIONS]"));
+    // The value is checked before the help is printed, so the cases above can fail.
+    assert_eq!(run(&["up", "--system", "chess", "--help"]).code, Some(2));
 }
 
 #[test]

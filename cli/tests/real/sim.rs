@@ -38,7 +38,8 @@ fn former_options_give_the_same_run_and_former_fields_remain() {
         serde_json::from_str(&sim(&args).1).expect("it is JSON")
     };
     let former = json("--calm 1 --chaos-ms 2000 --keeps-order 0 --wire 1 --deeds 900:stop:1");
-    let current = "--no-faults --time-limit 2s --no-fifo --encode-messages --actions 900:kill:1";
+    let current =
+        "--no-faults --time-limit 2s --no-fifo --encode-messages --actions 900:power-cut:1";
     assert_eq!(former, json(current));
     assert_ne!(former["hash"], json("--no-faults --time-limit 2s")["hash"]);
     assert!(former["stats"]["leaders elected"].as_u64() > Some(0), "{former}");
@@ -138,7 +139,7 @@ fn invalid_arguments_are_exit_code_2() {
         ["--heartbeat-interval", "500"],
         ["--loss-rate", "5"],
         ["--fifo", "--no-fifo"],
-        ["--no-faults", "--actions=1:kill:9"],
+        ["--no-faults", "--actions=1:power-cut:9"],
         ["--bug", "/there/is/none.bug"],
         ["--seeds", "many"],
         ["--page", "/tmp/of_no_seed.html"],

@@ -78,8 +78,9 @@ impl Task {
 fn with_actions(scenario: &str, actions: &str) -> String {
     const OPTION: &str = " --actions ";
     let (settings, given) = scenario.split_once(OPTION).unwrap_or((scenario, ""));
-    let actions = match actions.strip_prefix(given) {
-        _ if actions.is_empty() => given.to_owned(),
+    let given = player::normalize_actions(given);
+    let actions = match actions.strip_prefix(&given) {
+        _ if actions.is_empty() => given,
         Some(_) => actions.to_owned(),
         None => format!("{given},{actions}"),
     };

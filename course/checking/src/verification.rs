@@ -21,7 +21,7 @@ const PATCHED: CodeLanguage = CodeLanguage::Python;
 pub struct Verification {
     /// The check that each of them gets.
     pub plan: Plan,
-    /// Which languages are not checked, because their interpreter is missing. A teacher may need only one.
+    /// Which languages are not checked, because their interpreter is missing, and which names are out of date.
     pub notices: Vec<String>,
     programs: Vec<(String, Sources, Expected)>,
 }
@@ -59,7 +59,16 @@ impl Verification {
         let plan = Plan::whole(lab, language)
             .with_seeds(seeds.map_or(lab.seeds, |count| count.get().into()));
         let plan = Plan { stops_at_first_failure: true, ..plan };
-        let (usable, notices) = usable_languages(lab.code_languages(), language)?;
+        let (usable, mut notices) = usable_languages(lab.code_languages(), language)?;
+        if lab.mentions_kill() {
+            notices.push(translate!(
+                language,
+                "In a manifest, `kill` is the old name of `power-cut`: the node loses unflushed data. Write \
+                 `power-cut`.",
+                "Dans un manifeste, `kill` est l'ancien nom de `power-cut` : le nœud perd les données dont il n'a \
+                 pas forcé l'écriture. Écrivez `power-cut`."
+            ));
+        }
         let mut all = Self { plan, notices, programs: Vec::new() };
         usable.iter().for_each(|code_language| all.add_solution_and_starter(*code_language));
         for (patch, expected) in wrong.chain(correct).filter(|_| usable.contains(&PATCHED)) {

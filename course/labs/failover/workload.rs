@@ -46,7 +46,7 @@ fn stays_down(options: &Options, node: usize) -> bool {
         .iter()
         .filter(|it| matches!(it.kind, ActionKind::Node(_, target) if target == node));
     own.max_by_key(|action| action.at_ns).is_some_and(|last| {
-        matches!(last.kind, ActionKind::Node(NodeAction::Kill | NodeAction::Pause, _))
+        matches!(last.kind, ActionKind::Node(NodeAction::PowerCut | NodeAction::Pause, _))
     })
 }
 

@@ -1,6 +1,6 @@
 //! `primary-backup`: n0 takes the writes, each with its own value, and every node serves reads, which may be stale.
 //!
-//! In the end all nodes must agree, and have every confirmed write. If an action has killed n0, then n1 is promoted
+//! In the end all nodes must agree, and have every confirmed write. If an action stops n0, then n1 is promoted
 //! instead, and must have every confirmed write. A note names the strongest consistency models that the run satisfies.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -53,8 +53,8 @@ impl PrimaryBackup {
     }
 
     fn is_failover(&self) -> bool {
-        let kill = ActionKind::Node(NodeAction::Kill, 0);
-        self.options.node_count > 1 && self.options.actions.iter().any(|action| action.kind == kill)
+        let power_cut = ActionKind::Node(NodeAction::PowerCut, 0);
+        self.options.node_count > 1 && self.options.actions.iter().any(|action| action.kind == power_cut)
     }
 
     /// The final requests of a client. The first client of each node has its index.

@@ -100,6 +100,12 @@ impl Page {
 }
 
 impl Lab {
+    /// True if its manifest calls a power cut by its old name, `kill`.
+    #[must_use]
+    pub fn mentions_kill(&self) -> bool {
+        self.runs.mention_kill()
+    }
+
     /// The lab of the course with this name.
     #[must_use]
     pub fn named(name: &str) -> Option<&'static Self> {

@@ -56,7 +56,7 @@ pub use page_nodes::CallPage;
 pub use patch::{Mistake, Patch, edit_solution};
 pub use registry::{SUITES, Suite, rulebook_of, workload_named, workloads};
 pub use responder::{CheckResponder, PageLab};
-pub use runs::{parse_availability, parse_concurrency, parse_nemeses};
+pub use runs::{mentions_kill, parse_availability, parse_concurrency, parse_nemeses};
 pub use source::Version;
 pub use system::{System, SystemNode, SystemPage};
 pub use tester::language::CodeLanguage;

@@ -4,6 +4,7 @@ use std::{collections::BTreeSet, str::FromStr, time::Duration};
 
 use tester::{
     MILLISECOND_NS, SECOND_NS,
+    action::Action,
     options::{Nemesis, Options},
     run::Run,
     services,
@@ -93,6 +94,14 @@ impl Runs {
         Ok(runs)
     }
 
+    /// True if a run calls a power cut by its old name.
+    pub(crate) fn mention_kill(&self) -> bool {
+        self.each
+            .iter()
+            .flatten()
+            .any(|(key, text)| matches!(key.as_str(), "nemesis" | "actions") && mentions_kill(text))
+    }
+
     fn add(&mut self, settings: Settings, field: Field<'_>) -> Result<(), FolderError> {
         // The tester names the options of a command line.
         let options =
@@ -149,7 +158,7 @@ fn set(options: &mut Options, key: &str, text: &str) -> Result<(), String> {
         "services" => {
             options.services = parse_list(text, parse_service)?.into_iter().flatten().collect();
         }
-        "actions" => options.actions = parse_list(text, FromStr::from_str)?,
+        "actions" => options.actions = parse_list(text, Action::parse_item)?.concat(),
         "availability" => options.availability = Some(parse_availability(text)?),
         "topology" => options.topology = text.parse()?,
         "consistency-models" => options.consistency_models = parse_list(text, FromStr::from_str)?,
@@ -214,9 +223,29 @@ pub fn parse_nemeses(text: &str) -> Result<BTreeSet<Nemesis>, String> {
     match text {
         "all" => Ok(Nemesis::ALL.iter().copied().collect()),
         "none" => Ok(BTreeSet::new()),
-        _ => text
-            .parse()
-            .map(|nemesis| BTreeSet::from([nemesis]))
-            .map_err(|advice| format!("{advice}, or all")),
+        _ => text.parse().map(|nemesis| BTreeSet::from([nemesis])).map_err(|choices| {
+            match nearest_nemesis(text) {
+                Some(nearest) => format!("there is no nemesis `{text}`. The nearest is {nearest}"),
+                None => format!("{choices}, or all"),
+            }
+        }),
     }
+}
+
+/// What to choose in place of a fault that only other commands have.
+fn nearest_nemesis(name: &str) -> Option<&'static str> {
+    Some(match name {
+        "restart" => "`power-cut`, after which the nodes restart by themselves",
+        "resume" => "`pause`, after which the node resumes by itself",
+        "heal" => "`partition`, which heals by itself",
+        "isolate" => "`partition`, which sometimes isolates one node",
+        "cut" => "`partition`, which cuts several links at once",
+        _ => return None,
+    })
+}
+
+/// True if a list of nemeses or of actions calls a power cut by its old name, `kill`.
+#[must_use]
+pub fn mentions_kill(list: &str) -> bool {
+    list.split([',', ':']).any(|word| word.trim() == "kill")
 }

@@ -1,12 +1,13 @@
 //! [`Action`]: a fault or a repair that a reader adds to a run. It is part of the options, so the run can be repeated.
 //!
 //! ```text
-//!   2500:kill:n1            at 2.5 seconds n1 loses power; also start, pause and resume
-//!   2500:cut:n0-n1          both directions; `n0ton1` is one, `n0` all links of n0; also slow, lossy and heal
-//!   2500.125:drop:77        message 77 is lost
+//!   2500:power-cut:n1         at 2.5 seconds n1 loses power; also restart, pause and resume
+//!   2500:cut:n0-n1            both directions; `n0ton1` is one, `n0` all links of n0; also slow, lossy and heal
+//!   2500:partition:n0+n1-n2   short for a cut of each link between the sides; also `isolate:n0`, `one-way:n0ton1`
+//!   2500.125:drop:77          message 77 is lost
 //! ```
 
-use std::{fmt, str::FromStr};
+use std::{collections::BTreeSet, fmt, str::FromStr};
 
 use crate::{MILLISECOND_NS, fault::Fault, language::Language, options::named_enum, translate};
 
@@ -34,9 +35,9 @@ named_enum! {
     /// What can happen to a node.
     NodeAction {
         /// It loses power.
-        Kill = "kill",
+        PowerCut = "power-cut" | "kill",
         /// It starts, if it is down.
-        Start = "start",
+        Restart = "restart" | "start",
         /// It stops running.
         Pause = "pause",
         /// It continues.
@@ -98,8 +99,12 @@ impl ActionKind {
     #[must_use]
     pub fn describe_as_fault(self, language: Language) -> String {
         match self {
-            Self::Node(NodeAction::Kill, node) => Fault::Kill(vec![node]).describe_start(language),
-            Self::Node(NodeAction::Start, node) => Fault::Kill(vec![node]).describe_end(language),
+            Self::Node(NodeAction::PowerCut, node) => {
+                Fault::PowerCut(vec![node]).describe_start(language)
+            }
+            Self::Node(NodeAction::Restart, node) => {
+                Fault::PowerCut(vec![node]).describe_end(language)
+            }
             Self::Node(NodeAction::Pause, node) => Fault::Pause(node).describe_start(language),
             Self::Node(NodeAction::Resume, node) => Fault::Pause(node).describe_end(language),
             Self::Links(action, links) => {
@@ -139,12 +144,39 @@ impl ActionKind {
     }
 }
 
+impl Action {
+    /// Parses one item of `--actions`. A partition becomes one action for each link between its sides.
+    ///
+    /// # Errors
+    /// How an action is written.
+    pub fn parse_item(text: &str) -> Result<Vec<Self>, String> {
+        let Some((time, target)) = text.split_once(":partition:") else {
+            return text.parse().map(|action| vec![action]);
+        };
+        let Some((left, right)) = target.split_once('-') else {
+            return format!("{time}:isolate:{target}").parse().map(|action| vec![action]);
+        };
+        let left: BTreeSet<&str> = left.split('+').collect();
+        let right: BTreeSet<&str> = right.split('+').collect();
+        if !left.is_disjoint(&right) {
+            return Err("a node cannot be on both sides of a partition".to_owned());
+        }
+        let cuts = left
+            .iter()
+            .flat_map(|one| right.iter().map(move |other| format!("{time}:cut:{one}-{other}")));
+        cuts.map(|cut| cut.parse()).collect()
+    }
+}
+
 impl FromStr for Action {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        parse(text)
-            .ok_or_else(|| "an action is written like 2500:kill:n1 or 2500:cut:n0-n1".to_owned())
+        parse(text).ok_or_else(|| {
+            "an action is written like 2500:power-cut:n1, 2500:partition:n0+n1-n2, 2500:isolate:n0, 2500:cut:n0-n1 or \
+             2500:one-way:n0ton1; there are also restart, pause, resume, heal, slow, lossy and drop"
+                .to_owned()
+        })
     }
 }
 
@@ -165,7 +197,11 @@ fn parse(text: &str) -> Option<Action> {
             (_, Some((from, to))) => Links::From(node(from)?, node(to)?),
             _ => Links::Of(node(target)?),
         };
-        ActionKind::Links(verb.parse().ok()?, links)
+        let action = match (verb, links) {
+            ("isolate", Links::Of(_)) | ("one-way", Links::From(..)) => LinkAction::Cut,
+            _ => verb.parse().ok()?,
+        };
+        ActionKind::Links(action, links)
     };
     Some(Action { at_ns, kind })
 }
@@ -194,24 +230,53 @@ mod tests {
 
     #[test]
     fn an_action_is_told_as_a_fault() {
-        let kind = "1:kill:n2".parse::<Action>().unwrap().kind;
+        let kind = "1:power-cut:n2".parse::<Action>().unwrap().kind;
         assert_eq!(kind.describe_as_fault(Language::English), "The power of n2 fails.");
         assert_eq!(kind.describe_as_fault(Language::French), "Le courant de n2 est coupé.");
     }
 
     #[test]
+    fn other_names_and_short_forms_are_printed_as_the_actions_that_they_stand_for() {
+        for (text, printed) in [
+            ("5:kill:n1", "5:power-cut:n1"),
+            ("5:start:n1", "5:restart:n1"),
+            ("5:isolate:n1", "5:cut:n1"),
+            ("5:one-way:n1ton0", "5:cut:n1ton0"),
+            ("5:partition:n1", "5:cut:n1"),
+            ("5:partition:n0+n1-n2", "5:cut:n0-n2,5:cut:n1-n2"),
+        ] {
+            let actions = Action::parse_item(text).unwrap();
+            let actions: Vec<String> = actions.iter().map(Action::to_string).collect();
+            assert_eq!(actions.join(","), printed);
+        }
+        for text in [
+            "5:isolate:n0-n1",
+            "5:one-way:n0-n1",
+            "5:partition:n0+n1",
+            "5:partition:n0+n1-n1",
+            "5:partition:n0-",
+        ] {
+            assert!(Action::parse_item(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
     fn an_action_is_printed_as_it_is_written() {
-        for text in
-            ["2500:kill:n1", "0:cut:n0-n12", "10.000001:slow:n1ton0", "7.5:heal:n2", "100:drop:77"]
-        {
+        for text in [
+            "2500:power-cut:n1",
+            "0:cut:n0-n12",
+            "10.000001:slow:n1ton0",
+            "7.5:heal:n2",
+            "100:drop:77",
+        ] {
             assert_eq!(text.parse::<Action>().unwrap().to_string(), text);
         }
         for text in [
             "",
-            "1:kill",
-            "1:kill:1",
-            "1:kill:n0-n1",
-            "1.0000001:kill:n0",
+            "1:power-cut",
+            "1:power-cut:1",
+            "1:power-cut:n0-n1",
+            "1.0000001:power-cut:n0",
             "-1:cut:n0",
             "1:burn:n0",
         ] {

@@ -283,8 +283,8 @@ impl Report {
             let is_power = matches!(
                 step.event,
                 Event::Crash(..)
-                    | Event::FaultStart(Fault::Kill(_))
-                    | Event::FaultEnd(Fault::Kill(_))
+                    | Event::FaultStart(Fault::PowerCut(_))
+                    | Event::FaultEnd(Fault::PowerCut(_))
             );
             let is_between_facts = violation.facts.first().is_some_and(|it| it.step < rank);
             let line = (step.at_ns, step.sent.start, rank, text);

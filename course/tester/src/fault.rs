@@ -41,7 +41,7 @@ pub enum Fault {
     /// The wall clock of a node is ahead by this many milliseconds.
     Skew(usize, i64),
     /// These nodes lose power, and start again at the end of the fault.
-    Kill(Vec<usize>),
+    PowerCut(Vec<usize>),
     /// In a race, only messages among these nodes get through.
     Group(Vec<usize>),
     /// In a race, nothing gets through from the moment when a node sends a message of this type.
@@ -85,7 +85,7 @@ pub(crate) fn plan(options: &Options, seed: u64, is_swarm: bool) -> Vec<PlannedF
             rng.between(MILLISECOND_NS, (2 * options.nemesis_interval_ns).max(MILLISECOND_NS))
         };
         // The first fault of the network comes at once. A node should have done something before it fails.
-        let is_of_node = matches!(nemesis, Nemesis::Pause | Nemesis::Clock | Nemesis::Kill);
+        let is_of_node = matches!(nemesis, Nemesis::Pause | Nemesis::Clock | Nemesis::PowerCut);
         let mut start_ns = (quiet_factor - 1 + u64::from(is_of_node)) * wait_ns(rng) / 2;
         while start_ns < options.time_limit_ns {
             let end_ns = start_ns + wait_ns(rng);
@@ -118,9 +118,9 @@ fn draw(nemesis: Nemesis, node_count: usize, rng: &mut Rng) -> Option<Fault> {
             let offset_ms = 1_i64 << rng.between(4, 17);
             Fault::Skew(nodes[0], if rng.ratio(1, 2) { offset_ms } else { -offset_ms })
         }
-        (Nemesis::Kill, 0) => Fault::Kill(sorted(&nodes)),
-        (Nemesis::Kill, 1) => Fault::Kill(sorted(&nodes[..half])),
-        (Nemesis::Kill, _) => Fault::Kill(vec![nodes[0]]),
+        (Nemesis::PowerCut, 0) => Fault::PowerCut(sorted(&nodes)),
+        (Nemesis::PowerCut, 1) => Fault::PowerCut(sorted(&nodes[..half])),
+        (Nemesis::PowerCut, _) => Fault::PowerCut(vec![nodes[0]]),
         _ if node_count == 1 => return None,
         (Nemesis::Partition, 0) => Fault::Split(vec![nodes[0]]),
         (Nemesis::Partition, 1) => Fault::Split(sorted(&nodes[..((node_count - 1) / 3).max(1)])),
@@ -229,7 +229,7 @@ impl Fault {
                 translate!(language, "n{node} is paused.", "n{node} est suspendu.")
             }
             Self::Skew(node, ms) => describe_skew(*node, *ms, language),
-            Self::Kill(_) => translate!(
+            Self::PowerCut(_) => translate!(
                 language,
                 "The power of {nodes} fails.",
                 "Le courant de {nodes} est coupé."
@@ -277,7 +277,7 @@ impl Fault {
                 "The wall clock of n{node} is right again.",
                 "L'horloge de n{node} est de nouveau à l'heure."
             ),
-            Self::Kill(_) => translate!(
+            Self::PowerCut(_) => translate!(
                 language,
                 "The power of {nodes} returns.",
                 "Le courant de {nodes} revient."
@@ -295,7 +295,7 @@ impl Fault {
             Self::Split(nodes)
             | Self::Ring(nodes)
             | Self::OneWay(nodes, _)
-            | Self::Kill(nodes)
+            | Self::PowerCut(nodes)
             | Self::Group(nodes) => list(nodes, language),
             _ => String::new(),
         }

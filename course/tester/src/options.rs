@@ -162,8 +162,8 @@ named_enum! {
         Pause = "pause",
         /// The wall clock of a node is wrong.
         Clock = "clock",
-        /// Nodes lose power and start again.
-        Kill = "kill" | "crash",
+        /// Nodes lose power, and with it unflushed records. Then they restart.
+        PowerCut = "power-cut" | "kill" | "crash",
     }
 }
 

@@ -11,7 +11,7 @@ const POLL_INTERVAL_MS = 500;
 const [STATE_TIMEOUT_MS, ACTION_TIMEOUT_MS] = [5000, 60000];
 const EVENTS_SHOWN = 5;
 /** The actions that end a fault. */
-const REPAIRS = ["start", "heal"];
+const REPAIRS = ["restart", "resume", "heal"];
 
 /** Takes the port and the token out of the address of the page, so that nobody copies them with it. */
 function findAccess() {
@@ -56,7 +56,7 @@ function actionsFor({ nodes, cutLinks }, selection) {
       !there && !back && cut(one, two), !there && !back && cut(two, one),
       !there && !back && { label: "Reset connections", action: "reset", nodes: selection,
         question: `The connections between ${one} and ${two} will be closed. The nodes open new ones.` },
-      (there || back) && { label: "Restore the link", action: "heal", nodes: selection,
+      (there || back) && { label: "Heal the link", action: "heal", nodes: selection,
         question: `${one} and ${two} will reach each other again.` },
     ].filter(Boolean);
   }
@@ -65,22 +65,23 @@ function actionsFor({ nodes, cutLinks }, selection) {
   const { name, state } = node;
   const about = { nodes: [name] };
   if (state === "stopped") {
-    return [{ label: "Start", action: "start", ...about, question: `${name} will start with the data that it had.` }];
+    return [{ label: "Restart", action: "restart", ...about,
+      question: `${name} will start with the data that it had.` }];
   }
   const others = nodes.filter((other) => other.name !== name).map((other) => other.name);
   const isIsolated = others.length > 0 && others.every((other) => isCut(name, other) && isCut(other, name));
   const hasCutLink = others.some((other) => isCut(name, other) || isCut(other, name));
   return [
-    state === "paused" && { label: "Continue", action: "start", ...about, question: `${name} will continue.` },
+    state === "paused" && { label: "Resume", action: "resume", ...about, question: `${name} will continue.` },
     { label: "Stop", action: "stop", ...about,
-      question: `${name} will finish its work and stop. It stays stopped until you start it.` },
+      question: `${name} will finish its work and stop. It stays stopped until you restart it.` },
     { label: "Kill", action: "kill", ...about,
-      question: `${name} will end at once, as in a power failure. It stays stopped until you start it.` },
+      question: `${name} will end at once, but keep its unflushed data. It stays stopped until you restart it.` },
     state === "running" && { label: "Pause", action: "pause", ...about,
-      question: `${name} will neither respond nor end until you continue it.` },
+      question: `${name} will neither respond nor end until you resume it.` },
     others.length > 0 && !isIsolated && { label: "Isolate", action: "isolate", ...about,
       question: `${name} will not reach the other nodes any more. Clients still reach it.` },
-    hasCutLink && { label: "Restore its links", action: "heal", ...about,
+    hasCutLink && { label: "Heal its links", action: "heal", ...about,
       question: `${name} will reach all other nodes again.` },
   ].filter(Boolean);
 }
@@ -158,7 +159,7 @@ export function openControls(section, clients, showInPicture, context) {
     const actions = actionsFor(state, selection);
     const node = state.nodes.find(({ name }) => name === selection[0]);
     const title = selection.length === 2 ? `Link between ${list(selection)}` : node && `${node.name}: ${node.state}`;
-    const heal = { label: "Restore all links", action: "heal", nodes: [],
+    const heal = { label: "Heal all links", action: "heal", nodes: [],
       question: "All nodes will reach each other again." };
     const hint = state.nodes.length > 1 ? "Select a node to stop, pause or isolate it, or a link to cut it."
       : "Select the node to stop or pause it.";

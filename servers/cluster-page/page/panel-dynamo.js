@@ -1,4 +1,4 @@
-// The store without a leader: the ring, the value of a key or its siblings, and which nodes have it.
+// The leaderless store: the ring, the value of a key or its siblings, and which nodes have it.
 
 import {
   PagedTable, accessTo, button, changeButton, detailHead, detailPane, duration, editForm, element, labelled, link,

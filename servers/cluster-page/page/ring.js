@@ -1,4 +1,4 @@
-// The ring of the store without a leader. Each member has a circle, which is filled where it stores a partition.
+// The ring of the leaderless store. Each member has a circle, which is filled where it stores a partition.
 
 import { count, element, plural, repeat, svgElement } from "./panel-parts.js";
 

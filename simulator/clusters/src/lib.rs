@@ -15,7 +15,7 @@
 //!   speed         measures the simulator                        speed
 //!   erased_disks  Raft alone, with any disks erased at any time  erased_disks
 //!   dht           the hash table, which has no Raft and no log  dht
-//!   dynamo        the store without a leader, each node with its own log  dynamo
+//!   dynamo        the leaderless store, each node with its own log  dynamo
 //! ```
 //! The simulator knows neither Raft nor the systems. This crate connects them, for the program, the tests and the zoo
 //! of known mistakes.
@@ -62,8 +62,8 @@ pub use raft_cluster::{KvCluster, QueueCluster, RaftCluster};
 pub use raft_node::RaftNode;
 pub use redb_disk::RedbDisk;
 pub use scenario::{
-    OVERRIDES, OptionSpec, Override, Scenario, ScenarioError, SystemKind, ValueKind,
-    scenario_options,
+    OVERRIDES, OptionSpec, Override, Scenario, ScenarioError, SystemKind, ValueKind, fault_name,
+    format_action, parse_actions, scenario_options,
 };
 pub use search::{FinishedRun, RUN_TIMEOUT, Search, SearchTotals};
 pub use shrink::{RunSize, ShrinkResult, shrink};

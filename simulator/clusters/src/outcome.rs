@@ -128,7 +128,7 @@ pub struct RunOutcome {
 /// The operations of the clients and their results.
 #[derive(Clone, Debug)]
 pub enum ClientHistory {
-    /// Of the key/value store and the replicated store.
+    /// Of the key/value store and the Redis-compatible store.
     Registers(History),
     /// Of the work queue.
     Queues(QueueHistory),

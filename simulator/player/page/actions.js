@@ -6,7 +6,7 @@ import { messageName, roleName } from "./picture.js";
 import { texts } from "./texts.js";
 import { viewTexts } from "./view-texts.js";
 
-/** A button that performs an action, such as `kill:1`. */
+/** A button that performs an action, such as `power-cut:1`. */
 const actionButton = (name, target, perform, label = texts().actions[name]) =>
   button(label, () => perform(`${name}:${target}`), { "data-action": `${name}:${target}` });
 
@@ -21,8 +21,11 @@ function nodeActions(node, moment, perform, isPlain) {
   const isDht = Boolean(node.look || node.store);
   const buttons = (...names) => names.map((name) => actionButton(name, node.id, perform));
   const timers = node.lab || isPlain ? [] : ["expire-timer", "delay-timer"];
-  const ofRunningNode = isDht ? buttons("kill") : buttons("kill", isPaused ? "resume" : "pause", ...timers);
-  const process = isDown ? buttons("start") : ofRunningNode;
+  const ofRunningNode = isDht ? buttons("power-cut")
+    : buttons("power-cut", isPaused ? "resume" : "pause", ...timers);
+  const process = isDown
+    ? [actionButton("restart", node.id, perform, node.state === "unused" ? texts().start : texts().actions.restart)]
+    : ofRunningNode;
   const disk = isDown ? buttons("flip-bit")
     : buttons("torn-write", "fail-write", "delay-writes", "stall-disk", "fill-disk", "repair-disk", "flip-bit");
   const others = moment.nodes.filter((other) => other.id !== node.id && other.state !== "unused");
@@ -149,7 +152,7 @@ function partition(moment) {
 }
 
 function repairAll({ nodes }) {
-  const repairs = { down: "start", paused: "resume" };
+  const repairs = { down: "restart", paused: "resume" };
   const used = nodes.filter(({ state }) => state !== "unused");
   return [...used.map(({ id }) => `heal:${id}`),
     ...used.filter(({ state }) => repairs[state]).map(({ id, state }) => `${repairs[state]}:${id}`),
@@ -162,7 +165,7 @@ function repairAll({ nodes }) {
  */
 export const FAULTS = {
   crashLeader: { key: "k", needsRaft: true,
-    actions: (moment) => [findLeader(moment)].filter(Boolean).map(({ id }) => `kill:${id}`) },
+    actions: (moment) => [findLeader(moment)].filter(Boolean).map(({ id }) => `power-cut:${id}`) },
   partition: { key: "p", actions: partition },
   splitVote: { key: "v", needsRaft: true, request: "split-vote" },
   repairAll: { key: "r", actions: repairAll },

@@ -1,5 +1,5 @@
-// Links describe a whole run: `#seed=7&no-faults&actions=2500:kill:1&at=2500` is `archipel sim --seed 7 --no-faults
-// --actions 2500:kill:1` at 2,500 milliseconds. `#story=election.2` is the second part of a guided story.
+// Links describe a whole run: `#seed=7&no-faults&actions=2500:pause:1&at=2500` is `archipel sim --seed 7 --no-faults
+// --actions 2500:pause:1` at 2,500 milliseconds. `#story=election.2` is the second part of a guided story.
 
 /** Parameters that are not options of the scenario. `controls` and those after it are for figures (figure.js). */
 const PAGE_PARAMETERS = ["at", "lang", "story", "controls", "theme", "speed", "play", "until", "view", "names",

@@ -114,7 +114,8 @@ function repeatAfterPanic(call) {
   };
 }
 
-/** Runs the cluster in this page. The replicated store is a module of its own, loaded when a reader opens the store. */
+/** Runs the cluster in this page. The Redis-compatible store is a module of its own, loaded when a reader opens the
+ * store. */
 async function connectToModules({ href, dataset }) {
   const sendToCluster = await startModule(href);
   let sendToStore = null, send = sendToCluster;

@@ -1,5 +1,5 @@
-// What the reader of a figure can do. `offer=kill,heal,read:1,cut:1-3` offers to crash any node, to repair all links of
-// any node, a read by client 1, and to cut one link. `state` offers the variables of a node.
+// What the reader of a figure can do. `offer=power-cut,heal,read:1,cut:1-3` offers to cut the power of any node, to
+// heal all links of any node, a read by client 1, and to cut one link. `state` offers the variables of a node.
 
 /** @import { Place } from "./places.js" */
 
@@ -7,8 +7,16 @@
 const ACTIONS = { client: ["write", "read", "stale-read", "complete"], message: ["deliver", "delay", "drop"] };
 /** The faults that have a button below the figure. */
 const BUTTONS = /** @type {Record<string, string>} */ ({
-  crashLeader: "crash-leader", partition: "partition", splitVote: "split-vote", repairAll: "repair-all",
+  crashLeader: "power-cut-leader", partition: "partition", splitVote: "split-vote", repairAll: "repair-all",
 });
+/** The current names for those in the links of earlier versions. */
+const CURRENT_NAMES = new Map([["kill", "power-cut"], ["start", "restart"], ["crash-leader", "power-cut-leader"]]);
+
+/** @param {string} item Such as `heal` or `cut:1-3`. */
+function parseItem(item) {
+  const [name, ...target] = item.split(":");
+  return [CURRENT_NAMES.get(name) ?? name, ...target];
+}
 
 export class Offer {
   /**
@@ -16,11 +24,11 @@ export class Offer {
    * @param {Place[]} places A client reaches only the nodes of its own place.
    */
   constructor(list, places) {
-    this.items = list ? list.split(",").map((item) => item.split(":")) : null;
+    this.items = list ? list.split(",").map(parseItem) : null;
     this.places = places;
   }
 
-  /** @param {string} action Such as `kill:1`, `cut:1-2` or `read:0@2`. */
+  /** @param {string} action Such as `power-cut:1`, `cut:1-2` or `read:0@2`. */
   has(action) {
     const [name, target = ""] = action.split(":");
     const [subject, node] = target.split("@");

@@ -1,6 +1,6 @@
 // The picture: nodes on a ring, messages between them, clients below. It shows a step of the cluster; between two steps
 // only messages and election timeouts move. ring.js has the positions of the hash table's nodes, and replicas.js the
-// parts of nodes in the store without a leader. One unit is one pixel, so labels have the same size on every screen.
+// parts of nodes in the leaderless store. One unit is one pixel, so labels have the same size on every screen.
 
 import { element, onEnter, svgElement } from "./elements.js";
 import { valueLengthMax } from "./names.js";

@@ -1,4 +1,4 @@
-// The store without a leader: which nodes store a key (its replicas), and what each of them has. Another node that has
+// The leaderless store: which nodes store a key (its replicas), and what each of them has. Another node that has
 // a value keeps it for a replica that it cannot reach (a hint).
 
 import { element, svgElement } from "./elements.js";

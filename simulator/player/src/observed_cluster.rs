@@ -93,7 +93,7 @@ pub(crate) enum LoggedEvent {
     Explained(Lane, Explanation),
     /// A node of the hash table has changed to this state, for these reasons.
     DhtNode(NodeId, Rc<hash_table::DhtNodeState>, Vec<Explanation>),
-    /// A node of the store without a leader has changed to this state, for these reasons.
+    /// A node of the leaderless store has changed to this state, for these reasons.
     StoreNode(NodeId, Rc<leaderless::StoreNodeState>, Vec<Explanation>),
 }
 

@@ -9,9 +9,9 @@ const MODULE_LINE: &str = "<link rel=\"preload\" id=\"module\" href=\"cluster.wa
 /// The file names of the WebAssembly modules.
 #[derive(Clone, Copy, Debug)]
 pub struct ModuleNames<'a> {
-    /// All systems except the replicated store.
+    /// All systems except the Redis-compatible store.
     pub cluster: &'a str,
-    /// The replicated store, which the page loads when a reader opens it.
+    /// The Redis-compatible store, which the page loads when a reader opens it.
     pub store: &'a str,
     /// The judge of the labs that run in the book's page.
     pub course: &'a str,
@@ -46,10 +46,13 @@ pub fn address_hash(scenario: &str) -> String {
 #[must_use]
 pub fn normalize_actions(actions: &str) -> String {
     let normalize = |text: &str| {
-        let action = text.parse::<engine::ScheduledAction>();
-        action.map_or_else(|_| text.to_owned(), |action| action.to_string())
+        let parsed = clusters::parse_actions(text);
+        parsed.map_or_else(
+            |_| vec![text.to_owned()],
+            |actions| actions.iter().map(clusters::format_action).collect(),
+        )
     };
-    actions.split(',').map(normalize).collect::<Vec<_>>().join(",")
+    actions.split(',').flat_map(normalize).collect::<Vec<_>>().join(",")
 }
 
 /// Returns the text files of the page. With modules, any web server can serve the page. Without them, the server must
@@ -140,10 +143,10 @@ mod tests {
 
     #[test]
     fn the_address_of_a_page_contains_the_options_of_its_scenario() {
-        let text = "--seed 7 --no-faults --actions 2500:kill:1,3000:cut:1-2";
+        let text = "--seed 7 --no-faults --actions 2500:power-cut:1,3000:cut:1-2";
         let scenario: clusters::Scenario = text.parse().expect("a scenario");
         let hash = address_hash(&scenario.to_string());
-        assert_eq!(hash, "seed=7&no-faults&actions=2500:kill:1,3000:cut:1-2");
+        assert_eq!(hash, "seed=7&no-faults&actions=2500:power-cut:1,3000:cut:1-2");
     }
 
     #[test]

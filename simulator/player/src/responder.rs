@@ -501,9 +501,9 @@ fn add_action(player: &Player, request: &Value) -> Result<Value, RequestError> {
         // An action may begin with a delay in milliseconds.
         let has_delay = text.starts_with(|first: char| first.is_ascii_digit());
         let text = if has_delay { text.to_owned() } else { format!("0:{text}") };
-        let action: ScheduledAction =
-            text.parse().map_err(|unknown: engine::UnknownAction| unknown.to_string())?;
-        scenario.actions.push(ScheduledAction { at_ns: at_ns + action.at_ns, ..action });
+        for action in clusters::parse_actions(&text).map_err(|unknown| unknown.to_string())? {
+            scenario.actions.push(ScheduledAction { at_ns: at_ns + action.at_ns, ..action });
+        }
     }
     let checked = scenario.check().and_then(|()| scenario.check_action_targets());
     checked.map_err(|malformed| malformed.to_string())?;

@@ -142,7 +142,7 @@ pub(crate) struct NodeView {
     pub(crate) log: Rc<Vec<EntryView>>,
     /// The state of a node of the hash table, which has none of the above but a process.
     pub(crate) dht: Option<Rc<hash_table::DhtNodeState>>,
-    /// The same for the store without a leader.
+    /// The same for the leaderless store.
     pub(crate) store: Option<Rc<leaderless::StoreNodeState>>,
 }
 

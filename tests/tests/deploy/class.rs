@@ -275,7 +275,7 @@ fn two_pet_shops_and_a_bank_share_a_store_that_loses_each_node_in_turn() {
             fault("kill");
         });
         class.laptops[..bank].iter().for_each(|it| race_for(it, &format!("Without {node}")));
-        fault("start");
+        fault("restart");
         let url = format!("192.0.2.4:300{}/keys", &node[4..]);
         wait_until("the node serves again", || {
             class.laptops[0].call(&url, "", &Value::Null).to_string().contains("owls/bank")

@@ -30,11 +30,11 @@ const WATCHED_MAX: usize = 4000;
 const CONFLICTS_MAX: u32 = 3;
 
 pub(crate) const WRITTEN_BY_CLIENT: &str =
-    "a client has written it on the replicated store, and that write is kept";
+    "a client has written it on the Redis-compatible store, and that write is kept";
 
-const UNDOES_WRITES: &str = "it would undo writes of clients on the replicated store";
+const UNDOES_WRITES: &str = "it would undo writes of clients on the Redis-compatible store";
 const AFFECTS_OTHER_KEYS: &str =
-    "it could affect keys of the replicated store that are not from this source";
+    "it could affect keys of the Redis-compatible store that are not from this source";
 
 /// Keys, each with whether it may be a stream.
 type Keys = BTreeMap<Key, bool>;
@@ -81,7 +81,7 @@ impl Writer<'_> {
                 break (states, revision);
             }
             if stored.is_some() && stored != self.bookmark_text {
-                let message = "Another import copies the same source into the replicated store. Let that one end.";
+                let message = "Another import copies the same source into the Redis-compatible store. Wait for it.";
 
                 return Err(CommandError::new(Exit::Refused, message));
             }

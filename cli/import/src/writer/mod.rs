@@ -179,7 +179,7 @@ impl<'i> Writer<'i> {
     pub(crate) async fn delete_all(&mut self) -> CommandResult<()> {
         self.begun = Some(Existing::Delete);
         let keys = self.found.keys;
-        self.report.say(&format!("Deleting the {keys} keys that the replicated store has."));
+        self.report.say(&format!("Deleting the {keys} keys that the Redis-compatible store has."));
         self.call(args(&["flushall"])).await?;
         self.call(args(&["function", "flush"])).await.map(drop)
     }
@@ -292,19 +292,19 @@ impl<'i> Writer<'i> {
         };
         let left = match cleanup.await {
             Err(_) => format!(
-                "The replicated store could not be cleaned up, so it keeps the keys that were copied. They expire \
-                 again after {KEEP_SECONDS} seconds."
+                "The Redis-compatible store could not be cleaned up, so it keeps the keys that were copied. They \
+                 expire again after {KEEP_SECONDS} seconds."
             ),
             Ok(()) if is_complete && can_resume => format!(
-                "The replicated store keeps the keys that were copied, and keys expire there again. For an hour, the \
-                 key {} in database {BOOKMARK_DATABASE} says where the import can continue.",
+                "The Redis-compatible store keeps the keys that were copied, and keys expire there again. For an \
+                 hour, the key {} in database {BOOKMARK_DATABASE} says where the import can continue.",
                 String::from_utf8_lossy(&self.bookmark)
             ),
             Ok(()) if removes_copy => {
-                "What was copied is removed from the replicated store.".to_owned()
+                "What was copied is removed from the Redis-compatible store.".to_owned()
             }
             Ok(()) => {
-                "The replicated store keeps the keys that were copied, and keys expire there again."
+                "The Redis-compatible store keeps the keys that were copied, and keys expire there again."
                     .to_owned()
             }
         };

@@ -86,7 +86,8 @@ impl Restore {
             Input::Etcd(..) => (EntryId::default(), ClusterTime::default()),
             Input::Tables(header, _) => (header.applied, header.cluster_time),
         };
-        // Clients hold indexes of the log too: as revisions of the replicated store, and to read their own writes.
+        // Clients hold indexes of the log too: as revisions of the Redis-compatible store, and to read their own
+        // writes.
         base.index.0 += if node.system.has_leader() { bump } else { 0 };
         let (share, mut invalid) = (share_of(node, &config), None);
         let result = host_io::create_with_tables(&config, (base, cluster_time), &mut |initial| {

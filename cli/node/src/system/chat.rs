@@ -31,7 +31,7 @@ const SERVERS: Servers<Chat> = Servers {
 
 pub(super) static SPEC: SystemSpec = SystemSpec {
     api: &HTTP_API,
-    summary: "A chat for browsers and IRC clients",
+    summary: "The chat, for browsers and IRC clients",
     cluster_kind: "cluster of chat",
     users: UserLocation::Tables { advice: "Start it with --require-root" },
     options,

@@ -1,4 +1,4 @@
-//! The store without a leader: over HTTP.
+//! The leaderless store: over HTTP.
 
 use std::sync::{Arc, LazyLock, Weak};
 
@@ -23,7 +23,7 @@ fn http_api(system: &Weak<LeaderlessStore>) -> HttpApi {
 
 pub(super) static SPEC: SystemSpec = SystemSpec {
     api: &HTTP_API,
-    summary: "A leaderless store in the style of Dynamo",
+    summary: "The leaderless store, in the style of Dynamo",
     cluster_kind: "cluster of dynamo",
     users: UserLocation::File,
     options,

@@ -34,7 +34,7 @@ const SERVERS: Servers<KeyValueStore> = Servers {
 
 pub(super) static SPEC: SystemSpec = SystemSpec {
     api: &HTTP_API,
-    summary: "A key/value store with the API of etcd",
+    summary: "The key/value store, with the API of etcd",
     cluster_kind: "cluster",
     users: UserLocation::Tables {
         advice: "Turn authentication on (`etcdctl auth enable`) while only clients with certificates can connect",

@@ -30,7 +30,7 @@ const SERVERS: Servers<WorkQueue> = Servers {
 
 pub(super) static SPEC: SystemSpec = SystemSpec {
     api: &HTTP_API,
-    summary: "A work queue with the protocol of beanstalkd",
+    summary: "The work queue, with the protocol of beanstalkd",
     cluster_kind: "cluster of queue",
     users: UserLocation::File,
     options,

@@ -1,4 +1,4 @@
-//! The replicated store: over HTTP, and for clients of Redis on a port of its own.
+//! The Redis-compatible store: over HTTP, and for clients of Redis on a port of its own.
 
 use std::sync::{Arc, LazyLock, Weak};
 
@@ -27,7 +27,7 @@ const SERVERS: Servers<ReplicatedStore> =
 
 pub(super) static SPEC: SystemSpec = SystemSpec {
     api: &HTTP_API,
-    summary: "A replicated store with the protocol of Redis",
+    summary: "The Redis-compatible store",
     cluster_kind: "cluster of store",
     users: UserLocation::File,
     options,

@@ -224,19 +224,26 @@ impl RunningSystem {
         process: usize,
     ) -> Result<[&'static str; 2], [&'static str; 2]> {
         match (kind, &self.states[process]) {
-            (ActionKind::Start, State::Paused) => {
+            (ActionKind::Resume | ActionKind::Start, State::Paused) => {
                 self.cluster.set_paused(process, false);
                 self.states[process] = State::Starting;
                 Ok(["continues.", "reprend."])
             }
-            (ActionKind::Start, State::Stopped | State::Crashed(_)) => {
+            (ActionKind::Restart | ActionKind::Start, State::Stopped | State::Crashed(_)) => {
                 self.start_process(process);
                 Ok(["is started again.", "redémarre."])
             }
-            (ActionKind::Start, _) => Err(["is running already.", "tourne déjà."]),
-            (_, State::Stopped | State::Crashed(_)) => {
-                Err(["is not running. Start it first.", "ne tourne pas. Démarrez-le d'abord."])
+            (ActionKind::Restart, State::Paused) => Err([
+                "is paused, not stopped. Resume it.",
+                "est en pause, pas arrêté. Faites-le reprendre.",
+            ]),
+            (ActionKind::Restart | ActionKind::Start, _) => {
+                Err(["is running already. Kill it first.", "tourne déjà. Tuez-le d'abord."])
             }
+            (_, State::Stopped | State::Crashed(_)) => {
+                Err(["is not running. Restart it first.", "ne tourne pas. Redémarrez-le d'abord."])
+            }
+            (ActionKind::Resume, _) => Err(["is not paused.", "n'est pas en pause."]),
             (ActionKind::Pause, State::Paused) => Err(["is paused already.", "est déjà en pause."]),
             (ActionKind::Pause, _) if !Process::CAN_PAUSE => Err([
                 "cannot be paused on Windows. Isolate it: to the others, that looks the same.",

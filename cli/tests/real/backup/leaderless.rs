@@ -1,4 +1,4 @@
-//! Backups of the store without a leader.
+//! Backups of the leaderless store.
 
 use harness::{Cluster, http::get};
 use serde_json::json;

@@ -228,7 +228,7 @@ fn the_key_value_store_enforces_the_access_table() {
     }
 }
 
-/// The users file for the work queue and the replicated store: eve has no role, and ann has one for `mail*`.
+/// The users file for the work queue and the Redis-compatible store: eve has no role, and ann has one for `mail*`.
 fn users_file(folder: &Folder) -> String {
     let file = folder.join("users").display().to_string();
     queue_user(&file, &["role", "mailers", "write:mail*", "read:mail*"], "");

@@ -66,7 +66,7 @@
     en: {
       story: "A shop stores your cart twice, as A and as B. The network between them is cut, and both accept "
         + "changes.",
-      task: "Change both carts, and repair the network. Can you make a removed item come back?",
+      task: "Change both carts, and heal the network. Can you make a removed item come back?",
       rule: "How are the carts merged?",
       rules: {
         union: "Everything that is in either cart", later: "The later change wins", tombstones: "With tombstones",
@@ -75,7 +75,7 @@
       cart: (side) => `Cart ${side}`, merged: "Merged cart", empty: "empty",
       unchanged: "Not changed yet", changed: (time) => `Last change: ${time}`,
       time: (hours, minutes) => `${hours}:${minutes}`,
-      repair: "Repair the network", again: "Cut the network again", cut: "The network is cut.",
+      repair: "Heal the network", again: "Cut the network again", cut: "The network is cut.",
       returned: "is back", lost: "is lost",
       hasReturned: (item, side) => `The ${item} is back, although it was removed from cart ${side}.`,
       isLost: (item, side) => `The ${item} is lost, although it was added to cart ${side}.`,
@@ -98,7 +98,7 @@
     fr: {
       story: "Une boutique garde deux copies de votre panier, A et B. Le réseau entre les deux est coupé, et chacune "
         + "continue d'accepter des modifications.",
-      task: "Modifiez les deux paniers, puis réparez le réseau. Arrivez-vous à faire revenir un article retiré ?",
+      task: "Modifiez les deux paniers, puis rétablissez le réseau. Pouvez-vous faire revenir un article retiré ?",
       rule: "Comment fusionner les paniers ?",
       rules: {
         union: "Tout ce qui est dans l'un ou l'autre", later: "La dernière modification l'emporte",
@@ -108,7 +108,7 @@
       cart: (side) => `Panier ${side}`, merged: "Panier fusionné", empty: "vide",
       unchanged: "Pas encore modifié", changed: (time) => `Modifié à ${time}`,
       time: (hours, minutes) => `${hours} h ${minutes}`,
-      repair: "Réparer le réseau", again: "Couper de nouveau le réseau", cut: "Le réseau est coupé.",
+      repair: "Rétablir le réseau", again: "Couper de nouveau le réseau", cut: "Le réseau est coupé.",
       returned: "revenu", lost: "perdu",
       hasReturned: (item, side) => `Le ${item} est revenu, alors qu'il avait été retiré du panier ${side}.`,
       isLost: (item, side) => `Le ${item} est perdu, alors qu'il avait été ajouté au panier ${side}.`,

@@ -39,7 +39,7 @@ fn measure(election_ms: u32) -> String {
             continue;
         };
         let end_ms = CRASH_MS + 20 * election_ms.max(50);
-        let mut crashed = run(&format!("{scenario} --actions {CRASH_MS}:kill:{node}"), end_ms);
+        let mut crashed = run(&format!("{scenario} --actions {CRASH_MS}:power-cut:{node}"), end_ms);
         // With short timeouts, leaders come and go, so this looks for the first one with a later term.
         let mut is_elected =
             |ms: &u32| leader(&mut crashed, *ms).is_some_and(|later| later.term > term);

@@ -152,11 +152,8 @@ impl Config {
                 advice.to_owned(),
             ));
         }
-        let kinds = FaultKind::ALL.map(|kind| (kind.name(), kind));
         let faults = match &file.faults {
-            Some(names) => {
-                names.iter().map(|it| choose(Some(it), &kinds)).collect::<Checked<_>>()?
-            }
+            Some(names) => names.iter().map(fault_kind).collect::<Checked<_>>()?,
             None => FaultKind::ALL.into_iter().filter(|it| *it != FaultKind::PowerCut).collect(),
         };
         let client = file.client.as_ref().ok_or_else(|| {
@@ -221,6 +218,19 @@ fn choose<T: Copy>(name: Option<&Text>, choices: &[(&str, T)]) -> Checked<T> {
         let names: Vec<String> = choices.iter().map(|(known, _)| format!("{known:?}")).collect();
         at(name, format!("{:?} is not one of {}.", name.get_ref(), names.join(", ")))
     })
+}
+
+/// An item of `faults`. For a fault that only other commands have, the error names the nearest one.
+fn fault_kind(name: &Text) -> Checked<FaultKind> {
+    let nearest = match name.get_ref().trim() {
+        "restart" => "\"kill\", after which the node is restarted",
+        "resume" => "\"pause\", after which the node is resumed",
+        "heal" => "\"partition\", which is healed after a while",
+        "isolate" | "cut" => "\"partition\", which also isolates nodes and cuts single links",
+        "one-way" => "\"partition\", which cuts both directions",
+        _ => return choose(Some(name), &FaultKind::ALL.map(|kind| (kind.name(), kind))),
+    };
+    Err(at(name, format!("There is no fault {:?} here. The nearest is {nearest}.", name.get_ref())))
 }
 
 fn number(value: Option<&Spanned<i64>>, default: u16, range: RangeInclusive<u16>) -> Checked<u16> {

@@ -163,7 +163,7 @@ fn wrong_ids_are_caught() {
     let options = |nemeses| with_time_to_recover(options(WorkloadKind::UniqueIds, nemeses));
     assert_caught(&options(&[]), &[("{node.id}-", "")], "duplicate-id", "Both n");
     assert_caught(
-        &options(&[Nemesis::Kill]),
+        &options(&[Nemesis::PowerCut]),
         &[("{earlier_starts}-", "")],
         "duplicate-id",
         "-0\" twice",
@@ -194,7 +194,7 @@ fn wrong_broadcasts_are_caught() {
 fn wrong_sets_are_caught() {
     let no_flush = (r#"node.call("disk", {"type": "flush"}, acknowledge)"#, "acknowledge(request)");
     assert_caught(
-        &options(WorkloadKind::GSet, &[Nemesis::Kill]),
+        &options(WorkloadKind::GSet, &[Nemesis::PowerCut]),
         &[no_flush],
         "lost-value",
         "had not flushed",

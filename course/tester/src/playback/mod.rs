@@ -57,7 +57,7 @@ impl LabResponder {
         Self { options, seed, run_programs, command_line, timeline: None }
     }
 
-    /// What the address of the page says about a run: `--seed 7 --actions 500:kill:n1`.
+    /// What the address of the page says about a run: `--seed 7 --actions 500:power-cut:n1`.
     #[must_use]
     pub fn scenario(options: &Options, seed: u64) -> String {
         let actions: Vec<String> = options.actions.iter().map(Action::to_string).collect();
@@ -130,7 +130,9 @@ impl LabResponder {
             match pair {
                 ["--seed", text] => seed = text.parse().map_err(|_| "the seed must be a number")?,
                 ["--actions", text] => {
-                    options.actions = text.split(',').map(str::parse).collect::<Result<_, _>>()?;
+                    for item in text.split(',') {
+                        options.actions.extend(Action::parse_item(item)?);
+                    }
                 }
                 _ => return Err("a link can only choose the seed and the actions".to_owned()),
             }
@@ -228,7 +230,7 @@ fn add_actions(timeline: &Timeline, request: &Value) -> Result<Value, String> {
     )
 }
 
-/// Translates an action of the page, such as `kill:1` or `heal:0-2`. The lab's disks need no repair.
+/// Translates an action of the page, such as `power-cut:1` or `heal:0-2`. The lab's disks need no repair.
 fn translate(text: &str) -> Result<Option<Action>, String> {
     let (verb, target) = text.split_once(':').ok_or("an action needs a target")?;
     let names = format!("n{}", target.replace('-', "-n").replace("to", "ton"));

@@ -28,7 +28,7 @@ impl Run {
         match planned.fault {
             Fault::TypeLoss(_) => planned.fault = self.choose_type_loss(planned.end_ns),
             // A missing flush shows only if the power fails in the few milliseconds after a reply.
-            Fault::Kill(_) => {
+            Fault::PowerCut(_) => {
                 self.armed_kill = Some(index);
                 let delay_ns = KILL_DELAY_NS_MAX.min((planned.end_ns - planned.start_ns) / 2);
                 return self.plan(self.now_ns + delay_ns, Planned::Kill(index));
@@ -55,7 +55,7 @@ impl Run {
     /// Lets an armed power cut happen now, if it concerns this node.
     pub(super) fn trigger_kill(&mut self, node: usize) {
         let concerns_node = |index: &usize| match &self.faults[*index].fault {
-            Fault::Kill(nodes) => nodes.contains(&node),
+            Fault::PowerCut(nodes) => nodes.contains(&node),
             _ => false,
         };
         if let Some(index) = self.armed_kill.filter(concerns_node) {
@@ -69,7 +69,7 @@ impl Run {
         }
         let planned = self.faults[index].clone();
         self.trace.add_step(self.now_ns, Event::FaultStart(planned.fault.clone()));
-        if let Fault::Kill(nodes) = &planned.fault {
+        if let Fault::PowerCut(nodes) = &planned.fault {
             nodes.iter().for_each(|node| self.crash_node(*node));
         }
         self.network.begin(planned.number, planned.fault);
@@ -79,7 +79,7 @@ impl Run {
         let Some(fault) = self.network.faults.remove(&self.faults[index].number) else { return };
         self.trace.add_step(self.now_ns, Event::FaultEnd(fault.clone()));
         match fault {
-            Fault::Kill(nodes) => nodes.into_iter().for_each(|node| self.start_node(node)),
+            Fault::PowerCut(nodes) => nodes.into_iter().for_each(|node| self.start_node(node)),
             Fault::Pause(node) => self.set_paused(node, false),
             Fault::Skew(node, _) => self.nodes[node].skew_ms = 0,
             _ => {}
@@ -104,8 +104,8 @@ impl Run {
         }
         self.trace.add_step(self.now_ns, Event::Action(action));
         match action {
-            ActionKind::Node(NodeAction::Kill, node) => self.crash_node(node),
-            ActionKind::Node(NodeAction::Start, node) => self.start_node(node),
+            ActionKind::Node(NodeAction::PowerCut, node) => self.crash_node(node),
+            ActionKind::Node(NodeAction::Restart, node) => self.start_node(node),
             ActionKind::Node(NodeAction::Pause, node) => self.set_paused(node, true),
             ActionKind::Node(NodeAction::Resume, node) => self.set_paused(node, false),
             ActionKind::Links(action, links) => self.network.perform(action, links),

@@ -6,7 +6,7 @@
 //! ```
 //! It reads only the `type` of a message and whether that is a reply, so it suits any protocol. It does only what the
 //! nemeses of the run allow: `reorder` holds a message back, `loss`, `partition` and `one-way` lose it, `duplicate`
-//! copies it, and `kill` cuts the power.
+//! copies it, and `power-cut` cuts the power.
 
 use std::{collections::BTreeSet, iter, mem};
 
@@ -174,7 +174,7 @@ impl Run {
         let Some(number) = next.filter(|_| is_affordable && self.referee.found().is_none()) else {
             return if rate > 0.0 { self.end_races() } else { self.reach_time_limit() };
         };
-        let may_crash = self.options.nemeses.contains(&Nemesis::Kill);
+        let may_crash = self.options.nemeses.contains(&Nemesis::PowerCut);
         let mut race = Race::new((number, races), self.scheduler.seed, node_count, may_crash);
         self.network.reseed(race.rng.next());
         self.scheduler.begun.push(number);
@@ -376,9 +376,9 @@ impl Run {
         if !self.nodes[node].accepts(Party::Node(node)) {
             return;
         }
-        self.trace.add_step(self.now_ns, Event::FaultStart(Fault::Kill(vec![node])));
+        self.trace.add_step(self.now_ns, Event::FaultStart(Fault::PowerCut(vec![node])));
         self.crash_node(node);
-        self.trace.add_step(self.now_ns, Event::FaultEnd(Fault::Kill(vec![node])));
+        self.trace.add_step(self.now_ns, Event::FaultEnd(Fault::PowerCut(vec![node])));
         self.start_node(node);
     }
 

@@ -240,7 +240,7 @@ fn messages_take_the_chosen_latency_also_after_the_faults() {
 
 #[test]
 fn a_reply_before_the_flush_is_caught_and_the_story_names_the_lost_record() {
-    let options = options(&[Nemesis::Kill]);
+    let options = options(&[Nemesis::PowerCut]);
     let failed: Vec<Report> = (0..10)
         .map(|seed| run(Style::EarlyReply, &options, seed))
         .filter(|report| report.failure.is_some())
@@ -269,7 +269,7 @@ fn a_failure_shrinks_to_one_request_and_one_fault_and_shows_the_lost_message() {
 
 #[test]
 fn shrinking_counts_its_attempts_and_its_part_repeats_the_run_without_another_search() {
-    let whole = Options { rate: 50.0, ..options(&[Nemesis::Kill]) };
+    let whole = Options { rate: 50.0, ..options(&[Nemesis::PowerCut]) };
     let mut reports = (0..10).map(|seed| run(Style::EarlyReply, &whole, seed));
     let failed = reports.find(|report| report.failure.is_some()).unwrap();
     let (seed, mut attempts) = (failed.seed, 0);
@@ -294,7 +294,7 @@ fn races(nemeses: &[Nemesis]) -> Options {
 
 #[test]
 fn races_do_only_what_their_nemeses_allow_and_a_correct_program_survives_them() {
-    for nemesis in [Nemesis::Loss, Nemesis::Reorder, Nemesis::Duplicate, Nemesis::Kill] {
+    for nemesis in [Nemesis::Loss, Nemesis::Reorder, Nemesis::Duplicate, Nemesis::PowerCut] {
         let report = run(Style::Correct, &races(&[nemesis]), 1);
         assert_eq!((rule(&report), report.fault_numbers.len()), (None, 12), "{nemesis:?}");
         assert_eq!(report.hash, run(Style::Correct, &report.options, 1).hash);
@@ -306,7 +306,7 @@ fn races_do_only_what_their_nemeses_allow_and_a_correct_program_survives_them() 
             (Nemesis::Reorder, messages().any(|sent| is_late(sent.fate, sent.sent_ns))),
             (Nemesis::Duplicate, messages().any(|sent| sent.is_copy)),
             (
-                Nemesis::Kill,
+                Nemesis::PowerCut,
                 report.trace.steps.iter().any(|it| matches!(it.event, Event::Crash(..))),
             ),
         ];
@@ -324,7 +324,7 @@ fn a_failure_in_a_race_shrinks_to_that_race() {
 
 #[test]
 fn a_story_says_that_a_killed_node_starts_again_when_the_faults_end() {
-    let actions = vec!["100:kill:n0".parse().unwrap()];
+    let actions = vec!["100:power-cut:n0".parse().unwrap()];
     let story = run(Style::NoRetries, &Options { actions, ..options(&[]) }, 1).explain();
     assert!(story.contains("All faults end. n0, which was down, starts again."), "{story}");
 }
@@ -369,7 +369,7 @@ fn options_beyond_the_limits_are_refused() {
         (Options { races: u64::MAX, ..valid.clone() }, "--races must be at most"),
         (Options { rate: 1e6, ..valid.clone() }, "a million requests"),
         (
-            Options { actions: vec!["1:kill:n3".parse().unwrap()], ..valid },
+            Options { actions: vec!["1:power-cut:n3".parse().unwrap()], ..valid },
             "An action names a node",
         ),
     ] {
@@ -421,7 +421,7 @@ fn a_reader_adds_faults_in_the_player_and_a_link_chooses_nothing_else() {
     let last = ask(json!({ "ask": "moment", "us": 1e9 }));
     assert_eq!((&last["links"], &last["nodes"][2]["state"]), (&json!([]), &json!("up")));
     assert!(
-        ask(json!({ "ask": "action", "step": last["step"], "action": "kill:1" }))["refusal"]
+        ask(json!({ "ask": "action", "step": last["step"], "action": "power-cut:1" }))["refusal"]
             .is_string()
     );
 }

@@ -277,7 +277,7 @@ const fn is_misunderstood(operation: &Operation) -> bool {
 
 /// True if the faults of a run can keep a correct node from answering its own clients.
 pub fn may_stop_nodes(options: &Options) -> bool {
-    options.nemeses.contains(&Nemesis::Kill) || options.nemeses.contains(&Nemesis::Pause)
+    options.nemeses.contains(&Nemesis::PowerCut) || options.nemeses.contains(&Nemesis::Pause)
 }
 
 /// The bounds that challenges 3d and 3e of Gossip Glomers set for a figure, if the run has their options.

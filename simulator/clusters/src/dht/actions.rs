@@ -4,18 +4,30 @@ use engine::{ClientAction, LinkAction, LinkSelection, MessageAction, NodeAction,
 use kernel::NodeId;
 
 use super::trial::Trial;
+use crate::scenario::action_name;
 
 /// The names of the actions that the hash table supports.
-const SUPPORTED: [&str; 11] =
-    ["kill", "start", "cut", "slow", "lossy", "heal", "delay", "deliver", "drop", "write", "read"];
+const SUPPORTED: [&str; 11] = [
+    "power-cut",
+    "restart",
+    "cut",
+    "slow",
+    "lossy",
+    "heal",
+    "delay",
+    "deliver",
+    "drop",
+    "write",
+    "read",
+];
 
 /// Why the hash table does not support an action. `None` if it does.
 pub(crate) fn rejection(action: ScriptedAction) -> Option<String> {
-    let name = action.name();
+    let name = action_name(action);
     let names = SUPPORTED.join(" ");
     (!SUPPORTED.contains(&name)).then(|| {
         format!(
-            "the hash table does not support `{name}`, because its nodes have no disk and no leader; there are: {names}"
+            "the DHT does not support `{name}`, because its nodes have no disk and no leader; there are: {names}"
         )
     })
 }

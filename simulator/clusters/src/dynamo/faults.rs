@@ -6,17 +6,29 @@ use engine::{
 use kernel::{NodeId, Rng};
 
 use super::{NEVER_NS, outage, trial::Trial};
+use crate::scenario::action_name;
 
 /// The names of the actions that this store supports.
-const SUPPORTED: [&str; 11] =
-    ["kill", "start", "cut", "slow", "lossy", "heal", "delay", "deliver", "drop", "write", "read"];
+const SUPPORTED: [&str; 11] = [
+    "power-cut",
+    "restart",
+    "cut",
+    "slow",
+    "lossy",
+    "heal",
+    "delay",
+    "deliver",
+    "drop",
+    "write",
+    "read",
+];
 
 /// Why an action is not supported. `None` if it is.
 pub(crate) fn rejection(action: ScriptedAction) -> Option<String> {
-    let (name, names) = (action.name(), SUPPORTED.join(" "));
-    (!SUPPORTED.contains(&name)).then(|| {
-        format!("the store without a leader does not support `{name}`; there are: {names}")
-    })
+    let name = action_name(action);
+    let names = SUPPORTED.join(" ");
+    (!SUPPORTED.contains(&name))
+        .then(|| format!("the leaderless store does not support `{name}`; there are: {names}"))
 }
 
 /// The faults of a run.

@@ -1,4 +1,4 @@
-//! The store without a leader in the simulator, `--system dynamo`.
+//! The leaderless store in the simulator, `--system dynamo`.
 //!
 //! ```text
 //!   Trial      a cluster, its faults and the checks at the end     trial, faults

@@ -1,4 +1,4 @@
-//! [`Trial`]: runs the store without a leader for one seed.
+//! [`Trial`]: runs the leaderless store for one seed.
 //!
 //! ```text
 //!   requests, faults and changes of the ring ─▶ faults end ─▶ keys have moved, replicas are equal ─▶ checks

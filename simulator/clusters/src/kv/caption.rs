@@ -1,4 +1,4 @@
-//! Captions for operations on one key. The replicated store uses them too.
+//! Captions for operations on one key. The Redis-compatible store uses them too.
 
 use checker::{OpInput, OpOutput};
 use engine::RegisterCall;

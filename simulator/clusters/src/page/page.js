@@ -24,8 +24,10 @@
   const transitTimes = messages.transit.filter((time) => time >= 0).sort();
   const typicalTransit = Math.max(50, transitTimes.length ? transitTimes[transitTimes.length >> 1] : 1000);
   const maxTransit = Math.max(typicalTransit, transitTimes.length ? transitTimes[transitTimes.length - 1] : 0);
+  const FAULT_NAMES = { kill: "power cut", crash: "power cut", start: "restart", split: "partition" };
   const faults = run.faults.map(([begin, end, kind, of, text, number, group]) =>
-    ({ begin, end: end < 0 ? run.end + 1 : end, kind, nodes: of, text, number, group: group ?? "actions", row: 0 }));
+    ({ begin, end: end < 0 ? run.end + 1 : end, kind: FAULT_NAMES[kind] ?? kind, nodes: of, text, number,
+      group: group ?? "actions", row: 0 }));
   const operations = run.operations.map(([client, begin, end, outcome, text, response, requests]) =>
     ({ client, begin, end: end < 0 ? run.end : end, outcome, text, response, requests }));
   const OUTCOMES = ["done", "refused", "unknown", "open"];
@@ -37,7 +39,8 @@
   /** Explanations of faults whose names are not clear. */
   const MEANINGS = {
     isolation: "one node is cut off from all others",
-    split: "the nodes form two groups that cannot reach each other",
+    "power cut": "nodes stop at once, and may lose what they have not flushed",
+    partition: "the nodes form groups that cannot reach each other",
     bridge: "two groups that are connected by one node only",
     ring: "each node can reach only its two neighbours",
     "one-way cuts": "some messages pass in one direction only",

@@ -1,6 +1,7 @@
 //! [`Scenario`]: what a run simulates, as a seed and its overrides. It can be written as the options of a command:
-//! `--seed 17 --nodes 3 --without pause,split --max-faults 4`.
+//! `--seed 17 --nodes 3 --without pause,partition --max-faults 4`.
 
+mod names;
 mod overrides;
 mod system_kind;
 mod text;
@@ -11,6 +12,8 @@ use std::{collections::BTreeMap, time::Duration};
 use engine::{ClientAction, Fault, ScheduledAction, ScriptedAction, Settings, SkippedFaults};
 use mutants::Mutant;
 
+pub(crate) use names::action_name;
+pub use names::{fault_name, format_action, parse_actions};
 pub use overrides::{OVERRIDES, Override};
 pub use system_kind::SystemKind;
 pub use text::{OptionSpec, ScenarioError, scenario_options};
@@ -99,7 +102,7 @@ impl Scenario {
         if self.uses_services()
             && matches!(self.system, SystemKind::Market | SystemKind::Dht | SystemKind::Dynamo)
         {
-            return Err(ScenarioError::new("--services needs the system kv, queue, store or chat"));
+            return Err(ScenarioError::new("--services needs the system kv, queue, redis or chat"));
         }
         let is_plain = self.mutant.is_none() && self.actions.is_empty() && !self.is_fault_free;
         if self.erases_disks()
@@ -143,7 +146,8 @@ impl Scenario {
         for scheduled in &self.actions {
             if let Some(node) = scheduled.action.nodes().into_iter().find(|node| node.0 > last) {
                 return Err(ScenarioError::new(format!(
-                    "`{scheduled}` names node {node}, but the nodes are 1 to {last}"
+                    "`{}` names node {node}, but the nodes are 1 to {last}",
+                    format_action(scheduled)
                 )));
             }
         }

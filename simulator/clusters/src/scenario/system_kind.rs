@@ -16,11 +16,11 @@ pub enum SystemKind {
     Store,
     /// The chat.
     Chat,
-    /// The hash table.
+    /// The DHT.
     Dht,
     /// The shop and the bank.
     Market,
-    /// The store without a leader.
+    /// The leaderless store.
     Dynamo,
 }
 
@@ -64,8 +64,8 @@ impl FromStr for SystemKind {
     type Err = ScenarioError;
 
     fn from_str(name: &str) -> Result<Self, ScenarioError> {
-        // The shop is only simulated together with its bank.
-        let wanted = if name == "shop" { Self::Market.name() } else { name };
+        // The shop and the bank are only simulated together.
+        let wanted = if matches!(name, "shop" | "bank") { Self::Market.name() } else { name };
         let is_named = |kind: &Self| kind.option_value() == wanted || kind.name() == wanted;
         let found = Self::ALL.into_iter().find(is_named);
         found.ok_or_else(|| {

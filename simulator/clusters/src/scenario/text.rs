@@ -2,10 +2,9 @@
 
 use std::{fmt, str::FromStr};
 
-use engine::{Fault, ScheduledAction};
-
 use super::{
     OVERRIDES, Override, Scenario, SystemKind, ValueKind, find_mutant, find_override,
+    names::{fault_name, format_action, parse_actions, parse_fault},
     value::{parse_number, parse_switch},
 };
 
@@ -30,8 +29,7 @@ const OTHER_OPTIONS: [(&str, Option<&str>, Option<&str>, &str); 10] = [
         None,
         Some("NAME"),
         "The simulated system: kv (key/value store, the default), queue (work queue), redis (Redis-compatible store), \
-         chat, shop+bank (both services in one cluster; also `shop`), dht (distributed hash table) or dynamo \
-         (leaderless store)",
+         chat, shop+bank (both services in one cluster; also `shop` or `bank`), dht (DHT) or dynamo (leaderless store)",
     ),
     (
         "mutant",
@@ -49,7 +47,7 @@ const OTHER_OPTIONS: [(&str, Option<&str>, Option<&str>, &str); 10] = [
         "actions",
         Some("deeds"),
         Some("MS:ACTION:TARGET,..."),
-        "Faults and requests at fixed times: 2500:kill:1,3000:cut:2-3. `archipel docs play` lists them",
+        "Faults and requests at fixed times: 2500:power-cut:1,3000:cut:2-3. `archipel docs play` lists them",
     ),
     (
         "event-seed",
@@ -61,7 +59,7 @@ const OTHER_OPTIONS: [(&str, Option<&str>, Option<&str>, &str); 10] = [
         "weights",
         None,
         Some("FAULT=N,..."),
-        "How often each kind of fault is drawn, relative to the others: crash=3,pause=1",
+        "How often each kind of fault is drawn, relative to the others: partition=3,pause=1",
     ),
     ("without", None, Some("FAULT,..."), "Inject no faults of these kinds"),
     (
@@ -128,12 +126,15 @@ impl fmt::Display for Scenario {
                 (Some(value), _) => write!(formatter, " --{name} {}", kind.format(*value))?,
             }
         }
-        let weights = self.fault_weights.iter().map(|(fault, weight)| format!("{fault}={weight}"));
+        let weights = self
+            .fault_weights
+            .iter()
+            .map(|(fault, weight)| format!("{}={weight}", fault_name(*fault)));
         write_list(formatter, "weights", weights)?;
         write_list(
             formatter,
             "without",
-            self.skipped_faults.kinds.iter().map(ToString::to_string),
+            self.skipped_faults.kinds.iter().map(|fault| fault_name(*fault).to_owned()),
         )?;
         write_list(
             formatter,
@@ -145,7 +146,7 @@ impl fmt::Display for Scenario {
             "max-faults",
             self.skipped_faults.after.iter().map(ToString::to_string),
         )?;
-        write_list(formatter, "actions", self.actions.iter().map(ToString::to_string))
+        write_list(formatter, "actions", self.actions.iter().map(format_action))
     }
 }
 
@@ -201,7 +202,7 @@ impl Scenario {
             "no-faults" => self.is_fault_free = parse_switch(value)?,
             "actions" => {
                 for action in value.split(',') {
-                    self.actions.push(parse_action(action)?);
+                    self.actions.extend(parse_actions(action)?);
                 }
             }
             "max-faults" => self.skipped_faults.after = Some(parse_number(value)?),
@@ -218,7 +219,7 @@ impl Scenario {
             "weights" => {
                 for pair in value.split(',') {
                     let (kind, weight) = pair.split_once('=').ok_or_else(|| {
-                        ScenarioError(format!("`{pair}` is not a weight: try `crash=3`"))
+                        ScenarioError(format!("`{pair}` is not a weight: try `pause=3`"))
                     })?;
                     self.fault_weights.insert(parse_fault(kind)?, parse_number(weight)?);
                 }
@@ -256,14 +257,6 @@ impl Scenario {
     }
 }
 
-fn parse_action(text: &str) -> Result<ScheduledAction, ScenarioError> {
-    text.parse().map_err(|unknown: engine::UnknownAction| ScenarioError(unknown.to_string()))
-}
-
-fn parse_fault(name: &str) -> Result<Fault, ScenarioError> {
-    name.parse().map_err(|unknown: engine::UnknownFault| ScenarioError(unknown.to_string()))
-}
-
 #[cfg(test)]
 mod tests {
     use super::{Scenario, SystemKind, scenario_options};
@@ -271,11 +264,11 @@ mod tests {
     #[test]
     fn a_scenario_is_read_back_from_its_text() {
         let text = "--seed 17 --event-seed 4 --nodes 3 --time-limit 2s --clients 2 --no-fifo \
-                    --weights crash=3,pause=0 --without pause,split --skip-faults 3,7 --max-faults 9";
+                    --weights power-cut-node=3,pause=0 --without pause,partition --skip-faults 3,7 --max-faults 9";
         let scenario: Scenario = text.parse().expect("a scenario");
         assert_eq!(scenario.to_string(), text);
         assert_eq!(scenario.settings().fault_weights.crash, 3);
-        let text = "--seed 17 --no-faults --nodes 5 --actions 2500:kill:1,2500.125:cut:2-3";
+        let text = "--seed 17 --no-faults --nodes 5 --actions 2500:power-cut:1,2500.125:cut:2-3";
         let scenario: Scenario = text.parse().expect("a scenario");
         assert_eq!((scenario.to_string().as_str(), scenario.settings().actions.len()), (text, 2));
         let text = "--system queue --seed 17 --nodes 3";
@@ -321,7 +314,7 @@ mod tests {
         );
         assert!(
             error_of("--actions 5:torn-write:1 --system dht --seed 1")
-                .starts_with("the hash table does not support `torn-write`")
+                .starts_with("the DHT does not support `torn-write`")
         );
         assert!(
             error_of("--seed 1 --without quake")

@@ -1,5 +1,5 @@
-//! [`StoreClients`]: the workload of the replicated store. Its clients use registers. Some reads may be stale, within a
-//! session, within a bound or without limits.
+//! [`StoreClients`]: the workload of the Redis-compatible store. Its clients use registers. Some reads may be stale,
+//! within a session, within a bound or without limits.
 
 use std::{collections::BTreeMap, fmt, time::Duration};
 
@@ -49,7 +49,7 @@ impl fmt::Display for StoreResponse {
     }
 }
 
-/// The workload of the replicated store.
+/// The workload of the Redis-compatible store.
 #[derive(Debug)]
 pub struct StoreClients {
     registers: Registers,

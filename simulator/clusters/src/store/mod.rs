@@ -1,5 +1,5 @@
-//! The replicated store in the simulator. Its clients keep registers in strings or hash fields, and some of their reads
-//! may be stale. Other clients fill lists, sets and sorted sets, set expiries and run scripts.
+//! The Redis-compatible store in the simulator. Its clients keep registers in strings or hash fields, and some of their
+//! reads may be stale. Other clients fill lists, sets and sorted sets, set expiries and run scripts.
 
 mod background;
 mod caption;
@@ -23,7 +23,7 @@ const SWAP_STRING: &str = "local old = redis.call('get', KEYS[1]) if old ~= (ARG
 const SWAP_FIELD: &str = "local old = redis.call('hget', 'registers', KEYS[1]) if old ~= (ARGV[2] or false) then \
                           return 0 end redis.call('hset', 'registers', KEYS[1], ARGV[1]) return 1";
 
-/// The replicated store.
+/// The Redis-compatible store.
 #[derive(Clone, Debug, Default)]
 pub struct Store {
     /// True if registers are fields of one hash, not keys.

@@ -1,4 +1,4 @@
-//! What the store without a leader keeps besides its objects stays bounded under a steady load, and goes afterwards.
+//! What the leaderless store keeps besides its objects stays bounded under a steady load, and goes afterwards.
 
 #![expect(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
 

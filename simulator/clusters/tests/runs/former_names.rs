@@ -4,7 +4,7 @@ use archipel_clusters::{Bug, Scenario, scenario_options};
 use engine::Counters;
 
 /// Scenarios as earlier versions wrote them, and as they are written now.
-const SCENARIOS: [(&str, &str); 5] = [
+const SCENARIOS: [(&str, &str); 7] = [
     (
         "--seed 5 --chances 9 --nodes 3 --chaos-ms 1500 --progress-ms-max 40000 --mishap-every-ms 100 \
          --mishap-lasts-ms-max 300 --heartbeat-ms 40 --election-ms 200 --think-ms 150 --homed-percent 50 \
@@ -36,7 +36,16 @@ const SCENARIOS: [(&str, &str); 5] = [
         "--seed 7 --no-faults --time-limit 4s --scripted-clients --actions 500:write:0@1,502:delay:40,\
          502:deliver:41,502:drop:42,600:stale-read:1@2,700:expire-timer:2,800:delay-timer:3,900:delay-writes:1,\
          1000:stall-disk:2,1100:fill-disk:2,1200:repair-disk:2,1300:torn-write:3,1400:write:0@2,2000:fail-write:1,\
-         2100:cut:1,2200:heal:1,3000:kill:2,3001:flip-bit:2,3100:start:2",
+         2100:cut:1,2200:heal:1,3000:power-cut:2,3001:flip-bit:2,3100:restart:2",
+    ),
+    (
+        "--seed 8 --nodes 3 --time-limit 2s --fault-interval 100ms --weights crash=9,power-cut=2 --without split",
+        "--seed 8 --nodes 3 --time-limit 2s --fault-interval 100ms --weights power-cut-node=9,power-cut=2 \
+         --without partition",
+    ),
+    (
+        "--seed 7 --no-faults --time-limit 2s --actions 900:kill:1,1200:start:1",
+        "--seed 7 --no-faults --time-limit 2s --actions 900:power-cut:1,1200:restart:1",
     ),
     (
         "--system store --seed 7 --calm 1 --chaos-ms 1000",

@@ -1,4 +1,4 @@
-//! Explains what a node of the store without a leader does with an input.
+//! Explains what a node of the leaderless store does with an input.
 
 use dynamo::{Key, Message, OperationId, Request, Response};
 use engine::HandledInput;

@@ -1,4 +1,4 @@
-//! The store without a leader in the player. Each of its nodes has a log of its own, which no other node follows, so
+//! The leaderless store in the player. Each of its nodes has a log of its own, which no other node follows, so
 //! the page shows which nodes store a key and what each of them has.
 //!
 //! ```text

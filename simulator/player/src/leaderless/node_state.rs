@@ -1,4 +1,4 @@
-//! [`StoreNodeState`]: what a node of the store without a leader has at one moment.
+//! [`StoreNodeState`]: what a node of the leaderless store has at one moment.
 
 use dynamo::{DynamoMachine, Key, Object, Query, QueryResult, Status, Value as StoredValue};
 use kernel::{NodeId, ReadView, StateMachine, Wire};

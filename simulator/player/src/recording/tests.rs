@@ -155,7 +155,8 @@ fn recording_without_leader() -> (Recording, NodeId) {
     let mut player = Player::new(scenario.clone()).unwrap();
     player.run(2_000_000_000, u64::MAX);
     let leader = player.timeline.leader_at(player.timeline.steps.len() - 1).unwrap();
-    let scenario: Scenario = format!("{scenario} --actions 2000:kill:{leader}").parse().unwrap();
+    let scenario: Scenario =
+        format!("{scenario} --actions 2000:power-cut:{leader}").parse().unwrap();
     let mut recorded = record(&scenario, 3_500_000_000, usize::MAX);
     recorded.nodes.remove(&leader);
     let mut nodes: Vec<NodeRecording> = recorded.nodes.into_values().collect();
@@ -203,7 +204,7 @@ fn replay(actions: &str, recorded_nodes: &[u64]) -> Player {
 #[test]
 fn a_node_that_was_restarted_is_not_called_silent() {
     for recorded_nodes in [&[1, 2, 3][..], &[2, 3]] {
-        let player = replay("1500:kill:1,3000:start:1", recorded_nodes);
+        let player = replay("1500:power-cut:1,3000:restart:1", recorded_nodes);
         let explanations = player.timeline.steps.iter().flat_map(|step| &step.explanations);
         let text: String = explanations.map(|one| one.text(Language::English)).collect();
         assert!(text.contains("from node 1 before its process ends"), "{recorded_nodes:?}");

@@ -1,4 +1,4 @@
-//! The sentences about events in the store without a leader.
+//! The sentences about events in the leaderless store.
 
 use crate::explanation::{Importance, Rule, Sentence};
 

@@ -334,7 +334,7 @@ sentences! {
         "The cluster has broken a guarantee: {0}.", "Le cluster a violé une garantie : {0}.";
 
     // Actions and faults. They name nobody: an action may be the reader's, or part of a figure's scenario.
-    ACTION_CRASH_NODE: TurningPoint, None, "", "Node {0} crashes.", "Le nœud {0} tombe en panne.";
+    ACTION_CUT_POWER: TurningPoint, None, "", "Node {0} loses power.", "Le courant du nœud {0} est coupé.";
     ACTION_START_NODE: TurningPoint, None, "", "Node {0} starts.", "Le nœud {0} démarre.";
     ACTION_PAUSE_NODE: TurningPoint, None, "",
         "Node {0} is paused. The node itself does not notice.",
@@ -372,7 +372,7 @@ sentences! {
         "Les messages sur {0} mettent 100 ms de plus.";
     ACTION_MAKE_LINKS_LOSSY: TurningPoint, None, "",
         "Half of the messages on {0} are lost.", "La moitié des messages sur {0} se perdent.";
-    ACTION_REPAIR_LINKS: TurningPoint, None, "", "The network is repaired: {0}.", "Le réseau est réparé : {0}.";
+    ACTION_HEAL_LINKS: TurningPoint, None, "", "The network is healed: {0}.", "Le réseau est rétabli : {0}.";
     ACTION_DELAY_MESSAGE: TurningPoint, None, "",
         "{0} is delayed by a second.", "{0} est retardé d'une seconde.";
     ACTION_DELIVER_MESSAGE: TurningPoint, None, "", "{0} is delivered now.", "{0} est livré maintenant.";
@@ -389,10 +389,10 @@ sentences! {
     FAULT_OCCURS: TurningPoint, None, "", "A fault occurs: {0}.", "Une panne survient : {0}.";
 }
 
-/// The sentence for an action, by the action's name.
+/// The sentence for an action, by the action's name in a trace.
 pub(crate) fn of_action(name: &str) -> Option<&'static Sentence> {
     Some(match name {
-        "kill" => &ACTION_CRASH_NODE,
+        "kill" => &ACTION_CUT_POWER,
         "start" => &ACTION_START_NODE,
         "pause" => &ACTION_PAUSE_NODE,
         "resume" => &ACTION_RESUME_NODE,
@@ -408,7 +408,7 @@ pub(crate) fn of_action(name: &str) -> Option<&'static Sentence> {
         "cut" => &ACTION_CUT_LINKS,
         "slow" => &ACTION_DELAY_LINKS,
         "lossy" => &ACTION_MAKE_LINKS_LOSSY,
-        "heal" => &ACTION_REPAIR_LINKS,
+        "heal" => &ACTION_HEAL_LINKS,
         "delay" => &ACTION_DELAY_MESSAGE,
         "deliver" => &ACTION_DELIVER_MESSAGE,
         "drop" => &ACTION_DROP_MESSAGE,

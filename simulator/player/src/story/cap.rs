@@ -50,7 +50,7 @@ pub(super) static STORY: Story = Story {
         },
         Part {
             text: [
-                "Now a store without a leader. Three of its nodes store key0; dashed lines lead to them. A write needs \
+                "Now a leaderless store. Three of its nodes store key0; dashed lines lead to them. A write needs \
                  two nodes, and if those three cannot be reached, any others will do.",
                 "Voici une base sans leader. Trois de ses nœuds stockent key0 ; des pointillés y mènent. Une écriture \
                  a besoin de deux nœuds, et si ces trois-là sont injoignables, n'importe quels autres conviennent.",

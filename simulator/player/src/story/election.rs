@@ -52,7 +52,7 @@ pub(super) static STORY: Story = Story {
                 ],
                 1,
             ),
-            actions: |run| vec![format!("0:kill:{}", run.leader())],
+            actions: |run| vec![format!("0:power-cut:{}", run.leader())],
             is_question_ready: immediately,
             has_ended: |run| !run.leaders().is_empty() && run.elapsed_ms() > 50,
             answer: |run| run.leaders().len(),
@@ -77,7 +77,7 @@ pub(super) static STORY: Story = Story {
             choices: Choices::Nodes,
             actions: |run| {
                 let down = run.nodes().filter(|node| run.node(*node).state == ProcessState::Down);
-                down.map(|node| format!("0:start:{node}")).collect()
+                down.map(|node| format!("0:restart:{node}")).collect()
             },
             is_question_ready: |run| {
                 run.nodes().all(|node| run.node(node).state == ProcessState::Up)

@@ -72,7 +72,7 @@ pub(super) static STORY: Story = Story {
             choices: Choices::Texts(&[["Yes", "Oui"], ["No", "Non"]], 0),
             actions: |run| {
                 let holders = holders(run, newest_entry(run));
-                let stopped = holders.iter().map(|node| format!("0:kill:{node}"));
+                let stopped = holders.iter().map(|node| format!("0:power-cut:{node}"));
                 // The timers of the other nodes are delayed, so that there is only one candidate.
                 let others = run.nodes_except(&holders).into_iter().skip(1);
                 stopped.chain(others.map(|node| format!("0:delay-timer:{node}"))).collect()
@@ -108,11 +108,11 @@ pub(super) static STORY: Story = Story {
                 let leader = run.leader();
                 let down = run.nodes().filter(|node| run.node(*node).state == ProcessState::Down);
                 let back =
-                    down.flat_map(|node| [format!("0:heal:{node}"), format!("5:start:{node}")]);
+                    down.flat_map(|node| [format!("0:heal:{node}"), format!("5:restart:{node}")]);
                 let others = run.nodes().filter(|node| run.node(*node).state == ProcessState::Up);
                 let others = others.filter(|node| *node != leader);
                 drop_messages(run)
-                    .chain([format!("0:kill:{leader}")])
+                    .chain([format!("0:power-cut:{leader}")])
                     .chain(others.map(|node| format!("0:delay-timer:{node}")))
                     .chain(back)
                     .collect()
@@ -150,9 +150,10 @@ pub(super) static STORY: Story = Story {
                     run.last_entry(*node).term == latest
                         && run.node(*node).state == ProcessState::Up
                 };
-                let stopped = run.nodes().filter(has_latest).map(|node| format!("0:kill:{node}"));
+                let stopped =
+                    run.nodes().filter(has_latest).map(|node| format!("0:power-cut:{node}"));
                 let down = run.nodes().filter(|node| run.node(*node).state == ProcessState::Down);
-                let back = down.map(|node| format!("5:start:{node}"));
+                let back = down.map(|node| format!("5:restart:{node}"));
                 drop_messages(run).chain(stopped).chain(back).collect()
             },
             is_question_ready: |run| {

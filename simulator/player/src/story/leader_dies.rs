@@ -42,7 +42,7 @@ pub(super) static STORY: Story = Story {
             ),
             actions: |run| {
                 let leader = run.leader();
-                vec![format!("0:write:0@{leader}"), format!("12:kill:{leader}")]
+                vec![format!("0:write:0@{leader}"), format!("12:power-cut:{leader}")]
             },
             is_question_ready: immediately,
             has_ended: |run| !run.leaders().is_empty() && run.elapsed_ms() > 20,

@@ -48,10 +48,10 @@ pub(super) static STORY: Story = Story {
                 let damaged = run.nodes_except(&[leader])[0];
                 vec![
                     format!("0:write:0@{leader}"),
-                    format!("150:kill:{damaged}"),
+                    format!("150:power-cut:{damaged}"),
                     format!("155:flip-bit:{damaged}"),
-                    format!("200:kill:{leader}"),
-                    format!("210:start:{damaged}"),
+                    format!("200:power-cut:{leader}"),
+                    format!("210:restart:{damaged}"),
                 ]
             },
             is_question_ready: immediately,
@@ -123,7 +123,7 @@ pub(super) static STORY: Story = Story {
             ),
             actions: |run| {
                 let down = run.nodes().filter(|node| run.node(*node).state == ProcessState::Down);
-                down.map(|node| format!("0:start:{node}")).collect()
+                down.map(|node| format!("0:restart:{node}")).collect()
             },
             is_question_ready: immediately,
             has_ended: |run| {

@@ -18,8 +18,8 @@ mod part_run;
 mod split_vote;
 mod stale_read;
 
-use clusters::Scenario;
-use engine::ScheduledAction;
+use clusters::{Scenario, parse_actions};
+use engine::{ClientAction, ScheduledAction, ScriptedAction};
 use serde_json::{Value, json};
 
 use crate::{explanation::Language, player::Player, responder::progress};
@@ -162,13 +162,13 @@ fn run_story(story: &Story, part_index: usize) -> Option<FinishedPart> {
             (part.actions)(&PartRun::new(&before.player.timeline, before.steps))
         });
         let mut last_action_ns = begin_ns;
-        for text in actions {
-            let action: ScheduledAction =
-                text.parse().unwrap_or_else(|unknown| panic!("{unknown}"));
+        let parse =
+            |text: &String| parse_actions(text).unwrap_or_else(|unknown| panic!("{unknown}"));
+        for action in actions.iter().flat_map(parse) {
             let at_ns = begin_ns + 1 + action.at_ns;
             scenario.actions.push(ScheduledAction { at_ns, ..action });
             // A stale read gets its response at once, so its question must come before it.
-            if !text.contains(":stale-read:") {
+            if !matches!(action.action, ScriptedAction::Client(ClientAction::ReadLocal, ..)) {
                 last_action_ns = last_action_ns.max(at_ns);
             }
         }

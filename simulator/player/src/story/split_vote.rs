@@ -41,7 +41,7 @@ pub(super) static STORY: Story = Story {
                     .into_iter()
                     .take(2)
                     .map(|node| format!("170:expire-timer:{node}"));
-                std::iter::once(format!("0:kill:{leader}")).chain(timeouts).collect()
+                std::iter::once(format!("0:power-cut:{leader}")).chain(timeouts).collect()
             },
             is_question_ready: |run| {
                 let is_candidate = |node: &kernel::NodeId| run.node(*node).role == Role::Candidate;

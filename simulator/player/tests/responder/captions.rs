@@ -158,7 +158,7 @@ fn a_client_of_the_store_without_a_leader_sees_what_both_sides_have_written() {
 #[test]
 fn a_client_without_a_response_does_not_know_the_outcome() {
     let scenario = "--seed 7 --no-faults --nodes 3 --spares 0 --clients 2 --think-time 100s --sessions-percent 0 \
-                    --actions 1000:write:0@1,1005:kill:1";
+                    --actions 1000:write:0@1,1005:power-cut:1";
     for (language, caption) in [
         ("en", json!(["writes key0 = 1", "outcome unknown"])),
         ("fr", json!(["écrit key0 = 1", "issue inconnue"])),

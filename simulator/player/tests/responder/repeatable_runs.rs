@@ -40,17 +40,19 @@ fn a_run_in_the_player_has_the_event_hash_of_archipel_sim() {
 
 /// A scenario with every kind of action.
 const ACTIONS: &str = "--seed 5 --no-faults --nodes 5 --time-limit 9s --actions \
-    1000:cut:1-2,1000:slow:3,1100:lossy:4to5,1200:kill:1,1700:start:1,1800:pause:2,2200:resume:2,2300:heal:3,\
+    1000:cut:1-2,1000:slow:3,1100:lossy:4to5,1200:power-cut:1,1700:restart:1,1800:pause:2,2200:resume:2,2300:heal:3,\
     2400:torn-write:3,3000:fail-write:4,3600:stall-disk:5,3900:repair-disk:5,4000:fill-disk:1,4100:repair-disk:1,\
     4200:expire-timer:2,4300:write:0@3,4350:read:1@3,\
-    4400:stale-read:1@3,4500:delay:2000,4500:drop:2001,4500:deliver:2002,5000:kill:2,5001:flip-bit:2,5100:start:2,\
+    4400:stale-read:1@3,4500:delay:2000,4500:drop:2001,4500:deliver:2002,5000:power-cut:2,5001:flip-bit:2,\
+    5100:restart:2,\
     6000:heal:1,\
     6500:delay-writes:3,7000:delay-timer:4";
 
 /// A scenario with every kind of action in the hash table.
 const DHT_ACTIONS: &str = "--system dht --seed 5 --no-faults --nodes 12 --time-limit 12s --actions \
-    3500:write:0@2,3600:read:1@9,4000:kill:3,4100:cut:1-2,4200:slow:4,4300:lossy:5to6,4400:write:1@7,4600:delay:2000,\
-    4600:drop:2001,4600:deliver:2002,5000:read:0@8,6000:start:3,7000:kill:1,7000:kill:2,7100:cut:5,9000:heal:5";
+    3500:write:0@2,3600:read:1@9,4000:power-cut:3,4100:cut:1-2,4200:slow:4,4300:lossy:5to6,4400:write:1@7,\
+    4600:delay:2000,4600:drop:2001,4600:deliver:2002,5000:read:0@8,6000:restart:3,\
+    7000:power-cut:1,7000:power-cut:2,7100:cut:5,9000:heal:5";
 
 #[test]
 fn a_run_with_actions_can_be_repeated_from_its_scenario() {
@@ -96,7 +98,7 @@ fn an_action_in_the_past_changes_nothing_before_it() {
         .unwrap();
     let before = first_steps(&mut responder, step);
     let changed =
-        request(&mut responder, &json!({ "ask": "action", "step": step, "action": "kill:1" }));
+        request(&mut responder, &json!({ "ask": "action", "step": step, "action": "power-cut:1" }));
     assert_ne!(changed["scenario"], opened["scenario"]);
     request(&mut responder, &json!({ "ask": "open", "scenario": changed["scenario"] }));
     request(&mut responder, &json!({ "ask": "run", "until": 2_000_000, "events": 100_000 }));
@@ -108,13 +110,14 @@ fn an_action_in_the_past_changes_nothing_before_it() {
     let moment =
         request(&mut responder, &json!({ "ask": "moment", "step": step_after, "language": "en" }));
     assert_eq!(moment["nodes"][0]["state"], "down");
-    assert_eq!(moment["told"][0]["says"], "Node 1 crashes.");
+    assert_eq!(moment["told"][0]["says"], "Node 1 loses power.");
 }
 
 #[test]
 fn the_steps_of_a_lookup_are_explained() {
     let mut responder = PlayResponder::default();
-    let text = "--system dht --seed 7 --no-faults --actions 5000:kill:3,6000:read:0@5,8000:start:3";
+    let text =
+        "--system dht --seed 7 --no-faults --actions 5000:power-cut:3,6000:read:0@5,8000:restart:3";
     request(&mut responder, &json!({ "ask": "open", "scenario": text }));
     let progress =
         request(&mut responder, &json!({ "ask": "run", "until": 12_000_000, "events": 100_000 }));
@@ -125,7 +128,7 @@ fn the_steps_of_a_lookup_are_explained() {
         "Node 5 looks up key",
         "the nodes nearest to key",
         "has found key",
-        "Node 3 crashes.",
+        "Node 3 loses power.",
         "No response for two seconds: 3.",
         "Node 3 starts.",
     ] {

@@ -163,7 +163,7 @@ fn an_echo_may_time_out_only_if_nodes_are_stopped() {
         .then(0, echo.clone(), json!({ "echo": "a" }))
         .then(0, echo, Value::Null)
         .assert_breaks("wrong-echo", &[1]);
-    script.options.nemeses.insert(Nemesis::Kill);
+    script.options.nemeses.insert(Nemesis::PowerCut);
     script.assert_valid();
 }
 
@@ -227,7 +227,7 @@ fn a_few_failures_under_faults_do_not_show_that_a_request_never_succeeds() {
 #[test]
 fn requests_that_a_crash_has_left_without_a_reply_do_not_count_as_failures() {
     let mut script = Script::new(WorkloadKind::UniqueIds);
-    script.options.nemeses.insert(Nemesis::Kill);
+    script.options.nemeses.insert(Nemesis::PowerCut);
     for _ in 0..10 {
         script.then(0, generate(), Value::Null);
     }

@@ -1,4 +1,4 @@
-//! The commands of the key/value store, the queue, the chat, the shop, the bank and the store without a leader.
+//! The commands of the key/value store, the queue, the chat, the shop, the bank and the leaderless store.
 
 use kernel::{Bytes, ClientId, EntryKind, Incarnation, NodeId, Wire};
 
