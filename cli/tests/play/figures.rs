@@ -223,7 +223,7 @@ fn a_figure_of_an_earlier_version_offers_the_same_faults_under_their_current_nam
     let server = PlayServer::start();
     let mut browser = Browser::start();
     let run = "seed=7&at=1200&actions=1000:kill:3&offer=kill,start,crash-leader&lang=en";
-    browser.open(&format!("{}figure.html#{run}&{CLUSTER}&controls=break,faults", server.address));
+    browser.open(&format!("{}figure.html#{run}&{CLUSTER}", server.address));
     browser.wait_for("document.body.classList.contains('ready')");
     assert!(read(&mut browser, "button").contains("Cut power to the leader"));
     for (state, buttons) in [("up", "Cut the power Close"), ("down", "Restart Close")] {
