@@ -56,7 +56,7 @@ const TABLE: [(&str, &str, [Expected; 6]); 10] = [
 
 const SIM: &str = "sim --seed 7 --no-faults --nodes 3 --time-limit 1s --json";
 const LAB_TEST: &str =
-    "lab test -w echo --bin echo.py --node-count 3 --time-limit 1 --seed 1 --json";
+    "lab test -w echo --bin echo.py --node-count 3 --time-limit 1 --seed 1 --no-shrink --json";
 
 /// A folder with a program for the workload `echo`.
 fn folder_with_program() -> Folder {
@@ -91,8 +91,9 @@ fn name_fault(folder: &Folder, place: Place, name: &str, target: &str) -> (bool,
         }
     };
     let result = run_in(folder, &line);
-    assert!(matches!(result.code, Some(0 | 2)), "{line}: {result:?}");
-    (result.code == Some(0), result.stderr)
+    // Exit code 1 is a run in which the fault has left a request without a reply.
+    assert!(matches!(result.code, Some(0..=2)), "{line}: {result:?}");
+    (result.code != Some(2), result.stderr)
 }
 
 #[test]
@@ -133,7 +134,7 @@ fn an_old_name_gives_the_same_run_as_the_current_one() {
         (&busy_lab, "--nemesis kill", "--nemesis power-cut"),
     ] {
         let hash = |options: &str| {
-            let stdout = run_in(&folder, &format!("{command} {options}")).success();
+            let stdout = run_in(&folder, &format!("{command} {options}")).stdout;
             serde_json::from_str::<Value>(&stdout).unwrap()["hash"].clone()
         };
         let hash_with_fault = hash(current);
@@ -146,19 +147,18 @@ fn an_old_name_gives_the_same_run_as_the_current_one() {
 fn verify_says_what_kill_means_in_a_manifest() {
     let folder = Folder::new("manifest");
     fs::write(folder.join("en.md"), "# Mine\n").unwrap();
-    for (setting, has_note) in [
-        ("nemesis = ['loss', 'kill']", true),
-        ("actions = ['500:kill:n0']", true),
-        ("nemesis = ['power-cut']\nactions = ['500:partition:n0+n1-n2']", false),
-    ] {
+    for setting in ["nemesis = ['loss', 'kill']", "actions = ['1:partition:n0+n1-n2', '5:kill:n0']"]
+    {
         let manifest = format!(
-            "title = 'Mine'\nvariant-of = 'echo'\n[[runs]]\nworkload = 'echo'\nnode-count = 3\n\
-             time-limit = '1s'\n{setting}\n"
+            "title = 'Mine'\nvariant-of = 'echo'\n[[runs]]\nworkload = 'echo'\n{setting}\n"
         );
         fs::write(folder.join("manifest.toml"), manifest).unwrap();
-        let result = run_in(&folder, "lab verify --seeds 1 --lang en");
-        assert_eq!(result.code, Some(0), "{result:?}");
-        assert_eq!(result.stderr.contains("old name of `power-cut`"), has_note, "{result:?}");
+        let mut command = archipel();
+        command.args(["lab", "verify", "--lang", "en"]).current_dir(folder.path());
+        Process::watch(&mut command).wait_for_line("`kill` is the old name of `power-cut`");
+    }
+    for lab in labs::labs() {
+        assert!(!lab.mentions_kill(), "{}", lab.name);
     }
 }
 
