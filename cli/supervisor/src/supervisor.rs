@@ -410,7 +410,7 @@ impl Supervisor {
                 let folder = self.folder.data_folder(name);
                 self.event(&format!(
                     "{problem} To let it return as a new member, stop it with `archipel fault stop`, move {} away, and \
-                     start it again.",
+                     run `archipel fault restart`.",
                     folder.display()
                 ));
             }
