@@ -21,6 +21,8 @@ const OPTIONS: &[&str] = &[
     "--no-sandbox",
     "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
     "--no-proxy-server",
+    // A click by a script may open a tab, as that of a user does.
+    "--disable-popup-blocking",
     // Few processes.
     "--disable-gpu",
     "--disable-software-rasterizer",
@@ -88,7 +90,13 @@ impl Browser {
     pub(crate) fn open_tab(&mut self) -> String {
         self.page.clear();
         let target = self.call("Target.createTarget", json!({ "url": "about:blank" }));
-        let attached = json!({ "targetId": target["targetId"], "flatten": true });
+        self.attach_to(&target["targetId"])
+    }
+
+    /// Like [`Self::open_tab`] for a tab that exists, such as one that a page has opened.
+    pub(crate) fn attach_to(&mut self, target: &Value) -> String {
+        self.page.clear();
+        let attached = json!({ "targetId": target, "flatten": true });
         let attached = self.call("Target.attachToTarget", attached);
         self.page = attached["sessionId"].as_str().expect("a page can be driven").to_owned();
         self.page.clone()

@@ -1,6 +1,6 @@
 //! `archipel lab up` with its controls and their guards. These tests need no browser.
 
-use std::{fs, net::TcpListener, sync::OnceLock};
+use std::{fs, net::TcpListener, process::Command, sync::OnceLock};
 
 use harness::{
     Folder, Process, Signal, archipel, free_ports, is_running, run, wait_for, wait_until,
@@ -34,7 +34,7 @@ impl Controls {
         serde_json::from_str(&body).unwrap()
     }
 
-    pub(super) fn processes(&self) -> Vec<Value> {
+    fn processes(&self) -> Vec<Value> {
         serde_json::from_value(self.ask("GET /", "")["nodes"].take()).unwrap()
     }
 
@@ -65,9 +65,15 @@ impl Up {
         Self::start_in(solution(name), 0)
     }
 
-    pub(super) fn start_in(folder: Folder, port: u16) -> Self {
+    fn start_in(folder: Folder, port: u16) -> Self {
+        Self::start_with(folder, port, |_| {})
+    }
+
+    pub(super) fn start_with(folder: Folder, port: u16, configure: fn(&mut Command)) -> Self {
         let options = ["lab", "up", "--no-open", "--lang=en", "--port", &port.to_string()];
-        let process = Process::watch(archipel().args(options).current_dir(folder.path()));
+        let mut command = archipel();
+        configure(command.args(options).current_dir(folder.path()));
+        let process = Process::watch(&mut command);
         let line = process.wait_for_line("The page is at");
         Self { controls: Controls::at(line.split_whitespace().last().unwrap()), process, folder }
     }
@@ -84,7 +90,7 @@ pub(super) fn start_course() -> Learn {
     Learn::start(|_| {})
 }
 
-pub(super) fn solution(name: &str) -> Folder {
+fn solution(name: &str) -> Folder {
     let folder = Folder::new("lab-up");
     run(archipel().args(["lab", "solution", name, "--python", "--write"]).arg(folder.path()))
         .success();
@@ -118,6 +124,58 @@ fn a_program_that_does_not_start_shows_its_error_and_line() {
         let error = up.controls.wait_for_state(0, "crashed")["error"].to_string();
         assert!(error.contains("NameError") && error.contains("main.py, line 3"), "{error}");
     }
+}
+
+#[test]
+fn a_second_start_runs_the_saved_program_and_otherwise_changes_nothing() {
+    let up = Up::start("one-node");
+    let start_again = || {
+        let options = ["lab", "up", "--no-open", "--lang=en"];
+        run(archipel().args(options).arg(up.folder.path())).success()
+    };
+    let main = up.folder.join("main.py");
+    let solution = fs::read_to_string(&main).unwrap();
+    assert_eq!(up.controls.ask_node(0, "PUT /key/table7", "1").0, 200);
+    up.fault("kill n0").success();
+    assert!(!start_again().contains("restart"));
+    assert_eq!(up.controls.processes()[0]["state"], "stopped");
+
+    fs::write(&main, "def broken(:\n").unwrap();
+    assert!(start_again().contains("restart with the saved program"));
+    let error = up.controls.wait_for_state(0, "crashed")["error"].to_string();
+    assert!(error.contains("SyntaxError"), "{error}");
+    assert!(start_again().contains("restart"), "a crashed program gets another try");
+
+    fs::write(&main, solution).unwrap();
+    assert!(start_again().contains(&up.controls.address));
+    assert_eq!(up.controls.ask_node(0, "GET /key/table7", "").0, 200);
+}
+
+#[test]
+fn a_kill_keeps_the_records_that_were_not_flushed() {
+    let folder = solution("one-node");
+    // The disk answers in order, so the record has been written when `load` returns.
+    let program = r#"
+from node import Node
+node = Node()
+
+@node.on("note")
+def note(request):
+    node.send("disk", {"type": "append", "record": "unflushed"})
+    list_records(request)
+
+@node.on("list")
+def list_records(request):
+    node.call("disk", {"type": "load"}, lambda reply: node.reply(request, reply["body"]))
+
+node.run()
+"#;
+    fs::write(folder.join("main.py"), program).unwrap();
+    let up = Up::start_in(folder, 0);
+    assert!(up.controls.ask_node(0, "POST /note", "{}").1.contains("unflushed"));
+    up.fault("kill n0").success();
+    up.fault("start n0").success();
+    assert!(up.controls.ask_node(0, "POST /list", "{}").1.contains("unflushed"));
 }
 
 #[test]

@@ -1,135 +1,162 @@
-//! The demos of the sessions on the page of `archipel lab up`, and the button that opens it.
+//! The page of `archipel lab up`, and the button that opens it. `session_steps.rs` follows the demos on that page.
 
 use std::fs;
 
-use harness::{wait_for, wait_until};
+use harness::{Folder, archipel, run};
 use labs::{CodeLanguage, Lab, Version};
-use serde_json::Value;
+use serde_json::json;
 
 use super::{
     browser::Browser,
     click,
-    lab_up::{Up, solution, start_course},
-    learn_labs::{code, open_lab, text_of, type_program},
-    served::{submit, wait_for_text},
+    lab_up::{Up, start_course},
+    learn::Course,
+    learn_labs::{address, code, open_lab, text_of, type_program},
+    learn_machine::add_node,
+    served::wait_for_text,
 };
 
-const NODES: [&str; 3] = ["n0", "n1", "n2"];
+fn open(page: &mut Browser, address: &str) {
+    page.open(address);
+    wait_for_text(page, "#summary.healthy", "processes running");
+}
 
-fn open(up: &Up) -> Browser {
+/// Sends a form as the page has filled it in, and fails unless the program answers without an error.
+///
+/// A node of Raft may refuse a request because it does not lead, and a node may not have its peers yet. A learner then
+/// tries again, at the next node if the request is not meant for a certain one.
+fn send_form(page: &mut Browser, form: &str, is_for_any_node: bool) {
+    let script = format!(
+        "(async () => {{
+            const exchanges = document.querySelector('#exchanges');
+            const answered = new Promise((resolve) =>
+                new MutationObserver(resolve).observe(exchanges, {{ childList: true }}));
+            document.querySelector('{form}').requestSubmit();
+            await answered;
+            if (exchanges.firstChild.querySelector('.good')) return true;
+            const chosen = document.querySelector('#chooser [aria-pressed=true]');
+            const next = chosen.nextElementSibling.closest('button') ?? document.querySelector('#choose-n0');
+            if ({is_for_any_node}) next.click();
+            throw new Error(exchanges.firstChild.textContent);
+        }})()"
+    );
+    page.wait_for(&script);
+}
+
+fn solutions_answer_what_their_page_proposes(code_language: CodeLanguage) {
+    let mut page = Browser::start();
+    for lab in labs::labs() {
+        println!("{}", lab.name);
+        let folder = Folder::new("proposals");
+        let flag = format!("--{}", code_language.tag());
+        run(archipel().args(["lab", "solution", &lab.name, &flag, "--write"]).arg(folder.path()))
+            .success();
+        let up = Up::start_with(folder, 0, add_node);
+        open(&mut page, &up.controls.address);
+        let requests = lab.system.requests.as_ref().unwrap();
+        if requests.is_empty() {
+            assert!(text_of(&mut page, "#no-clients").contains("talk only to each other"));
+            assert_eq!(page.evaluate("document.querySelector('form, .tabs a')"), json!(null));
+            continue;
+        }
+        // The clients of the store and the shop propose values too.
+        for form in ["#write", "#read", "#order"] {
+            if page.evaluate(&format!("document.querySelector('{form}') !== null")) == true {
+                send_form(&mut page, form, form != "#order");
+            }
+        }
+        click(&mut page, ".tabs a[href='#requests']");
+        page.wait_for(&format!(
+            "document.querySelector('#request')[0].value === '{}'",
+            requests[0].kind
+        ));
+        for (number, request) in (1..).zip(requests) {
+            click(&mut page, &format!("#proposals button:nth-of-type({number})"));
+            send_form(&mut page, "#request", request.node.is_none());
+            let exchange = text_of(&mut page, "#exchanges li");
+            assert!(exchange.contains(&format!("\"{}_ok\"", request.kind)), "{exchange}");
+        }
+        page.save_screenshot(&format!("up-requests-{}", lab.name));
+    }
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn each_solution_in_python_answers_what_its_page_proposes() {
+    solutions_answer_what_their_page_proposes(CodeLanguage::Python);
+}
+
+#[test]
+#[ignore = "needs Chromium and Node: `cargo xtask ci --only play` runs it"]
+fn each_solution_in_typescript_answers_what_its_page_proposes() {
+    solutions_answer_what_their_page_proposes(CodeLanguage::TypeScript);
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn the_page_of_a_system_fits_on_a_phone() {
+    let up = Up::start("failover");
+    let mut page = Browser::start();
+    page.resize(390, 800);
+    open(&mut page, &up.controls.address);
+    for client in ["store", "requests"] {
+        click(&mut page, &format!(".tabs a[href='#{client}']"));
+        page.wait_for(&format!(
+            "document.querySelector('.tabs [aria-current]').hash === '#{client}'"
+        ));
+        page.save_screenshot(&format!("up-phone-{client}"));
+        assert_eq!(page.evaluate("document.documentElement.scrollWidth <= 390"), true);
+    }
+}
+
+/// Presses "Run my system", and returns the address of the system's page.
+fn run_system(page: &mut Browser, place: &str) -> String {
+    page.evaluate("document.querySelector('.system-page')?.remove()");
+    click(page, &format!("{place} .run-system:enabled"));
+    let address = page.wait_for_value("document.querySelector('.system-page')?.href ?? false");
+    address.as_str().unwrap().to_owned()
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn after_a_syntax_error_is_fixed_the_button_runs_the_saved_program() {
+    let learn = start_course();
     let mut page = Browser::start();
     page.resize(1280, 800);
-    page.open(&up.controls.address);
-    wait_for_text(&mut page, "#summary.healthy", "processes running");
-    page
-}
+    let book = page.open_tab();
+    open_lab(&mut page, &address(&learn, "store-labs/one-node"), CodeLanguage::Python);
+    type_program(&mut page, "def broken(:\n");
+    let first_address = run_system(&mut page, ".lab");
+    page.open_tab();
+    page.open(&first_address);
+    wait_for_text(&mut page, "#process-n0 .error", "SyntaxError");
 
-/// Waits until all nodes but `apart` are in one term with one leader, and returns its name.
-fn leader(up: &Up, apart: &str) -> String {
-    wait_for("the nodes have one leader", || {
-        let mut nodes = up.controls.processes();
-        nodes.retain(|node| node["name"] != apart);
-        let leaders: Vec<&Value> = nodes.iter().filter(|node| node["role"] == "leader").collect();
-        let [leader] = leaders[..] else { return None };
-        let name = leader["name"].as_str()?.to_owned();
-        nodes.iter().all(|node| node["term"] == leader["term"]).then_some(name)
-    })
-}
-
-/// Returns the name of the leader that is cut off.
-fn isolate_leader(up: &Up, page: &mut Browser) -> String {
-    let old = leader(up, "");
-    click(page, &format!("#process-{old} .isolate"));
-    wait_for_text(page, &format!("#process-{old} .head"), "isolated");
-    old
-}
-
-/// Sends a form to a node. Returns what the page shows, as an error if that is red.
-fn request(page: &mut Browser, node: &str, form: &str, values: &[&str]) -> Result<String, String> {
-    click(page, &format!("#choose-{node}"));
-    submit(page, form, values);
-    page.wait_for("!!document.querySelector('#result:is(.good, .bad)')");
-    let error = text_of(page, "#result.bad");
-    if error.is_empty() { Ok(text_of(page, "#result")) } else { Err(error) }
+    page.switch_to(&book);
+    let solution = code(Lab::named("one-node").unwrap(), CodeLanguage::Python, Version::Solution);
+    type_program(&mut page, &solution);
+    let second_address = run_system(&mut page, ".lab");
+    page.open_tab();
+    open(&mut page, &second_address);
+    send_form(&mut page, "#write", false);
 }
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn session_5_books_one_table_on_both_sides_and_loses_a_confirmed_booking() {
-    let up = Up::start("failover");
-    let page = &mut open(&up);
-    let old = isolate_leader(&up, page);
-    let new = leader(&up, &old);
-    page.wait_for("document.querySelectorAll('.node.leader').length === 2");
-    request(page, &old, "write", &["table7", "Ada"]).unwrap();
-    assert!(request(page, &new, "read", &["table7"]).unwrap_err().contains("does not exist"));
-    request(page, &new, "write", &["table7", "Ben"]).unwrap();
-    wait_for_text(page, &format!("#process-{old} .shown"), "table7 = Ada");
-    wait_for_text(page, &format!("#process-{new} .shown"), "table7 = Ben");
-    page.save_screenshot("up-store");
-    click(page, "#toolbar .heal");
-    for node in NODES {
-        wait_for_text(page, &format!("#process-{node} .shown"), "table7 = Ben");
-    }
-    assert_eq!(request(page, &old, "read", &["table7"]), Ok(format!("{old} table7 = Ben")));
-    page.resize(390, 800);
-    page.save_screenshot("up-phone");
-    assert_eq!(page.evaluate("document.documentElement.scrollWidth <= 390"), true);
-}
+fn a_lesson_without_an_editor_runs_the_saved_program_or_says_what_is_missing() {
+    let learn = start_course();
+    let mut page = Browser::start();
+    page.open(&address(&learn, "chat-labs/run"));
+    click(&mut page, ".launcher .run-system");
+    wait_for_text(&mut page, ".launcher .bad", "You have not saved a program");
+    assert_eq!(fs::read_dir(learn.path("")).unwrap().count(), 0);
 
-#[test]
-#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn session_10_confirms_only_the_booking_of_the_majority_and_keeps_it() {
-    // With longer election timeouts, a leader lasts on a busy machine too.
-    let folder = solution("raft-clients");
-    let program = fs::read_to_string(folder.join("main.py")).unwrap();
-    let (before, after) = program.split_once("(0.15, 0.3)").unwrap();
-    fs::write(folder.join("main.py"), format!("{before}(2.0, 4.0){after}")).unwrap();
-    let up = Up::start_in(folder, 0);
-    let page = &mut open(&up);
-    let old = isolate_leader(&up, page);
-    request(page, &old, "write", &["table7", "Ada"]).unwrap_err();
-    page.wait_for(&format!("!!document.querySelector('#process-{old} .entry')"));
-    // Raft is unavailable until an election has ended.
-    wait_until("Ben's booking is confirmed", || {
-        request(page, &leader(&up, &old), "write", &["table7", "Ben"]).is_ok()
-    });
-    page.wait_for("!!document.querySelector('.entry.committed')");
-    assert_eq!(text_of(page, &format!("#process-{old} .committed")), "");
-    page.save_screenshot("up-raft");
-    let expect_ben = |page: &mut Browser| {
-        let shown = wait_for("a read succeeds", || request(page, &old, "read", &["table7"]).ok());
-        assert_eq!(shown, format!("{old} table7 = Ben"));
-    };
-    click(page, "#toolbar .heal");
-    expect_ben(page);
-    click(page, "#restart");
-    wait_for_text(page, "#uncommitted:not([hidden])", "does not mean that data is lost");
-    page.save_screenshot("up-raft-restarted");
-    expect_ben(page);
-    page.wait_for("document.querySelector('#uncommitted').hidden");
-}
+    run(learn.terminal().args(["lab", "new", "room", "--python"])).success();
+    let system = run_system(&mut page, ".launcher");
+    assert!(text_of(&mut page, ".launcher").contains("room/main.py"));
+    open(&mut page, &system);
 
-#[test]
-#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
-fn the_button_beside_check_runs_the_program_in_the_editor() {
-    let (learn, mut page) = (start_course(), Browser::start());
-    page.resize(1280, 800);
-    let address =
-        format!("http://{}/en/queue-labs/work-queue.html#token={}", learn.host, learn.secret);
-    open_lab(&mut page, &address, CodeLanguage::Python);
-    type_program(
-        &mut page,
-        &code(Lab::named("work-queue").unwrap(), CodeLanguage::Python, Version::Solution),
-    );
-    click(&mut page, ".lab .run-system");
-    let address = page.wait_for_value("document.querySelector('.system-page')?.href ?? false");
-    page.save_screenshot("up-button");
-    page.open(address.as_str().unwrap());
-    wait_for_text(&mut page, "#leased", "worker-1");
-    click(&mut page, "#process-worker-1 .kill");
-    wait_for_text(&mut page, "#summary", "4 of 5");
-    page.save_screenshot("up-queue");
-    click(&mut page, "#stop");
-    wait_for_text(&mut page, "#silence", "The system has stopped");
+    // A web site cannot run anything.
+    let course = Course::start();
+    course.open(&mut page, "en/sessions/07.html#demo");
+    wait_for_text(&mut page, ".launcher:has(.run-system:disabled)", "download your program");
 }

@@ -10,11 +10,10 @@ use crate::play::{browser::Browser, learn::Course};
 /// How many seconds a quick and a slow reader take for each move.
 const PACES: [u32; 2] = [1, 20];
 
-/// The title and the steps of each case.
-fn cases() -> Vec<(&'static str, Vec<&'static str>)> {
+/// The title and the steps of each case in a table.
+pub(super) fn cases(table: &str) -> Vec<(&str, Vec<&str>)> {
     let mut cases: Vec<(&str, Vec<&str>)> = Vec::new();
-    let lines = include_str!("learn_instructions.txt").lines();
-    for line in lines.filter(|line| !line.is_empty() && !line.starts_with('#')) {
+    for line in table.lines().filter(|line| !line.is_empty() && !line.trim().starts_with('#')) {
         match line.strip_prefix("  ") {
             Some(steps) => cases.last_mut().unwrap().1.extend(steps.split("; ")),
             None => cases.push((line, Vec::new())),
@@ -28,7 +27,7 @@ fn places(course: &Course, browser: &mut Browser) -> BTreeSet<String> {
     course.open(browser, "en/index.html");
     let files = book::site_files();
     let pages = files.iter().filter_map(|name| name.strip_prefix("en/")?.strip_suffix(".html"));
-    // The figures of a session are those of its lessons.
+    // The figures of a session are those of its lessons. `session_steps.rs` uses them in the session.
     let pages: Vec<&str> =
         pages.filter(|name| *name != "print" && !name.starts_with("sessions/")).collect();
     let script = format!("Promise.all({}.map(listPlaces)).then((all) => all.flat())", json!(pages));
@@ -46,7 +45,7 @@ fn the_instructions_of_each_page_lead_to_what_it_promises() {
     let reader = json!({ "source": include_str!("learn_reader.js") });
     browser.call("Page.addScriptToEvaluateOnNewDocument", reader);
 
-    let cases = cases();
+    let cases = cases(include_str!("learn_instructions.txt"));
     let titles = cases.iter().map(|(title, _)| (*title).to_owned()).collect();
     let mut failures: Vec<String> = places(&course, &mut browser)
         .symmetric_difference(&titles)

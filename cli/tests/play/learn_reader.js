@@ -24,6 +24,7 @@
       setLanguage(language);
       return leaves([texts(), viewTexts()]);
     });
+    setLanguage(new URLSearchParams(location.hash).get("lang"));
     const clock = { labels: Object.keys(english).map((key) => [english[key], french[key]]) };
     const { pause } = Player.prototype;
     Player.prototype.pause = function () {
@@ -158,7 +159,7 @@
     /** @type {(place: HTMLElement, page: string) => Promise<void>} */
     async open(place, page) {
       const frame = place.querySelector("iframe");
-      frame.src = new URL(`${frame.dataset.src}&lang=en`, page);
+      frame.src ||= new URL(`${frame.dataset.src}&lang=${document.documentElement.lang}`, page);
       const caption = () => frame.contentDocument?.querySelector("#caption")?.textContent ?? "";
       while (!frame.contentDocument?.body?.classList.contains("ready")) {
         expect(!caption().startsWith("The cluster did not start"), caption());
@@ -270,7 +271,7 @@
       const hit = this.root.ownerDocument.elementFromPoint((x1 + x2) / 2, (y1 + y2) / 2);
       hit?.dispatchEvent(new MouseEvent("click", { bubbles: true }));
       const dialog = expect(this.root.querySelector("dialog[open]"), "no dialog opens");
-      expect(dialog.textContent.startsWith(name), "another dialog opens");
+      expect(plain(dialog.textContent).startsWith(name), "another dialog opens");
       if (path.length > 0) await this.choose(...path);
     }
 
@@ -308,6 +309,8 @@
       expect(feedback.matches(".good"), `not solved: ${this.clock.player?.about.scenario}`);
     }
   }
+
+  window.FigureReader = FigureReader;
 
   /** What a page has in bold or between quotation marks, in lower case.
    * @param {Document} page */

@@ -43,6 +43,25 @@ fn a_session_is_followed_part_by_part_and_the_contents_count_them() {
 
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn a_review_that_was_finished_with_its_former_questions_keeps_its_tick() {
+    let course = Course::start();
+    let mut browser = Browser::start();
+    course.open(&mut browser, "en/glossary.html");
+    let mut has_tick_after = |solved: &[&str]| {
+        let stored = json!(json!(solved).to_string());
+        browser.evaluate(&format!("localStorage.setItem('archipel-solved', {stored})"));
+        course.open(&mut browser, "en/sessions/02.html");
+        browser.evaluate("document.querySelector('.steps a').matches('.finished')") == true
+    };
+    let read = "sessions/02.md#review";
+    let former = [read, "review-wait-a-minute", "review-payment-failed", "review-stub-retries"];
+    assert!(has_tick_after(&former));
+    assert!(!has_tick_after(&former[..3]));
+    assert!(has_tick_after(&[read, "hotel-fresh-keys", "safe-to-repeat", "spare-sends-invoices"]));
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_session_is_printed_whole() {
     let course = Course::start();
     let mut browser = Browser::start();

@@ -35,6 +35,7 @@ mod readme_picture;
 mod rebinding;
 mod reports;
 mod served;
+mod session_steps;
 mod shop;
 
 use harness::{Process, archipel};

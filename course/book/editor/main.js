@@ -8,12 +8,14 @@
 //                ─▶ machine                      `archipel learn` runs it with the reader's Python or Node
 //                ─▶ sandbox ─▶ worker ─▶ python  or the browser runs it, with driver.py and event_loop.py
 //                                     ─▶ node    with typescript, module-syntax, linker, node-globals, digest, errors
+//   system                                       runs a lab's whole system, from its editor or from a demo
 //   dock                                         puts a lab beside the text
 
 import { dockLabs } from "./dock.js";
 import { startLab } from "./lab.js";
 import { machine } from "./machine.js";
 import { startProgram } from "./program.js";
+import { startLauncher } from "./system.js";
 
 const all = (/** @type {string} */ selector) =>
   /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll(selector));
@@ -22,6 +24,11 @@ for (const name of machine?.solved ?? []) {
   const target = [...all(".lab[data-lab]")].find(({ dataset }) => dataset.lab === name) ?? document;
   target.dispatchEvent(new CustomEvent("archipel-solved", { bubbles: true, detail: name }));
 }
-all(".lab[data-lab]").forEach(startLab);
+const labs = [...all(".lab[data-lab]")].map(startLab);
+for (const launcher of all(".launcher")) {
+  // A demo runs the program of its session's last exercise.
+  const lab = labs.at(-1);
+  startLauncher(launcher, lab && (() => lab.save().then(() => lab.program)));
+}
 dockLabs([...all(".lab[data-lab]")]);
 all(".program[data-program]").forEach(startProgram);

@@ -4,6 +4,10 @@ const ENGLISH = {
   lang: "en",
   program: "Your program",
   runSystem: "Run my system", openSystem: "Open the page of your system",
+  systemNeedsMachine: "This button works only at the address that `archipel learn` prints. Here, download your "
+    + "program, and use the command below.",
+  noSavedProgram: "You have not saved a program for this lab yet. Write one first, or use our solution as described "
+    + "below.",
   check: "Check", stop: "Stop", run: "Run", edit: "Edit", reset: "Start again", download: "Download", load: "Load",
   dock: "Beside the text", undock: "In the text", close: "Close", watch: "Watch the run", why: "Read why",
   hint: "Hint", scenes: "All scenes", showLine: "Show line", undo: "Undo", redo: "Redo",
@@ -69,6 +73,10 @@ const FRENCH = {
   lang: "fr",
   program: "Votre programme",
   runSystem: "Lancer mon système", openSystem: "Ouvrir la page de votre système",
+  systemNeedsMachine: "Ce bouton ne fonctionne qu'à l'adresse affichée par `archipel learn`. Ici, téléchargez votre "
+    + "programme, et utilisez la commande ci-dessous.",
+  noSavedProgram: "Vous n'avez pas encore enregistré de programme pour ce TP. Écrivez-en un, ou prenez notre solution "
+    + "comme indiqué ci-dessous.",
   check: "Vérifier", stop: "Arrêter", run: "Lancer", edit: "Modifier", reset: "Recommencer", download: "Télécharger",
   load: "Charger", dock: "À côté du texte", undock: "Dans le texte", close: "Fermer", watch: "Voir l'exécution",
   why: "Comprendre pourquoi", hint: "Indice", scenes: "Toutes les scènes", showLine: "Voir la ligne",

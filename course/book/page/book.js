@@ -68,7 +68,8 @@ window.archipelElements = {
   function drawTicks() {
     const solved = solvedNames();
     for (const link of document.querySelectorAll("[data-tasks]")) {
-      link.classList.toggle("finished", link.dataset.tasks.split(" ").every((name) => solved.has(name)));
+      const lists = [link.dataset.tasks, link.dataset.formerTasks];
+      link.classList.toggle("finished", lists.some((list) => list?.split(" ").every((name) => solved.has(name))));
     }
     for (const session of document.querySelectorAll("#contents .session")) {
       const [done, all] = [".parts .finished", ".parts a"].map((links) => session.querySelectorAll(links).length);

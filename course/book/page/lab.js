@@ -27,7 +27,8 @@
   // With the secret, every page shows what was solved in a terminal.
   const site = hasSecret ? "/" : undefined;
   document.addEventListener("DOMContentLoaded", () => {
-    const up = /** @type {HTMLElement | null} */ (document.querySelector(".lab, .program"))?.dataset.up ?? site;
+    const first = /** @type {HTMLElement | null} */ (document.querySelector(".lab, .program, .launcher"));
+    const up = first?.dataset.up ?? site;
     if (up === undefined) return;
     import(new URL(`${up}play/editor/main.js`, location.href).href).catch(() => {
       for (const note of document.querySelectorAll(".lab .no-server")) note.removeAttribute("hidden");

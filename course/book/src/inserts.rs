@@ -61,6 +61,7 @@ fn expand_insert(insert: &str, language: Language, up: &str) -> Result<String, S
         "glossary" => glossary::markdown(language),
         "part" => sessions::part_heading(name, language),
         "further" => sessions::further_links(name, language),
+        "run-system" => sessions::launcher(name, up),
         "sessions" => Ok(sessions::list(language, up)),
         "loads" => Ok(load::table(language)),
         "lab" | "solution" => {
@@ -76,12 +77,9 @@ fn expand_insert(insert: &str, language: Language, up: &str) -> Result<String, S
             project_inserts::expand(kind, name, language)
         }
         "program" => code::program(name, language, up),
-        "question" | "review" => {
+        "question" => {
             let question = questions().iter().find(|question| question.id == name);
-            let question = question.ok_or("there is no such question")?;
-            // Under a name of its own, a question of an earlier session does not count as answered.
-            let id = if kind == "review" { format!("review-{name}") } else { name.to_owned() };
-            question_form(&Question { id, ..question.clone() }, language, up)
+            question_form(question.ok_or("there is no such question")?, language, up)
         }
         "exercise" => {
             let exercise = exercises().iter().find(|exercise| exercise.id == name);

@@ -113,7 +113,7 @@ impl Load {
                 self.add_listing(&code::program(name, language, "").unwrap_or_default());
                 self.other_s += PROGRAM_S;
             }
-            "question" | "review" => {
+            "question" => {
                 if let Some(it) = questions().iter().find(|question| question.id == name) {
                     self.add_question([&it.asks, &it.why], Some(&it.answers), language);
                 }

@@ -1,6 +1,7 @@
 //! The ways through the site: the contents, folded by session, and the links between the parts of a session.
 //!
-//! A link has `data-tasks`: the names that `page/book.js` must have stored before the link gets its tick.
+//! A link has `data-tasks`: the names that `page/book.js` must have stored before the link gets its tick. The
+//! names in `data-former-tasks` earn the tick too.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -28,7 +29,6 @@ pub(crate) struct Navigation<'a> {
 fn questions_in(text: &str) -> String {
     let name = |(kind, name)| match kind {
         "question" | "exercise" => Some(format!(" {name}")),
-        "review" => Some(format!(" review-{name}")),
         _ => None,
     };
     text.lines().filter_map(insert_of).filter_map(name).collect()
@@ -158,8 +158,12 @@ impl Navigation<'_> {
         let item = |part: &SessionPart| {
             let (id, title, minutes) = (part.id, part.title(self.language), part.minutes);
             let tasks = tasks(&format!("{}#{id}", session.path));
+            let former = session.former_tasks(*part);
+            let former = former.map(|names| format!(" data-former-tasks=\"{names}\""));
+            let former = former.unwrap_or_default();
             format!(
-                "<li><a href=\"{link}#{id}\" data-tasks=\"{tasks}\">{title} <small>{minutes}\u{a0}min</small></a></li>"
+                "<li><a href=\"{link}#{id}\" data-tasks=\"{tasks}\"{former}>{title} \
+                 <small>{minutes}\u{a0}min</small></a></li>"
             )
         };
         format!(

@@ -6,9 +6,25 @@
 use std::sync::LazyLock;
 
 use labs::{Lab, Page, Version};
+use notation::html::escape;
+use serde_json::json;
 use tester::translate;
 
 use crate::{Contents, Language, Part, file, files, markdown::insert_of, project_inserts};
+
+/// The questions that the reviews of sessions 2 to 10 asked up to version 0.4.0. Browsers and backups still hold their
+/// answers, each under `review-` and its name.
+const FORMER_REVIEWS: [[&str; 3]; 9] = [
+    ["wait-a-minute", "payment-failed", "stub-retries"],
+    ["workers-away", "nobody-else-has-it", "slow-receiver"],
+    ["kill-and-power", "same-article", "only-the-new-one"],
+    ["two-of-four", "one-frozen", "seven-nodes"],
+    ["cash-machine", "which-letter", "outvoted"],
+    ["why-http", "may-be-lost", "both-at-once"],
+    ["ask-from", "since-when", "read-on"],
+    ["three-reported-votes", "nine-elections", "seven-nodes"],
+    ["between-follower-and-leader", "seven-at-nine", "equal-timeouts"],
+];
 
 /// One of the seven parts that every session has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -102,6 +118,15 @@ impl CourseSession {
         Page::Book(self.path.trim_end_matches(".md").to_owned())
     }
 
+    /// What earned the tick of a part in an earlier release, if that differs. A learner keeps such a tick.
+    pub(crate) fn former_tasks(&self, part: SessionPart) -> Option<String> {
+        if part.id != "review" {
+            return None;
+        }
+        let questions = FORMER_REVIEWS.get(self.number.checked_sub(2)?)?;
+        Some(format!("{}#review review-{}", self.path, questions.join(" review-")))
+    }
+
     /// Its parts in their order, each with its Markdown. The lines before the first belong to it.
     #[must_use]
     pub fn parts(&self, language: Language) -> Vec<(SessionPart, String)> {
@@ -184,6 +209,18 @@ pub(crate) fn lab_and_version(arguments: &str) -> Option<(&'static Lab, Version)
         "short" => lab.has_short_starter().then_some((lab, Version::ShortStarter)),
         _ => Some((lab, Version::Starter)),
     }
+}
+
+/// The place of the button "Run my system", which `editor/system.js` adds. The arguments name the starters whose
+/// programs the button can run, as in `{{#run-system work-queue short, durable-queue}}`.
+pub(crate) fn launcher(arguments: &str, up: &str) -> Result<String, String> {
+    let mut starters = Vec::new();
+    for starter in arguments.split(", ") {
+        let (lab, version) = lab_and_version(starter).ok_or("there is no such lab")?;
+        starters.push(json!({ "lab": lab.name, "isShort": version == Version::ShortStarter }));
+    }
+    let starters = escape(&json!(starters).to_string());
+    Ok(format!("<div class=\"launcher\" data-up=\"{up}\" data-starters=\"{starters}\"></div>"))
 }
 
 /// All sessions below the parts of the book, for a page from which `up` leads to the top of the site.

@@ -15,39 +15,41 @@ use tokio::{
 
 /// Only one system runs at a time, so a learner leaves none behind when moving on to the next lab.
 #[derive(Debug, Default)]
-pub(crate) struct SystemProcess(Option<Started>);
-
-#[derive(Debug)]
-struct Started {
-    /// It stops when its standard input closes, which happens however this process ends.
-    process: Child,
+pub(crate) struct SystemProcess {
+    /// The program whose system was started last.
     file: PathBuf,
-    response: String,
+    /// The commands that were run for that program. One of them runs the system, and stops when its standard input
+    /// closes, which happens however this process ends. The others have found that system, and end by themselves.
+    commands: Vec<Child>,
 }
 
 impl SystemProcess {
-    /// Starts the system of this program, unless it runs already. Returns the line of JSON that the command prints.
+    /// Runs `archipel lab up`, which starts the system of this program or brings the running one up to date. Returns
+    /// the line of JSON that the command prints.
     pub(crate) async fn start(
         &mut self,
         archipel: &OsStr,
         file: &Path,
         language: Language,
     ) -> io::Result<String> {
-        if let Some(old) = &mut self.0 {
-            if old.file == file && old.process.try_wait()?.is_none() {
-                return Ok(old.response.clone());
+        if self.file != file {
+            for old in &mut self.commands {
+                // Waiting closes its input first.
+                old.wait().await?;
             }
-            // Waiting closes its input first.
-            old.process.wait().await?;
+            file.clone_into(&mut self.file);
         }
+        self.commands.retain_mut(|old| matches!(old.try_wait(), Ok(None)));
+
         let mut command = Command::new(archipel);
         command.args(["lab", "up", "--attached", "--lang", language.tag()]).arg(file);
         let mut process = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
-        let (stdout, mut response) = (process.stdout.as_mut().expect("it is piped"), String::new());
+        let stdout = process.stdout.as_mut().expect("it is piped");
+        let mut response = String::new();
         if BufReader::new(stdout).read_line(&mut response).await? == 0 {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
-        self.0 = Some(Started { process, file: file.to_owned(), response: response.clone() });
+        self.commands.push(process);
         Ok(response)
     }
 }

@@ -399,7 +399,10 @@ impl LearnerFolder {
             for (name, content) in lab_file.iter().chain(&new.modules) {
                 staging.add(&self.file(name), &content[..], &self.file(name))?;
             }
-            staging.add(&main, new.program.as_bytes(), &main)?;
+            // A running system takes a new modification time for a change of the program.
+            if new.program != old {
+                staging.add(&main, new.program.as_bytes(), &main)?;
+            }
             if fs::read(&main)? == old.as_bytes() { staging.commit() } else { Ok(()) }
         };
         save().map_err(|error| CourseError::of_file(&error, &main))

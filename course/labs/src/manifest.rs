@@ -9,7 +9,9 @@ use crate::{
     Comments, FolderError, Lab, LabFolder, Listing, Page, SolutionCosts, StarterFailure, catalog,
     document::{Document, Field, Table},
     hints::{self, RuleHint},
-    models, registry,
+    models,
+    proposals::{self, ProposedRequest},
+    registry,
     runs::Runs,
     source::Source,
     system::{self, System},
@@ -32,6 +34,7 @@ pub(crate) const KEYS: &[&str] = &[
     "seeds",
     "supplied",
     system::KEY,
+    proposals::KEY,
     "all-runs",
     "runs",
     "hints",
@@ -81,7 +84,8 @@ pub(crate) fn read(
         let is_of_course = number.is_some()
             || (keys.get("chapter").is_some() && catalog::names().any(|name| name == folder.name));
         let has_model = keys.read("model", Field::boolean)?.unwrap_or(true);
-        let lab = Manifest { folder, keys, original, continued, is_of_course }.read_lab(number)?;
+        let lab = Manifest { folder, keys, earlier, original, continued, is_of_course }
+            .read_lab(number)?;
         let task = if is_of_course { Some(&*folder.name) } else { original.map(|lab| &*lab.name) };
         Ok(if has_model { models::add(lab, earlier, task) } else { lab })
     })
@@ -91,6 +95,8 @@ pub(crate) fn read(
 struct Manifest<'a> {
     folder: &'a LabFolder,
     keys: Table<'a>,
+    /// The labs of the course that it may build on.
+    earlier: &'a [Lab],
     /// The lab of `variant-of`.
     original: Option<&'a Lab>,
     /// The lab of `continues`.
@@ -101,7 +107,7 @@ struct Manifest<'a> {
 
 impl Manifest<'_> {
     fn read_lab(&self, number: Option<usize>) -> Result<Lab, FolderError> {
-        let Self { folder, keys, original, continued, is_of_course } = self;
+        let Self { folder, keys, original, continued, is_of_course, .. } = self;
         let title = match (keys.get("title"), original) {
             (None, Some(original)) => original.title.clone(),
             _ => keys.require("title")?.translated()?,
@@ -137,10 +143,7 @@ impl Manifest<'_> {
             scenes,
             seeds: self.read_seeds(runs.options.len() as u64)?,
             supplied: self.or_original(supplied, |lab| &lab.supplied),
-            system: keys
-                .read(system::KEY, System::of_lab)?
-                .or_else(|| Some(inherited?.system.clone()))
-                .unwrap_or_default(),
+            system: self.read_system(&runs)?,
             cost: self.read_cost(own_source.is_some())?,
             short_hints: self.read_short_hints(&hints)?,
             hints,
@@ -154,6 +157,34 @@ impl Manifest<'_> {
                 .or_else(|| Some(inherited?.explanations.clone()))
                 .unwrap_or_default(),
         })
+    }
+
+    fn read_system(&self, runs: &Runs) -> Result<System, FolderError> {
+        let inherited = self.original.or(self.continued).map(|lab| lab.system.clone());
+        let own = self.keys.read(system::KEY, System::of_lab)?;
+        let mut system = own.or(inherited).unwrap_or_default();
+        let read_request = |field| ProposedRequest::read(field, &system.nodes);
+        system.requests = match self.keys.read_each(proposals::KEY, read_request)? {
+            Some(requests) => Some(requests),
+            None => self.inherited_requests(runs).map(|requests| {
+                let fitting =
+                    requests.iter().filter(|request| request.can_be_sent_to(&system.nodes));
+                fitting.cloned().collect()
+            }),
+        };
+        Ok(system)
+    }
+
+    /// The requests of the lab that this one varies or continues, or else of a lab with the same workload.
+    fn inherited_requests(&self, runs: &Runs) -> Option<&[ProposedRequest]> {
+        if let Some(original) = self.original {
+            return original.system.requests.as_deref();
+        }
+        let workload_of = |runs: &Runs| runs.options.first().map(|options| options.workload);
+        let similar = self.earlier.iter().filter(|lab| workload_of(&lab.runs) == workload_of(runs));
+        let related = self.continued.into_iter().chain(similar);
+        // A lab that continues one without clients may well add them.
+        related.filter_map(|lab| lab.system.requests.as_deref()).find(|all| !all.is_empty())
     }
 
     fn or_original<T: Clone + Default>(&self, own: Option<T>, part: fn(&Lab) -> &T) -> T {

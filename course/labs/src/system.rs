@@ -4,7 +4,7 @@
 use std::ops::RangeInclusive;
 
 use crate::{
-    FolderError, LabFolder,
+    FolderError, LabFolder, ProposedRequest,
     document::{Field, Table},
     manifest::{lab_name, manifest_of},
 };
@@ -25,6 +25,9 @@ pub struct System {
     pub worker_count: u16,
     /// The usual port of the first node. The others have the next ones.
     pub port: u16,
+    /// The requests that its page proposes. The list is empty if the nodes have no clients, and `None` if it is
+    /// unknown which requests they handle.
+    pub requests: Option<Vec<ProposedRequest>>,
 }
 
 /// A server of a [`System`].
@@ -120,6 +123,7 @@ impl Default for System {
             nodes: Self::numbered_nodes(3),
             worker_count: 0,
             port: 3001,
+            requests: None,
         }
     }
 }
@@ -162,7 +166,13 @@ impl System {
         }
         let page = keys.read("page", |field| SystemPage::read(field, &SystemPage::OF_LABS))?;
         let worker_count = read_worker_count(&keys, &nodes)?;
-        Ok(Self { page: page.unwrap_or(usual.page), nodes, worker_count, port: usual.port })
+        Ok(Self {
+            page: page.unwrap_or(usual.page),
+            nodes,
+            worker_count,
+            port: usual.port,
+            requests: None,
+        })
     }
 
     /// Reads the system in the manifest of a project, whose nodes have names and variables.
@@ -182,6 +192,7 @@ impl System {
                 port: read_number(keys.require("port")?, 1024..=65_000)?,
                 worker_count: read_worker_count(&keys, &nodes)?,
                 nodes,
+                requests: None,
             })
         })
     }

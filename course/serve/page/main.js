@@ -9,7 +9,7 @@ import { drawNodes, showNodes } from "./nodes.js";
 import { exchanges, isFrench, say, showChildren } from "./parts.js";
 import { lines, ownPages } from "./project.js";
 import { queue } from "./queue.js";
-import { requests } from "./requests.js";
+import { noClients, requests } from "./requests.js";
 import { shop } from "./shop.js";
 import { store } from "./store.js";
 import { chooser, drawSystem, refreshSystem } from "./system.js";
@@ -28,12 +28,14 @@ const OF_PROJECTS = [
   { name: "lines", pages: ["lines"], make: lines },
   { name: "own", pages: ["served", "replicas", "file"], make: ownPages },
 ];
+const NO_CLIENTS = { name: "none", make: noClients };
 
 const lab = settings.lab ?? "";
 const ofProject = OF_PROJECTS.find(({ pages }) => pages.includes(settings.page));
 const fitting = OF_LABS.filter(({ name, pages }) => name === "requests" || pages.includes(settings.page));
-// If the lab has a client of its own, those of other labs would only get errors.
-const offered = fitting.length > 1 ? fitting : OF_LABS;
+const hasClients = settings.requests?.length !== 0;
+// If it is known what the program handles, the clients of other labs would only get errors.
+const offered = fitting.length > 1 || settings.requests ? fitting : OF_LABS;
 const links = offered.map(({ name, title }) => element("a", { href: `#${name}` }, title));
 const [heading, summary, place] = [element("h1"), element("p", { id: "summary" }), element("div", { id: "client" })];
 /** @type {Map<string, import("./parts.js").Client>} */
@@ -42,7 +44,7 @@ const made = new Map();
 /** The client that the address names. It is made once, so a chat stays connected while another one is shown. */
 function chosenClient() {
   const named = OF_LABS.find(({ name }) => `#${name}` === location.hash);
-  const { name, make } = ofProject ?? named ?? fitting[0];
+  const { name, make } = ofProject ?? named ?? (hasClients ? fitting[0] : NO_CLIENTS);
   const client = made.get(name) ?? make();
   made.set(name, client);
   return { name, client };
@@ -109,8 +111,9 @@ async function repeat(refresh) {
 document.documentElement.lang = isFrench ? "fr" : "en";
 const history = element("h3", {}, say("Your requests", "Vos requêtes"));
 const otherLanguage = element("a", { href: say("?lang=fr", "?lang=en") }, say("Français", "English"));
-const tabs = element("nav", { class: "tabs" }, ...(ofProject ? [] : links));
-const card = element("section", { class: "card" }, ofProject ? null : chooser, place, history, exchanges);
+const tabs = element("nav", { class: "tabs" }, ...(ofProject || !hasClients ? [] : links));
+const hasChooser = !ofProject && hasClients;
+const card = element("section", { class: "card" }, hasChooser ? chooser : null, place, history, exchanges);
 document.body.append(element("header", {}, heading, tabs, summary, otherLanguage));
 if (settings.hasControls) {
   const [toolbar, system] = drawSystem(() => chosenClient().client.onRestart?.());

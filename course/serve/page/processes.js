@@ -36,12 +36,12 @@ export function showOutput(view, lines) {
 /** @type {(process: Process, system: System, isIsolated: boolean) => HTMLButtonElement[]} */
 function buttonsFor(process, system, isIsolated) {
   const nodes = [process.name];
-  const power = isDown(process) ? faultButton(say("Start", "Démarrer"), "start", nodes)
+  const power = isDown(process) ? faultButton(say("Restart", "Redémarrer"), "start", nodes)
     : faultButton(say("Kill", "Tuer"), "kill", nodes);
   const pause = process.state === "paused" ? faultButton(say("Resume", "Reprendre"), "start", nodes)
     : faultButton("Pause", "pause", nodes);
   pause.disabled = isDown(process);
-  const links = isIsolated ? faultButton(say("Reconnect", "Reconnecter"), "heal", nodes)
+  const links = isIsolated ? faultButton(say("Heal", "Rétablir"), "heal", nodes)
     : faultButton(say("Isolate", "Isoler"), "isolate", nodes);
   links.hidden = system.nodes.length === 1;
   return [power, pause, links];

@@ -24,7 +24,7 @@ const changed = element("small", { id: "changed", hidden: true },
 const hint = element("small", {},
   say("Click a link to cut or heal it.", "Cliquez sur un lien pour le couper ou le rétablir."));
 const picture = drawPicture((names) => {
-  if (names.length === 1) return choose(shown?.nodes.findIndex(({ name }) => name === names[0]) ?? 0);
+  if (names.length === 1) return chooseNode(names[0]);
   const [one, other] = names;
   const isBroken = shown && (isCut(shown, one, other) || isCut(shown, other, one));
   act("/actions", { action: isBroken ? "heal" : "cut", nodes: names });
@@ -55,6 +55,12 @@ function choose(index) {
   if (index >= settings.ports.length) return;
   moveTo(index);
   for (const [at, it] of chooser.querySelectorAll("button").entries()) it.ariaPressed = `${at === index}`;
+}
+
+/** Sends the next requests to this node. Only the page of `archipel lab up` has that choice. @param {string} name */
+export function chooseNode(name) {
+  const index = shown?.nodes.findIndex((node) => node.name === name) ?? -1;
+  if (index >= 0) choose(index);
 }
 
 /** @param {Process[]} nodes */

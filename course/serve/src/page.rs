@@ -7,8 +7,8 @@ use hyper::{
     header::{ACCEPT, CACHE_CONTROL, CONTENT_SECURITY_POLICY, LOCATION, X_CONTENT_TYPE_OPTIONS},
     http::{HeaderValue, request::Parts},
 };
-use labs::System;
-use serde_json::json;
+use labs::{ProposedRequest, System};
+use serde_json::{Value, json};
 use tester::language::Language;
 
 const PATH: &str = "/page/";
@@ -82,10 +82,12 @@ impl Page {
         }
         let name = match path.strip_prefix(PATH)? {
             "settings" => {
+                let requests = self.system.requests.as_ref();
+                let requests = requests.map(|all| all.iter().map(describe).collect::<Vec<_>>());
                 let settings = json!({
                     "lab": self.lab, "language": language.tag(), "ports": self.ports,
                     "page": self.system.page.name(), "hasFailover": self.system.has_failover(),
-                    "hasControls": self.has_controls,
+                    "hasControls": self.has_controls, "requests": requests,
                 });
                 return Some(ApiResponse::ok(&settings));
             }
@@ -103,4 +105,8 @@ impl Page {
             .header(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
         Some(response)
     }
+}
+
+fn describe(request: &ProposedRequest) -> Value {
+    json!({ "type": request.kind, "fields": request.fields, "node": request.node })
 }

@@ -5,11 +5,13 @@
 //!                               │          │
 //!                            requests     plan       the manifest's `system` as commands and variables
 //! ```
-//! The page sends the requests of its client straight to the nodes, so no cut affects them.
+//! The page sends the requests of its client straight to the nodes, so no cut affects them. If the folder's system
+//! runs already, `second_start` takes the place of all this.
 
 mod plan;
 mod requests;
 mod running;
+mod second_start;
 mod sentences;
 mod server;
 
@@ -19,7 +21,7 @@ use std::{
     path::{Path, PathBuf},
     sync::Arc,
     thread,
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use clap::{Args, value_parser};
@@ -36,7 +38,7 @@ use serde_json::json;
 use tester::translate;
 use tokio::{sync::watch, time::sleep};
 
-use self::{plan::Plan, running::RunningSystem, server::Server};
+use self::{plan::Plan, running::RunningSystem, second_start::FoundSystem, server::Server};
 use super::{
     course::LanguageOption,
     terminal::{command_error, say},
@@ -47,6 +49,10 @@ use super::{
 const PAGE_PORT: u16 = 7600;
 /// How often the processes are examined.
 const WATCH_INTERVAL: Duration = Duration::from_millis(100);
+/// How long a second command waits for the system of its folder to finish starting or stopping.
+const BUSY_TIMEOUT: Duration = Duration::from_secs(10);
+const ALREADY_RUNNING: [&str; 2] =
+    ["The system of this folder is already running.", "Le système de ce dossier tourne déjà."];
 
 /// Run your whole system on this machine, and break it on its page.
 ///
@@ -96,16 +102,32 @@ pub(crate) fn run(options: &UpOptions) -> CommandResult {
 }
 
 async fn serve(options: &UpOptions) -> CommandResult {
-    let (folder, language) = (LearnerFolder::at(&options.folder), options.language.get());
-    let own_folder = folder.file(OWN_FOLDER);
+    let language = options.language.get();
+    let own_folder = LearnerFolder::at(&options.folder).file(OWN_FOLDER);
     let unwritable = |error| command_error(CourseError::of_file(&error, &own_folder));
-    let usual = options.port.is_none().then(|| listen(&format!("127.0.0.1:{PAGE_PORT}")).ok());
-    let listener =
-        usual.flatten().map_or_else(|| listen("127.0.0.1:0"), Ok).map_err(cannot_start)?;
-    let access = Access::new(listener.local_addr().map_err(cannot_start)?.port());
-    let plan = Plan::new(folder, access.port, language).map_err(command_error)?;
-    let Some(_lock) = lock(&own_folder).map_err(unwritable)? else {
-        return open_running(options, &own_folder);
+    let deadline = Instant::now() + BUSY_TIMEOUT;
+    // Each attempt asks for the usual port again, which a system that is stopping is about to release.
+    let (listener, access, plan, _lock) = loop {
+        let usual = options.port.is_none().then(|| listen(&format!("127.0.0.1:{PAGE_PORT}")).ok());
+        let listener =
+            usual.flatten().map_or_else(|| listen("127.0.0.1:0"), Ok).map_err(cannot_start)?;
+        let access = Access::new(listener.local_addr().map_err(cannot_start)?.port());
+        let folder = LearnerFolder::at(&options.folder);
+        let plan = Plan::new(folder, access.port, language).map_err(command_error)?;
+        if let Some(lock) = lock(&own_folder).map_err(unwritable)? {
+            break (listener, access, plan, lock);
+        }
+        if let Some(found) = second_start::update(&own_folder).await? {
+            open_running(options, &found);
+            return Ok(Exit::Success);
+        }
+        if Instant::now() >= deadline {
+            return Err(CommandError::new(
+                Exit::TemporaryFailure,
+                language.choose(ALREADY_RUNNING),
+            ));
+        }
+        sleep(WATCH_INTERVAL).await;
     };
     let connections_max = framework::raise_open_files(server::CONNECTIONS_MAX);
     let first_port =
@@ -164,18 +186,15 @@ fn lock(own_folder: &Path) -> io::Result<Option<File>> {
     Ok((!matches!(file.try_lock(), Err(TryLockError::WouldBlock))).then_some(file))
 }
 
-fn open_running(options: &UpOptions, own_folder: &Path) -> CommandResult {
-    let text = options.language.get().choose([
-        "The system of this folder is already running.",
-        "Le système de ce dossier tourne déjà.",
-    ]);
-    let access = AccessFile::read(own_folder)
-        .ok_or_else(|| CommandError::new(Exit::TemporaryFailure, text))?;
+fn open_running(options: &UpOptions, found: &FoundSystem) {
     if !options.attached {
-        say(text);
+        let language = options.language.get();
+        say(language.choose(ALREADY_RUNNING));
+        if found.is_restarted {
+            say(language.choose(sentences::RESTARTED));
+        }
     }
-    announce(options, &access);
-    Ok(Exit::Success)
+    announce(options, &found.access);
 }
 
 /// Prints the address of the page, and opens it.

@@ -137,10 +137,7 @@ impl RunningSystem {
     pub(super) fn restart(&mut self) -> Result<String, String> {
         self.reload_and_kill()?;
         self.start_all();
-        Ok(self.record(self.plan.language.choose([
-            "All processes restart with the saved program, and keep their disks.",
-            "Tous les processus redémarrent avec le programme enregistré, et gardent leur disque.",
-        ])))
+        Ok(self.record(self.plan.language.choose(sentences::RESTARTED)))
     }
 
     /// The same with empty disks and without cuts.

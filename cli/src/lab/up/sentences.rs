@@ -5,6 +5,11 @@ use tester::{language::Language, translate};
 
 use super::{plan::Plan, running::RunningSystem};
 
+pub(super) const RESTARTED: [&str; 2] = [
+    "All processes restart with the saved program, and keep their disks.",
+    "Tous les processus redémarrent avec le programme enregistré, et gardent leur disque.",
+];
+
 /// Lists the processes with their addresses, and says so if those are not the expected ones.
 pub(super) fn addresses(system: &RunningSystem, chosen_port: Option<u16>) -> String {
     let Plan { name, names, language, .. } = &*system.plan;

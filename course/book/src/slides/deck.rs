@@ -52,7 +52,7 @@ fn agenda(session: &CourseSession, language: Language) -> String {
 
 fn insert(kind: &str, name: &str, language: Language, up: &str) -> Result<String, String> {
     match kind {
-        "question" | "review" | "exercise" => quiz(kind, name, language, up),
+        "question" | "exercise" => quiz(kind, name, language, up),
         "walkthrough" => Ok(walkthroughs::steps(name, language)?.iter().map(step).collect()),
         "code" => Ok(without_comments(&code::excerpts(name, language)?)),
         "program" => {

@@ -25,8 +25,7 @@ pub(super) struct LetteredChoice {
 impl Slide {
     /// What the slide asks, if anything.
     pub(super) fn quiz(&self, language: Language) -> Result<Option<Quiz>, String> {
-        let insert =
-            self.inserts().find(|(kind, _)| ["question", "review", "exercise"].contains(kind));
+        let insert = self.inserts().find(|(kind, _)| ["question", "exercise"].contains(kind));
         insert.map(|(kind, name)| Quiz::of(kind, name, language)).transpose()
     }
 }
@@ -40,8 +39,7 @@ impl Quiz {
             choices: Vec::new(),
         };
         if let Some(it) = questions().iter().find(|question| question.id == name) {
-            let id = if kind == "review" { format!("review-{name}") } else { name.to_owned() };
-            return new(&it.asks, &it.why).with_answers(&id, &it.answers, language);
+            return new(&it.asks, &it.why).with_answers(name, &it.answers, language);
         }
         let exercise = exercises().iter().find(|exercise| exercise.id == name);
         let exercise = exercise.ok_or_else(|| format!("there is no {kind} {name}"))?;

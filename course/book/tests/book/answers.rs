@@ -55,7 +55,8 @@ fn every_question_has_one_right_answer() {
         check_answers(&question.id, &question.answers);
     }
     let runs = questions().iter().filter(|question| matches!(question.answers, Answers::Run(..)));
-    assert!(runs.count() * 3 >= questions().len(), "too few questions are about runs");
+    let of_lessons = questions().iter().filter(|question| question.chapter != "sessions");
+    assert!(runs.count() * 3 >= of_lessons.count(), "too few questions are about runs");
 }
 
 #[test]

@@ -104,7 +104,10 @@ fn resolve(page: &str, link: &str) -> String {
 
 #[test]
 fn each_chapter_asks_questions_of_different_kinds() {
-    let chapters: BTreeSet<&str> = questions().iter().map(|question| &*question.chapter).collect();
+    let mut chapters: BTreeSet<&str> =
+        questions().iter().map(|question| &*question.chapter).collect();
+    // This file has the reviews of all sessions.
+    chapters.remove("sessions");
     assert!(!chapters.is_empty());
     for chapter in chapters {
         let asked = questions().iter().filter(|question| question.chapter == chapter);

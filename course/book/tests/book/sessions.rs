@@ -1,6 +1,10 @@
 //! The ten sessions fit into their time, come in a sound order, and reach every page.
 
-use book::{Contents, CourseSession, Language, SessionPart, file, sessions, site_file};
+use std::collections::BTreeSet;
+
+use book::{
+    Contents, CourseSession, Language, SessionPart, exercises, file, questions, sessions, site_file,
+};
 use labs::{CodeLanguage, Lab, Version};
 
 fn page(session: &CourseSession) -> &'static str {
@@ -53,9 +57,61 @@ fn ten_sessions_have_seven_parts_with_three_questions_a_figure_and_code_to_write
         assert!(load("diagram").figures > 0, "{name}");
         assert!(load("exercise").lines_written > 0, "{name}");
         let (first, review) = &session.parts(Language::English)[0];
-        let asked = review.matches("{{#review ").count() + review.matches("{{#question ").count();
+        let asked = review.matches("{{#question ").count();
         assert_eq!((first.id, asked), ("review", 3), "{name}");
     }
+}
+
+#[test]
+fn each_session_begins_with_its_learning_objectives_which_its_first_slide_shows_too() {
+    for language in Language::ALL {
+        for session in sessions() {
+            let name = format!("{}/{}", language.tag(), session.path);
+            let (opening, _) = file(&name).unwrap().split_once("{{#part ").unwrap();
+            let lead = language.choose(["you can:\n\n- ", "vous saurez :\n\n- "]);
+            assert!(opening.contains(lead), "{name}");
+            assert!(session.slides(language)[0].body.contains("{{#list}}"), "{name}");
+        }
+    }
+}
+
+/// The share of their longer words that two texts have in common, in percent of those of the shorter text.
+fn similarity(one: &str, other: &str) -> usize {
+    let [one, other] = [one, other].map(|text| {
+        let words = text.split(|letter: char| !letter.is_alphabetic());
+        let long_words = words.filter(|word| word.chars().count() > 3);
+        long_words.map(str::to_lowercase).collect::<BTreeSet<_>>()
+    });
+    100 * one.intersection(&other).count() / one.len().min(other.len()).max(1)
+}
+
+#[test]
+fn no_review_repeats_or_rewords_another_question() {
+    const SIMILARITY_MAX: usize = 60;
+    let contents = Contents::of(Language::English);
+    let pages = contents.pages().filter_map(|page| file(&format!("en/{}", page.path)));
+    let whole_book: String = pages.collect();
+    let of_questions = questions().iter().map(|question| (&question.id, &question.asks));
+    let of_exercises = exercises().iter().map(|exercise| (&exercise.id, &exercise.asks));
+    let asked: Vec<_> = of_questions.chain(of_exercises).collect();
+    let mut reworded = Vec::new();
+    for session in sessions() {
+        let (_, review) = &session.parts(Language::English)[0];
+        for insert in review.lines().filter(|line| line.starts_with("{{#question ")) {
+            assert_eq!(whole_book.matches(insert).count(), 1, "{insert} is asked elsewhere too");
+            let id = insert.trim_start_matches("{{#question ").trim_end_matches("}}");
+            let (_, own) = asked.iter().find(|(known, _)| *known == id).unwrap();
+            for (other_id, other) in asked.iter().filter(|(known, _)| *known != id) {
+                for language in Language::ALL {
+                    let percent = similarity(own.get(language), other.get(language));
+                    if percent > SIMILARITY_MAX {
+                        reworded.push(format!("{id} has {percent}% of the words of {other_id}"));
+                    }
+                }
+            }
+        }
+    }
+    assert!(reworded.is_empty(), "{}", reworded.join("\n"));
 }
 
 #[test]

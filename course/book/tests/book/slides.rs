@@ -23,7 +23,7 @@ fn a_session_has_20_to_25_short_slides_that_are_alike_in_both_languages() {
 
 #[test]
 fn each_figure_and_question_of_a_session_is_on_a_slide_of_its_part() {
-    let kinds = ["figure", "diagram", "widget", "question", "review", "exercise", "walkthrough"];
+    let kinds = ["figure", "diagram", "widget", "question", "exercise", "walkthrough"];
     let is_shown =
         |line: &&str| kinds.iter().any(|kind| line.starts_with(&format!("{{{{#{kind} ")));
     for session in sessions() {
