@@ -1,4 +1,4 @@
-# The store without a leader on five nodes, at localhost:3001 to localhost:3005, with a volume for each node.
+# The leaderless store on five nodes, at localhost:3001 to localhost:3005, with a volume for each node.
 #
 #   docker compose -f deploy/compose-dynamo.yaml up --build --detach --wait
 #   curl -X PUT localhost:3001/key/color -d '{"value": "red"}'

@@ -1,4 +1,4 @@
-# The replicated store on three nodes: HTTP at localhost:3001 to localhost:3003, Redis at localhost:6379 to
+# The Redis-compatible store on three nodes: HTTP at localhost:3001 to localhost:3003, Redis at localhost:6379 to
 # localhost:6381, and a volume for each node.
 #
 #   docker compose -f deploy/compose-store.yaml up --build --detach --wait

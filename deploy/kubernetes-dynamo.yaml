@@ -1,4 +1,4 @@
-# The store without a leader on three nodes in Kubernetes: kubectl apply -f deploy/kubernetes-dynamo.yaml
+# The leaderless store on three nodes in Kubernetes: kubectl apply -f deploy/kubernetes-dynamo.yaml
 #
 # Nodes that join later, or replace one that lost its volume, belong to the second StatefulSet: see
 # docs/deploy/kubernetes.md.

@@ -1,5 +1,5 @@
-//! A Rust client for archipel's clusters: producers and workers for the work queue, a client for the replicated store
-//! and one for the chat.
+//! A Rust client for archipel's clusters: producers and workers for the work queue, a client for the Redis-compatible
+//! store and one for the chat.
 //!
 //! ```no_run
 //! use archipel_client::{Error, NewTask, Queue, json};
@@ -21,7 +21,7 @@
 //! - A request takes effect once, however often it has to be sent.
 //! - A worker's lease is extended while it works. A worker that has lost its lease is stopped.
 //!
-//! [`Store`] is a client of the replicated store. It can cache what it reads until the value changes.
+//! [`Store`] is a client of the Redis-compatible store. It can cache what it reads until the value changes.
 //!
 //! The feature `chat` adds `Chat`, a user in a room of the chat.
 //!

@@ -27,7 +27,7 @@ const DHT_REPEATED_SEEDS: Range<u64> = 0..2;
 const MARKET_SEEDS: Range<u64> = 0..20;
 const MARKET_REPEATED_SEEDS: Range<u64> = 0..2;
 
-/// The same for the store without a leader.
+/// The same for the leaderless store.
 const DYNAMO_SEEDS: Range<u64> = 0..40;
 const DYNAMO_REPEATED_SEEDS: Range<u64> = 0..4;
 

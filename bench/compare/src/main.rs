@@ -7,9 +7,9 @@
 //!           outcome ──▶ table, JSON, plot
 //! ```
 //! `cargo xtask versus etcd` builds what is needed and runs this program. The same works with `queue` for work queues
-//! (`queue/`), `redis` for the replicated store (`store/`) and `chat` for the chat (`chat.rs`). Without a name, it
-//! prints the tables of all of them (`summary/`), and `growth` measures ours at two sizes (`growth/`). The null server
-//! uses the same gRPC library, flushes each batch of puts, and does nothing else.
+//! (`queue/`), `redis` for the Redis-compatible store (`store/`) and `chat` for the chat (`chat.rs`). Without a name,
+//! it prints the tables of all of them (`summary/`), and `growth` measures ours at two sizes (`growth/`). The null
+//! server uses the same gRPC library, flushes each batch of puts, and does nothing else.
 //!
 //! All of them share the options in `options.rs`, and print their results with `table.rs`.
 
@@ -57,13 +57,13 @@ struct CommandLine {
 enum Comparison {
     /// Compare each system with its peer
     ///
-    /// The key/value store with etcd (three nodes each), the replicated store with Redis and Valkey, the work queue
-    /// with beanstalkd and the chat with ngircd (one node each). The tables have the medians of the rounds, with their
-    /// range.
+    /// The key/value store with etcd (three nodes each), the Redis-compatible store with Redis and Valkey, the work
+    /// queue with beanstalkd and the chat with ngircd (one node each). The tables have the medians of the rounds, with
+    /// their range.
     All(summary::Settings),
     /// Compare the work queue with beanstalkd, Redis and NATS
     Queue(queue::Plan),
-    /// Compare the replicated store with Redis and Valkey
+    /// Compare the Redis-compatible store with Redis and Valkey
     Store(store::Plan),
     /// Compare the chat with ngircd and Redis, by `archipel bench chat`
     Chat(chat::Plan),

@@ -1,4 +1,4 @@
-//! Requests and responses of the store without a leader.
+//! Requests and responses of the leaderless store.
 
 use std::collections::BTreeMap;
 

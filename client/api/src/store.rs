@@ -1,4 +1,4 @@
-//! Requests and responses of the replicated store.
+//! Requests and responses of the Redis-compatible store.
 
 use crate::{Integer, RawJson, scalar::DIGITS};
 

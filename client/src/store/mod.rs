@@ -1,4 +1,4 @@
-//! [`Store`]: a client of the replicated store in Redis' protocol, with an optional client-side cache.
+//! [`Store`]: a client of the Redis-compatible store in Redis' protocol, with an optional client-side cache.
 
 mod cache;
 mod reply;
@@ -36,7 +36,7 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(15);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
-/// A client of the replicated store. Clones share one connection, and use it one at a time.
+/// A client of the Redis-compatible store. Clones share one connection, and use it one at a time.
 ///
 /// ```no_run
 /// use archipel_client::{Error, Store};

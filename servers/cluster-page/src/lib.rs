@@ -7,7 +7,7 @@
 //!      ├─ findings.js    what is wrong, and what to do
 //!      ├─ nodes.js       the nodes, their connections and their logs; picture.js draws them
 //!      ├─ charts.js      the metrics of the last quarter of an hour; chart.js draws one
-//!      ├─ panels.js      what the system has stored; ring.js draws where the store without a leader has it
+//!      ├─ panels.js      what the system has stored; ring.js draws where the leaderless store has it
 //!      ├─ controls.js    faults, on a cluster of `archipel up`: they are chosen in the same picture
 //!      └─ recording.js   the last inputs of all nodes
 //! ```

@@ -1,4 +1,4 @@
-//! The store without a leader over HTTP. Any node serves any key.
+//! The leaderless store over HTTP. Any node serves any key.
 //!
 //! ```text
 //! PUT    /key/{key}      {value, context?}        200 {key, value, context, nodes}

@@ -1,4 +1,4 @@
-//! The replicated store over HTTP. The interface is that of the course's chapter 3, with its mistakes corrected.
+//! The Redis-compatible store over HTTP. The interface is that of the course's chapter 3, with its mistakes corrected.
 //!
 //! ```text
 //! GET    /key/{key}            200 {key, value}             404 if it does not exist

@@ -1,5 +1,5 @@
-//! The replicated store for Redis clients. Every node accepts every command and forwards writes to the leader, so the
-//! whole cluster looks like one Redis server.
+//! The Redis-compatible store for Redis clients. Every node accepts every command and forwards writes to the leader, so
+//! the whole cluster looks like one Redis server.
 //!
 //! ```text
 //!   bytes ─▶ Decoder ─▶ Client ─┬▶ pipeline     all that arrive together: one log entry, or one read view

@@ -42,7 +42,7 @@ impl ReplicatedStore {
     }
 }
 
-/// The server of a node of the replicated store.
+/// The server of a node of the Redis-compatible store.
 pub type StoreServer = framework::SystemServer<ReplicatedStore>;
 
 impl SystemService for ReplicatedStore {

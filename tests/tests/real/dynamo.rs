@@ -1,4 +1,4 @@
-//! The store without a leader: shopping carts that are filled while nodes are killed, paused and cut off.
+//! The leaderless store: shopping carts that are filled while nodes are killed, paused and cut off.
 
 use std::{
     collections::BTreeSet,

@@ -1,4 +1,4 @@
-//! The store without a leader with a link that stays cut, while both of its ends reach the other nodes.
+//! The leaderless store with a link that stays cut, while both of its ends reach the other nodes.
 
 use harness::{Cluster, http::Client, wait_for, wait_until};
 use serde_json::json;

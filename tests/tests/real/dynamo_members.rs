@@ -1,4 +1,4 @@
-//! Nodes of the store without a leader that run but are excluded: removed ones, and old copies of a data folder.
+//! Nodes of the leaderless store that run but are excluded: removed ones, and old copies of a data folder.
 
 use std::fs;
 

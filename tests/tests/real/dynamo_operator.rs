@@ -1,4 +1,4 @@
-//! What an operator of the store without a leader uses: the choice of N, listings, metrics and the comparison.
+//! What an operator of the leaderless store uses: the choice of N, listings, metrics and the comparison.
 
 use std::collections::BTreeMap;
 

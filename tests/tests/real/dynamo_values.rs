@@ -1,4 +1,4 @@
-//! The store without a leader: a key that grows by merging.
+//! The leaderless store: a key that grows by merging.
 
 use harness::{Cluster, wait_for, wait_until};
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-//! Compares our replicated store with Redis itself: both get the same requests, and ours is tested with existing
+//! Compares our Redis-compatible store with Redis itself: both get the same requests, and ours is tested with existing
 //! clients.
 //!
 //! ```text

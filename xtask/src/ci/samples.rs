@@ -31,8 +31,8 @@ pub(super) const LABS: &[&str] = &[
 ];
 
 pub(super) const FAULTS: &[&str] = &[
-    // Kills under load: the key/value store, the queue, the replicated store, the chat, the shop and its bank, the
-    // store without a leader, and the hash table's peers.
+    // Kills under load: the key/value store, the queue, the Redis-compatible store, the chat, the shop and its bank,
+    // the leaderless store, and the hash table's peers.
     "no_acknowledged_write_is_lost_and_no_read_is_stale_after_kills",
     "nothing_is_lost_or_held_twice_while_leaders_die",
     "celery_does_all_tasks_while_the_leader_is_killed",

@@ -1,4 +1,4 @@
-//! The store without a leader: a node that is cut off accepts a write, and later has those of the others too.
+//! The leaderless store: a node that is cut off accepts a write, and later has those of the others too.
 
 use super::{
     cluster::{Cluster, CommandOutput, ensure, wait_until},
@@ -6,7 +6,7 @@ use super::{
 };
 
 pub(super) const MERGE: Exercise = Exercise {
-    name: "a store without a leader",
+    name: "a leaderless store",
     shows: "a node that was cut off and the other four accepted writes, and both remained",
     play: write_on_both_sides,
 };

@@ -65,7 +65,7 @@ const FIVE: Layout = Layout { file: "compose-5.yaml", container: "raft-node", no
 /// The work queue, with a producer and workers.
 const QUEUE: Layout = Layout { file: "compose-queue.yaml", container: "queue-node", nodes: 3 };
 
-/// The replicated store, including its Redis port.
+/// The Redis-compatible store, including its Redis port.
 const STORE: Layout = Layout { file: "compose-store.yaml", container: "store-node", nodes: 3 };
 
 /// The shop and the bank, with all their nodes in one container.
@@ -74,7 +74,7 @@ const SHOP: Layout = Layout { file: "compose-shop.yaml", container: "shop", node
 /// The distributed hash table.
 const DHT: Layout = Layout { file: "compose-dht.yaml", container: "dht-node", nodes: 5 };
 
-/// The store without a leader.
+/// The leaderless store.
 const DYNAMO: Layout = Layout { file: "compose-dynamo.yaml", container: "dynamo-node", nodes: 5 };
 
 /// The chat behind one address.

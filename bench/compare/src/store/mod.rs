@@ -1,5 +1,5 @@
-//! `archipel-compare store`: compares the replicated store with Redis, on the same disk and under `redis-benchmark`.
-//! Each write is flushed before it is acknowledged.
+//! `archipel-compare store`: compares the Redis-compatible store with Redis, on the same disk and under
+//! `redis-benchmark`. Each write is flushed before it is acknowledged.
 //!
 //! ```text
 //!   plan ──▶ rounds ──▶ server       Redis, Valkey, Redis with a replica, ours with one node and with three

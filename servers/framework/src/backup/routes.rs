@@ -14,7 +14,7 @@ use crate::{
     system::BoxFuture,
 };
 
-/// How much longer than other requests a part may take: a store without a leader may wait for replicas twice.
+/// How much longer than other requests a part may take: a leaderless store may wait for replicas twice.
 const PART_WAIT: Duration = Duration::from_secs(3);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

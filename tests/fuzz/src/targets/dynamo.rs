@@ -1,4 +1,4 @@
-//! Messages, commands and requests of the store without a leader. The changes of clients are also made, on two replicas
+//! Messages, commands and requests of the leaderless store. The changes of clients are also made, on two replicas
 //! and with any context that a client can make up.
 
 use dynamo::{

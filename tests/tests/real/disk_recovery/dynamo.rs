@@ -1,4 +1,4 @@
-//! The store without a leader, which writes a whole object again for each small change.
+//! The leaderless store, which writes a whole object again for each small change.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! The replicated store, in which a short command can write more than the disk has.
+//! The Redis-compatible store, in which a short command can write more than the disk has.
 
 use std::thread;
 

@@ -1,4 +1,4 @@
-//! The replicated store over HTTP on real nodes, and the cache of the Rust client.
+//! The Redis-compatible store over HTTP on real nodes, and the cache of the Rust client.
 
 mod levels;
 mod library;

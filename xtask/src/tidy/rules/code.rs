@@ -14,7 +14,7 @@ enum Scope {
     Shipped,
     /// The shipped code of the core crates.
     Core,
-    /// The same without the replicated store, because numbers in Redis are floats.
+    /// The same without the Redis-compatible store, because numbers in Redis are floats.
     CoreWithoutStore,
     /// The shipped code of the services.
     Services,
