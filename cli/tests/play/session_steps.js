@@ -8,6 +8,9 @@
   const isFrench = document.documentElement.lang === "fr";
   const isBook = document.querySelector("article") !== null;
 
+  /** A check reports nothing during a long random run, which takes minutes in the debug program on a busy machine. */
+  const SILENCE_MAX_MS = 600_000;
+  const POLL_MS = 200;
   const CONTROLS = "button, a, input, select";
   const SCOPES = {
     page: "body", editor: ".lab.current .bench", result: ".lab.current .result", player: ".lab-player iframe",
@@ -115,6 +118,7 @@
     /** Opens a part with the link at the end of the one before. @param {string} id */
     async part(id) {
       this.within("page");
+      this.instruction = null;
       const link = this.section?.querySelector(":scope > .next a");
       if (link && location.hash !== `#${id}`) {
         this.look(link, "Next");
@@ -280,11 +284,15 @@
     }
 
     /** Waits for the end of a check. @param {string} text */
-    verdict(text) {
+    async verdict(text) {
       const result = document.querySelector(SCOPES.result);
       if (result.ariaBusy === "true") {
-        expect(result.textContent !== this.progress, "the check makes no progress");
-        this.progress = result.textContent;
+        if (result.textContent !== this.progress) {
+          this.progress = result.textContent;
+          this.progressAt = Date.now();
+        }
+        expect(Date.now() - this.progressAt < SILENCE_MAX_MS, "the check makes no progress");
+        await new Promise((resolve) => { setTimeout(resolve, POLL_MS); });
         return "progress";
       }
       if (!plain(result.innerText).includes(text)) this.complaints.push(`the check says: ${result.innerText}`);
