@@ -77,7 +77,7 @@ impl<'a> RunningExample<'a> {
         let folder = format!("{name}-{language}");
         let copy = learner.home().join(&folder);
         fs::create_dir(&copy)?;
-        for entry in folder_listing::read_dir(&original.join(language))? {
+        for entry in folder_listing::read_dir(original.join(language))? {
             let entry = entry?;
             // Folders come from a run without Docker: they hold its data or its packages.
             if entry.path().is_file() {
