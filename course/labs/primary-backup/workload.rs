@@ -54,7 +54,8 @@ impl PrimaryBackup {
 
     fn is_failover(&self) -> bool {
         let power_cut = ActionKind::Node(NodeAction::PowerCut, 0);
-        self.options.node_count > 1 && self.options.actions.iter().any(|action| action.kind == power_cut)
+        self.options.node_count > 1
+            && self.options.actions.iter().any(|action| action.kind == power_cut)
     }
 
     /// The final requests of a client. The first client of each node has its index.

@@ -57,8 +57,8 @@ fn execute<N: Node>(task: BlockingTask, shared: &Shared<N>) {
         BlockingTask::StoreDisks { file, text } => {
             if let Err(error) = disk_files::write(&shared.layout, file, &text) {
                 shared.notices.send(&format!(
-                    "Cannot write the file `{file}`: {error}. When this node stops, it forgets what it has learned about \
-                     the disks of the other nodes."
+                    "Cannot write the file `{file}`: {error}. When this node stops, it forgets what it has learned \
+                     about the disks of the other nodes."
                 ));
             }
         }

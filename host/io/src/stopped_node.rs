@@ -28,9 +28,9 @@ pub struct StoppedNode {
     pub node: NodeId,
     /// The configuration at the end of the log.
     pub membership: Membership,
-    /// Which of the nodes could elect that node: those whose logs are intact, whose folders are no old copies, and whose
-    /// disks belong to the configuration. If they are a majority, the log contains every entry that was ever committed
-    /// (§5.4.3).
+    /// Which of the nodes could elect that node: those whose logs are intact, whose folders are not old copies, and
+    /// whose disks belong to the configuration. If they are a majority, the log contains every entry that was ever
+    /// committed (§5.4.3).
     pub electors: BTreeSet<NodeId>,
     _folders: Vec<Folder>,
 }
