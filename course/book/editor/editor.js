@@ -83,10 +83,11 @@ export class Editor {
     host.replaceChildren(frame);
 
     // A session hides all parts but one, and what is hidden cannot be scrolled.
-    let wasHidden = frame.clientHeight === 0;
+    let height = frame.clientHeight;
     new ResizeObserver(() => {
-      if (wasHidden) this.showLine(this.#lineAt(area.selectionStart));
-      wasHidden = frame.clientHeight === 0;
+      const cursorLine = this.#lineAt(area.selectionStart);
+      if (height === 0 || this.#isNewlyCovered(cursorLine, height)) this.showLine(cursorLine);
+      height = frame.clientHeight;
     }).observe(frame);
   }
 
@@ -147,6 +148,17 @@ export class Editor {
   focus() {
     this.#area.focus({ preventScroll: true });
     this.#frame.scrollIntoView({ block: "nearest" });
+  }
+
+  /**
+   * True if the editor has shrunk to make room for a result, and so hides this line. A line with an error comes first.
+   * @param {number} line @param {number} formerHeight
+   */
+  #isNewlyCovered(line, formerHeight) {
+    const row = this.#row(line);
+    if (!row || this.#rows.querySelector(".error-line")) return false;
+    const bottom = row.offsetTop + row.offsetHeight - this.#frame.scrollTop;
+    return bottom > this.#frame.clientHeight && bottom <= formerHeight;
   }
 
   /** @param {number} line */

@@ -43,7 +43,8 @@ class Lab {
     this.host = create("div", { className: "editor" });
     this.place = create("small", { className: "place" });
     this.result = create("div", { className: "result", tabIndex: 0, ariaLive: "polite" });
-    this.result.append(create("small", {}, `${texts.keys} ${texts.leaveEditor}`));
+    const status = listSolved().includes(lab) ? [create("strong", {}, texts.solvedBefore)] : withCode(texts.checkHere);
+    this.result.append(create("small", {}, ...status, ` ${texts.keys} ${texts.leaveEditor}`));
     this.runButton = button(texts.check, "run main", () => this.check());
     this.stopButton = Object.assign(button(texts.stop, "stop", () => this.session?.stop()), { disabled: true });
     const system = systemButton(() => this.save().then(() => this.program), this.result);

@@ -35,6 +35,7 @@ export function systemButton(save, result) {
     own.disabled = false;
   }
   const own = button(texts.runSystem, "run-system", start);
+  own.title = texts.explainSystem;
   own.hidden = !machine;
   return own;
 }

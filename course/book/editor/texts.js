@@ -9,7 +9,7 @@ const ENGLISH = {
   noSavedProgram: "You have not saved a program for this lab yet. Write one first, or use our solution as described "
     + "below.",
   check: "Check", stop: "Stop", run: "Run", edit: "Edit", reset: "Start again", download: "Download", load: "Load",
-  dock: "Beside the text", undock: "In the text", close: "Close", watch: "Watch the run", why: "Read why",
+  dock: "Two columns", undock: "One column", close: "Close", watch: "Watch the run", why: "Read why",
   hint: "Hint", scenes: "All scenes", showLine: "Show line", undo: "Undo", redo: "Redo",
   invisible: "no-break space or invisible character",
   nextTodo: "Next TODO", noTodo: "No TODO is left", nextSession: "Finish this session, then go on to",
@@ -22,6 +22,9 @@ const ENGLISH = {
   useFolder: "Use that folder",
   programMissing: "You have solved this lab before, but its program is not in this folder. Stop `archipel learn`, and "
     + "start it in the folder where you worked.",
+  checkHere: "Check tests your program, as `archipel lab check` does in a terminal.",
+  solvedBefore: "✓ This lab is already solved.",
+  explainSystem: "Starts your program as real processes, on a page where you can send it requests and break it",
   keys: "Ctrl+Enter checks. F8 goes to the next TODO.", leaveEditor: "Escape, then Tab leaves the editor.",
   loading: "Starting …",
   passed: "You have solved this lab.",
@@ -86,7 +89,7 @@ const FRENCH = {
   noSavedProgram: "Vous n'avez pas encore enregistré de programme pour ce TP. Écrivez-en un, ou prenez notre solution "
     + "comme indiqué ci-dessous.",
   check: "Vérifier", stop: "Arrêter", run: "Lancer", edit: "Modifier", reset: "Recommencer", download: "Télécharger",
-  load: "Charger", dock: "À côté du texte", undock: "Dans le texte", close: "Fermer", watch: "Voir l'exécution",
+  load: "Charger", dock: "Deux colonnes", undock: "Une colonne", close: "Fermer", watch: "Voir l'exécution",
   why: "Comprendre pourquoi", hint: "Indice", scenes: "Toutes les scènes", showLine: "Voir la ligne",
   undo: "Annuler", redo: "Rétablir", invisible: "espace insécable ou caractère invisible",
   nextTodo: "TODO suivant", noTodo: "Plus aucun TODO", nextSession: "Terminez cette séance, puis passez à la",
@@ -99,6 +102,9 @@ const FRENCH = {
   useFolder: "Utiliser ce dossier",
   programMissing: "Vous avez déjà réussi ce TP, mais son programme n'est pas dans ce dossier. Arrêtez "
     + "`archipel learn`, et relancez-le dans le dossier où vous avez travaillé.",
+  checkHere: "Vérifier teste votre programme, comme `archipel lab check` dans un terminal.",
+  solvedBefore: "✓ Ce TP est déjà réussi.",
+  explainSystem: "Lance votre programme en vrais processus, sur une page où vous pouvez l'interroger et le casser",
   keys: "Ctrl+Entrée vérifie. F8 passe au TODO suivant.", leaveEditor: "Échap puis Tab quitte l'éditeur.",
   loading: "Démarrage …",
   passed: "Vous avez réussi ce TP.",

@@ -44,7 +44,7 @@ const MEASURES: [Measure; 5] = [
     },
     Measure {
         key: "flushes",
-        label: ["flushes", "flushs"],
+        label: ["flushes of the disk", "flushs du disque"],
         decimals: 2,
         question: Some([
             "Does a node flush when nothing has changed, or once for each record where one flush would do?",
