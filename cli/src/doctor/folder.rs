@@ -72,7 +72,9 @@ pub(super) fn check(
     if findings.iter().all(|finding| finding.severity != Severity::Damaged) {
         findings.extend(entry::check(dir));
     }
-    if !leftovers.last_inputs.is_empty() {
+    // A node also saves its last inputs when it stops on an old copy of its folder, which is not a bug.
+    let is_old_copy = matches!(host_io::is_old_copy(dir), Ok(true));
+    if !leftovers.last_inputs.is_empty() && !is_old_copy {
         let files = join_paths(&leftovers.last_inputs);
         findings.push(Finding::problem(
             "broken-assertion",

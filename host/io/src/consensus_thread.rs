@@ -435,11 +435,12 @@ impl<N: Hosted> ConsensusThread<N> {
             }
             Effect::Role { role, term, leader } => self.update_role(now, role, term, leader),
             Effect::Stop(error @ FatalError::Storage(_)) => state.end = Some(End::Failed(error)),
-            Effect::Stop(error @ FatalError::LostAcknowledged { .. }) => {
-                mark_old_copy(&self.shared.layout, &self.shared.notices);
-                state.end = Some(End::Failed(error));
+            Effect::Stop(error) => {
+                if matches!(error, FatalError::LostAcknowledged { .. }) {
+                    mark_old_copy(&self.shared.layout, &self.shared.notices);
+                }
+                state.end = Some(End::Broken(error));
             }
-            Effect::Stop(error) => state.end = Some(End::Broken(error)),
         }
     }
 
