@@ -270,6 +270,9 @@ async function drawPaperFrame() {
   await captionShown;
   paperFrame = copyFrame();
   reportHeight();
+  // The next sentence may take a moment, and this one would contradict the picture meanwhile.
+  captionStep = undefined;
+  byId("caption").textContent = "";
   await player.seek(parameters.at);
 }
 
