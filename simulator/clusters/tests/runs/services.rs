@@ -96,5 +96,5 @@ fn dates_and_delays_keep_the_time_of_day_while_all_disks_stall() {
 #[test]
 fn a_system_without_services_refuses_the_option() {
     let error = "--seed 1 --system dht --services".parse::<Scenario>().unwrap_err();
-    assert!(error.to_string().contains("needs the system kv, queue, store or chat"), "{error}");
+    assert!(error.to_string().contains("needs the system kv, queue, redis or chat"), "{error}");
 }
