@@ -23,6 +23,7 @@ mod manifest;
 mod partner;
 mod project;
 mod server;
+mod stacks;
 pub mod stage;
 
 pub use cases::{Case, Expectation};
@@ -31,3 +32,4 @@ pub use check::{Check, StageResult, StageVerdict};
 pub use partner::Partner;
 pub use project::{Hint, Project, ProjectStage};
 pub use server::Server;
+pub use stacks::Stacks;

@@ -8,8 +8,10 @@ use std::{
 };
 
 use chaos::NodeConfig;
-use runner::{Program, ScratchFolder, Toolchain};
+use runner::{Program, ScratchFolder, Toolchain, stacks::Reporter};
 use tester::language::CodeLanguage;
+
+use crate::stacks::DUMP_EXTENSION;
 
 /// A program that can be started as a node, in any language.
 #[derive(Clone, Debug)]
@@ -92,10 +94,13 @@ impl Server {
             ("PYTHONBREAKPOINT", "0"),
             ("PYTHONDONTWRITEBYTECODE", "1"),
         ];
-        let env = env.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
+        let env = env.map(|(name, value)| (name.to_owned(), value.to_owned()));
+        let reporter = Reporter::new(&self.program, &format!("{{folder}}.{DUMP_EXTENSION}"));
+        let mut command = self.words();
+        command.splice(1..1, reporter.options);
         NodeConfig {
-            command: self.words(),
-            env,
+            command,
+            env: env.into_iter().chain(reporter.env).collect(),
             folder: self.folder.clone(),
             ..NodeConfig::default()
         }

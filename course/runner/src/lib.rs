@@ -24,6 +24,7 @@ mod program;
 mod real_time;
 mod replay;
 mod scratch;
+pub mod stacks;
 mod toolchain;
 mod traceback;
 mod usage;

@@ -57,6 +57,8 @@ const SHIM_FILES: &[(&str, &str)] = shim_files![
     "python/archipel_shim/slips.py",
     "python/archipel_shim/threads.py",
     "python/archipel_shim/windows.py",
+    "stacks/reporter.cjs",
+    "stacks/sitecustomize.py",
     "wasi/calls.cjs",
     "wasi/run.cjs",
     "wasi/turns.cjs",

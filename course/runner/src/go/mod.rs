@@ -12,7 +12,7 @@ pub use self::package::{MODULE_FILES, build_arguments, is_program, is_source, pa
 use crate::{
     ScratchFolder, Toolchain, find_on_path,
     installation::{numbers, version_of},
-    machine,
+    machine, stacks,
 };
 
 /// The toolchain of Go.
@@ -68,6 +68,17 @@ impl Build {
     /// # Errors
     /// A sentence, if Go is missing or cannot work on this machine.
     pub(crate) fn run(main: &Path, target: Target) -> Result<Self, String> {
+        if target != Target::Wasi {
+            let build = Self::compile(main, target, true)?;
+            if build.errors.is_none() {
+                return Ok(build);
+            }
+        }
+        // The errors that a learner sees must come from their own files alone.
+        Self::compile(main, target, false)
+    }
+
+    fn compile(main: &Path, target: Target, reports_stacks: bool) -> Result<Self, String> {
         let (shown, needed) = (main.display(), TOOLCHAIN.requirement());
         let (go, version) = compiler()
             .ok_or_else(|| format!("{shown} needs {needed} or later, which is not installed."))?;
@@ -85,7 +96,16 @@ impl Build {
         let output = folder.path().join("main").with_extension(extension);
         // A traceback needs whole paths, but no debugging information, which is slow to link.
         command.args(["build", "-buildvcs=false", "-trimpath=false", "-ldflags=-w", "-o"]);
-        command.arg(&output).args(build_arguments(main));
+        command.arg(&output);
+        let mut sources = build_arguments(main);
+        if reports_stacks {
+            let overlay = stacks::write_go_overlay(folder.path());
+            command.arg("-overlay").arg(overlay.map_err(|error| failure(&error.to_string()))?);
+            if sources != ["."] {
+                sources.push(stacks::GO_FILE.to_owned());
+            }
+        }
+        command.args(sources);
         command.current_dir(main.with_file_name("")).env("GOWORK", "off").stdin(Stdio::null());
         let result = command.output().map_err(|error| failure(&error.to_string()))?;
         let errors = (!result.status.success())
