@@ -12,6 +12,13 @@ use crate::{
 /// How the pages start a server in Python. None is the end of a later one.
 const PYTHON_COMMANDS: [&str; 4] =
     [".venv/bin/python main.py", ".venv\\Scripts\\python main.py", "python3 main.py", "py main.py"];
+/// How the pages ask to copy an example, and what they ask of a learner with another language.
+const INSTRUCTIONS: [(&str, &str); 4] = [
+    ("Add this server ", "Translate this server from Python, and add it "),
+    ("Add it to `main.py`", "Translate it from Python, and add it to `main.py`"),
+    ("Ajoutez ce serveur ", "Traduisez ce serveur écrit en Python, et ajoutez-le "),
+    ("Ajoutez-le à `main.py`", "Il est écrit en Python : traduisez-le, et ajoutez-le à `main.py`"),
+];
 /// Debian's package for the first word of a command.
 const PACKAGES: [(&str, &str); 7] = [
     ("java", "default-jdk-headless"),
@@ -62,6 +69,8 @@ pub(crate) fn replace_python(page: &str, tools: &str, command: &str) -> String {
     let page = PYTHON_COMMANDS
         .iter()
         .fold(choose(&page, CodeLanguage::Python), |page, it| page.replace(it, "\0"));
+    let page =
+        INSTRUCTIONS.iter().fold(page, |page, (copy, translate)| page.replace(copy, translate));
     let remarks = ["on Windows, ", "on Windows,\n", "sous Windows, ", "sous Windows,\n"];
     remarks
         .iter()

@@ -210,12 +210,13 @@ fn help(language: Language) -> &'static str {
         "`archipel lab check` starts your server, tries the stages in order, and tells you which one is next. Add\n\
          `--watch` to check again after every save, or `--stage 2` to check one stage alone. If you are stuck,\n\
          `archipel lab hint` gives a hint.{{typescript}} If your editor underlines `process` or the imports,\n\
-         `npm install --save-dev @types/node` gives it Node's types. The program runs without them.{{end}}",
+         `npm install --save-dev @types/node` gives it Node's types. The program runs without them. To start it with\n\
+         `node main.ts`, you need Node.js 22.18 or later.{{end}}",
         "`archipel lab check` lance votre serveur, essaie les étapes dans l'ordre, et vous indique la prochaine.\n\
          Ajoutez `--watch` pour revérifier à chaque enregistrement, ou `--stage 2` pour vérifier une seule étape. Si\n\
          vous bloquez, `archipel lab hint` donne un indice.{{typescript}} Si votre éditeur souligne `process` ou les\n\
          imports, `npm install --save-dev @types/node` lui fournit les types de Node. Le programme tourne aussi sans\n\
-         eux.{{end}}",
+         eux. Pour le lancer avec `node main.ts`, il faut Node.js 22.18 au minimum.{{end}}",
     ];
     language.choose(text)
 }
