@@ -151,14 +151,17 @@ fn lose_responses(ada: &Client<'_>) -> Step<String> {
     while let count @ ..LOST_COUNT = trap.hit_count() {
         let failure = text!(
             "The shop has no answer from the bank, but does not keep asking at least once a second. It has stopped or \
-             slowed down; attempts until then: {count}.",
+             slowed down.",
             "La boutique n'a pas de réponse de la banque, mais ne redemande pas au moins une fois par seconde. Elle \
-             s'est arrêtée ou a ralenti ; tentatives jusque-là : {count}."
+             s'est arrêtée ou a ralenti."
         );
         // The first call may have to load an HTTP client.
         let seconds = if count == 0 { 10 } else { TWO_PAUSES_S };
         let asked = run.wait_until(seconds, failure, || Ok(trap.hit_count() >= count + 2));
-        ada.expect_pending(&id).and(asked)?;
+        let total = trap.hit_count();
+        let attempts = text!("Attempts in all: {total}.", "Nombre total de tentatives : {total}.");
+        ada.expect_pending(&id)?;
+        asked.map_err(|stop| stop.advise(&attempts))?;
     }
     ada.expect_taken("Tom II")?;
     ada.expect_basket("Ada", &[])?;
