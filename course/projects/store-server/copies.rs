@@ -208,6 +208,33 @@ pub(super) fn count_concurrent_writes(run: &StageRun<'_>, leader: usize) -> Step
     })
 }
 
+/// Snapshots are made and installed while clients write and read, which exposes code that does so outside the lock.
+pub(super) fn catch_up_under_load(run: &StageRun<'_>, leader: usize) -> Step {
+    run.say(text!(
+        "some copies are lost, and the followers catch up while clients keep writing and reading",
+        "des copies se perdent, et les suiveurs se rattrapent pendant que des clients écrivent et lisent"
+    ));
+    let followers = others(leader);
+    let send = |client: usize, round: usize| {
+        let key = format!("busy{client}-{round}");
+        let value = format!("guest-{client}-{round}");
+        write(run, leader, &key, &value)?;
+        read(run, followers[client], &key)?;
+        run.sleep(PACE / 10);
+        Ok(Write { key, value, status: Some(200) })
+    };
+    let lose_copies = || {
+        for follower in followers.repeat(2) {
+            let trap = run.trap(&[leader], follower, Fault::RejectRequest, "busy");
+            wait_for_hit(run, &trap)?;
+            trap.release();
+            run.sleep(2 * PACE);
+        }
+        Ok(())
+    };
+    review(run, &run.under_load(followers.len(), send, lose_copies)?, false)
+}
+
 /// Plays faults while a client writes at each node. The script leaves all nodes running and connected.
 pub(super) fn agree_after(run: &StageRun<'_>, script: impl FnOnce() -> Step) -> Step {
     run.say(text!(

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use chaos::node_name;
+use tester::blame::quote;
 
 use super::{
     ATTEMPTS,
@@ -11,7 +12,7 @@ use super::{
 };
 use crate::{
     key_value::{ALL, TIMEOUT_S, leaders, others, put, read_status, wait_for_leader},
-    stage::{Fault, Node, StageRun, Step},
+    stage::{Fault, Node, StageRun, Step, Stop},
 };
 
 /// Longer than a follower of the page's design waits for its leader, with its requests to two silent peers.
@@ -20,6 +21,9 @@ const ISOLATION: Duration = Duration::from_secs(4);
 const ELECTION: Duration = Duration::from_millis(2200);
 /// Far shorter than that.
 const GLITCH: Duration = Duration::from_millis(400);
+/// How long a cluster whose leader keeps changing is watched, and how many needless elections then fail it.
+const WATCH_TIME: Duration = Duration::from_secs(25);
+const NEEDLESS_ELECTIONS: usize = 3;
 
 pub(super) fn failover(run: &StageRun<'_>) -> Step {
     run.step(1);
@@ -123,16 +127,53 @@ fn require_stable_leader(run: &StageRun<'_>) -> Step {
         }
         was_slow |= began.elapsed() > ELECTION + 3 * GLITCH;
     }
-    if was_slow {
-        return Err(run.too_slow());
+    Err(if was_slow { judge_leader_changes(run, &ALL)? } else { endless_elections(run) })
+}
+
+/// The leader has changed in each attempt at a step. A busy machine can cause that too, but it also delays the nodes'
+/// responses. So only those elections count before which all nodes have responded promptly for a whole timeout.
+pub(super) fn judge_leader_changes(run: &StageRun<'_>, nodes: &[usize]) -> Step<Stop> {
+    let mut known = run.briefly(|| leaders(run, nodes))?;
+    let began = Instant::now();
+    let mut prompt_since = began;
+    let mut polled_at = began;
+    let mut election_count = 0;
+    while began.elapsed() < WATCH_TIME {
+        run.sleep(GLITCH / 8);
+        let current = run.briefly(|| leaders(run, nodes))?;
+        if polled_at.elapsed() > GLITCH {
+            prompt_since = Instant::now();
+        }
+        polled_at = Instant::now();
+        if let Some((leader, epoch)) = current.iter().find(|claim| !known.contains(claim)) {
+            let name = node_name(*leader);
+            let epoch = quote(epoch.to_string().as_bytes());
+            run.say(text!("{name} takes over with the epoch {epoch}", "{name} prend le relais avec l'époque {epoch}"));
+            if prompt_since.elapsed() > ELECTION {
+                election_count += 1;
+            }
+        }
+        if election_count == NEEDLESS_ELECTIONS {
+            return Ok(endless_elections(run));
+        }
+        known = current;
     }
-    Err(run.fail(text!(
-        "The leader or its epoch keeps changing, although no node has failed. Take over only after 1.5 seconds \
+    Ok(run.undecided(text!(
+        "The leader has changed several times. Either this computer is very busy, or your followers give up on it \
+         too soon.",
+        "Le leader a changé plusieurs fois. Soit cet ordinateur est très occupé, soit vos suiveurs le remplacent trop \
+         tôt."
+    )))
+}
+
+fn endless_elections(run: &StageRun<'_>) -> Stop {
+    run.fail(text!(
+        "The leader or its epoch keeps changing, although it has not failed. Take over only after 1.5 seconds \
          without a leader: check the unit, and note the time whenever you lead or a leader responds.",
-        "Le leader ou son époque change sans cesse, alors qu'aucun nœud n'est en panne. Ne prenez le relais qu'après \
+        "Le leader ou son époque change sans cesse, alors qu'il n'est pas en panne. Ne prenez le relais qu'après \
          1,5 seconde sans leader : vérifiez l'unité, et notez l'heure chaque fois que vous êtes leader ou qu'un \
          leader répond."
-    )))
+    ))
 }
 
 fn leads_within(run: &StageRun<'_>, nodes: &[usize], time: Duration) -> Step<bool> {
@@ -161,9 +202,10 @@ fn does_isolated_follower_lead(run: &StageRun<'_>) -> Step<bool> {
 fn write_on_both_sides(run: &StageRun<'_>) -> Step {
     let (old, _) = settle(run, &ALL)?;
     let polls = run.trap(&others(old), old, Fault::RejectRequest, "");
-    let copies = Vec::from_iter(
-        others(old).into_iter().map(|to| run.trap(&[old], to, Fault::HoldRequest, "")),
-    );
+    let hold_requests = || -> Vec<_> {
+        others(old).into_iter().map(|to| run.trap(&[old], to, Fault::HoldRequest, "")).collect()
+    };
+    let copies = hold_requests();
     run.say(text!(
         "the leader's next copies are held back",
         "les prochaines copies du leader sont retenues"
@@ -187,9 +229,16 @@ fn write_on_both_sides(run: &StageRun<'_>) -> Step {
         || others(old).into_iter().map(|it| read(run, it, "table8")).collect::<Step<Vec<_>>>();
     let before = table8()?;
     run.say(text!("the old leader's copies arrive", "les copies de l'ancien leader arrivent"));
+    // A copy's body may follow its headers in another packet, which the cut would hold back. So traps replace the cut
+    // in this direction: they let the copies arrive whole, and hold only the requests that begin later.
+    let later_requests = hold_requests();
     drop(copies);
+    for to in others(old) {
+        run.with_network(|network| network.direction(old, to).set_cut(false));
+    }
     run.sleep(GLITCH / 2);
     run.ensure(table8()? == before, late)?;
+    drop(later_requests);
     run.heal();
     let advice = text!(
         "The later epoch wins, whatever the versions. The old leader replaces its whole state by the snapshot of \
@@ -225,7 +274,7 @@ fn kill_leader_ahead_of_follower(run: &StageRun<'_>) -> Step<(usize, String)> {
             return Ok((leader, key));
         }
     }
-    Err(run.too_slow())
+    Err(judge_leader_changes(run, &ALL)?)
 }
 
 fn elect_most_recent(run: &StageRun<'_>) -> Step {

@@ -118,6 +118,7 @@ fn catch_up(run: &StageRun<'_>) -> Step {
     with_leader(run, &ALL, |leader| copies::survive_gaps(run, leader))?;
     with_leader(run, &ALL, |leader| copies::ignore_late_snapshot(run, leader))?;
     with_leader(run, &ALL, |leader| copies::count_concurrent_writes(run, leader))?;
+    with_leader(run, &ALL, |leader| copies::catch_up_under_load(run, leader))?;
     let entries = odd_entries();
     let has_entries =
         || entries.iter().try_for_each(|(key, value)| wait_for_value(run, &ALL, key, value));
@@ -185,10 +186,7 @@ fn with_leader(run: &StageRun<'_>, nodes: &[usize], step: impl Fn(usize) -> Step
             return result.map(|()| leader);
         }
     }
-    Err(run.undecided(text!(
-        "The leader keeps changing. Either this computer is very busy, or your followers give up on it too soon.",
-        "Le leader change sans cesse. Soit cet ordinateur est très occupé, soit vos suiveurs le remplacent trop tôt."
-    )))
+    Err(elections::judge_leader_changes(run, nodes)?)
 }
 
 fn wait_for_value(run: &StageRun<'_>, nodes: &[usize], key: &str, value: &str) -> Step {
