@@ -2,7 +2,7 @@
 
 use std::{
     net::{Ipv4Addr, TcpListener},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use tokio_tungstenite::tungstenite::{
@@ -19,7 +19,13 @@ use crate::stage::{StageRun, Step};
 /// With it, messages between the servers cross each other.
 const DELAY: Duration = Duration::from_millis(25);
 /// Long enough for a pause that doubles after each attempt to become too long.
-const OUTAGE: Duration = Duration::from_secs(8);
+const OUTAGE: Duration = Duration::from_millis(6800);
+/// The outage ends with this period, in which the attempts to connect get no response, and are counted.
+const COUNTING_TIME: Duration = Duration::from_millis(1200);
+/// A program may also try on a timer, without waiting for the result. Only a shorter interval than this fails.
+const ATTEMPT_INTERVAL_MIN: Duration = Duration::from_millis(40);
+/// No listen backlog needs to be read further than this.
+const COUNTED_MAX: usize = 1000;
 /// The page allows one second between two attempts to connect.
 const RETRY_S: u64 = 2;
 
@@ -188,6 +194,7 @@ fn lose_sequencer<'a>(chat: &'a Chat<'a>, bob: &mut User<'_>) -> Step {
     bob.expect_users(&["Bob", "Zoé"])?;
     zoe.socket.close();
     run.sleep(OUTAGE);
+    require_one_attempt_at_a_time(run)?;
     stand_in_for_sequencer(run)?;
     run.restart(&[0])?;
     let mut ada = chat.connect("Ada", 0)?.join(ROOM, bob.last_number)?;
@@ -214,16 +221,38 @@ fn expect_prompt_replies(run: &StageRun<'_>, user: &mut User<'_>) -> Step {
     Ok(())
 }
 
-/// Listens on the port of n1, which is down, to count the attempts of n2. One of them succeeds, and ends as at Ctrl-C.
-fn stand_in_for_sequencer(run: &StageRun<'_>) -> Step {
+fn listen_as_sequencer(run: &StageRun<'_>) -> Step<TcpListener> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, run.port(0)));
-    let listener =
-        listener.and_then(|it| it.set_nonblocking(true).map(|()| it)).map_err(|error| {
-            run.undecided(text!(
-                "The check cannot open a port: {error}",
-                "La vérification ne peut pas ouvrir de port : {error}"
-            ))
-        })?;
+    listener.and_then(|listener| listener.set_nonblocking(true).map(|()| listener)).map_err(|error| {
+        run.undecided(text!(
+            "The check cannot open a port: {error}",
+            "La vérification ne peut pas ouvrir de port : {error}"
+        ))
+    })
+}
+
+/// A program that retries twice for each failure doubles its attempts throughout an outage.
+fn require_one_attempt_at_a_time(run: &StageRun<'_>) -> Step {
+    let began = Instant::now();
+    let listener = listen_as_sequencer(run)?;
+    run.sleep(COUNTING_TIME);
+    // They stay open while they are counted, or a correct program would replace them.
+    let attempts: Vec<_> = listener.incoming().map_while(Result::ok).take(COUNTED_MAX).collect();
+    let count = attempts.len();
+    let failure = text!(
+        "n2 has opened {count} connections to n1 at the same time, after n1 was down for a few seconds. Start only \
+         one new attempt when one fails. In Node, a failed connection emits both `error` and `close`, so reconnect \
+         only on `close`.",
+        "n2 a ouvert {count} connexions vers n1 en même temps, après quelques secondes de panne de n1. Ne lancez \
+         qu'une seule nouvelle tentative après un échec. Avec Node, une connexion qui échoue émet à la fois `error` \
+         et `close` : ne vous reconnectez donc que sur `close`."
+    );
+    run.ensure(count as u128 * ATTEMPT_INTERVAL_MIN.as_millis() <= began.elapsed().as_millis(), failure)
+}
+
+/// Listens on the port of n1, which is down, to time the attempts of n2. One of them succeeds, and ends as at Ctrl-C.
+fn stand_in_for_sequencer(run: &StageRun<'_>) -> Step {
+    let listener = listen_as_sequencer(run)?;
     let failure = text!(
         "n2 has not tried to connect to n1 for {RETRY_S} seconds. It must try at least once a second, however long n1 \
          is down, and also after a connection that has ended without an error.",
