@@ -116,6 +116,7 @@ pub(crate) fn require_interpreter(
             return Ok(program.explained_in(language));
         }
         Ok(_) => advice(),
+        Err(error) if error.contains(runner::NO_TYPESCRIPT) => runner::typescript_advice(toolchain, language),
         Err(error) if error.contains(" does not start: ") => format!("{error} {}", advice()),
         Err(error) if error.contains("which is not installed") => advice(),
         Err(error) if error.contains(&format!("cannot run {}", toolchain.language.name())) => {

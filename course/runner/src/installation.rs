@@ -20,11 +20,7 @@ pub fn installation_advice(toolchain: &Toolchain, language: Language) -> String 
         toolchain.installation;
     let command = if cfg!(windows) { windows_command } else { toolchain.command };
     let ((major, minor), needed) = (toolchain.version_min, toolchain.requirement());
-    let (manager, install) = match env::consts::OS {
-        "windows" => managers[0],
-        "macos" => managers[1],
-        _ => managers[2],
-    };
+    let (manager, install) = local_manager(managers);
     let found = find_on_path(Path::new(command))
         .and_then(|path| Some((version_of(toolchain, &path)?, path)));
     let problem = match found.as_ref().map(|(version, path)| (version, path.display())) {
@@ -55,6 +51,31 @@ pub fn installation_advice(toolchain: &Toolchain, language: Language) -> String 
         "{problem} Installez {needed} ou une version plus récente depuis {site}, ou avec {manager} : `{install}`. \
          Ouvrez ensuite un nouveau terminal, et vérifiez avec `{command} {version_argument}`."
     )
+}
+
+/// Says how to replace a Node that is recent enough, but cannot run TypeScript.
+#[must_use]
+pub fn typescript_advice(toolchain: &Toolchain, language: Language) -> String {
+    let Installation { site, managers, .. } = toolchain.installation;
+    let (manager, install) = local_manager(managers);
+    translate!(
+        language,
+        "The Node.js on this machine was built without TypeScript support, so your program was not run. Install \
+         Node.js from {site}, or with {manager}: `{install}`. Then open a new terminal, and check with \
+         `archipel lab doctor`.",
+        "Le Node.js de cette machine a été compilé sans prise en charge de TypeScript : votre programme n'a donc pas \
+         été lancé. Installez Node.js depuis {site}, ou avec {manager} : `{install}`. Ouvrez ensuite un nouveau \
+         terminal, et vérifiez avec `archipel lab doctor`."
+    )
+}
+
+/// The package manager of this operating system, and its command.
+fn local_manager(managers: [(&'static str, &'static str); 3]) -> (&'static str, &'static str) {
+    match env::consts::OS {
+        "windows" => managers[0],
+        "macos" => managers[1],
+        _ => managers[2],
+    }
 }
 
 /// The numbers in a version such as "22.6.0".

@@ -117,7 +117,10 @@ pub(crate) fn hash_seed(seed: u64) -> String {
 }
 
 /// The standard output and the standard error of a command.
-fn output_of(mut command: Command, workspace: &Arc<Workspace>) -> io::Result<[String; 2]> {
+pub(crate) fn output_of(
+    mut command: Command,
+    workspace: &Arc<Workspace>,
+) -> io::Result<[String; 2]> {
     let (stdin, stdout, stderr) = pipes::attach(&mut command)?;
     let _process = Process::spawn(command, workspace)?;
     drop(stdin);

@@ -8,6 +8,7 @@
 //! The shims in `shims/` give unchanged Python and Node programs, and WebAssembly modules, virtual time. They are part
 //! of this library, and are written to a temporary folder. What differs between languages is in a [`Toolchain`].
 
+mod abilities;
 mod connection;
 mod environment;
 mod fair_clock;
@@ -31,8 +32,9 @@ mod usage;
 mod wasi;
 mod workspace;
 
+pub use abilities::NO_TYPESCRIPT;
 pub use fair_clock::FairClock;
-pub use installation::installation_advice;
+pub use installation::{installation_advice, typescript_advice};
 pub use limits::Limits;
 pub use lockstep::Lockstep;
 pub use machine::{FILE_TOO_LARGE, clusters_max, is_symptom, outside_signal};

@@ -16,6 +16,7 @@ use tester::{
 };
 
 use crate::{
+    abilities,
     go::{self, Build, Target},
     interpreter::{Interpreter, START_VARIABLE, start_line},
     limits::Limits,
@@ -67,6 +68,21 @@ impl Program {
     /// A sentence that says what is missing.
     pub fn native(command: &[OsString]) -> Result<Self, String> {
         Self::find(command, Target::Native)
+    }
+
+    /// The same server, compiled with Go's race detector. `None` if it is not in Go, or this machine cannot do that.
+    #[must_use]
+    pub fn with_race_detector(&self) -> Option<Self> {
+        if self.is_module || self.build.as_ref()?.errors.is_some() || !go::has_race_detector() {
+            return None;
+        }
+        let build =
+            Build::run(self.script()?, Target::Race).ok().filter(|build| build.errors.is_none())?;
+        Some(Self {
+            executable: build.output.clone(),
+            build: Some(Arc::new(build)),
+            ..self.clone()
+        })
     }
 
     fn find(command: &[OsString], target: Target) -> Result<Self, String> {
@@ -230,6 +246,10 @@ impl Program {
         }
         let given = &self.arguments[..position];
         let options = toolchain.runtime.options(interpreter.version, &script, given)?;
+        // The user's own options may load a compiler, or make the interpreter wait.
+        if given.is_empty() {
+            abilities::require_typescript(interpreter, &options, &script, &self.workspace)?;
+        }
         self.arguments.splice(..position, options);
         Ok(())
     }

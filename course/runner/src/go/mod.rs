@@ -3,7 +3,7 @@
 mod package;
 
 use std::{
-    env,
+    env, fs,
     path::{Path, PathBuf},
     process::{Command, Stdio},
 };
@@ -40,6 +40,8 @@ const INSTALLATION_ERRORS: [&str; 11] = [
 pub(crate) enum Target {
     Wasi,
     Native,
+    /// Native, with the race detector.
+    Race,
 }
 
 /// One run of the compiler.
@@ -60,6 +62,18 @@ pub fn compiler() -> Option<(PathBuf, (u32, u32))> {
     let go = find_on_path(Path::new(TOOLCHAIN.command))?;
     let [major, minor, ..] = numbers(&version_of(TOOLCHAIN, &go)?)[..] else { return None };
     ((major, minor) >= TOOLCHAIN.version_min).then_some((go, (major, minor)))
+}
+
+/// True if the race detector works here. On most systems it needs a C compiler, and on some kernels it cannot start.
+pub(crate) fn has_race_detector() -> bool {
+    let run_empty_program = || {
+        let folder = ScratchFolder::new().ok()?;
+        let main = folder.path().join("main.go");
+        fs::write(&main, "package main\n\nfunc main() {}\n").ok()?;
+        let build = Build::compile(&main, Target::Race, false).ok()?;
+        Command::new(&build.output).env("GORACE", "atexit_sleep_ms=0").output().ok()
+    };
+    run_empty_program().is_some_and(|output| output.status.success())
 }
 
 impl Build {
@@ -97,6 +111,9 @@ impl Build {
         // A traceback needs whole paths, but no debugging information, which is slow to link.
         command.args(["build", "-buildvcs=false", "-trimpath=false", "-ldflags=-w", "-o"]);
         command.arg(&output);
+        if target == Target::Race {
+            command.arg("-race");
+        }
         let mut sources = build_arguments(main);
         if reports_stacks {
             let overlay = stacks::write_go_overlay(folder.path());

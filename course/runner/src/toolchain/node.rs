@@ -13,6 +13,7 @@ use tester::language::CodeLanguage;
 
 use super::{Installation, Runtime, Toolchain};
 use crate::{
+    abilities,
     interpreter::Interpreter,
     os::Signal,
     replay::{Replay, in_editor},
@@ -35,6 +36,7 @@ pub(super) static TOOLCHAIN: Toolchain = Toolchain {
     environment_errors: &[
         "Cannot find module",
         "Cannot find package",
+        "ERR_NO_TYPESCRIPT",
         "ERR_UNKNOWN_BUILTIN_MODULE",
         "ERR_UNSUPPORTED",
     ],
@@ -144,8 +146,7 @@ impl Runtime for Node {
         options.extend(V8_OPTIONS.into_iter().filter(|_| version >= HAS_V8_OPTIONS));
         // The lab sends this signal to a program that hangs. The program writes its stack, and ends.
         options.extend((version >= SHIM_VERSION_MIN).then_some("--trace-sigint"));
-        let is_typescript =
-            script.extension().is_some_and(|end| end == "ts" || end == "mts" || end == "cts");
+        let is_typescript = abilities::is_typescript(script);
         if is_typescript && version < STRIPS_TYPES {
             let ((major, minor), script) = (version, script.display());
             return Err(format!(
