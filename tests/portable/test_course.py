@@ -293,6 +293,20 @@ class Labs(Learner):
             self.assertRaises(OSError, socket.create_connection, ("127.0.0.1", port))
 
 
+class Projects(Learner):
+    def test_the_queue_passes_all_stages(self) -> None:
+        for language in MAIN_FILES:
+            with self.subTest(language):
+                folder = self.solution("queue-server", language)
+                self.assertIn("You have passed all stages", self.archipel(f"lab check {folder}"))
+
+    def test_an_endless_loop_is_shown_with_its_file(self) -> None:
+        for language, loop in [("python", "while True: pass"), ("typescript", "while (true) {}")]:
+            with self.subTest(language):
+                folder = self.solution("queue-server", language, 'return "PONG"', loop)
+                self.assertIn(f"keeps computing near {MAIN_FILES[language]}:", self.archipel(f"lab check {folder}", 1))
+
+
 class OtherCommands(Learner):
     def test_the_page_of_the_course_checks_a_program(self) -> None:
         with self.started("learn --no-open --port 0") as process:

@@ -15,9 +15,10 @@ use crate::{
 const INTERPRETERS: [&str; 3] = ["--platform=win-64", "python=3.12", "nodejs=22"];
 const TESTS: &str = "tests/portable/test_course.py";
 /// The tests of the full level. `cargo xtask soak` checks the other solutions, and a release checks all on Windows.
-const SAMPLE: [&str; 6] = [
+const SAMPLE: [&str; 7] = [
     "Labs",
     "OtherCommands",
+    "Projects",
     "Solutions.test_durable-queue_python",
     "Solutions.test_durable-queue_typescript",
     "Solutions.test_raft-vote_python",
