@@ -51,7 +51,9 @@ fn expect(learner: &Learner, folder: &str, line: &str, code: i32, texts: &[&str]
     let mut command = learner.command(folder, line);
     command
         .env("PATH", env::join_paths(folders).unwrap())
-        .env("GOCACHE", foreign("go").join("cache"));
+        .env("GOCACHE", foreign("go").join("cache"))
+        // The race detector needs these, and this build of Go has other defaults.
+        .envs([("CGO_ENABLED", "1"), ("CC", "cc")]);
     let result = run_within(CHECK_TIMEOUT, &mut command);
     let has = |text: &&str| result.stdout.contains(text) || result.stderr.contains(text);
     assert!(result.code == Some(code) && texts.iter().all(has), "{folder}: {line}: {result:?}");
@@ -246,6 +248,32 @@ fn each_project_has_a_starter_that_compiles_and_the_queue_has_a_solution() {
     expect(&learner, "queue-server", "lab check", 1, &["undefined: listen", "In main.go, line 3:"]);
     expect(&learner, ".", "lab solution queue-server --go --write ours", 0, &[]);
     expect(&learner, "ours", "lab check", 0, &["all stages", "Compose:\n  README.md"]);
+}
+
+#[test]
+#[ignore = "needs Go: `cargo xtask ci --only course` runs it"]
+fn a_project_fails_for_a_canceled_timer_a_data_race_and_a_forgotten_unlock() {
+    let learner = Learner::new();
+    expect(&learner, ".", "lab new raft-database --go --dir ada", 0, &[]);
+    let mut library = fs::read_to_string(learner.0.join("ada/node.go")).unwrap();
+    for method in ["Run", "After", "Show", "Send", "Reply"] {
+        library = library.replace(&format!(") {method}("), &format!(") unused{method}("));
+    }
+    let imports = r#"import ("bytes"; "io"; "math/rand"; "net/http"; "sync"; "sync/atomic""#;
+    library = library.replace("Timer", "unusedTimer").replace("import (", imports);
+    library += include_str!("projects_in_go/raft_library.txt");
+    let check = |old: &str, new: &str, code, texts: &[&str]| {
+        assert!(library.contains(old), "{old}");
+        write(&learner, "ada/node.go", &library.replace(old, new));
+        println!("{}", expect(&learner, "ada", "lab check --stage operations", code, texts));
+    };
+    check("", "", 0, &[]);
+    check("!timer.isCanceled.Load()", "true", 1, &["cancelled"]);
+    let respond = "defer lock.Unlock()\n\t\twriter.Write(status)";
+    let accesses =
+        ["data race", "read at node.go:", "writer.Write(status)", "status, _ = json.Marshal"];
+    check(&format!("lock.Lock()\n\t\t{respond}"), "writer.Write(status)", 1, &accesses);
+    check(respond, "writer.Write(status)", 1, &["waiting for a lock at node.go:", "lock.Lock()"]);
 }
 
 #[test]

@@ -83,6 +83,10 @@ fn the_page_is_true_for_another_language() {
                 format!("lab new {name} --lang {language} --dir {language}/{name} --command");
             run(learner.command(".", &line).arg("java Main.java")).success();
             let page = read(&learner, &format!("{language}/{name}/README.md"));
+            assert!(
+                page.contains("from Python, and add it") || page.contains("écrit en Python"),
+                "{page}"
+            );
             for text in ["main.py", "node.py", "FROM python", "{{"] {
                 assert!(!page.contains(text), "{text}\n{page}");
             }
@@ -102,7 +106,7 @@ fn a_stage_that_used_to_pass_is_named_and_help_stays_with_the_current_one() {
         expect(&learner, "queue-server", &format!("lab {line}"), code, texts)
     };
     write(&learner, "queue-server/main.py", FIRST_STAGE);
-    lab("check", 1, &["next      2."]);
+    lab("check", 1, &["FAILED    2."]);
     write(
         &learner,
         "queue-server/main.py",
@@ -160,20 +164,24 @@ fn the_database_begins_with_the_learners_raft_once_that_is_solved_and_complete()
 
 #[test]
 #[ignore = "runs servers in real time: `cargo xtask ci --only projects` runs it"]
-fn a_stage_is_next_until_it_is_begun_and_hints_and_progress_follow() {
+fn only_the_starter_fails_without_a_story_and_hints_and_progress_follow() {
     let learner = with_queue();
     let lab = |line: &str, code, texts: &[&str]| {
         expect(&learner, "queue-server", &format!("lab {line}"), code, texts)
     };
     lab("check", 1, &["next      1.", "archipel learn queue-labs/queue-server"]);
     write(&learner, "queue-server/main.py", FIRST_STAGE);
-    lab("check", 1, &["ok        1.", "next      2.", "-         3."]);
+    lab(
+        "check",
+        1,
+        &["ok        1.", "FAILED    2.", "-         3.", "What happened", "is expected"],
+    );
     write(&learner, "queue-server/data/log", "what a server has stored");
-    lab("check --lang fr", 1, &["à faire   2."]);
+    lab("check --lang fr", 1, &["cet échec est normal"]);
     lab("hint", 0, &["Hint 1 of", "for stage 2"]);
     lab("hint", 0, &["Hint 2 of", "for stage 2"]);
     write(&learner, "queue-server/main.py", &format!("print('begun')\n{FIRST_STAGE}"));
-    lab("check", 1, &["FAILED    2.", "begun"]);
+    assert!(!lab("check", 1, &["FAILED    2.", "begun"]).contains("is expected"));
     let result: Value = serde_json::from_str(&lab("check --json", 1, &[])).unwrap();
     assert_eq!(result["stages"], json!({ "passed": 1, "total": 6, "failed": ["lines"] }));
 
@@ -292,4 +300,40 @@ fn of_two_programs_that_only_fail_together_the_faulty_one_is_named() {
         "send_response(203 if status == 200 else status)",
     );
     expect(&learner, "ada", line, 1, &["The problem is in your shop"]);
+}
+
+#[test]
+#[ignore = "runs servers in real time: `cargo xtask ci --only projects` runs it"]
+fn a_server_on_pythons_http_server_passes_although_name_lookups_hang() {
+    let learner = Learner::new();
+    learner.run(".", "lab solution store-server --python --write ada").success();
+    let program =
+        read(&learner, "ada/main.py").replace("(ThreadingTCPServer)", "(ThreadingHTTPServer)");
+    // The assertion shows that the machine's own `sitecustomize` is still loaded.
+    let imports = "from http.server import ThreadingHTTPServer\nimport socket\nassert socket.is_slow\nimport json";
+    write(&learner, "ada/main.py", &program.replace("import json", imports));
+    let slow = "import socket, time\nsocket.is_slow = True\nsocket.gethostbyaddr = lambda _: time.sleep(3600)";
+    write(&learner, "mac/sitecustomize.py", slow);
+    let mut check = learner.command("ada", "lab check --stage 1");
+    run_within(CHECK_TIMEOUT, check.env("PYTHONPATH", learner.0.join("mac"))).success();
+}
+
+#[test]
+#[ignore = "needs Node: `cargo xtask ci --only projects` runs it"]
+fn a_node_without_typescript_gives_neither_a_verdict_nor_a_score() {
+    let learner = Learner::new();
+    let refusal = "if (process.argv[1]?.endsWith('.ts')) throw new Error('ERR_NO_TYPESCRIPT');";
+    write(&learner, "refusal.cjs", refusal);
+    let options = format!("--require {:?}", learner.0.join("refusal.cjs"));
+    let lab = |line: &str| {
+        run_within(CHECK_TIMEOUT, learner.command(".", line).env("NODE_OPTIONS", &options))
+    };
+    for name in ["echo", "queue-server"] {
+        learner.run(".", &format!("lab solution {name} --typescript --write {name}")).success();
+        lab(&format!("lab check {name}")).expect(2, "built without TypeScript support");
+        let graded = lab(&format!("lab grade --lab {name} --json {name}"));
+        assert!(graded.stdout.contains("built without TypeScript support"), "{graded:?}");
+        let rows: Vec<Value> = serde_json::from_str(&graded.stdout).unwrap();
+        assert_eq!(rows[0]["score"], Value::Null);
+    }
 }

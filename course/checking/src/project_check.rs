@@ -6,6 +6,9 @@ use std::{
     hash::{DefaultHasher, Hash, Hasher},
     path::Path,
     path::PathBuf,
+    sync::mpsc::{self, RecvTimeoutError},
+    thread,
+    time::{Duration, Instant},
 };
 
 use folder::{CourseResult, LearnerFolder};
@@ -43,7 +46,7 @@ pub enum StageOrder {
     FromFirst,
     /// The one that the learner works on. If that passes, the others follow.
     CurrentFirst,
-    /// All, whether or not they pass, and without the parts that only give advice.
+    /// All, whether or not they pass, without the race detector and the parts that only give advice.
     Every,
 }
 
@@ -65,9 +68,41 @@ pub struct ProjectOutcome {
     pub stop: Option<(usize, StageResult)>,
     /// Is set if that stage used to pass.
     pub regression: Option<Regression>,
-    /// True if that stage has failed because the learner has not begun it: the program is the starter, or has not
-    /// changed since it first passed the stage before.
+    /// True if that stage has failed because the program is still the starter.
     pub is_next: bool,
+    /// True if the program has not changed since it first passed the stage before, so the learner may not have begun.
+    pub is_newly_reached: bool,
+}
+
+/// The status line of a check, with the time since it began.
+struct TimedStatus<'a> {
+    on_status: OnStatus<'a>,
+    began: Instant,
+}
+
+impl TimedStatus<'_> {
+    const REFRESH_INTERVAL: Duration = Duration::from_millis(500);
+
+    fn show_during<T>(&self, text: &str, work: impl FnOnce() -> T) -> T {
+        let show = || {
+            let seconds = self.began.elapsed().as_secs();
+            (self.on_status)(Status::Text(&format!("  {text}… {seconds} s")));
+        };
+        show();
+        thread::scope(|scope| {
+            // The channel closes when the work returns or panics.
+            let (_working, finished) = mpsc::channel::<()>();
+            scope.spawn(move || {
+                while finished.recv_timeout(Self::REFRESH_INTERVAL)
+                    == Err(RecvTimeoutError::Timeout)
+                {
+                    show();
+                }
+                (self.on_status)(Status::Idle);
+            });
+            work()
+        })
+    }
 }
 
 /// The index of the stage with this number or name.
@@ -181,9 +216,13 @@ impl ProjectCheck {
         let first = only
             .or_else(|| first.filter(|it| self.order == StageOrder::CurrentFirst && *it < count));
         let rest = (0..count).filter(|index| only.is_none() && Some(*index) != first);
+        let status = TimedStatus { on_status, began: Instant::now() };
+        let with_detector =
+            if is_starter { None } else { self.compile_with_race_detector(&status) };
+        let server = with_detector.as_ref().unwrap_or(&self.server);
         let (mut results, mut stop) = (BTreeMap::new(), None);
         for index in first.into_iter().chain(rest) {
-            let result = results.entry(index).or_insert_with(|| self.play(index, on_status));
+            let result = results.entry(index).or_insert_with(|| self.play(index, server, &status));
             if stop.is_none() && result.verdict == StageVerdict::Passed {
                 on_passed(index);
                 continue;
@@ -200,7 +239,8 @@ impl ProjectCheck {
             && self.partner.is_none();
         let regression = (is_plain_failure && index < reached).then(|| {
             let is_unchanged = version == old_version;
-            let play = || results.remove(&reached).unwrap_or_else(|| self.play(reached, on_status));
+            let play =
+                || results.remove(&reached).unwrap_or_else(|| self.play(reached, server, &status));
             let current = (only.is_none() && reached < count && !is_unchanged).then(play);
             let current =
                 current.filter(|it| it.verdict == StageVerdict::Failed).map(|it| (reached, it));
@@ -227,10 +267,21 @@ impl ProjectCheck {
         // Whoever has passed a step of a stage, or a later stage, has begun it.
         let is_begun =
             stop.as_ref().is_some_and(|it| it.1.step > Some(1)) || result.counts().passed > index;
-        let is_next = is_plain_failure
-            && only.is_none()
-            && (is_starter || (is_new && index > 0 && !is_begun));
-        ProjectOutcome { result, stop, regression, is_next }
+        let is_next = is_plain_failure && only.is_none() && is_starter;
+        let is_newly_reached = is_plain_failure && is_new && index > 0 && !is_begun;
+        ProjectOutcome { result, stop, regression, is_next, is_newly_reached }
+    }
+
+    /// Grading leaves the detector out, because a grade must not depend on whether a machine has a C compiler.
+    fn compile_with_race_detector(&self, status: &TimedStatus<'_>) -> Option<Server> {
+        if self.order == StageOrder::Every || !self.server.program().toolchain()?.is_compiled {
+            return None;
+        }
+        let text = self.language.choose([
+            "Compiling with the race detector, which is slow the first time",
+            "Compilation avec le détecteur d'accès concurrents (lente au début)",
+        ]);
+        status.show_during(text, || self.server.with_race_detector())
     }
 
     /// A number that changes when a file of the program is saved.
@@ -240,25 +291,23 @@ impl ProjectCheck {
         version.finish()
     }
 
-    fn play(&self, index: usize, on_status: OnStatus<'_>) -> StageResult {
+    fn play(&self, index: usize, server: &Server, status: &TimedStatus<'_>) -> StageResult {
         let Self { project, language, .. } = *self;
         let (number, count) = (index + 1, project.required_stages().len().max(index + 1));
-        on_status(Status::Text(&translate!(
+        let text = translate!(
             language,
-            "  Checking stage {number} of {count}…",
-            "  Vérification de l'étape {number} sur {count}…"
-        )));
+            "Checking stage {number} of {count}",
+            "Vérification de l'étape {number} sur {count}"
+        );
         let logs = self.keeps_logs.then(|| self.create_log_folder()).flatten();
         let check = projects::Check {
-            server: &self.server,
+            server,
             partner: self.partner.as_ref(),
             language,
             gives_advice: self.order != StageOrder::Every,
             logs: logs.as_deref(),
         };
-        let result = project.check(index, &check);
-        on_status(Status::Idle);
-        result
+        status.show_during(&text, || project.check(index, &check))
     }
 
     /// A check also works in a folder that cannot be written.

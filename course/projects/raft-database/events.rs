@@ -32,6 +32,8 @@ pub(super) fn load_causes_no_election(run: &StageRun<'_>) -> Step {
                     ["seat", "guest"].map(|it| format!("{it}{attempt}-{client}-{number}"));
                 // All begin at one node, and then spread out.
                 write(run, client * number % ALL.len(), &key, &value)?;
+                // The status shows the log, which the other clients are changing.
+                run.briefly(|| read_status(run, client % ALL.len()))?;
                 expect_value(run, number % ALL.len(), &key, &value)
             })
         })?;
@@ -65,16 +67,15 @@ fn has_campaigned_despite_heartbeats(run: &StageRun<'_>, leader: usize, since: D
     })
 }
 
-/// Threads in Python rarely interleave by themselves, so `probe.py` runs the library with slow handlers. A library
+/// Threads rarely interleave by themselves, so the program `probe` runs the library with slow handlers. A library
 /// that cannot run it is not to blame: the page only asks it to run Raft.
 pub(super) fn events_do_not_overlap(run: &StageRun<'_>) -> Step {
-    let Some(folder) = run.python_library() else { return Ok(()) };
-    let probe = Node::supplied("probe").env("LIBRARY", folder);
+    let Some(probe) = run.on_learners_library("probe") else { return Ok(()) };
     let status = run.aside(|| {
         run.start(&[probe, Node::new().down(), Node::new().down()])?;
         run.say(text!(
-            "n1 runs your node.py with slow handlers in place of Raft",
-            "n1 exécute votre node.py avec des gestionnaires lents à la place de Raft"
+            "n1 runs your library with slow handlers in place of Raft",
+            "n1 exécute votre bibliothèque avec des gestionnaires lents à la place de Raft"
         ));
         let vote = json!({"src": "n2", "dest": "n1", "body": {"type": "vote", "term": 0, "granted": false}});
         let requests = [Request::post("/raft").json(&vote), get("table1")];
@@ -86,16 +87,16 @@ pub(super) fn events_do_not_overlap(run: &StageRun<'_>) -> Step {
     if let Some(events) = status["overlap"].as_str().map(|it| quote(it.as_bytes())) {
         return Err(run.fail(text!(
             "Your library has called Raft for several events at once: {events}. Call every handler and every timer's \
-             action inside `with lock:`, with one lock for the whole program.",
+             action while you hold the lock, with one lock for the whole program.",
             "Votre bibliothèque a appelé Raft pour plusieurs événements à la fois : {events}. Appelez chaque \
-             gestionnaire et chaque action de minuteur sous `with lock:`, avec un seul verrou pour tout le programme."
+             gestionnaire et chaque action de minuteur sous le verrou, avec un seul verrou pour tout le programme."
         )));
     }
     let failure = text!(
         "A timer has fired although Raft cancelled it during the event that was running. `cancel` sets a flag, and \
-         the timer tests that flag only after it has taken the lock.",
+         the timer tests that flag right before it calls its action. With threads, it takes the lock first.",
         "Un minuteur s'est déclenché alors que Raft l'a annulé pendant l'événement en cours. `cancel` lève un \
-         drapeau, que le minuteur ne teste qu'après avoir pris le verrou."
+         drapeau, que le minuteur teste juste avant d'appeler son action. Avec des threads, il prend d'abord le verrou."
     );
     run.ensure(status["fired_after_cancel"] != true, failure)
 }

@@ -74,6 +74,12 @@ impl Server {
         Ok(Self { program, folder, _scratch: Some(Arc::new(scratch)) })
     }
 
+    /// The same server with Go's race detector, if it is in Go and this machine has one. The first race ends a node.
+    #[must_use]
+    pub fn with_race_detector(&self) -> Option<Self> {
+        Some(Self { program: self.program.with_race_detector()?, ..self.clone() })
+    }
+
     /// What it runs.
     #[must_use]
     pub const fn program(&self) -> &Program {
@@ -91,6 +97,7 @@ impl Server {
             ("DATA", "{folder}"),
             // Otherwise Python sends its requests for other nodes to the proxy of a school's network.
             ("no_proxy", "*"),
+            ("GORACE", "halt_on_error=1"),
             ("PYTHONBREAKPOINT", "0"),
             ("PYTHONDONTWRITEBYTECODE", "1"),
         ];

@@ -14,7 +14,7 @@ pub(super) const LABS: &[&str] = &[
     "only_the_solution_passes_in_python",
     "only_the_solution_passes_in_typescript",
     // A project, from its starter on
-    "a_stage_is_next_until_it_is_begun_and_hints_and_progress_follow",
+    "only_the_starter_fails_without_a_story_and_hints_and_progress_follow",
     // Mutation testing
     "a_sample_of_mutants_is_rejected",
     // Right and wrong solutions of Maelstrom's workloads, and the virtual time in which all programs run

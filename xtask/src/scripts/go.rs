@@ -63,6 +63,9 @@ pub(super) fn vet(checks: &Checks<'_>, paths: &[&str]) -> Result<bool, String> {
 
 /// The file that a learner has beside this one, if the two are one program.
 fn companion(path: &str) -> Option<&'static str> {
+    if path == "course/projects/raft-database/probe.go" {
+        return Some("course/projects/raft-database/starter.go");
+    }
     if path.starts_with("course/projects/raft-database/") {
         return Some("course/labs/raft-vote/solution.go");
     }

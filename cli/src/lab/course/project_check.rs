@@ -230,6 +230,13 @@ fn conclusion(
         story += &format!("\n\n{}", tell_regression(regression, number, language));
         number = regression.current.as_ref().map_or(number, |(current, _)| current + 1);
     }
+    if outcome.is_newly_reached {
+        story += &translate!(
+            language,
+            "\n\nYou have reached stage {number}. If you have not written it yet, this failure is expected.",
+            "\n\nVous voici à l'étape {number}. Si vous ne l'avez pas encore écrite, cet échec est normal."
+        );
+    }
     if let Some(error) = &outcome.result.environment_error {
         format!("{story}\n\n{error}")
     } else if stop.verdict == StageVerdict::Undecided {

@@ -3,7 +3,7 @@
 use chaos::Scenario;
 use tester::language::Translated;
 
-use super::{Node, StageRun, Step, crash::join};
+use super::{Node, StageRun, Step, Stop, crash::join};
 use crate::StageVerdict;
 
 impl StageRun<'_> {
@@ -19,7 +19,8 @@ impl StageRun<'_> {
         if let Some(stop) =
             state.explain_crash().or(stop).filter(|it| it.verdict == StageVerdict::Failed)
         {
-            let story = state.story(&join(introduction, &stop.reason), ended, self.check.language);
+            let stop = Stop { reason: join(introduction, &stop.reason), ..stop };
+            let story = state.story(&stop, ended, self.check.language);
             self.advice.get_or_init(|| story);
         }
         state.crash = None;

@@ -6,7 +6,7 @@ use chaos::node_name;
 use runner::{describe_exit, is_symptom, outside_signal};
 use tester::language::{Language, Translated};
 
-use super::{State, Stop, nodes::Author};
+use super::{State, Stop, nodes::Author, race::DataRace};
 use crate::StageVerdict;
 
 #[derive(Clone, Copy)]
@@ -20,6 +20,9 @@ impl State {
     /// A crash is told in place of any other failure, which most likely follows from it.
     pub(super) fn explain_crash(&self) -> Option<Stop> {
         let Crash { node, status } = self.crash?;
+        if self.data_race().is_some() {
+            return Some(self.blame(node, DataRace::reason(&node_name(node))));
+        }
         let (name, log) = (node_name(node), self.log(node).join("\n"));
         let [english, french] = Language::ALL.map(|language| match status {
             Some(status) => describe_exit(status, language),
@@ -32,7 +35,7 @@ impl State {
                 "La cause semble être cette machine, qui manque peut-être de mémoire ou d'espace disque. Relancez la \
                  vérification."
             );
-            return Some(Stop { verdict: StageVerdict::Undecided, reason: join(&ended, &cause) });
+            return Some(Stop::new(StageVerdict::Undecided, join(&ended, &cause)));
         }
         let has_listened = self.members[node].has_listened;
         let advice = if status.is_some_and(|status| status.success()) {
@@ -54,7 +57,7 @@ impl State {
     pub(super) fn blame(&self, node: usize, reason: Translated) -> Stop {
         let name = node_name(node);
         let whose = match self.members[node].author {
-            Author::Learner => return Stop { verdict: StageVerdict::Failed, reason },
+            Author::Learner => return Stop::new(StageVerdict::Failed, reason),
             Author::Partner => text!(
                 "The problem is in your classmate's program, which runs as {name}.",
                 "Le problème vient du programme de votre camarade, lancé sous le nom {name}."
@@ -64,7 +67,7 @@ impl State {
                 "Le problème vient d'un programme du cours, lancé sous le nom {name}."
             ),
         };
-        Stop { verdict: StageVerdict::Undecided, reason: join(&whose, &reason) }
+        Stop::new(StageVerdict::Undecided, join(&whose, &reason))
     }
 }
 

@@ -84,11 +84,18 @@ impl StageRun<'_> {
         let mut stream = Stream::open(self, CLIENT, node, limit)?;
         let sent = send(&mut stream, request, framing);
         let response = sent.and_then(|()| Response::read(&mut stream)).map_err(|error| {
+            let reason = explain(&stream, &quote(line.as_bytes()), error.kind());
             if !stream.head.is_empty() {
                 stream.record('←', &stream.head);
+                return stream.fail(reason);
             }
-            stream.fail(explain(&stream, &quote(line.as_bytes()), error.kind()))
+            let guess = text!(
+                "Does the program send a response in every case? Is it waiting for something that never comes?",
+                "Le programme envoie-t-il une réponse dans tous les cas ? Attend-il quelque chose qui n'arrive jamais ?"
+            );
+            stream.fail_with_guess(reason, Some(guess))
         })?;
+        self.state().members[node].is_silent = false;
         let is_shown = |name: &str| SHOWN_HEADERS.iter().any(|it| it.eq_ignore_ascii_case(name));
         let headers = response.headers.iter().filter(|(name, _)| is_shown(name));
         stream.record('←', show(&response.status.to_string(), headers, &response.body).as_bytes());
@@ -144,10 +151,8 @@ fn explain(stream: &Stream<'_>, request: &str, error: ErrorKind) -> Translated {
              réponse ? Content-Length est-il bien le nombre d'octets du corps ?"
         ),
         ErrorKind::WouldBlock => text!(
-            "{name} has not answered `{request}` within {RESPONSE_S} seconds. Does the program send a response in \
-             every case? Is it waiting for something that never comes?",
-            "{name} n'a pas répondu à `{request}` en {RESPONSE_S} secondes. Le programme envoie-t-il une réponse dans \
-             tous les cas ? Attend-il quelque chose qui n'arrive jamais ?"
+            "{name} has not answered `{request}` within {RESPONSE_S} seconds.",
+            "{name} n'a pas répondu à `{request}` en {RESPONSE_S} secondes."
         ),
         _ => text!(
             "{name} has closed the connection without answering `{request}`. The code that handles this request has \

@@ -10,19 +10,23 @@
 //!   trial ─▶ chaos::run                    many clients, a fault and a checker
 //!   advice                                 a failure that does not count
 //!   story, log, crash                      the failure, the end of the transcript, the logs, and advice
+//!   hang, race, connections                causes of a failure: stuck threads, a data race, too many connections
 //! ```
 //! Nodes are named by their indexes, from 0. The learner sees them as n1, n2 and so on.
 
 mod advice;
 mod clients;
+mod connections;
 mod crash;
 mod exchange;
 mod faults;
 mod files;
 mod frames;
+mod hang;
 mod http;
 mod log;
 mod nodes;
+mod race;
 mod story;
 mod stream;
 mod tcp;
@@ -45,7 +49,9 @@ pub use chaos::http::{Request, Response};
 use runner::ScratchFolder;
 use tester::language::Translated;
 
-use self::{crash::Crash, nodes::Member, story::Line, traffic::Traffic};
+use self::{
+    connections::Overload, crash::Crash, hang::Hang, nodes::Member, story::Line, traffic::Traffic,
+};
 pub use self::{
     exchange::Exchange,
     files::TextFiles,
@@ -68,9 +74,14 @@ pub type Step<T = ()> = Result<T, Stop>;
 pub struct Stop {
     verdict: StageVerdict,
     reason: Translated,
+    hang: Option<Box<Hang>>,
 }
 
 impl Stop {
+    const fn new(verdict: StageVerdict, reason: Translated) -> Self {
+        Self { verdict, reason, hang: None }
+    }
+
     /// Adds the likely cause to a failure.
     pub fn advise(self, advice: &Translated) -> Self {
         match self.verdict {
@@ -112,6 +123,7 @@ struct State {
     traffic: Arc<Traffic>,
     /// The first node that has ended by itself.
     crash: Option<Crash>,
+    overload: Option<Overload>,
     /// True once the check has left half a line in a log.
     has_torn_log: bool,
 }
@@ -128,6 +140,7 @@ impl State {
             line_count: 0,
             traffic: Arc::default(),
             crash: None,
+            overload: None,
             has_torn_log: false,
         }
     }
@@ -156,6 +169,9 @@ impl<'a> StageRun<'a> {
         };
         let stop = scratch.as_ref().map_err(broken).and_then(|_| (stage.play)(&run)).err();
         let ended = run.elapsed();
+        // While the proxies are full, any other failure most likely follows from that.
+        let overload = run.state().explain_overload();
+        let stop = stop.map(|stop| overload.unwrap_or_else(|| run.add_stacks(stop)));
         if stop.is_some() {
             run.wait_for_last_words();
         }
@@ -165,8 +181,7 @@ impl<'a> StageRun<'a> {
         state.cluster = None;
         let stop = state.explain_crash().or(stop);
         let verdict = stop.as_ref().map_or(StageVerdict::Passed, |stop| stop.verdict);
-        let story =
-            stop.map(|it| state.story(&it.reason, ended, check.language)).unwrap_or_default();
+        let story = stop.map(|stop| state.story(&stop, ended, check.language)).unwrap_or_default();
         let crash = state.crash.filter(|_| verdict == StageVerdict::Failed);
         let logs = check.logs.map(|folder| folder.join(&stage.name));
         StageResult {
@@ -193,12 +208,12 @@ impl<'a> StageRun<'a> {
 
     /// The program is wrong. The reason says what was expected; the transcript and the logs are added to it.
     pub const fn fail(&self, reason: Translated) -> Stop {
-        Stop { verdict: StageVerdict::Failed, reason }
+        Stop::new(StageVerdict::Failed, reason)
     }
 
     /// The stage cannot tell whether the program is right.
     pub const fn undecided(&self, reason: Translated) -> Stop {
-        Stop { verdict: StageVerdict::Undecided, reason }
+        Stop::new(StageVerdict::Undecided, reason)
     }
 
     /// Fails unless a condition holds.
@@ -213,5 +228,5 @@ fn broken(cause: impl std::fmt::Display) -> Stop {
         "The check cannot go on, and gives no verdict on your program: {cause}",
         "La vérification ne peut pas continuer, et ne juge pas votre programme : {cause}"
     );
-    Stop { verdict: StageVerdict::Undecided, reason }
+    Stop::new(StageVerdict::Undecided, reason)
 }

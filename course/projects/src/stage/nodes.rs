@@ -10,7 +10,7 @@ use std::{
 
 use chaos::{Cluster, ClusterConfig, FaultKind, node_name, sentences};
 use fault_proxy::Link;
-use runner::Toolchain;
+use runner::{Toolchain, go};
 use tester::language::{CodeLanguage, Language, Translated};
 
 use super::{StageRun, State, Step, broken};
@@ -27,6 +27,8 @@ const PROBE_TIMEOUT: Duration = Duration::from_millis(100);
 #[must_use]
 pub struct Node {
     supplied: Option<String>,
+    /// Files of the learner that are compiled with the supplied program, with their names.
+    companions: Vec<(String, String)>,
     is_partner: bool,
     env: BTreeMap<String, String>,
     is_down: bool,
@@ -73,6 +75,8 @@ pub(super) struct Member {
     pub(super) server: Server,
     pub(super) author: Author,
     pub(super) has_listened: bool,
+    /// True if a client has given up a request to it, and no response has come from it since.
+    pub(super) is_silent: bool,
     /// If it runs elsewhere, this leads there from its port.
     pub(super) remote: Option<Link>,
 }
@@ -141,15 +145,27 @@ impl StageRun<'_> {
         Ok(result)
     }
 
-    /// The learner's folder, if its `main.py` imports the library `node.py` and leaves threads to that.
-    pub fn python_library(&self) -> Option<String> {
-        let server =
-            Some(self.check.server).filter(|it| it.code() == Some(CodeLanguage::Python))?;
-        let main = fs::read_to_string(server.folder.join("main.py")).ok()?;
-        let is_library = server.folder.join("node.py").is_file()
-            && main.contains("from node import")
-            && !main.contains("threading");
-        Some(path::absolute(&server.folder).ok().filter(|_| is_library)?.to_str()?.to_owned())
+    /// A node that runs the supplied program `stem` on the learner's library, whose folder it gets as `LIBRARY`.
+    /// Returns `None` unless the learner's `main` uses such a library, and leaves threads and locks to it.
+    pub fn on_learners_library(&self, stem: &str) -> Option<Node> {
+        let code = self.check.server.code()?;
+        let folder = path::absolute(&self.check.server.folder).ok()?;
+        let read = |name: &str| fs::read_to_string(folder.join(name)).ok();
+        let main_name = format!("main.{}", code.extension());
+        let main = read(&main_name)?;
+        let has_own_locks =
+            main.contains("threading") || main.contains("\"sync\"") || main.contains(".Lock()");
+        if has_own_locks || !Toolchain::of(code).imports_library(&main) {
+            return None;
+        }
+        let mut node = Node::supplied(stem).env("LIBRARY", folder.to_str()?);
+        if Toolchain::of(code).is_compiled {
+            for name in go::package_files(&folder.join(&main_name)).into_iter().chain([main_name]) {
+                let text = read(&name)?;
+                node.companions.push((name, text));
+            }
+        }
+        Some(node)
     }
 
     /// The port of a node at 127.0.0.1.
@@ -196,20 +212,25 @@ impl StageRun<'_> {
             }
             // This program is never started.
             _ if node.is_partner => (self.check.server.clone(), Author::Partner),
-            (_, Some(stem)) => (self.supplied(stem).map_err(broken)?, Author::Course),
+            (_, Some(stem)) => {
+                (self.supplied(stem, &node.companions).map_err(broken)?, Author::Course)
+            }
             (_, None) => (self.check.server.clone(), Author::Learner),
         };
-        Ok(Member { server, author, has_listened: false, remote: None })
+        Ok(Member { server, author, has_listened: false, is_silent: false, remote: None })
     }
 
-    fn supplied(&self, stem: &str) -> Result<Server, String> {
+    fn supplied(&self, stem: &str, companions: &[(String, String)]) -> Result<Server, String> {
         let learner = self.check.server;
         let name_in = |code: CodeLanguage| format!("{stem}.{}", code.extension());
         let write = |code: CodeLanguage| {
             let name = name_in(code);
             let text = self.project.file(&name).ok_or_else(|| format!("{name} is missing."))?;
             let mut files = vec![(name, text.to_owned())];
-            files.extend(self.project.solution_files(code, self.check.language));
+            if companions.is_empty() {
+                files.extend(self.project.solution_files(code, self.check.language));
+            }
+            files.extend_from_slice(companions);
             let interpreter = (learner.code() == Some(code) && !Toolchain::of(code).is_compiled)
                 .then(|| PathBuf::from(&learner.words()[0]));
             Server::from_files(&files, interpreter.as_deref())
@@ -247,7 +268,7 @@ impl StageRun<'_> {
                      chaque fois. Le programme écoute-t-il sur le port donné par la variable d'environnement PORT ?"
                 )
             };
-            return Err(self.state().blame(node, reason));
+            return Err(self.blame_for_timeout(node, reason, None));
         }
         self.state().members[node].has_listened = true;
         Ok(())

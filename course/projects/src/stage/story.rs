@@ -15,9 +15,10 @@ use tester::{
 };
 
 use super::{
-    StageRun, State, Step,
+    StageRun, State, Step, Stop,
     exchange::{self, MESSAGE_BYTES_MAX},
     log::{GAP, Log},
+    race::DataRace,
 };
 use crate::cases::copy_folder;
 
@@ -112,14 +113,33 @@ impl State {
     }
 
     /// `ended` is the time of the failure.
-    pub(super) fn story(&self, reason: &Translated, ended: Duration, language: Language) -> String {
-        let mut lines = vec![reason.get(language).to_owned()];
+    pub(super) fn story(&self, stop: &Stop, ended: Duration, language: Language) -> String {
+        let mut lines = vec![stop.reason.get(language).to_owned()];
         let mut add_section = |title: String, body: Vec<String>| {
             if !body.is_empty() {
                 lines.extend([String::new(), title]);
                 lines.extend(body);
             }
         };
+        let indent = |lines: Vec<String>| lines.iter().map(|line| format!("  {line}")).collect();
+        if let Some(hang) = &stop.hang {
+            let name = node_name(hang.node);
+            add_section(
+                translate!(
+                    language,
+                    "Where {name} is in its code:",
+                    "Où en est {name} dans son code :"
+                ),
+                indent(hang.stacks.lines(language)),
+            );
+        }
+        let race = self.data_race();
+        if let Some(race) = &race {
+            add_section(
+                translate!(language, "The two accesses:", "Les deux accès :"),
+                indent(race.lines(language)),
+            );
+        }
         let title = translate!(
             language,
             "What happened (times in seconds):",
@@ -130,9 +150,10 @@ impl State {
             translate!(language, "Between the servers:", "Entre les serveurs :"),
             exchange::summarize(&self.traffic.exchanges(|it| it.time <= ended), language),
         );
-        for node in
-            (0..self.members.len()).filter(|node| self.crash.is_none_or(|it| it.node == *node))
-        {
+        // After a race, the log would only repeat the two accesses.
+        let shows_log =
+            |node: &usize| race.is_none() && self.crash.is_none_or(|crash| crash.node == *node);
+        for node in (0..self.members.len()).filter(shows_log) {
             let name = node_name(node);
             add_section(
                 translate!(language, "What {name} printed:", "Ce que {name} a affiché :"),
@@ -155,6 +176,13 @@ impl State {
         }
         lines.reverse();
         lines
+    }
+
+    /// The race that has ended a node, if one has.
+    pub(super) fn data_race(&self) -> Option<DataRace> {
+        let node = self.crash?.node;
+        let lines = log_excerpt(&self.logs.0, &node_name(node), Duration::MAX, LOG_LINES_MAX);
+        DataRace::find(&lines, &self.members[node].server.folder)
     }
 
     fn read_log(&self, node: usize) -> Log {

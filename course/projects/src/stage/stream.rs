@@ -47,6 +47,23 @@ impl Limit {
         Self::Fair(run.timeout(RESPONSE_S))
     }
 
+    /// The failure of a wait with this limit.
+    pub(super) fn blame(
+        self,
+        run: &StageRun<'_>,
+        node: usize,
+        reason: Translated,
+        guess: Option<Translated>,
+    ) -> Stop {
+        match (self.is_reached(run), self) {
+            (Err(other_cause), _) => return other_cause,
+            (Ok(true), Self::Fair(_)) => return run.blame_for_timeout(node, reason, guess),
+            (Ok(true), Self::Real(_)) => run.state().members[node].is_silent = true,
+            (Ok(false), _) => {}
+        }
+        run.state().blame(node, reason)
+    }
+
     pub(super) fn is_reached(self, run: &StageRun<'_>) -> Step<bool> {
         match self {
             Self::Fair(timeout) => run.has_expired(timeout),
@@ -85,7 +102,7 @@ impl<'a> Stream<'a> {
             "{name} no longer accepts connections. A server must keep listening while it serves its clients.",
             "{name} n'accepte plus de connexions. Un serveur doit continuer à écouter pendant qu'il sert ses clients."
         );
-        Err(run.state().blame(node, reason))
+        Err(limit.blame(run, node, reason, None))
     }
 
     /// Gives the node the time for one response, from now on.
@@ -99,8 +116,12 @@ impl<'a> Stream<'a> {
 
     /// Blames the node, unless the wait has ended because of a crash or a slow machine.
     pub(super) fn fail(&self, reason: Translated) -> Stop {
-        let other_cause = self.limit.is_reached(self.run).err();
-        other_cause.unwrap_or_else(|| self.run.state().blame(self.node, reason))
+        self.fail_with_guess(reason, None)
+    }
+
+    /// The same, with advice for a timeout whose cause the node's stacks do not show.
+    pub(super) fn fail_with_guess(&self, reason: Translated, guess: Option<Translated>) -> Stop {
+        self.limit.blame(self.run, self.node, reason, guess)
     }
 
     pub(super) fn fail_to_send(&self) -> Stop {

@@ -57,16 +57,25 @@ impl Tcp<'_> {
     /// The next line, without its `\n` or `\r\n`.
     pub fn line(&mut self) -> Step<String> {
         let (client, name) = (&self.0.get_ref().client, node_name(self.0.get_ref().node));
-        self.line_or(text!(
-            "{client} has waited {RESPONSE_S} seconds, and {name} has not answered. Does it recognize the request, \
-             which ends with a newline? Does it wait for more bytes, or is its answer still in a buffer?",
-            "{client} a attendu {RESPONSE_S} secondes, et {name} n'a pas répondu. Reconnaît-il la requête, qui \
-             finit par un saut de ligne ? Attend-il d'autres octets, ou sa réponse est-elle restée dans un tampon ?"
-        ))
+        let silence = text!(
+            "{client} has waited {RESPONSE_S} seconds, and {name} has not answered.",
+            "{client} a attendu {RESPONSE_S} secondes, et {name} n'a pas répondu."
+        );
+        let guess = text!(
+            "Does it recognize the request, which ends with a newline? Does it wait for more bytes, or is its answer \
+             still in a buffer?",
+            "Reconnaît-il la requête, qui finit par un saut de ligne ? Attend-il d'autres octets, ou sa réponse \
+             est-elle restée dans un tampon ?"
+        );
+        self.read_line(silence, Some(guess))
     }
 
     /// The same, with the reason for the failure if nothing comes.
     pub fn line_or(&mut self, silence: Translated) -> Step<String> {
+        self.read_line(silence, None)
+    }
+
+    fn read_line(&mut self, silence: Translated, guess: Option<Translated>) -> Step<String> {
         self.0.get_mut().renew_limit();
         let mut bytes = Vec::new();
         let result = self.0.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut bytes);
@@ -78,7 +87,11 @@ impl Tcp<'_> {
                 "{name} a fermé la connexion alors que {client} attendait une réponse."
             );
             let is_open = result.is_err_and(|error| error.kind() == ErrorKind::WouldBlock);
-            return Err(stream.fail(if is_open { silence } else { closed }));
+            return Err(if is_open {
+                stream.fail_with_guess(silence, guess)
+            } else {
+                stream.fail(closed)
+            });
         }
         stream.record('←', &bytes);
         let Some(line) = bytes.strip_suffix(b"\n") else {

@@ -131,7 +131,13 @@ impl StageRun<'_> {
 
     pub(super) fn require_no_crash(&self) -> Step {
         self.observe();
-        self.state().explain_crash().map_or(Ok(()), Err)
+        let state = self.state();
+        let stop = if state.has_lasting_overload() {
+            state.explain_overload()
+        } else {
+            state.explain_crash()
+        };
+        stop.map_or(Ok(()), Err)
     }
 
     /// A program that crashes closes its connections before it prints why.
@@ -142,7 +148,7 @@ impl StageRun<'_> {
         }
     }
 
-    /// Advances the fair clock, and notes a crash.
+    /// Advances the fair clock, and notes a crash or too many connections.
     pub(super) fn observe(&self) {
         let mut state = self.state();
         let Some(cluster) = &mut state.cluster else { return };
@@ -150,5 +156,6 @@ impl StageRun<'_> {
         if let Some((node, status)) = cluster.find_ended() {
             state.crash.get_or_insert(Crash { node, status: Some(status) });
         }
+        state.observe_connections();
     }
 }

@@ -48,14 +48,13 @@ impl<'a> WebSocket<'a> {
             }
             Err(_) => {}
         }
-        limit.is_reached(run)?;
         let reason = text!(
             "{client} has asked {name} to open a WebSocket at `{path}`, and {name} has not accepted. Is it a WebSocket \
              server that listens on PORT? Is it stuck with another client?",
             "{client} a demandé à {name} d'ouvrir une connexion WebSocket sur `{path}`, et {name} n'a pas accepté. \
              Est-ce bien un serveur WebSocket qui écoute sur PORT ? Est-il bloqué par un autre client ?"
         );
-        Err(run.state().blame(node, reason))
+        Err(limit.blame(run, node, reason, None))
     }
 
     /// Sends a text message.

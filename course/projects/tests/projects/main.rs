@@ -3,6 +3,7 @@
 //! `ARCHIPEL_STAGE` chooses one stage, `ARCHIPEL_CASE` the programs with that text in their names, and `ARCHIPEL_LANG`
 //! the language of the stories, which `--nocapture` shows.
 
+mod causes;
 mod examples;
 mod stories;
 
