@@ -269,10 +269,13 @@ fn a_project_fails_for_a_canceled_timer_a_data_race_and_a_forgotten_unlock() {
     };
     check("", "", 0, &[]);
     check("!timer.isCanceled.Load()", "true", 1, &["cancelled"]);
-    let respond = "defer lock.Unlock()\n\t\twriter.Write(status)";
+    // Input and output order goroutines for the detector, so this race has none between its accesses.
+    let run = "func (n *Node) Run() {";
+    let race = "count := 0\ngo func() { count = 1 }()\ntime.Sleep(time.Second)\nprintln(count)";
     let accesses =
-        ["data race", "read at node.go:", "writer.Write(status)", "status, _ = json.Marshal"];
-    check(&format!("lock.Lock()\n\t\t{respond}"), "writer.Write(status)", 1, &accesses);
+        ["data race", "read at node.go:", "println(count)", "write at node.go:", "count = 1"];
+    check(run, &format!("{run}\n{race}"), 1, &accesses);
+    let respond = "defer lock.Unlock()\n\t\twriter.Write(status)";
     check(respond, "writer.Write(status)", 1, &["waiting for a lock at node.go:", "lock.Lock()"]);
 }
 

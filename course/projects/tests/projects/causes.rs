@@ -66,8 +66,9 @@ fn a_timer_that_is_canceled_in_a_queue_of_events_must_not_fire() {
 #[ignore = "runs servers in real time: the full level runs it"]
 fn a_store_that_never_stops_electing_fails() {
     let start = "    key = path.removeprefix";
-    let electing =
-        "    state['epoch'] += state['leader'] == NAME\n    if method == 'PUT': return 503, ''\n";
+    let electing = "    if method == 'PUT': return 503, ''\n    \
+                    role = 'leader' if NAME == 'n1' else 'follower'\n    \
+                    return 200, json.dumps({**status(), 'role': role, 'epoch': time.monotonic_ns()})\n";
     let story = story("store-server", Python, "replicas", start, &format!("{electing}{start}"));
     assert!(story.contains("keeps changing") && story.contains("takes over with the epoch"));
 }
