@@ -153,15 +153,17 @@ impl StageRun<'_> {
         let read = |name: &str| fs::read_to_string(folder.join(name)).ok();
         let main_name = format!("main.{}", code.extension());
         let main = read(&main_name)?;
-        let has_own_locks =
-            main.contains("threading") || main.contains("\"sync\"") || main.contains(".Lock()");
-        if has_own_locks || !Toolchain::of(code).imports_library(&main) {
+        if main.contains("threading") || !Toolchain::of(code).imports_library(&main) {
             return None;
         }
         let mut node = Node::supplied(stem).env("LIBRARY", folder.to_str()?);
         if Toolchain::of(code).is_compiled {
             for name in go::package_files(&folder.join(&main_name)).into_iter().chain([main_name]) {
                 let text = read(&name)?;
+                let is_library = name == "node.go" || text.contains("*Timer) Cancel(");
+                if !is_library && (text.contains(".Lock()") || text.contains("chan ")) {
+                    return None;
+                }
                 node.companions.push((name, text));
             }
         }
