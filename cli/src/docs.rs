@@ -23,6 +23,7 @@ const PAGES: &[(&str, &str)] = &[
     ("lab", include_str!("../../docs/lab.md")),
     ("lab-up", include_str!("../../docs/lab-up.md")),
     ("lab-serve", include_str!("../../docs/lab-serve.md")),
+    ("class", include_str!("../../docs/class.md")),
     ("grading", include_str!("../../docs/grading.md")),
     ("write-a-lab", include_str!("../../course/labs/README.md")),
     ("play", include_str!("../../docs/play.md")),

@@ -3,6 +3,7 @@
 mod arguments;
 mod chaos;
 mod check;
+mod class;
 mod completions;
 mod docs;
 mod exercise;
@@ -113,6 +114,7 @@ fn run(ParsedArguments { command, matches }: ParsedArguments) -> CommandResult {
         Command::Sim(options) => sim::run(&options),
         Command::Lab(command) => lab::run(&command),
         Command::Learn(options) => learn::run(&options),
+        Command::Class(options) => command::block_on(class::run(&options)),
         Command::Exercise(options) => exercise::run(&options),
         Command::Play(options) => play::run(&options),
         Command::Completions(options) => completions::run(&options, &Arguments::command()),

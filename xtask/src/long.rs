@@ -21,7 +21,7 @@ const MODELS: &str = "(test(/^(seeds|bugs|images|tables)::/) \
 const PAGES: &str = "test(/^deploy::/)";
 /// Tests of `archipel lab` that run whole checks, and so mostly compute.
 const COURSE: &str =
-    "(test(lab_check_accepts_every_solution) | test(/::lab_(go|grading|maelstrom)::/))";
+    "(test(lab_check_accepts_every_solution) | test(/::lab_(go|grading|maelstrom|term)::/))";
 const LAB_MUTANTS: &str = "test(each_mutant_is_rejected_or_listed)";
 
 /// Installs the programs that the tests use.

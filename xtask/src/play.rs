@@ -110,7 +110,7 @@ fn cargo_with_target(root: &Path) -> Result<Command, String> {
 pub(crate) fn needs(root: &Path) -> Result<(), String> {
     nextest::needs(root)?;
     crate::foreign::install_environments(root, &["node"])?;
-    debian::install(&["chromium", "firefox-esr", "webkit2gtk-driver", "xvfb"])
+    debian::install(&["chromium", "firefox-esr", "iproute2", "webkit2gtk-driver", "xvfb"])
 }
 
 /// Returns the command that tests the pages of the released program in a real browser.

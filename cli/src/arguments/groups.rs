@@ -14,7 +14,7 @@ Start here:
 
 /// The heading of each group, with its commands.
 const GROUPS: [(&str, &[&str]); 6] = [
-    ("Learn", &["learn", "lab", "exercise", "play"]),
+    ("Learn", &["learn", "lab", "exercise", "play", "class"]),
     ("Test", &["chaos", "check", "sim"]),
     ("Run", &["up", "fault", "node", "shop"]),
     ("Use", &["kv", "queue", "chat", "dynamo", "dht"]),

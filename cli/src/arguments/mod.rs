@@ -24,6 +24,7 @@ pub(crate) use nearest::redirect_to_dht;
 use crate::{
     chaos::ChaosOptions,
     check::CheckOptions,
+    class::ClassOptions,
     completions::CompletionsOptions,
     docs::DocsOptions,
     exercise::ExerciseOptions,
@@ -69,6 +70,7 @@ pub(crate) enum Command {
     Chaos(ChaosOptions),
     Check(CheckOptions),
     Learn(LearnOptions),
+    Class(ClassOptions),
     Exercise(ExerciseOptions),
     #[command(subcommand)]
     Lab(LabCommand),

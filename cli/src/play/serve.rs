@@ -135,6 +135,10 @@ async fn use_machine(
         return text(StatusCode::PAYLOAD_TOO_LARGE, "The request is too long.\n");
     };
     let fields = serde_json::from_slice(&body.to_bytes()).unwrap_or_default();
+    if action == "class" {
+        let response = crate::class::link().respond_to_page(&fields).await.to_string();
+        return respond(StatusCode::OK, "application/json", "no-store", response.into());
+    }
     match machine.respond(action, &fields).await {
         Ok(response) => respond(StatusCode::OK, "application/json", "no-store", response.into()),
         Err(error) => {

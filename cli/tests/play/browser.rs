@@ -8,6 +8,7 @@ use std::{
     io::{BufRead, BufReader, Write},
     os::{fd::OwnedFd, unix::net::UnixStream},
     path::Path,
+    process::Command,
     time::Instant,
 };
 
@@ -19,7 +20,8 @@ const OPTIONS: &[&str] = &[
     "--remote-debugging-pipe",
     // Chromium has no sandbox when it runs as root. It only shows our own pages.
     "--no-sandbox",
-    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
+    // The last address is that of the first test host.
+    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost, EXCLUDE 192.0.2.1",
     "--no-proxy-server",
     // A click by a script may open a tab, as that of a user does.
     "--disable-popup-blocking",
@@ -63,11 +65,15 @@ pub(crate) struct Browser {
 impl Browser {
     /// Starts a browser with an empty page.
     pub(crate) fn start() -> Self {
+        Self::start_with(harness::command("sh"))
+    }
+
+    /// The same through this `sh`, which may run on a test host.
+    pub(crate) fn start_with(mut shell: Command) -> Self {
         require_program("chromium");
         let folder = Folder::new("browser");
         let (ours, theirs) = UnixStream::pair().unwrap();
         ours.set_read_timeout(Some(TIMEOUT)).unwrap();
-        let mut shell = harness::command("sh");
         shell.args(["-c", "exec \"$@\" 3<&0 4>&0 </dev/null >/dev/null 2>&1", "sh"]);
         if cfg!(target_os = "linux") && rustix::process::geteuid().is_root() {
             // Otherwise Chromium raises its own priority, and starves the tests beside it.

@@ -5,6 +5,8 @@
 mod browser;
 mod chat;
 mod chat_messages;
+mod class;
+mod class_load;
 mod cluster;
 mod cluster_controls;
 mod cluster_panels;

@@ -11,10 +11,10 @@ use serde_json::{Value, json};
 /// Writes the zip files of these tests with Python's library, and reads the reports with it.
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/real/lab_grading.py");
 
-struct Teacher(Folder);
+pub(super) struct Teacher(pub(super) Folder);
 
 impl Teacher {
-    fn new() -> Self {
+    pub(super) fn new() -> Self {
         let folder = Folder::new("teacher");
         run(archipel()
             .current_dir(folder.path())
@@ -28,7 +28,7 @@ impl Teacher {
         Self(folder)
     }
 
-    fn command(&self, line: &str) -> Command {
+    pub(super) fn command(&self, line: &str) -> Command {
         let mut command = archipel();
         command
             .current_dir(self.0.path())
@@ -38,16 +38,16 @@ impl Teacher {
         command
     }
 
-    fn run(&self, line: &str) -> CommandResult {
+    pub(super) fn run(&self, line: &str) -> CommandResult {
         run_within(Duration::from_secs(900), &mut self.command(line))
     }
 
-    fn write(&self, path: &str, text: &str) {
+    pub(super) fn write(&self, path: &str, text: &str) {
         fs::create_dir_all(self.0.join(path).parent().unwrap()).unwrap();
         fs::write(self.0.join(path), text).unwrap();
     }
 
-    fn read(&self, path: &str) -> String {
+    pub(super) fn read(&self, path: &str) -> String {
         fs::read_to_string(self.0.join(path)).unwrap()
     }
 
@@ -58,7 +58,7 @@ impl Teacher {
         (rows, output.stderr)
     }
 
-    fn script(&self, arguments: &[&str]) -> Value {
+    pub(super) fn script(&self, arguments: &[&str]) -> Value {
         let output = run(command("python3").current_dir(self.0.path()).arg(SCRIPT).args(arguments))
             .success();
         serde_json::from_str(&output).unwrap()

@@ -33,6 +33,7 @@ mod lab_scenes;
 mod lab_serve;
 mod lab_setup;
 mod lab_slips;
+mod lab_term;
 mod lab_twins;
 mod lapsed_nicknames;
 mod launcher;

@@ -2,6 +2,8 @@
 
 import { decodeText, downloadZip, openZip } from "./archive.js";
 import { downloadAll, findBackup, listSolved, loadAll } from "./backup.js";
+import { reportToClass } from "./class.js";
+import { handInButton } from "./class-hand-in.js";
 import { Draft } from "./draft.js";
 import { offerEarlierWork } from "./earlier-work.js";
 import { languageOf, loadLibrary, packFolder, unpackFolder, withoutLibrary } from "./folder.js";
@@ -67,6 +69,8 @@ class Lab {
     section.querySelector(".bench")?.append(tools, this.notice, this.host,
       create("div", { className: "buttons" }, this.runButton, this.stopButton, system, this.todoButton, this.place),
       this.result);
+    this.todoButton.after(handInButton(this));
+    this.host.addEventListener("focusin", () => reportToClass(this.name));
 
     this.tabs.addEventListener("change", () => this.open());
     this.open();
@@ -224,6 +228,7 @@ class Lab {
       if (result.isSolved) await askMachine("solved", { lab: this.name });
     }
     if (result.error) throw new Error(result.error);
+    reportToClass(lab, result);
     const showLine = (/** @type {number} */ line) => editor.goToLine(line);
     drawResult(this.result, result, { lab: this.section, up: this.up, session, showLine });
     if (result.line && editor.read() === request.program) {

@@ -12,7 +12,10 @@
 //                                     ─▶ node    with typescript, module-syntax, linker, node-globals, digest, errors
 //   system                                       runs a lab's whole system, from its editor or from a demo
 //   dock                                         puts a lab beside the text
+//   class, class-*                               the class board: joining, questions, hand-ins, and votes on slides
 
+import { startClass } from "./class.js";
+import { startVotes } from "./class-votes.js";
 import { dockLabs } from "./dock.js";
 import { startLab } from "./lab.js";
 import { machine } from "./machine.js";
@@ -34,3 +37,5 @@ for (const launcher of all(".launcher")) {
 }
 dockLabs([...all(".lab[data-lab]")]);
 all(".program[data-program]").forEach(startProgram);
+startClass();
+startVotes();

@@ -33,6 +33,11 @@ pub fn editor_files() -> impl Iterator<Item = (String, &'static str)> {
     let scripts = scripts![
         "archive.js",
         "backup.js",
+        "class-hand-in.js",
+        "class-link.js",
+        "class-question.js",
+        "class-votes.js",
+        "class.js",
         "copies.js",
         "digest.js",
         "dock.js",

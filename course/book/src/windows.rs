@@ -13,7 +13,8 @@ use tester::translate;
 use crate::Language;
 
 /// The commands of `archipel` that run on Windows.
-pub const NATIVE: [&str; 8] = ["learn", "lab", "play", "sim", "exercise", "check", "chaos", "docs"];
+pub const NATIVE: [&str; 9] =
+    ["learn", "lab", "class", "play", "sim", "exercise", "check", "chaos", "docs"];
 /// The commands that keep running, while the reader types in another terminal.
 const SERVERS: [&str; 3] = ["archipel up", "archipel shop", "archipel dht up"];
 /// A block without a kind has commands if it begins with one of these.

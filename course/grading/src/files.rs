@@ -10,6 +10,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use folder::Assignment;
 use rawzip::{CompressionMethod, ZipArchive};
 use tester::{language::Language, translate};
 
@@ -75,7 +76,8 @@ impl Item {
 }
 
 /// True for the name of a file or folder that is no part of anybody's work.
-pub(crate) fn is_clutter(name: &str) -> bool {
+#[must_use]
+pub fn is_clutter(name: &str) -> bool {
     (name.starts_with('.') && name != "..")
         || folder_listing::is_clutter(name)
         || CLUTTER.contains(&&*name.to_lowercase())
@@ -190,12 +192,26 @@ fn decode_name(bytes: &[u8]) -> String {
     String::from_utf8(bytes.to_vec()).unwrap_or_else(|_| bytes.iter().map(from_code_page).collect())
 }
 
-fn damaged(name: &str, language: Language) -> String {
+pub(crate) fn damaged(name: &str, language: Language) -> String {
     translate!(
         language,
         "{name} is damaged or is no zip file.",
         "{name} est endommagé ou n'est pas un fichier zip."
     )
+}
+
+/// The files that define a teacher's own lab. Those of the course have none.
+pub(crate) fn read_definition(assignment: Assignment, language: Language) -> Result<Files, String> {
+    let argument = assignment.argument();
+    if Assignment::all().any(|ours| ours.argument() == argument) {
+        return Ok(Files::new());
+    }
+    let mut folder = fs::canonicalize(argument).map_err(|error| format!("{argument}: {error}."))?;
+    if folder.is_file() {
+        folder.pop();
+    }
+    let item = Item { path: Vec::new(), content: Content::Folder(folder) };
+    Ok(Reader::read(&[item], language)?.files)
 }
 
 /// Reads the files of one submission.

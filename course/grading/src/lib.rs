@@ -5,14 +5,22 @@
 //!                         who has  read     choose     a process  beyond the   └─▶ worksheet    Moodle, Canvas
 //!                         what     them     one        for each   starter
 //! ```
+//! `journal` keeps finished checks for a resumed run, `partners` adds the row of a second author, and `term` joins the
+//! rows of several labs. `gradescope` and `autograder` are for grading on other people's machines.
+//!
 //! **Invariant:** every file of the input belongs to a row or to [`Class::left_out`], and a row whose score is in
 //! doubt has none, or says why.
 
+mod autograder;
 mod checker;
 mod class;
 mod csv;
 mod feedback;
 mod files;
+mod gradescope;
+mod journal;
+mod names;
+mod partners;
 mod platforms;
 mod program;
 mod published;
@@ -20,7 +28,9 @@ mod reports;
 mod row;
 mod rubric;
 mod score;
+mod term;
 mod worksheet;
+mod zip;
 
 use std::{
     fs,
@@ -28,20 +38,27 @@ use std::{
     thread,
 };
 
+pub use autograder::{LinuxPackage, github_workflow, gradescope_autograder};
 pub use checker::Checker;
 use checking::{CheckResult, OnStatus, Status};
-pub use class::{Class, Layout};
+pub use class::{Class, HAND_INS_INDEX, Layout};
+pub use files::is_clutter;
 use folder::{LearnerFolder, text::decode};
+pub use gradescope::gradescope_results;
+pub use journal::Journal;
+pub use names::name_key;
 pub use reports::{gradebook, junit};
 pub use row::Row;
 pub use rubric::Rubric;
+pub use term::{GradedAssignment, Term};
 use tester::translate;
 pub use worksheet::{Filled, Worksheet};
+pub use zip::ZipWriter;
 
 use crate::{
     checker::NoResult,
     class::Submission,
-    files::Reader,
+    files::{Files, Reader},
     program::Choice,
     score::{Origin, Scorer},
 };
@@ -95,11 +112,13 @@ impl Grader {
         Row { program: main.map(|main| main.display().to_string()), ..row }
     }
 
-    /// Checks so many submissions at a time, and passes a row for each author to `on_row`, in order.
+    /// Checks so many submissions at a time, and passes a row for each author to `on_row`, in order. Partners
+    /// without a submission of their own come last.
     pub fn grade(
         &self,
         class: &Class,
         jobs: usize,
+        journal: &Journal,
         on_status: OnStatus<'_>,
         mut on_row: impl FnMut(&Row),
     ) -> Vec<Row> {
@@ -109,7 +128,8 @@ impl Grader {
         let mut record = |index: usize, row: Row| {
             results[index] = Some(row);
             while let Some(Some(row)) = results.get(told) {
-                for row in submissions[told].rows(row) {
+                for mut row in submissions[told].rows(row) {
+                    partners::keep_partners(&mut row, self.rubric().language());
                     on_row(&row);
                     rows.push(row);
                 }
@@ -125,7 +145,7 @@ impl Grader {
             for sender in vec![sender; jobs] {
                 scope.spawn(move || {
                     while let Some((index, submission)) = next() {
-                        let _ = sender.send((index, self.check(submission)));
+                        let _ = sender.send((index, self.check(submission, class, journal)));
                     }
                 });
             }
@@ -138,15 +158,24 @@ impl Grader {
         });
         // Another submission may have used up the disk or the memory, so these get the machine for themselves.
         for index in disturbed {
-            let (Ok(row) | Err(row)) = self.check(&submissions[index]);
+            let (Ok(row) | Err(row)) = self.check(&submissions[index], class, journal);
             record(index, *row);
         }
         on_status(Status::Idle);
+        for row in partners::partner_rows(&mut rows, self.rubric().language()) {
+            on_row(&row);
+            rows.push(row);
+        }
         rows
     }
 
     /// The row is an error if the machine may be why it has no score.
-    fn check(&self, submission: &Submission) -> Result<Box<Row>, Box<Row>> {
+    fn check(
+        &self,
+        submission: &Submission,
+        class: &Class,
+        journal: &Journal,
+    ) -> Result<Box<Row>, Box<Row>> {
         let (assignment, language) = (self.rubric().assignment(), self.rubric().language());
         let Reader { mut files, links, .. } = match Reader::read(&submission.items, language) {
             Ok(reader) => reader,
@@ -160,6 +189,14 @@ impl Grader {
                 "Les liens ne sont pas suivis : {names}."
             )
         });
+        if class.mixes_assignments && program::has_only_other_labs(&files, assignment) {
+            let error = language.choose([
+                "It has programs only for other labs.",
+                "Il ne contient que d'autres TP.",
+            ]);
+            let row = Row::unchecked(assignment, error.to_owned());
+            return Ok(Row { is_missing: true, score: Some(0), ..row }.into());
+        }
         let choice = match program::choose(&mut files, assignment, language) {
             Ok(choice) => choice,
             Err(error) => {
@@ -167,13 +204,15 @@ impl Grader {
                 return Ok(Row::unchecked(assignment, error).into());
             }
         };
-        let row =
-            self.checker.check(submission, &files, &choice, self.rubric()).and_then(|result| {
-                let result = self.with_file_in_command(result, &choice);
-                self.scorer.row(result, choice.origin).map_err(NoResult::Machine)
-            });
+        let row = self.check_or_recall(submission, &files, &choice, journal).and_then(|result| {
+            let result = self.with_file_in_command(result, &choice);
+            self.scorer.row(result, choice.origin).map_err(NoResult::Machine)
+        });
         let complete = |mut row: Row| {
             row.program = Some(choice.original.clone());
+            if submission.can_name_partner() {
+                row.named_authors = partners::named_authors(&files, &choice.path);
+            }
             choice.notes.iter().chain(&links).for_each(|note| row.add_note(note));
             Box::new(row)
         };
@@ -187,6 +226,27 @@ impl Grader {
             Ok(row) => Ok(complete(row)),
             Err(NoResult::Limit(error)) => Ok(complete(Row::unchecked(assignment, error))),
             Err(NoResult::Machine(error)) => Err(complete(Row::unchecked(assignment, error))),
+        }
+    }
+
+    /// Runs the check, unless an interrupted run has finished it.
+    fn check_or_recall(
+        &self,
+        submission: &Submission,
+        files: &Files,
+        choice: &Choice,
+        journal: &Journal,
+    ) -> Result<CheckResult, NoResult> {
+        let rubric = self.rubric();
+        let check = || self.checker.check(submission, files, choice, rubric);
+        let Ok(definition) = files::read_definition(rubric.assignment(), rubric.language()) else {
+            // Without the lab's files, a change to the lab would go unnoticed.
+            return check();
+        };
+        let key = journal::key(&self.checker.arguments, &definition, files, &choice.path);
+        match journal.find(&key) {
+            Some(result) => Ok(result),
+            None => check().inspect(|result| journal.record(key, result)),
         }
     }
 

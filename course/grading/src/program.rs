@@ -284,6 +284,16 @@ fn decide<'a>(
     is_certain.then_some(first)
 }
 
+/// True if there are programs, and all of them are for other labs.
+pub(crate) fn has_only_other_labs(files: &Files, assignment: Assignment) -> bool {
+    let sources: Vec<Source<'_>> =
+        files.iter().filter_map(|(path, bytes)| Source::new(path, bytes)).collect();
+    let judged = judge(&sources, files, assignment);
+    !judged.is_empty()
+        && judged.iter().all(|(_, reason)| *reason == Some(Reason::OtherLab))
+        && choose_command(files, &judged, assignment, Language::English).is_none()
+}
+
 /// Chooses the program, renames it to `main`, and adds the library if that is missing.
 pub(crate) fn choose(
     files: &mut Files,

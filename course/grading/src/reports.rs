@@ -73,12 +73,12 @@ pub fn gradebook(rows: &[Row], rubric: &Rubric, rules: TextRules) -> String {
 }
 
 /// True for a number that a spreadsheet keeps as it is: it has no leading zero, and at most 15 digits.
-fn is_plain_number(text: &str) -> bool {
+pub(crate) fn is_plain_number(text: &str) -> bool {
     text.parse::<u64>().is_ok_and(|number| number.to_string() == text && text.len() <= 15)
 }
 
 /// A quoted cell. It begins with an apostrophe if a spreadsheet would take it for a formula, a number or a date.
-fn text_cell(text: &str) -> String {
+pub(crate) fn text_cell(text: &str) -> String {
     let lowercase = text.to_lowercase();
     let rest = lowercase.trim_start_matches(char::is_alphabetic);
     let is_date = MONTHS.iter().any(|month| lowercase.starts_with(month))
@@ -94,7 +94,7 @@ fn text_cell(text: &str) -> String {
 type Ending<'a> = Option<(&'static str, &'a str, String)>;
 
 /// A test case for each written scene, and one for all that follows them.
-fn test_cases<'a>(
+pub(crate) fn test_cases<'a>(
     row: &'a Row,
     rubric: &Rubric,
     rules: TextRules,

@@ -4,7 +4,7 @@ use checking::{CheckResult, FirstFailure};
 use folder::Assignment;
 use serde::Serialize;
 
-use crate::Layout;
+use crate::{Layout, names::without_lab};
 
 /// Somebody who has handed in a submission, or should have.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -41,6 +41,12 @@ pub struct Row {
     pub(crate) late: Option<bool>,
     /// From 0 to 100; `None` if a person must look at the submission.
     pub score: Option<usize>,
+    /// The authors that its program names.
+    #[serde(skip)]
+    pub(crate) named_authors: Vec<String>,
+    /// True if the student has handed in programs, but only for other assignments.
+    #[serde(skip)]
+    pub(crate) is_missing: bool,
 }
 
 #[derive(Clone, Debug, Serialize)]
@@ -75,6 +81,8 @@ impl Row {
             author,
             late: None,
             score: None,
+            named_authors: Vec::new(),
+            is_missing: false,
         }
     }
 
@@ -88,6 +96,23 @@ impl Row {
     #[must_use]
     pub fn name(&self) -> &str {
         &self.author.name
+    }
+
+    /// The same without the lab's name, which a file or a repository may have: `pay-once-ann`.
+    pub(crate) fn person_name(&self) -> String {
+        let lab = match &self.outcome {
+            Outcome::Checked(result) => &result.lab,
+            Outcome::Unchecked { lab, .. } => lab,
+        };
+        match without_lab(self.name(), lab) {
+            // `Echo Li` is a person's name.
+            Some(rest)
+                if !rest.is_empty() && self.author.id.is_none() && !self.name().contains(' ') =>
+            {
+                rest
+            }
+            _ => self.name().to_owned(),
+        }
     }
 
     /// The result of its check, if it has one.

@@ -13,6 +13,7 @@ use crate::{
     Class, Layout, Row, TextRules,
     csv::{self, Record},
     feedback,
+    names::is_same_name,
     row::Author,
 };
 
@@ -206,7 +207,11 @@ impl Worksheet {
         let id = author.id.as_ref().filter(|_| layout == Some(Layout::Gradescope));
         let mut keys =
             [author.email.as_ref(), id, Some(&author.name)].into_iter().flatten().map(|it| key(it));
-        keys.find_map(|key| only(&|student| student.aliases.contains(&key)))
+        keys.find_map(|key| only(&|student| student.aliases.contains(&key))).or_else(|| {
+            only(&|student| {
+                !student.author.name.is_empty() && is_same_name(&student.author.name, &author.name)
+            })
+        })
     }
 
     /// Checks that the worksheet is for this class, before that is graded.

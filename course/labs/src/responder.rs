@@ -86,6 +86,7 @@ impl Grade {
         let rule = self.first_failure().map(|failure| failure.rule);
         let hints = rule.map(|rule| lab.hints_about(rule)).unwrap_or_default();
         result["isSolved"] = self.is_solved().into();
+        result["rule"] = rule.into();
         result["counts"] = self.counts().into();
         let story = self.story().or_else(|| self.undecided().map(str::to_owned));
         result["story"] = story.or_else(|| self.advice_text()).into();

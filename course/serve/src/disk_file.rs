@@ -25,7 +25,7 @@ const FRAME_HEAD_BYTES: usize = 8;
 
 /// The open and locked disk of one node.
 #[derive(Debug)]
-pub(crate) struct DiskFile {
+pub struct DiskFile {
     pub(crate) path: PathBuf,
     file: File,
     /// The offset of the first frame.
@@ -38,7 +38,7 @@ pub(crate) struct DiskFile {
 
 impl DiskFile {
     /// Opens the disk of `node` in `folder`, or creates it. Discards a torn tail.
-    pub(crate) fn open(folder: &Path, node: &str, language: Language) -> Result<Self, ServeError> {
+    pub fn open(folder: &Path, node: &str, language: Language) -> Result<Self, ServeError> {
         let path = folder.join("disk");
         let failed = |error| ServeError::Folder { path: folder.to_owned(), error };
         host_io::create_private_folder(folder).map_err(failed)?;
@@ -81,14 +81,14 @@ impl DiskFile {
     }
 
     /// Writes a record, which is JSON text. It is not durable yet.
-    pub(crate) fn append(&mut self, record: &[u8]) -> io::Result<()> {
+    pub fn append(&mut self, record: &[u8]) -> io::Result<()> {
         assert!(!record.is_empty(), "only marks are empty");
         self.has_unflushed = true;
         self.write_frame(record)
     }
 
     /// Makes all records durable.
-    pub(crate) fn flush(&mut self) -> io::Result<()> {
+    pub fn flush(&mut self) -> io::Result<()> {
         if self.has_unflushed {
             self.file.sync_data()?;
             self.has_unflushed = false;
@@ -98,13 +98,13 @@ impl DiskFile {
     }
 
     /// All records, as the text of a JSON array.
-    pub(crate) fn load(&self) -> io::Result<Vec<u8>> {
+    pub fn load(&self) -> io::Result<Vec<u8>> {
         let bytes = self.read()?;
         Ok([b"[", &self.records_in(&bytes)?.join(&b',')[..], b"]"].concat())
     }
 
     /// Deletes all records but the last `keep`, by replacing the file. The remaining ones become durable.
-    pub(crate) fn trim(&mut self, keep: usize) -> io::Result<()> {
+    pub fn trim(&mut self, keep: usize) -> io::Result<()> {
         let old = self.read()?;
         let records = self.records_in(&old)?;
         let mut bytes = old[..self.start].to_vec();

@@ -29,6 +29,7 @@ use std::{
     collections::BTreeSet, net::SocketAddr, path::PathBuf, pin::pin, sync::Arc, time::Duration,
 };
 
+pub use disk_file::DiskFile;
 pub use error::ServeError;
 use framework::{
     Limits,
@@ -47,7 +48,6 @@ use tokio::{
     task::{JoinSet, spawn_blocking},
 };
 
-use disk_file::DiskFile;
 use overview::Overview;
 use queue::{LineReceiver, line_queue};
 use router::{Link, Router, SERVICES};

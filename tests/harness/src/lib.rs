@@ -19,6 +19,7 @@ mod folder;
 mod foreign;
 #[cfg(unix)]
 pub mod http;
+mod network;
 #[cfg(unix)]
 mod node;
 #[cfg_attr(unix, path = "unix/mod.rs")]
@@ -39,6 +40,7 @@ mod wait;
 
 pub use folder::Folder;
 pub use foreign::{foreign, require_program};
+pub use network::{Host, Switch};
 pub use pasted::{is_shell_command, paste_problem};
 pub use process::{Process, command};
 pub use program::{archipel, example, next_program, program};

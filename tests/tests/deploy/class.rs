@@ -3,37 +3,21 @@
 use std::{env, fs, path::PathBuf, process::Command, thread};
 
 use harness::{
-    Folder, Process, TIMEOUT, archipel, command, foreign, program, require_program, run,
-    run_within, wait_for, wait_until,
+    Folder, Process, Switch, TIMEOUT, archipel, foreign, program, require_program, run, run_within,
+    wait_for, wait_until,
 };
 use labs::{CodeLanguage, choice::choose};
 use serde_json::{Value, json};
 
 const PAGE: &str = include_str!("../../../course/book/en/class.md");
 
-/// A network namespace, which exists as long as its process.
-struct Host(Process);
+struct Host(harness::Host);
 
 impl Host {
-    fn new() -> Self {
-        let process = Process::watch(command("unshare").args([
-            "--net",
-            "sh",
-            "-c",
-            "echo ready; exec sleep 3600",
-        ]));
-        process.wait_for_line("ready");
-        Self(process)
-    }
-
     fn command(&self, line: &str) -> Command {
-        let mut nsenter = command("nsenter");
-        nsenter.args(["--net", "--target", &self.0.id().to_string(), "bash", "-ec", line]);
-        nsenter
-    }
-
-    fn run(&self, line: &str) {
-        run(&mut self.command(line)).success();
+        let mut bash = self.0.command("bash");
+        bash.args(["-ec", line]);
+        bash
     }
 
     /// Sends the request that the node's page would send, and returns the body of the response.
@@ -67,25 +51,15 @@ impl Host {
 /// Laptops with the addresses on the page.
 struct Class<const COUNT: usize> {
     laptops: [Host; COUNT],
-    switch: Host,
+    switch: Switch,
     folder: Folder,
 }
 
 impl<const COUNT: usize> Class<COUNT> {
     fn new() -> Self {
-        ["unshare", "nsenter", "ip", "curl"].into_iter().for_each(require_program);
-        let (switch, laptops) = (Host::new(), [(); COUNT].map(|()| Host::new()));
-        switch.run("ip link add switch type bridge; ip link set switch up");
-        for (index, laptop) in laptops.iter().enumerate() {
-            let process = laptop.0.id();
-            switch
-                .run(&format!("ip link add port{index} type veth peer name eth0 netns {process}"));
-            switch.run(&format!("ip link set port{index} master switch up"));
-            let address = format!("192.0.2.{}/24", index + 1);
-            laptop.run(&format!(
-                "ip address add {address} dev eth0; ip link set eth0 up; ip link set lo up"
-            ));
-        }
+        require_program("curl");
+        let (switch, hosts) = Switch::with_hosts();
+        let laptops = hosts.map(Host);
         Self { laptops, switch, folder: Folder::new("class") }
     }
 
@@ -118,7 +92,7 @@ impl<const COUNT: usize> Class<COUNT> {
     }
 
     fn plug(&self, laptop: usize, state: &str) {
-        self.switch.run(&format!("ip link set port{laptop} {state}"));
+        self.switch.set_port(laptop, state);
     }
 }
 
@@ -143,10 +117,10 @@ fn three_laptops_form_a_raft_cluster_and_name_the_wrong_program() {
     wait_for_quote(&third(("green", "grey")), "Give all nodes the same --secret");
     wait_for_quote(&third((",n1=192.0.2.2:3001", "")), "Give all nodes the same --peers");
     // The firewall lets no reply of the port for peers out.
-    class.laptops[2].run("ip rule add sport 4001 blackhole");
+    class.laptops[2].0.run("ip rule add sport 4001 blackhole");
     let mut last = third(("main", "main"));
     wait_for_quote(&first, "a firewall blocks the port");
-    class.laptops[2].run("ip rule delete sport 4001 blackhole");
+    class.laptops[2].0.run("ip rule delete sport 4001 blackhole");
 
     let (write, read) =
         (|value| json!({ "key": "colour", "value": value }), json!({ "key": "colour" }));

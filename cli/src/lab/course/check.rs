@@ -55,7 +55,7 @@ Exit codes:
   4  the checker could not decide, or the machine could not run the program")]
 pub(crate) struct CheckOptions {
     /// Check again whenever a file in the folder is saved. Keys give a hint, the player, the debugger and the next lab.
-    #[arg(long, conflicts_with_all = ["play", "json", "csv", "junit"])]
+    #[arg(long, conflicts_with_all = ["play", "json", "csv", "junit", "gradescope"])]
     watch: bool,
     /// Open the failure in the browser, or else the last scene or run.
     #[arg(long, conflicts_with = "json")]
@@ -105,7 +105,7 @@ pub(in crate::lab) fn run(options: &CheckOptions) -> CommandResult {
     let grading = Grading::new(class, &once.part, once.plan(lab)?.into(), once.json)?;
     if folder.holds_submissions() {
         return grading
-            .grade_class(&Class::read(&once.path, None, language).map_err(command_error)?, None);
+            .grade_class(&Class::read(&once.path, None, language).map_err(command_error)?);
     }
     if (class.has_reports() || once.json) && once.path.is_dir() && !folder.has_lab_file() {
         warn_about_others(&once.path, language);
@@ -146,7 +146,7 @@ fn check_project(options: &CheckOptions, project: &'static Project) -> CommandRe
     if folder.holds_submissions() {
         once.stages.refuse(language)?;
         return grading
-            .grade_class(&Class::read(&once.path, None, language).map_err(command_error)?, None);
+            .grade_class(&Class::read(&once.path, None, language).map_err(command_error)?);
     }
     let order = if class.has_reports() { StageOrder::Every } else { StageOrder::FromFirst };
     let result = project_check::run(once, project, order)?;

@@ -5,13 +5,17 @@
 //!   check ─┬─▶ watch ─▶ once ─▶ show      again after each save; one check; its trace and its player
 //!          ├─▶ grade                      the submissions of a class
 //!          └─▶ verify                     the folder that defines a lab
+//!   autograder                            grading on Gradescope and GitHub
+//!   class                                 `join`, `leave` and `hand-in`, for the class board
 //!   debug                                 replays the node that has failed in a debugger
 //!   starter, hint, list, doctor           `new` and `solution`; the next hint; the progress; what is installed
 //!   project_starter, project_check        `new`, `solution` and one check for a project
 //!   part, text                            what they share: the options that choose a part, and sentences
 //! ```
 
+pub(super) mod autograder;
 pub(super) mod check;
+pub(super) mod class;
 pub(super) mod debug;
 pub(super) mod doctor;
 pub(super) mod grade;

@@ -97,6 +97,7 @@ impl CheckOnce {
             print_json(&result);
             return Ok((check, grade));
         }
+        super::class::report_lab(&grade);
         self.trace.print(&grade);
         say(&format!(
             "\n{}",

@@ -39,7 +39,13 @@ pub(super) struct PartOptions {
     /// Begin at this seed instead of 1, so that students cannot know the random tests. `random` draws one.
     #[arg(long, value_name = "N|random", conflicts_with_all = ["scene", "seed"], value_parser = first_seed,
         help_heading = HEADING)]
-    pub(super) first_seed: Option<u32>,
+    pub(super) first_seed: Option<FirstSeed>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct FirstSeed {
+    pub(super) number: u32,
+    pub(super) is_random: bool,
 }
 
 impl PartOptions {
@@ -52,7 +58,7 @@ impl PartOptions {
         Ok(Plan {
             part: self.part.clone(),
             plays_every_scene: self.every_scene,
-            ..plan.starting_at(self.first_seed.unwrap_or(1).into())
+            ..plan.starting_at(self.first_seed.map_or(1, |seed| seed.number).into())
         })
     }
 
@@ -99,7 +105,7 @@ impl PartOptions {
             self.seed.map(|seed| format!("--seed={seed}")),
             self.part.as_ref().map(|part| format!("--part={part}")),
             self.seeds.map(|count| format!("--seeds={count}")),
-            self.first_seed.map(|seed| format!("--first-seed={seed}")),
+            self.first_seed.map(|seed| format!("--first-seed={}", seed.number)),
         ];
         self.cluster_arguments().into_iter().chain(given.into_iter().flatten()).collect()
     }
@@ -142,10 +148,15 @@ fn parse_node(text: &str, lab: &Lab, language: Language) -> Result<(usize, Learn
     })
 }
 
-fn first_seed(text: &str) -> Result<u32, String> {
-    let drawn = (text == "random").then(|| 1 + host_io::random_u64() % FIRST_SEED_MAX);
+pub(super) fn random_first_seed() -> u64 {
+    1 + host_io::random_u64() % FIRST_SEED_MAX
+}
+
+fn first_seed(text: &str) -> Result<FirstSeed, String> {
+    let drawn = (text == "random").then(random_first_seed);
     let seed =
         drawn.or_else(|| text.parse().ok()).filter(|seed| (1..=FIRST_SEED_MAX).contains(seed));
     seed.and_then(|seed| seed.try_into().ok())
+        .map(|number| FirstSeed { number, is_random: drawn.is_some() })
         .ok_or_else(|| format!("write a number from 1 to {FIRST_SEED_MAX}, or `random`"))
 }

@@ -101,6 +101,7 @@ pub(super) fn run(
     );
     let command = text::check_command(&arguments);
     say(&format!("\n{}", conclusion(&check, &outcome, &once.folder(), &command)));
+    super::class::report_project(project, &outcome.result);
     Ok(outcome.result)
 }
 

@@ -83,6 +83,7 @@ fn layer(folder: &str) -> u8 {
         "course/browser-module" | "tests/fuzz/libfuzzer" => 5,
         "course/checking" => 6,
         "course/grading" | "course/editor-server" | "cli" => 7,
+        "course/classroom" => 8,
         _ => 3,
     }
 }
@@ -113,11 +114,14 @@ fn downward(member: &Crate) -> Vec<Finding> {
         .collect()
 }
 
-/// The course is also built for systems on which the servers do not run, so only `course/serve` may use them or the
-/// host. The simulator's use of `host/storage` does no harm: that crate opens no file itself. Nor do
+/// The course is also built for systems on which the servers do not run, so only `course/serve` and
+/// `course/classroom` may use them or the host.
+/// The simulator's use of `host/storage` does no harm: that crate opens no file itself. Nor do
 /// `host/folder-listing`, `host/notation` and `host/process-table`, which build on all systems.
 fn portable_course(member: &Crate, workspace: &Workspace) -> Vec<Finding> {
-    if group(&member.folder) != "course" || member.folder == "course/serve" {
+    if group(&member.folder) != "course"
+        || matches!(&*member.folder, "course/serve" | "course/classroom")
+    {
         return Vec::new();
     }
     let (mut used, mut unread) = (BTreeSet::new(), vec![member]);
@@ -136,7 +140,8 @@ fn portable_course(member: &Crate, workspace: &Workspace) -> Vec<Finding> {
         .filter(|name| matches!(group(name), "host" | "servers"))
         .map(|name| {
             let message = format!(
-                "`{}` is built from `{name}`: only `course/serve` and the command line may tie the course to that",
+                "`{}` is built from `{name}`: only `course/serve`, `course/classroom` and the command line may \
+                 tie the course to that",
                 member.folder
             );
             Finding::new(&manifest_of(member), 1, message)

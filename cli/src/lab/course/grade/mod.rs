@@ -1,5 +1,7 @@
 //! `archipel lab grade`: grades the submissions of a class.
 
+mod term;
+
 use std::{
     env,
     fs::{self, File},
@@ -23,7 +25,7 @@ use command::{
     table::{escape_line, escape_lines, print_json},
 };
 use folder::{Assignment, CourseError, LearnerFolder};
-use grading::{Checker, Class, Filled, Grader, Layout, Row, Rubric, TextRules, Worksheet};
+use grading::{Checker, Class, Filled, Grader, Journal, Layout, Row, Rubric, TextRules, Worksheet};
 use tester::{language::Language, translate};
 
 use super::{LanguageOption, part::PartOptions, text};
@@ -37,11 +39,16 @@ const TEXT_RULES: TextRules = TextRules { escape: escape_lines, adapt, quote };
 /// Each student's one changed program for the lab is checked. It gets points for the scenes that the starter fails, and
 /// 100 if it passes the whole check. In a project, each stage is worth the same. A submission runs with your rights:
 /// `archipel learn teachers` shows how to use a container. `archipel docs grading` has the details.
+///
+/// With --csv, you can interrupt grading: the same command resumes it.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
   archipel lab grade --lab pay-once --csv grades.csv submissions.zip
   archipel lab grade --lab raft-log --first-seed random repositories
+
+Grade a term, from a folder with echo.zip and pay-once.zip:
+  archipel lab grade --lab echo --lab pay-once --weight pay-once=2 --csv grades.csv term
 
 Fill in the worksheet of Moodle or Canvas, as class-filled.csv:
   archipel lab grade --lab pay-once --worksheet class.csv submissions.zip
@@ -54,9 +61,12 @@ pub(crate) struct GradeOptions {
     /// A folder or a zip file with the submissions, or one program.
     #[arg(value_name = "PATH")]
     path: PathBuf,
-    /// The name, number or folder of the lab, or the name of the project.
-    #[arg(long, value_name = "LAB")]
-    lab: String,
+    /// The name, number or folder of the lab, or the name of the project. Repeat it to grade a term.
+    #[arg(long, value_name = "LAB", required = true)]
+    lab: Vec<String>,
+    /// How much a lab counts in the total of a term, such as pay-once=2. Default: 1.
+    #[arg(long, value_name = "LAB=WEIGHT", help_heading = HEADING)]
+    weight: Vec<String>,
     /// How the names of the files say who has handed them in. By default, it is recognized.
     #[arg(long, value_name = "LAYOUT", value_parser = layout_parser())]
     layout: Option<Layout>,
@@ -89,6 +99,9 @@ pub(super) struct ClassOptions {
     /// Write a JUnit report for CI and autograders to this file.
     #[arg(long, value_name = "FILE", help_heading = HEADING)]
     junit: Option<PathBuf>,
+    /// Write Gradescope's results.json for one submission to this file.
+    #[arg(long, value_name = "FILE", help_heading = HEADING)]
+    gradescope: Option<PathBuf>,
     /// The number of submissions that are checked at the same time. Default: the number of processors.
     #[arg(long, value_name = "N", help_heading = HEADING)]
     jobs: Option<NonZero<usize>>,
@@ -99,22 +112,34 @@ pub(super) struct ClassOptions {
 }
 
 impl ClassOptions {
-    pub(super) const fn has_reports(&self) -> bool {
-        self.csv.is_some() || self.junit.is_some()
+    fn reports(&self) -> impl Iterator<Item = &PathBuf> {
+        [&self.csv, &self.junit, &self.gradescope].into_iter().flatten()
+    }
+
+    pub(super) fn has_reports(&self) -> bool {
+        self.reports().next().is_some()
     }
 }
 
 pub(in crate::lab) fn run(options: &GradeOptions) -> CommandResult {
     let language = options.language.get();
-    let assignment = Assignment::find(&options.lab, language).map_err(command_error)?;
-    let rubric = match assignment {
-        Assignment::Lab(lab) => options.part.plan(lab, language).map_err(command_error)?.into(),
-        Assignment::Project(project) => Rubric::Project(project, language),
+    let assignments = options.lab.iter().map(|name| Assignment::find(name, language));
+    let assignments: Vec<Assignment> =
+        assignments.collect::<Result<_, _>>().map_err(command_error)?;
+    let weights = term::weights(&options.weight, &assignments, language).map_err(command_error)?;
+    let classes = Class::read_each(&options.path, &assignments, options.layout, language)
+        .map_err(command_error)?;
+    let ([assignment], [class]) = (&assignments[..], &classes[..]) else {
+        return term::grade(options, &assignments, &weights, &classes);
     };
-    let class = Class::read(&options.path, options.layout, language).map_err(command_error)?;
-    let worksheet = options.read_worksheet(&class, assignment, language)?;
-    Grading::new(&options.class, &options.part, rubric, options.json)?
-        .grade_class(&class, worksheet)
+    let worksheet = options.read_worksheet(class, *assignment, language)?;
+    // Wrong options are refused before the journal is created.
+    options.grading(*assignment, &options.part)?.check_class(class)?;
+    let (journal, part) = options.resume();
+    let exit =
+        options.grading(*assignment, &part)?.grade_with_journal(class, worksheet, &journal)?;
+    journal.remove();
+    Ok(exit)
 }
 
 fn layout_parser() -> impl TypedValueParser<Value = Layout> {
@@ -124,6 +149,46 @@ fn layout_parser() -> impl TypedValueParser<Value = Layout> {
 }
 
 impl GradeOptions {
+    fn grading(&self, assignment: Assignment, part: &PartOptions) -> CommandResult<Grading<'_>> {
+        let language = self.language.get();
+        let rubric = match assignment {
+            Assignment::Lab(lab) => part.plan(lab, language).map_err(command_error)?.into(),
+            Assignment::Project(project) => Rubric::Project(project, language),
+        };
+        Grading::new(&self.class, part, rubric, self.json)
+    }
+
+    /// The journal beside the gradebook, and the options with the random seed of an interrupted run.
+    fn resume(&self) -> (Journal, PartOptions) {
+        let language = self.language.get();
+        let mut part = self.part.clone();
+        // The gradebook may also go to a pipe.
+        let Some(csv) = self.class.csv.as_ref().filter(|csv| csv.is_file() || !csv.exists()) else {
+            return (Journal::default(), part);
+        };
+        let path = csv.with_added_extension("resume.log");
+        let shown = path.display().to_string();
+        let journal = Journal::open(path).unwrap_or_else(|error| {
+            warn(&translate!(
+                language,
+                "If you interrupt grading, it will start over, because {shown} cannot be written: {error}.",
+                "Une correction interrompue repartira de zéro, car {shown} ne peut pas être écrit : {error}."
+            ));
+            Journal::default()
+        });
+        if let count @ 1.. = journal.finished_checks() {
+            warn(&translate!(
+                language,
+                "Resuming. Checks already done: {count}. To start over, delete {shown}.",
+                "Reprise. Vérifications déjà faites : {count}. Pour repartir de zéro, supprimez {shown}."
+            ));
+        }
+        if let Some(seed) = part.first_seed.as_mut().filter(|seed| seed.is_random) {
+            seed.number = journal.keep_first_seed(seed.number);
+        }
+        (journal, part)
+    }
+
     /// The worksheet for this class, and the file for its copy.
     fn read_worksheet(
         &self,
@@ -143,7 +208,7 @@ impl GradeOptions {
         let copy = self.worksheet_out.clone().unwrap_or_else(|| path.with_file_name(name));
         let place =
             |path: &PathBuf| path.canonicalize().or_else(|_| std::path::absolute(path)).ok();
-        let mut reports = self.class.csv.iter().chain(&self.class.junit);
+        let mut reports = self.class.reports();
         if reports.any(|report| [place(path), place(&copy)].contains(&place(report))) {
             return Err(refuse(language.choose([
                 "A report would replace this file or its copy. Give --csv and --junit other names.",
@@ -171,7 +236,7 @@ impl<'a> Grading<'a> {
         rubric: Rubric,
         wants_json: bool,
     ) -> CommandResult<Self> {
-        options.csv.iter().chain(&options.junit).try_for_each(|path| check_writable(path))?;
+        options.reports().try_for_each(|path| check_writable(path))?;
         let (assignment, language) = (rubric.assignment(), rubric.language());
         let start =
             ["lab", "check", "--json", "--lang", language.tag(), "--lab", assignment.argument()];
@@ -192,27 +257,60 @@ impl<'a> Grading<'a> {
             timeout: (options.timeout, duration::format(options.timeout)),
         };
         let grader = Grader::new(rubric, checker, TEXT_RULES);
-        Ok(Self { options, grader, first_seed: part.first_seed, wants_json })
+        Ok(Self {
+            options,
+            grader,
+            first_seed: part.first_seed.map(|seed| seed.number),
+            wants_json,
+        })
+    }
+
+    /// Fails if a report cannot hold the results of this class.
+    fn check_class(&self, class: &Class) -> CommandResult<()> {
+        let count: usize = class.layouts().iter().map(|(_, count)| count).sum();
+        if self.options.gradescope.is_none() || count == 1 {
+            return Ok(());
+        }
+        Err(command_error(translate!(
+            self.grader.rubric().language(),
+            "--gradescope is for one submission, but there are {count}. Use --csv for a class, or add --layout single.",
+            "--gradescope vaut pour un seul rendu, mais il y en a {count}. Utilisez --csv pour une classe, ou ajoutez \
+             --layout single."
+        )))
+    }
+
+    /// Checks all submissions, and prints a line for each.
+    fn check_all(&self, class: &Class, journal: &Journal) -> Vec<Row> {
+        self.describe(class, self.grader.rubric().language());
+        let status = status_line(false);
+        let jobs = self.options.jobs.or_else(|| thread::available_parallelism().ok());
+        self.grader.grade(class, jobs.map_or(1, NonZero::get), journal, &status, |row| {
+            status(Status::Idle);
+            self.print(row);
+        })
+    }
+
+    fn print(&self, row: &Row) {
+        if !self.wants_json {
+            println!("{}", escape_line(&line(row, self.grader.rubric().language())));
+        }
     }
 
     /// Checks all submissions, prints the results and writes the reports.
-    pub(super) fn grade_class(
+    pub(super) fn grade_class(&self, class: &Class) -> CommandResult {
+        self.check_class(class)?;
+        self.grade_with_journal(class, None, &Journal::default())
+    }
+
+    fn grade_with_journal(
         &self,
         class: &Class,
         worksheet: Option<(Worksheet, PathBuf)>,
+        journal: &Journal,
     ) -> CommandResult {
-        let (assignment, language) =
-            (self.grader.rubric().assignment(), self.grader.rubric().language());
-        self.describe(class, language);
-        let status = status_line(false);
-        let print = |row: &Row| {
-            if !self.wants_json {
-                status(Status::Idle);
-                println!("{}", escape_line(&line(row, language)));
-            }
-        };
-        let jobs = self.options.jobs.or_else(|| thread::available_parallelism().ok());
-        let mut rows = self.grader.grade(class, jobs.map_or(1, NonZero::get), &status, print);
+        let assignment = self.grader.rubric().assignment();
+        let language = self.grader.rubric().language();
+        let mut rows = self.check_all(class, journal);
         let (passed, total) = (rows.iter().filter(|row| row.has_passed()).count(), rows.len());
         let unscored = rows.iter().filter(|row| row.score.is_none()).count();
         let mut summary = translate!(
@@ -226,7 +324,7 @@ impl<'a> Grading<'a> {
             let count = absent.len();
             summary +=
                 &translate!(language, " Without a submission: {count}.", " Sans rendu : {count}.");
-            absent.iter().for_each(print);
+            absent.iter().for_each(|row| self.print(row));
             rows.extend_from_slice(absent);
         }
         if self.wants_json {
@@ -287,6 +385,9 @@ impl<'a> Grading<'a> {
         if let Some(path) = &self.options.junit {
             write(path, &grading::junit(rows, rubric, TEXT_RULES))?;
         }
+        if let Some((path, row)) = self.options.gradescope.as_ref().zip(rows.first()) {
+            write(path, &grading::gradescope_results(row, rubric, TEXT_RULES))?;
+        }
         Ok(())
     }
 }
@@ -302,7 +403,7 @@ fn write(path: &Path, text: &str) -> CommandResult<()> {
     fs::write(path, text).map_err(cannot_write(path))
 }
 
-fn cannot_write(path: &Path) -> impl Fn(io::Error) -> CommandError {
+pub(super) fn cannot_write(path: &Path) -> impl Fn(io::Error) -> CommandError {
     move |error| {
         let message = format!("{} cannot be written: {error}.", path.display());
         CommandError::from_io_error(&error, escape_line(&message))

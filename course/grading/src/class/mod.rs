@@ -1,5 +1,7 @@
 //! [`Class`]: divides a teacher's folder or zip file into submissions.
 
+mod by_assignment;
+
 use std::{collections::BTreeMap, path::Path};
 
 use folder::{Assignment, LAB_FILE, LearnerFolder, text::decode};
@@ -8,6 +10,7 @@ use runner::go;
 use serde::Serialize;
 use tester::{language::Language, translate};
 
+pub use self::by_assignment::HAND_INS_INDEX;
 use crate::{
     Row,
     files::{self, Content, Item, Reader, extension, is_clutter},
@@ -34,7 +37,7 @@ pub enum Layout {
     Canvas,
     /// An export of Gradescope.
     Gradescope,
-    /// Each file or folder is a submission, as after cloning from GitHub Classroom.
+    /// Each file or folder is a submission, as after cloning the students' repositories.
     Plain,
     /// All files are one submission.
     Single,
@@ -77,6 +80,11 @@ impl Submission {
         self.authors.iter().map(copy).collect()
     }
 
+    /// False if the platform has named a group, or there is no class in which to find a partner.
+    pub(crate) fn can_name_partner(&self) -> bool {
+        self.authors.len() == 1 && self.layout != Layout::Single
+    }
+
     /// Its folder, if it is one on the disk.
     pub(crate) fn folder(&self) -> Option<&Path> {
         match &self.items[..] {
@@ -87,11 +95,13 @@ impl Submission {
 }
 
 /// What a teacher's folder or zip file holds.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Class {
     pub(crate) submissions: Vec<Submission>,
     /// The files and folders that belong to no submission.
     pub left_out: Vec<String>,
+    /// True if a submission has a student's work for all assignments, and so perhaps none for this one.
+    pub(crate) mixes_assignments: bool,
     /// The layout that the teacher has named.
     chosen: Option<Layout>,
     language: Language,
@@ -101,6 +111,16 @@ pub struct Class {
 type Entries = BTreeMap<String, Vec<Item>>;
 
 impl Class {
+    const fn empty(chosen: Option<Layout>, language: Language) -> Self {
+        Self {
+            submissions: Vec::new(),
+            left_out: Vec::new(),
+            mixes_assignments: false,
+            chosen,
+            language,
+        }
+    }
+
     /// Finds the submissions in a folder, a zip file or a program. The layout is recognized unless it is `chosen`.
     ///
     /// # Errors
@@ -110,7 +130,7 @@ impl Class {
         let unreadable = |error| format!("{shown}: {error}.");
         let whole = path.canonicalize().map_err(unreadable)?;
         let label = whole.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        let mut class = Self { submissions: Vec::new(), left_out: Vec::new(), chosen, language };
+        let mut class = Self::empty(chosen, language);
         if path.is_dir() {
             let entries = group(files::list_folder(path, &[], None).map_err(unreadable)?);
             if class.is_single(&entries) {

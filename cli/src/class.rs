@@ -1,0 +1,163 @@
+//! `archipel class`: the teacher's server for the class board. `docs/class.md` is the manual.
+
+use std::{
+    io,
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket},
+    path::{self, PathBuf},
+    time::Duration,
+};
+
+use clap::Args;
+use classroom::{ClassError, ClassLink, Room};
+use command::{
+    desktop,
+    exit::{CommandError, CommandResult, Exit},
+    invocation::adapt,
+    table::escape_lines,
+};
+use tester::{language::Language, translate};
+
+use crate::learn;
+
+/// Together, these outlast a restart of the server. After that, a report waits for the next check or for the book.
+const SEND_ATTEMPTS: usize = 10;
+const SEND_PAUSE: Duration = Duration::from_secs(3);
+
+/// Show a teacher who is stuck, count votes, and collect programs.
+///
+/// Learners join from their book, or with `archipel lab join`. Their results are self-reported, and this server never
+/// runs their code. `archipel learn teachers` shows how to use it in a session.
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  archipel class --listen 0.0.0.0
+  archipel class --listen 0.0.0.0 --dir tuesday-group")]
+pub(crate) struct ClassOptions {
+    /// The address to listen on. With 0.0.0.0, other machines can join.
+    #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1")]
+    listen: IpAddr,
+    /// The port on this machine; 0 chooses a free one.
+    #[arg(long, value_name = "PORT", default_value_t = 7600)]
+    port: u16,
+    /// The folder in which the class is stored. Use the same one for the whole term.
+    #[arg(long, value_name = "FOLDER", default_value = "archipel-class")]
+    dir: PathBuf,
+    /// Only print the address of the board.
+    #[arg(long)]
+    no_open: bool,
+    /// Deliver a learner's reports for `archipel lab check`.
+    #[arg(long, hide = true, exclusive = true)]
+    send_reports: bool,
+    /// The language: en or fr. Without it, that of this terminal.
+    #[arg(long, value_parser = ["en", "fr"], value_name = "LANGUAGE")]
+    lang: Option<String>,
+}
+
+/// This user's connection to a class.
+pub(crate) fn link() -> ClassLink {
+    ClassLink::below(desktop::state_folder())
+}
+
+/// Runs the command.
+pub(crate) async fn run(options: &ClassOptions) -> CommandResult {
+    if options.send_reports {
+        send_reports().await;
+        return Ok(Exit::Success);
+    }
+    let language = learn::language(options.lang.as_deref());
+    let wanted = SocketAddr::new(options.listen, options.port);
+    let listener = framework::server::listen(&wanted.to_string()).map_err(|error| {
+        CommandError::usage(translate!(
+            language,
+            "The class cannot listen on {wanted}: {error}. Unless it is already running, change --port or --listen.",
+            "La classe ne peut pas écouter sur {wanted} : {error}. Si elle n'est pas déjà lancée, changez --port ou \
+             --listen."
+        ))
+    })?;
+    let port = listener.local_addr().unwrap_or(wanted).port();
+    let public = SocketAddr::new(public_address(options.listen, language)?, port);
+    let local = match options.listen {
+        IpAddr::V4(Ipv4Addr::UNSPECIFIED) => (Ipv4Addr::LOCALHOST, port).into(),
+        IpAddr::V6(Ipv6Addr::UNSPECIFIED) => (Ipv6Addr::LOCALHOST, port).into(),
+        _ => public,
+    };
+    let room =
+        Room::open(&options.dir, public.to_string(), language).map_err(CommandError::usage)?;
+    if let Err(error) = link().teach(local.to_string(), room.teacher_token().to_owned()) {
+        let effect = language
+            .choose(["The slides will show no votes.", "Les diapositives n'auront pas de votes."]);
+        eprintln!("{effect} {}", error.explain(language));
+    }
+    let board =
+        format!("http://{local}/board?lang={}#token={}", language.tag(), room.teacher_token());
+    announce(options, &room.join_address(), &board, language);
+    if !options.no_open {
+        desktop::open_in_browser(&board);
+    }
+    classroom::serve(listener, room).await.map_err(|error| {
+        let message = translate!(
+            language,
+            "The class has stopped, because its folder cannot be written: {error}. Repair that, and start it again.",
+            "La classe s'est arrêtée, faute de pouvoir écrire dans son dossier : {error}. Réparez, puis relancez-la."
+        );
+        CommandError::from_io_error(&error, message)
+    })?;
+    Ok(Exit::Success)
+}
+
+/// The address at which other machines reach a server that listens on `listen`.
+fn public_address(listen: IpAddr, language: Language) -> CommandResult<IpAddr> {
+    if !listen.is_unspecified() {
+        return Ok(listen);
+    }
+    // Connecting a UDP socket sends nothing. It only makes the system choose a route, here to an unassigned address.
+    let find = || -> io::Result<IpAddr> {
+        let socket = UdpSocket::bind((listen, 0))?;
+        socket.connect(if listen.is_ipv4() { "192.0.2.254:9" } else { "[2001:db8::1]:9" })?;
+        Ok(socket.local_addr()?.ip())
+    };
+    find().map_err(|_| {
+        CommandError::usage(language.choose([
+            "This machine's address was not found. Connect to the network, or give --listen the IP address in your \
+             network settings.",
+            "L'adresse de cette machine est introuvable. Connectez-vous au réseau, ou donnez à --listen l'adresse IP \
+             de vos réglages réseau.",
+        ]))
+    })
+}
+
+fn announce(options: &ClassOptions, address: &str, board: &str, language: Language) {
+    let folder = path::absolute(&options.dir).unwrap_or_else(|_| options.dir.clone());
+    let folder = folder.display();
+    let advice = language.choose(if options.listen.is_loopback() {
+        [
+            "Only this machine can join. For a class, add --listen 0.0.0.0.",
+            "Seule cette machine a accès. Pour une classe, ajoutez --listen 0.0.0.0.",
+        ]
+    } else {
+        [
+            "If nobody can join, the Wi-Fi may isolate its clients: see `archipel learn teachers`.",
+            "Si personne n'y arrive, le Wi-Fi isole peut-être ses clients : voir `archipel learn teachers`.",
+        ]
+    });
+    let text = translate!(
+        language,
+        "Learners join with {address}\n{advice}\n\nYour board is at {board}\n\
+         That address is secret: project the board's projector view, not this terminal.\n\
+         The class is saved in {folder}. Stop with Ctrl-C.",
+        "Les étudiants rejoignent la classe avec {address}\n{advice}\n\nVotre tableau est à l'adresse {board}\n\
+         Elle est secrète : montrez la vue à projeter du tableau, pas ce terminal.\n\
+         La classe est enregistrée dans {folder}. Ctrl-C arrête."
+    );
+    println!("{}", escape_lines(&adapt(&text)));
+}
+
+/// Delivers the waiting reports.
+async fn send_reports() {
+    for _ in 0..SEND_ATTEMPTS {
+        if !matches!(link().poll().await, Err(ClassError::Unreachable | ClassError::TooFast)) {
+            return;
+        }
+        tokio::time::sleep(SEND_PAUSE).await;
+    }
+}

@@ -1,0 +1,149 @@
+//! `archipel lab grade` for a term: several labs, pairs and interruptions; and the files for Gradescope and GitHub.
+
+use std::{env, fs};
+
+use harness::{Process, command, program, run};
+use serde_json::{Value, json};
+
+use super::lab_grading::Teacher;
+
+const TWO_LABS: &str = "lab grade --lab echo --lab pay-once --seeds 1 --csv grades.csv";
+
+/// The name, the scores and the total in each row of the gradebook.
+fn grades(teacher: &Teacher) -> Vec<String> {
+    let cells = |row: &Value| {
+        ["name", "echo", "pay-once", "total"].map(|title| row[title].as_str().unwrap()).join("|")
+    };
+    teacher.script(&["csv", "grades.csv"]).as_array().unwrap().iter().map(cells).collect()
+}
+
+fn solutions(teacher: &Teacher) -> [String; 2] {
+    teacher.run("lab solution pay-once --python --write paid").success();
+    ["solved/main.py", "paid/main.py"].map(|path| teacher.read(path))
+}
+
+/// Runs a line of bash in the teacher's folder, with `archipel` on the path.
+fn shell(teacher: &Teacher, line: &str) -> harness::CommandResult {
+    let path = format!("{}:{}", program().parent().unwrap().display(), env::var("PATH").unwrap());
+    let mut bash = command("bash");
+    bash.current_dir(teacher.0.path())
+        .env("PATH", path)
+        .env("XDG_STATE_HOME", teacher.0.join("state"));
+    run(bash.args(["-eo", "pipefail", "-c", line]))
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only course` runs it"]
+fn exports_of_two_platforms_give_one_weighted_row_for_each_student_and_partner() {
+    let teacher = Teacher::new();
+    let [echo, pay_once] = solutions(&teacher);
+    teacher.write(
+        "term/CS1-Echo-77/Zoë Lee_1_assignsubmission_file/main.py",
+        &format!("# Authors: Zoe Lee, Bob Ray\n{echo}"),
+    );
+    teacher.write("term/CS1-Echo-77/Cy Fox_2_assignsubmission_file/report.pdf", "");
+    // Naming somebody who has handed in their own program changes nothing for them.
+    let starter = format!("# Authors: Di Wu, Zoë Lee\n{}", teacher.read("begun/main.py"));
+    teacher.write("term/CS1-Echo-77/Di Wu_3_assignsubmission_file/main.py", &starter);
+    teacher.write("export/raybob_11_91_main.py", &pay_once);
+    teacher.write("export/wudi_LATE_12_92_main.py", &pay_once);
+    shell(&teacher, "python3 -m zipfile -c term/pay-once.zip export/*").success();
+    teacher.run(&format!("{TWO_LABS} --weight pay-once=3 term"));
+    assert_eq!(
+        grades(&teacher),
+        ["Bob Ray|100|100|100.00", "Cy Fox||0|", "Di Wu|0|100|75.00", "Zoë Lee|100|0|25.00"]
+    );
+
+    teacher.run(&format!("{TWO_LABS} --lab shards term")).expect(2, "no submissions for shards");
+    teacher.run(&format!("{TWO_LABS} --weight shards=2 term")).expect(2, "--weight shards=2");
+    teacher.write(
+        "class.csv",
+        "Identifier,Full name,Grade,Maximum Grade\n\
+         Participant 1,Zoë Lee,,20\nParticipant 4,Bób Ray,,20\n",
+    );
+    teacher.run("lab grade --lab echo --seeds 1 --worksheet class.csv term/CS1-Echo-77");
+    assert!(teacher.read("class-filled.csv").contains("Bób Ray,20.00"));
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only course` runs it"]
+fn interrupted_grading_keeps_its_seeds_and_repeats_only_changed_submissions() {
+    let teacher = Teacher::new();
+    let [echo, pay_once] = solutions(&teacher);
+    let trace = teacher.0.join("ann-has-run");
+    teacher.write("term/ann/echo/main.py", &format!("open({}, 'w').close()\n{echo}", json!(trace)));
+    teacher.write("term/bob/echo/main.py", &format!("{}\npass\n", teacher.read("begun/main.py")));
+    // This program keeps the first run from ending before it is interrupted.
+    teacher.write("term/bob/pay-once/main.py", "import signal\nsignal.pause()\n");
+    let line = format!("{TWO_LABS} --first-seed random term");
+    let mut first = Process::watch(&mut teacher.command(&line));
+    let seeds = first.wait_for_line("the same seeds");
+    first.wait_for_line("pay-once, weight 1");
+    first.kill();
+
+    fs::remove_file(&trace).unwrap();
+    teacher.write("term/bob/echo/main.py", &echo);
+    teacher.write("term/bob/pay-once/main.py", &pay_once);
+    let second = teacher.run(&line);
+    assert!(second.stderr.contains(&seeds), "{second:?}");
+    assert!(!trace.exists() && !teacher.0.join("grades.csv.resume.log").exists());
+    assert_eq!(grades(&teacher), ["ann|100|0|50.00", "bob|100|100|100.00"]);
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only course` runs it"]
+fn the_autograder_of_a_teachers_lab_writes_gradescopes_results() {
+    const WHEEL: &str = "archipel-musllinux_1_1_x86_64.whl";
+    let teacher = Teacher::new();
+    teacher.write("quick/manifest.toml", "variant-of = \"echo\"\nseeds = 1\n");
+    // `setup.sh` needs the internet, so the wheel is only packed, and the script finds archipel on the path.
+    teacher.write(WHEEL, "");
+    teacher.run(&format!("lab autograder gradescope --lab ./quick --wheel {WHEEL}")).success();
+    let unpack = "rm -r quick; mkdir results; python3 -m zipfile -e autograder.zip source; bash -n source/setup.sh";
+    shell(&teacher, unpack).success();
+    let submit = |file: &str, text: &str| -> Value {
+        teacher.write(&format!("submission/{file}"), text);
+        shell(&teacher, "bash source/run_autograder").success();
+        serde_json::from_str(&teacher.read("results/results.json")).unwrap()
+    };
+    let empty = submit("report.pdf", "");
+    assert_eq!(json!([empty["score"], empty["extra_data"]["needs_review"]]), json!([0, true]));
+    for (folder, score, status) in [("begun", 0, "failed"), ("solved", 100, "passed")] {
+        let results = submit("main.py", &teacher.read(&format!("{folder}/main.py")));
+        let last = results["tests"].as_array().unwrap().last().unwrap();
+        assert_eq!(
+            json!([results["score"], last["status"], results["output_format"]]),
+            json!([score, status, "text"])
+        );
+    }
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only course` runs it"]
+fn the_workflow_fails_unless_every_committed_lab_passes() {
+    let teacher = Teacher::new();
+    teacher.run("lab autograder github --wheel archipel-win_amd64.whl").expect(2, "for Linux");
+    teacher.run("lab autograder github --wheel archipel-musllinux_1_1_x86_64.whl").success();
+    let workflow = teacher.read(".github/workflows/archipel.yml");
+    let (_, script) = workflow.split_once("run: |").unwrap();
+    for (change, fails) in [
+        ("git init -q", true),
+        ("mv solved 'my lab'; git add 'my lab'", false),
+        ("git add begun", true),
+    ] {
+        let output =
+            shell(&teacher, &format!("{change}; ({script}) || echo failed with $?")).success();
+        assert_eq!(output.contains("failed with 1"), fails, "{change}: {output}");
+    }
+}
+
+#[test]
+fn a_hand_in_that_looks_like_an_export_stays_under_its_own_name() {
+    let teacher = Teacher::new();
+    teacher.write("class/hand-ins.json", "[]");
+    teacher.write("class/echo/Eve/Ann Lee_1_assignsubmission_file/report.pdf", "");
+    teacher.write("class/pay-once/Bob/report.pdf", "");
+    let output = teacher.run("lab grade --lab echo --json class");
+    let rows: Vec<Value> = serde_json::from_str(&output.stdout).unwrap();
+    assert_eq!(rows.iter().map(|row| &row["name"]).collect::<Vec<_>>(), ["Eve"]);
+}

@@ -1,0 +1,123 @@
+//! [`ClassError`]: why a request to the class has failed. It travels as a code, and is explained by its receiver.
+
+use hyper::StatusCode;
+use serde::{Deserialize, Serialize};
+use tester::language::Language;
+
+/// Why a request to the class has failed.
+#[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ClassError {
+    /// The address lacks a host, a port or a code.
+    BadAddress,
+    /// No class server has responded.
+    Unreachable,
+    /// The join code is not that of this class.
+    WrongCode,
+    /// The name is empty, too long or not printable.
+    BadName,
+    /// Another learner has this name.
+    NameTaken,
+    /// The token is unknown.
+    NotJoined,
+    /// A rate limit is reached.
+    TooFast,
+    /// A limit on learners, labs or storage is reached.
+    Full,
+    /// A program or a request is too large.
+    TooLarge,
+    /// A file's path is not valid on every system.
+    BadPath,
+    /// The vote has ended.
+    VoteClosed,
+    /// The request is malformed.
+    BadRequest,
+    /// The teacher's disk has failed.
+    ServerDisk,
+    /// The learner's membership cannot be stored.
+    LocalDisk,
+}
+
+impl ClassError {
+    pub(crate) const fn status(self) -> StatusCode {
+        match self {
+            Self::BadAddress | Self::BadName | Self::BadPath | Self::BadRequest => {
+                StatusCode::BAD_REQUEST
+            }
+            Self::WrongCode | Self::NotJoined => StatusCode::FORBIDDEN,
+            Self::NameTaken | Self::VoteClosed | Self::Full => StatusCode::CONFLICT,
+            Self::TooFast => StatusCode::TOO_MANY_REQUESTS,
+            Self::TooLarge => StatusCode::PAYLOAD_TOO_LARGE,
+            Self::Unreachable | Self::ServerDisk | Self::LocalDisk => {
+                StatusCode::SERVICE_UNAVAILABLE
+            }
+        }
+    }
+
+    /// What is wrong, and what to do next.
+    #[must_use]
+    pub fn explain(self, language: Language) -> &'static str {
+        language.choose(match self {
+            Self::BadAddress => [
+                "Type the whole address from the projector, with its code, such as 192.0.2.1:7600/K7MP4X.",
+                "Tapez toute l'adresse projetée, avec son code, par exemple 192.0.2.1:7600/K7MP4X.",
+            ],
+            Self::Unreachable => [
+                "The class does not respond. Check its address, and that you are on your teacher's network. Some \
+                 Wi-Fi networks keep laptops apart: tell your teacher. Your labs work without the class.",
+                "La classe ne répond pas. Vérifiez son adresse, et que vous êtes sur le réseau de l'enseignant. \
+                 Certains Wi-Fi isolent les ordinateurs : prévenez-le. Vos TP fonctionnent sans la classe.",
+            ],
+            Self::WrongCode => [
+                "The code at the end of the address is wrong. Compare it with the projector.",
+                "Le code à la fin de l'adresse est faux. Comparez-le avec celui qui est projeté.",
+            ],
+            Self::BadName => [
+                "Type your first and last name, in at most 50 characters.",
+                "Tapez votre prénom et votre nom, en 50 caractères au plus.",
+            ],
+            Self::NameTaken => [
+                "Somebody has joined with this name. Add an initial. If that was you on another machine, ask your \
+                 teacher to remove the name from the board.",
+                "Ce nom est déjà pris. Ajoutez une initiale. Si c'était vous sur une autre machine, demandez à \
+                 l'enseignant de retirer ce nom du tableau.",
+            ],
+            Self::NotJoined => [
+                "You are not in a class. Join with the address on the projector: press Class in the book, or use \
+                 `archipel lab join`.",
+                "Vous n'êtes dans aucune classe. Rejoignez-la avec l'adresse projetée : bouton Classe du livre, ou \
+                 `archipel lab join`.",
+            ],
+            Self::TooFast => [
+                "There were too many attempts. Wait a minute, and try again.",
+                "Il y a eu trop de tentatives. Attendez une minute, puis réessayez.",
+            ],
+            Self::Full => [
+                "The class has no room for this. Tell your teacher.",
+                "La classe n'a plus assez de place. Prévenez votre enseignant.",
+            ],
+            Self::TooLarge => [
+                "You can hand in at most 100 files with 512 KiB in total. Move the others out of your folder.",
+                "Un rendu contient au plus 100 fichiers et 512 Kio. Sortez les autres de votre dossier.",
+            ],
+            Self::BadPath => [
+                "A file has a name that Windows does not allow, such as aux.py or a:b.py. Rename it.",
+                "Un fichier porte un nom interdit sous Windows, comme aux.py ou a:b.py. Renommez-le.",
+            ],
+            Self::VoteClosed => ["This vote has ended.", "Ce vote est terminé."],
+            Self::BadRequest => [
+                "The class cannot read this request. Use the same version of archipel as your teacher.",
+                "La classe ne comprend pas cette requête. Utilisez la même version d'archipel que l'enseignant.",
+            ],
+            Self::ServerDisk => [
+                "Your teacher's machine could not store this. Tell your teacher.",
+                "La machine de l'enseignant n'a pas pu l'enregistrer. Prévenez-le.",
+            ],
+            Self::LocalDisk => [
+                "The class cannot be saved on this machine. Check that your home folder is writable and not full.",
+                "La classe ne peut pas être enregistrée ici. Vérifiez que votre dossier personnel n'est ni plein \
+                 ni protégé en écriture.",
+            ],
+        })
+    }
+}

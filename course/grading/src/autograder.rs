@@ -1,0 +1,64 @@
+//! Generates an autograder for Gradescope and a workflow for GitHub Actions, from the files in `templates/`.
+
+use std::io;
+
+use folder::Assignment;
+use tester::language::Language;
+
+use crate::{ZipWriter, files::read_definition};
+
+/// archipel for Linux on x86-64, which Gradescope's machines run.
+#[derive(Debug)]
+pub enum LinuxPackage {
+    /// The program itself.
+    Program(Vec<u8>),
+    /// A wheel.
+    Wheel {
+        /// Its file name, from which pip reads the platform.
+        name: String,
+        /// Its content.
+        bytes: Vec<u8>,
+    },
+}
+
+/// The zip file that a teacher uploads to Gradescope. `options` are passed to `archipel lab grade`.
+///
+/// # Errors
+/// If the folder of a teacher's own lab cannot be read.
+pub fn gradescope_autograder(
+    assignment: Assignment,
+    options: &[String],
+    package: &LinuxPackage,
+    language: Language,
+) -> io::Result<Vec<u8>> {
+    let mut zip = ZipWriter::default();
+    let name = assignment.name();
+    let definition = read_definition(assignment, language).map_err(io::Error::other)?;
+    for (path, bytes) in &definition {
+        zip.add(&format!("labs/{name}/{path}"), bytes, 0o644)?;
+    }
+    let lab = if definition.is_empty() { name.to_owned() } else { format!("./labs/{name}") };
+    let common = [format!("--lab={lab}"), format!("--lang={}", language.tag())];
+    // The script runs in bash, whichever shell the teacher has.
+    let quote = |word: &String| format!("'{}'", word.replace('\'', r"'\''"));
+    let arguments: Vec<String> = common.iter().chain(options).map(quote).collect();
+    let script =
+        include_str!("../templates/run_autograder").replace("{{arguments}}", &arguments.join(" "));
+    zip.add("run_autograder", script.as_bytes(), 0o755)?;
+    zip.add("setup.sh", include_bytes!("../templates/setup.sh"), 0o755)?;
+    match package {
+        LinuxPackage::Program(bytes) => zip.add("bin/archipel", bytes, 0o755)?,
+        LinuxPackage::Wheel { name, bytes } => zip.add(name, bytes, 0o644)?,
+    }
+    zip.finish()
+}
+
+/// The workflow for a learner's repository. `wheel` is a URL, or a path in that repository.
+#[must_use]
+pub fn github_workflow(wheel: &str, language: Language) -> String {
+    // Every JSON string is also a YAML string.
+    let wheel = serde_json::Value::from(wheel).to_string();
+    include_str!("../templates/workflow.yml")
+        .replace("{{language}}", language.tag())
+        .replace("\"{{wheel}}\"", &wheel)
+}

@@ -1,0 +1,39 @@
+//! Writes `results.json`, as <https://gradescope-autograders.readthedocs.io/en/latest/specs/> defines it.
+
+use serde_json::{Value, json};
+
+use crate::{Row, Rubric, TextRules, reports::test_cases};
+
+/// The result of one submission, out of 100 points. Its author reads all of it.
+#[must_use]
+pub fn gradescope_results(row: &Row, rubric: &Rubric, rules: TextRules) -> String {
+    let tests = test_cases(row, rubric, rules).into_iter().map(|(name, ending)| match ending {
+        None => json!({ "name": name, "status": "passed" }),
+        Some((_, message, text)) => {
+            let output = (rules.escape)(format!("{message}\n\n{text}").trim());
+            json!({ "name": name, "status": "failed", "output": output })
+        }
+    });
+    // Gradescope refuses results without a score.
+    let placeholder = row.score.is_none().then(|| {
+        rubric.language().choose([
+            "This submission could not be graded, so the 0 is only a placeholder. Submit it again, or tell \
+             your teacher.",
+            "Ce rendu n'a pas pu être noté : le 0 est provisoire. Déposez-le de nouveau, ou prévenez votre \
+             enseignant.",
+        ])
+    });
+    let remarks = row.remarks();
+    let output: Vec<&str> = placeholder.into_iter().chain(remarks.as_deref()).collect();
+    let results = json!({
+        "score": row.score.unwrap_or(0),
+        "output": (rules.escape)(&output.join("\n")),
+        // The default format would render what the program has printed as HTML.
+        "output_format": "text",
+        "test_output_format": "text",
+        "test_name_format": "text",
+        "extra_data": { "needs_review": row.score.is_none() },
+        "tests": tests.collect::<Value>(),
+    });
+    format!("{results:#}\n")
+}

@@ -1,0 +1,41 @@
+//! [`ZipWriter`]: writes a zip file in memory.
+
+use std::io::{self, Write};
+
+use rawzip::{CompressionMethod, DataDescriptorOutput, ZipArchiveWriter};
+
+/// The fastest level: an autograder contains all of archipel.
+const COMPRESSION_LEVEL: u8 = 1;
+
+/// A zip file that is being written.
+#[derive(Debug)]
+pub struct ZipWriter(ZipArchiveWriter<Vec<u8>>);
+
+impl Default for ZipWriter {
+    fn default() -> Self {
+        Self(ZipArchiveWriter::new(Vec::new()))
+    }
+}
+
+impl ZipWriter {
+    /// Adds a file with these Unix permissions.
+    ///
+    /// # Errors
+    /// If the path is too long for the format.
+    pub fn add(&mut self, path: &str, bytes: &[u8], permissions: u32) -> io::Result<()> {
+        let file = self.0.new_file(path).compression_method(CompressionMethod::DEFLATE);
+        let (mut entry, _) =
+            file.unix_permissions(permissions).start().map_err(io::Error::other)?;
+        entry.write_all(&miniz_oxide::deflate::compress_to_vec(bytes, COMPRESSION_LEVEL))?;
+        let descriptor = DataDescriptorOutput::new(rawzip::crc32(bytes), bytes.len() as u64);
+        entry.finish(descriptor).map(drop).map_err(io::Error::other)
+    }
+
+    /// Returns the whole file.
+    ///
+    /// # Errors
+    /// If it exceeds a limit of the format.
+    pub fn finish(self) -> io::Result<Vec<u8>> {
+        self.0.finish().map_err(io::Error::other)
+    }
+}
