@@ -12,8 +12,18 @@ use std::{
 mod script_item;
 
 /// The folders whose files are part of the program.
-const FOLDERS: [&str; 9] =
-    ["en", "fr", "questions", "figures", "diagrams", "glossary", "plans", "programs", "page"];
+const FOLDERS: [&str; 10] = [
+    "en",
+    "fr",
+    "questions",
+    "figures",
+    "diagrams",
+    "illustrations",
+    "glossary",
+    "plans",
+    "programs",
+    "page",
+];
 
 /// The clients of the work queue. Those in Python and TypeScript become programs of the book.
 const QUEUE_EXAMPLES: &str = "../../examples/queue";

@@ -31,6 +31,21 @@
     }
   }
 
+  const overlaps = (one, other) => one.left + 2 < other.right && other.left + 2 < one.right
+    && one.top + one.height / 4 < other.bottom && other.top + one.height / 4 < one.bottom;
+
+  function* illustrationFaults(illustration) {
+    const labels = [...illustration.querySelectorAll("tspan")].filter(({ textContent }) => textContent.trim());
+    if (labels.length === 0) yield "the illustration is empty";
+    const others = [...labels, ...illustration.parentElement.querySelectorAll(".slide-text > *")];
+    for (const label of labels) {
+      const box = label.getBoundingClientRect();
+      if (others.some((other) => other !== label && overlaps(box, other.getBoundingClientRect()))) {
+        yield `covered: ${label.textContent}`;
+      }
+    }
+  }
+
   function* faults(slide) {
     if (!isInside(slide.getBoundingClientRect(), new DOMRect(0, 0, innerWidth, innerHeight))) yield "off the screen";
     yield* textFaults(slide, 1, (element) => (!element.matches(".source") && element.closest(".content")) || slide);
@@ -39,6 +54,10 @@
       if (!isInside(frame.getBoundingClientRect(), room)) yield "the figure overflows";
       yield* textFaults(body, scaleOf(frame), (element) => element.closest("#scene, body"));
     }
+    for (const lasting of slide.querySelectorAll(".asks, iframe, .illustration")) {
+      if (!isVisible(lasting)) yield "the question or its figure has disappeared";
+    }
+    for (const illustration of slide.querySelectorAll(".illustration")) yield* illustrationFaults(illustration);
     const widget = slide.querySelector(".widget");
     if (widget?.scrollHeight > widget?.clientHeight) yield "the widget scrolls";
     const step = slide.querySelector(".diagram .current");

@@ -178,7 +178,7 @@ window.archipelElements = {
   });
 
   // ---- paper and keyboards -------------------------------------------------------------------------
-  /** Opens the answers and hints for printing, since nobody can click them on paper. */
+  /** Opens folded text for printing, since nobody can click it on paper. */
   let openedForPrint = [];
   addEventListener("beforeprint", () => {
     openedForPrint = [...document.querySelectorAll("details:not([open], .solution, .optional, .windows, #contents *)")];

@@ -25,6 +25,8 @@
   const LINE_HEIGHT = 15, SLOPE = 9, ROW_GAP = 9;
   /** The width of a drawing that has its sentences beside it, and the least width of the two together. */
   const WIDTH = 440, BESIDE_WIDTH = 640;
+  /** The width of an illustration beside the text of a slide, and of one above it. */
+  const COLUMN_WIDTH = 320, STRIP_WIDTH = 700;
   /** A lane continues below its step's drawing, which is shorter if the sentence beside it is long. */
   const FAR = 2000;
 
@@ -50,7 +52,8 @@
 
   /** @type {(text: string | undefined) => Line[]} */
   const parse = (text) => (text ? text.split("\n") : []).map((line) => {
-    const [command, ...label] = line.replace(/^& /, "").split(": ");
+    // In French, the space before a label such as "?" has become a no-break space.
+    const [command, ...label] = line.replace(/^& /, "").split(/:\s/);
     const [ids, verb = "", ...words] = command.split(" ");
     return { joins: line.startsWith("& "), ids: ids.split(","), verb, words, label: label.join(": ") };
   });
@@ -327,8 +330,28 @@
       write(remark, x, rowsTop + rows.length * 24));
   }
 
-  /** @type {(parts: Line[], steps: Line[][], width: number) => Drawing} */
-  function drawBoxes(parts, steps, width) {
+  /**
+   * A network partition: a zigzag between two points, with its label below the second.
+   * @type {(line: Line, width: number) => SVGElement}
+   */
+  function drawPartition({ verb, words, label }, width) {
+    const [start, end] = [verb, words[0]].map((point) => {
+      const [percent, y] = point.split(",").map(Number);
+      return /** @type {Point} */ ([(percent * width) / 100, y]);
+    });
+    const count = Math.ceil(Math.hypot(end[0] - start[0], end[1] - start[1]) / 12);
+    const corners = Array.from({ length: count + 1 }, (_, index) => {
+      const [x, y] = between(start, end, index / count);
+      return [x + (index % 2 === 0 ? -4 : 4), y];
+    });
+    return shape("g", {}, shape("path", { class: "partition", d: `M${corners.join("L")}` }),
+      write([label], end[0], end[1] + 2, "label lost"));
+  }
+
+  /** @type {(declared: Line[], steps: Line[][], width: number) => Drawing} */
+  function drawBoxes(declared, steps, width) {
+    const partitions = declared.filter(({ ids }) => ids[0] === "partition");
+    const parts = declared.filter((line) => !partitions.includes(line));
     /** @type {Map<string, Box>} */
     const boxes = new Map(parts.filter(({ verb }) => !(verb in ARROWS)).map(({ ids, verb, words, label }) => {
       const [x, y, across, height] = [...verb.split(","), ...words[0].split("x")].map(Number);
@@ -364,7 +387,7 @@
         return drawBox(box, held, lines, used);
       });
       return shape("svg", { width, height }, shape("g", { class: "events" }, ...edges.map(([arrow]) => arrow)),
-        ...drawn, ...edges.map(([, label]) => label));
+        ...partitions.map((line) => drawPartition(line, width)), ...drawn, ...edges.map(([, label]) => label));
     });
     return { head: null, panels, used };
   }
@@ -477,7 +500,20 @@
   }
   Object.assign(window, { archipelSequence: drawInto });
 
+  /** For slides: draws one step without sentence, buttons and legend. @param {HTMLElement} place */
+  function drawIllustration(place) {
+    const draw = place.dataset.kind === "sequence" ? drawSequence : drawBoxes;
+    const width = place.matches(".above") ? STRIP_WIDTH : COLUMN_WIDTH;
+    const { head, panels } = draw(parse(place.dataset.parts), [parse(place.dataset.draw)], width);
+    place.replaceChildren(head ?? "", ...panels);
+    // With a view box, the drawing grows to the width that the slide gives it.
+    for (const svg of place.children) svg.setAttribute("viewBox", `0 0 ${width} ${svg.getAttribute("height")}`);
+  }
+
   document.addEventListener("DOMContentLoaded", () => {
+    for (const place of document.querySelectorAll(".illustration")) {
+      drawIllustration(/** @type {HTMLElement} */ (place));
+    }
     for (const place of document.querySelectorAll("[data-diagram]")) start(/** @type {HTMLElement} */ (place));
   });
 })();

@@ -25,10 +25,6 @@ struct Diagram {
 static DIAGRAMS: LazyLock<Vec<Diagram>> = LazyLock::new(|| tables("diagrams/", "diagram", parse));
 
 fn parse(_chapter: &str, table: &toml::Table) -> Result<Diagram, TomlError> {
-    let lines = |table: &toml::Table, name: &str| {
-        let lines = table.get(name).and_then(toml::Value::as_str);
-        lines.map(str::to_owned).ok_or_else(|| format!("`{name}` is missing"))
-    };
     let both = |table: &toml::Table| -> Result<Translated, TomlError> {
         Ok(Translated { english: text(table, "en")?, french: text(table, "fr")? })
     };
@@ -44,8 +40,14 @@ fn parse(_chapter: &str, table: &toml::Table) -> Result<Diagram, TomlError> {
     })
 }
 
+/// A field whose line breaks matter.
+pub(crate) fn lines(table: &toml::Table, name: &str) -> Result<String, TomlError> {
+    let lines = table.get(name).and_then(toml::Value::as_str);
+    lines.map(str::to_owned).ok_or_else(|| format!("`{name}` is missing"))
+}
+
 /// Lines such as `shop -> bank: request | requête` in one language, for an attribute.
-fn in_language(lines: &str, language: Language) -> String {
+pub(crate) fn in_language(lines: &str, language: Language) -> String {
     let choose = |line: &str| match line.split_once(": ") {
         Some((command, label)) => {
             let (english, french) = label.split_once(" | ").unwrap_or((label, label));
@@ -77,7 +79,7 @@ pub(crate) fn render(id: &str, language: Language) -> Result<String, String> {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use super::{DIAGRAMS, in_language};
     use crate::{Language, pages::PAGES};
 
@@ -93,17 +95,24 @@ mod tests {
         for diagram in &*DIAGRAMS {
             let insert = format!("{{{{#diagram {}}}}}", diagram.id);
             assert!(PAGES.values().any(|page| page.contains(&insert)), "{insert} is on no page");
-            let parts = diagram.parts.lines().filter_map(|line| line.split([' ', ':']).next());
-            let parts: Vec<&str> = parts.chain(["..."]).collect();
-            for line in diagram.steps.iter().flat_map(|(_, lines)| lines.lines()) {
-                let command = line.trim_start_matches("& ").split(": ").next().unwrap_or_default();
-                let words: Vec<&str> = command.split(' ').collect();
-                let is_arrow = words.get(1).is_some_and(|word| word.ends_with(['>', 'x']));
-                let mut names = words[0].split(',').chain(
-                    words.get(2).filter(|_| is_arrow).into_iter().flat_map(|to| to.split(',')),
-                );
-                assert!(names.all(|name| parts.contains(&name)), "{}: {line}", diagram.id);
+            for (_, lines) in &diagram.steps {
+                assert_draws_only_its_parts(&diagram.id, &diagram.parts, lines);
             }
+        }
+    }
+
+    pub(crate) fn assert_draws_only_its_parts(id: &str, parts: &str, lines: &str) {
+        let parts = parts.lines().filter_map(|line| line.split([' ', ':']).next());
+        let parts: Vec<&str> = parts.chain(["..."]).collect();
+        for line in lines.lines() {
+            let command = line.trim_start_matches("& ").split(": ").next().unwrap_or_default();
+            let words: Vec<&str> = command.split(' ').collect();
+            let mut names: Vec<&str> = words[0].split(',').collect();
+            let is_arrow = words.get(1).is_some_and(|word| word.ends_with(['>', 'x']));
+            if is_arrow {
+                names.extend(words[2].split(','));
+            }
+            assert!(names.iter().all(|name| parts.contains(name)), "{id}: {line}");
         }
     }
 }

@@ -201,7 +201,7 @@ fn exercise_section(exercise: &Exercise, language: Language, up: &str) -> Result
             format!(
                 "<p>{}</p>{figure}<p><button type=\"button\" class=\"check\">{check}</button></p>\
                  <div class=\"feedback\" role=\"status\"><p class=\"why\" hidden>{}</p></div>\
-                 <details><summary>{hint_label}</summary><p>{}</p></details>",
+                 <details class=\"hint\"><summary>{hint_label}</summary><p>{}</p></details>",
                 inline(asks, language),
                 inline(why, language),
                 inline(hint, language)

@@ -47,7 +47,7 @@ fn editor(lab: &Lab, version: Version, language: Language, up: &str) -> String {
     .map(|text| language.choose(text));
     let folded = |(number, text): (usize, &Translated)| {
         let text = crate::markdown::render_inline(text.get(language));
-        format!("<details><summary>{hint} {number}</summary><p>{text}</p></details>")
+        format!("<details class=\"hint\"><summary>{hint} {number}</summary><p>{text}</p></details>")
     };
     let hints = if version == Version::ShortStarter { &lab.short_hints } else { &lab.hints };
     let hints = (1..).zip(hints).map(folded).collect::<Vec<_>>().concat();

@@ -14,6 +14,7 @@
 //   {type: "archipel-play", until}                             plays up to a moment, in milliseconds
 //   {type: "archipel-replay", notice}                          plays from the beginning once it can be seen, and shows
 //                                                              the controls to do so again
+//   {type: "archipel-rewind"}                                  returns to the beginning
 //   {type: "archipel-check"}                                   runs the scenario to its end and checks it; the response
 //                                                              is archipel-verdict {found, differs, hasActions}
 //
@@ -348,6 +349,7 @@ const MESSAGES = {
   "archipel-question": drawQuestion,
   "archipel-play": ({ until }) => play(until * 1000),
   "archipel-replay": replay,
+  "archipel-rewind": rewind,
   "archipel-check": checkScenario,
 };
 

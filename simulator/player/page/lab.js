@@ -1,4 +1,4 @@
-// The parts of the page for `archipel lab play`: what a node wrote to standard error, and the states that nodes show.
+// The parts of the page for `archipel lab play`: the verdict, standard error, and the states that nodes show.
 // Everything here comes from somebody's program, so it only ever becomes text.
 
 import { element } from "./elements.js";
@@ -52,6 +52,24 @@ export function drawShownStates(host, nodes) {
   const heads = [texts().node, ...names].map((name) => element("th", { scope: "col" }, name));
   host.replaceChildren(title, element("table", { class: "shown" },
     element("thead", {}, element("tr", {}, ...heads)), element("tbody", {}, ...rows)));
+}
+
+/**
+ * Shows the first line of a failure. Its story repeats the messages of the diagram, so it opens only on a click.
+ * @param {HTMLElement} host
+ * @param {string | null} failure
+ */
+export function drawFoldedVerdict(host, failure) {
+  if (host.dataset.drawn === (failure ?? "")) return;
+  host.dataset.drawn = failure ?? "";
+  if (!failure) {
+    host.replaceChildren();
+    return;
+  }
+  const [summary, ...story] = failure.split("\n");
+  host.replaceChildren(story.length === 0 ? element("p", {}, summary)
+    : element("details", {}, element("summary", {}, summary.replace(/\s?:$/, "")),
+      element("pre", { tabindex: 0 }, story.join("\n").replace(/^\n+/, ""))));
 }
 
 /**

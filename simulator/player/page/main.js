@@ -6,7 +6,8 @@ import { openCluster } from "./cluster.js";
 import { drawContents } from "./contents.js";
 import { button, element } from "./elements.js";
 import { drawCurrentEvent, drawMessages, drawTimeline, formatTime, setBeginning } from "./events.js";
-import { drawShownStates, drawStandardError, showsLab } from "./lab.js";
+import { LabPanels } from "./lab-panels.js";
+import { drawFoldedVerdict, drawShownStates, drawStandardError, showsLab } from "./lab.js";
 import { drawHelp } from "./legend.js";
 import { Picture, drawLogs } from "./picture.js";
 import { Player } from "./player.js";
@@ -27,7 +28,7 @@ const byId = (id) => document.getElementById(id);
 const dialog = byId("dialog");
 const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
 
-let request, player, picture, sequence, guide, about;
+let request, player, picture, sequence, labPanels, guide, about;
 /** The known bugs that the code of a cluster can have. */
 let mutants = [];
 let showsAllEvents = false;
@@ -49,19 +50,23 @@ function onStep(moment) {
 
 async function loadTimeline(moment) {
   const weight = showsAllEvents ? 0 : 1;
+  if (sequence) {
+    const diagram = await request("sequence", { step: moment.step, weight });
+    if (player.moment === moment) sequence.show(diagram, moment);
+    return;
+  }
   const timeline = await request("told", { step: moment.step, count: 12, weight, language: currentLanguage() });
-  const diagram = sequence && await request("sequence", { step: moment.step, weight });
   if (player.moment !== moment) return;
-  sequence?.show(diagram, moment);
   // Later steps would reveal the answer to the question of a story.
   if (guide.hidesAnswer()) timeline.steps = timeline.steps.filter(({ step }) => step <= moment.step);
   drawTimeline(byId("timeline"), timeline, { step: moment.step, showsAllEvents,
-    onStep: (step) => player.showStep(step),
-    onAllEvents: (event) => {
-      showsAllEvents = event.target.checked;
-      player.importance = showsAllEvents ? 0 : 1;
-      loadTimeline(player.moment);
-    } });
+    onStep: (step) => player.showStep(step), onAllEvents });
+}
+
+function onAllEvents(event) {
+  showsAllEvents = event.target.checked;
+  player.importance = showsAllEvents ? 0 : 1;
+  loadTimeline(player.moment);
 }
 
 /** Chooses the node whose stored data is listed. */
@@ -74,7 +79,8 @@ let wasPlaying = false;
 function onTime(now) {
   picture.move(now);
   // A run of the lab has ended before it is shown, and its verdict says which moments to look at.
-  drawVerdict(byId("verdict"), showsLab() ? player.progress.found : player.brokenGuarantee);
+  if (showsLab()) drawFoldedVerdict(byId("verdict"), player.progress.found);
+  else drawVerdict(byId("verdict"), player.brokenGuarantee);
   const slider = byId("time");
   if (document.activeElement !== slider || player.isPlaying) slider.value = now;
   byId("clock").textContent = about.recording ? formatTime(now) : `${(now / 1000).toFixed(1)} ms`;
@@ -314,6 +320,7 @@ function showTagline() {
 }
 
 function drawMenuAndControls() {
+  labPanels?.drawLabels();
   showTagline();
   byId("menu").replaceChildren(...menuButtons(), button(texts().otherLanguage, toggleLanguage, { id: "language" }),
     button("◐", toggleTheme, { "aria-label": texts().theme, title: texts().theme }),
@@ -410,10 +417,11 @@ async function start() {
   drawMenuAndControls();
   if (showsLab()) {
     document.body.classList.add("lab");
-    byId("now").after(byId("contents"));
-    byId("faults").after(byId("stage"));
-    byId("sequence").hidden = false;
-    sequence = new Sequence(byId("sequence"), (step) => player.showStep(step));
+    labPanels = new LabPanels(onAllEvents);
+    sequence = new Sequence(byId("sequence"), (step) => {
+      labPanels.open("details");
+      player.showStep(step);
+    });
   }
   if (showsRecording(location)) {
     await openRecording();

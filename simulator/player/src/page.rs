@@ -109,6 +109,7 @@ const TEXT_FILES: &[PageFile] = files! {
     "events.js": SCRIPT;
     "figure.js": SCRIPT;
     "key.js": SCRIPT;
+    "lab-panels.js": SCRIPT;
     "lab.js": SCRIPT;
     "legend.js": SCRIPT;
     "main.js": SCRIPT;

@@ -2,20 +2,21 @@
 // figure, a question and its answer. Each phase is a function that shows it, whichever was shown before.
 
 (() => {
-  /** Resolves when a figure has started, or failed to. @type {WeakMap<Element, Promise<void>>} */
-  const started = new WeakMap();
-  for (const frame of document.querySelectorAll("iframe")) {
-    started.set(frame, new Promise((resolve) => {
-      addEventListener("message", ({ source, data }) => {
-        if (source === frame.contentWindow && ["archipel-ready", "archipel-failed"].includes(data?.type)) resolve();
-      });
-    }));
-  }
+  /** The latest message for each figure that is still loading. @type {Map<unknown, { type: string }>} */
+  const pending = new Map();
+  addEventListener("message", ({ source, data }) => {
+    if (data?.type !== "archipel-ready" || !pending.has(source)) return;
+    source?.postMessage(pending.get(source));
+    pending.delete(source);
+  });
 
-  /** @param {HTMLIFrameElement} frame */
-  async function play(frame) {
-    await started.get(frame);
-    frame.contentWindow?.postMessage({ type: "archipel-replay" }, location.origin);
+  /** The figures that have left their first moment. @type {WeakSet<Element>} */
+  const played = new WeakSet();
+
+  /** @type {(frame: HTMLIFrameElement, type: string) => void} */
+  function tell(frame, type) {
+    if (frame.contentDocument?.querySelector("body.ready")) frame.contentWindow?.postMessage({ type });
+    else pending.set(frame.contentWindow, { type });
   }
 
   /** A long sequence scrolls to its current step. @type {(list: Element, current: number) => void} */
@@ -40,11 +41,18 @@
     const frame = slide.querySelector("iframe");
     // A figure without an end has no story to play: the speaker acts in it.
     if (frame?.dataset.src?.includes("&until=")) {
-      // A prediction plays after its figure and its question.
-      phases.splice(2, 0, () => {
+      const rewind = () => {
         show(parts[0]);
-        play(frame);
-      });
+        // The end of the run would give the answer away.
+        if (played.delete(frame)) tell(frame, "archipel-rewind");
+      };
+      const play = () => {
+        show(parts[0]);
+        played.add(frame);
+        tell(frame, "archipel-replay");
+      };
+      // A prediction plays between the vote and the answer.
+      phases.splice(0, 1, rewind, play);
     }
     return phases;
   }

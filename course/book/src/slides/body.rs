@@ -15,6 +15,8 @@ impl Slide {
         let fill_line = |line: &str| {
             let filled = match insert_of(line) {
                 None => Some(line.to_owned()),
+                // The deck places it outside the text, and the lesson plan has no room for it.
+                Some(("illustration", _)) => Some(String::new()),
                 Some(("table", _)) => self.first_block(&["|"]),
                 Some(("list", _)) => self.first_block(&["- ", "1. "]),
                 Some(("commands", positions)) => select(commands(&self.notes), positions)

@@ -3,7 +3,7 @@
 //! A slide with several elements of the class `phase` shows them in turn.
 
 use super::{
-    Slide,
+    Slide, illustrations,
     quiz::{LetteredChoice, Quiz},
 };
 use crate::{
@@ -20,6 +20,7 @@ pub(super) fn markdown(
     let slides = session.slides(language);
     let section = |(number, slide): (usize, &Slide)| {
         let body = slide.fill(|kind, name| insert(kind, name, language, up))?;
+        let body = illustrate(slide, body, language)?;
         let title = slide.title_html();
         let (id, part, heading, agenda) = match slide.part {
             Some(part) => {
@@ -34,6 +35,15 @@ pub(super) fn markdown(
         ))
     };
     (1..).zip(&slides).map(section).collect()
+}
+
+/// Adds the slide's illustration, if it has one, to its body.
+fn illustrate(slide: &Slide, body: String, language: Language) -> Result<String, String> {
+    let Some((_, id)) = slide.inserts().find(|(kind, _)| *kind == "illustration") else {
+        return Ok(body);
+    };
+    let illustration = illustrations::render(id, language)?;
+    Ok(format!("{illustration}<div class=\"slide-text\">\n\n{body}\n</div>"))
 }
 
 /// The number of the session above its topic.
@@ -84,7 +94,7 @@ fn without_comments(code: &str) -> String {
     code.lines().filter_map(shorten).collect()
 }
 
-/// The question and then its answer. A prediction shows its figure first, and a cluster to break has no question.
+/// The question and its figure, which stay on the screen while the answer replaces the choices.
 fn quiz(kind: &str, name: &str, language: Language, up: &str) -> Result<String, String> {
     let Quiz { asks, answer, why, choices } = Quiz::of(kind, name, language)?;
     let exercise = exercises().iter().find(|exercise| exercise.id == name);
@@ -95,14 +105,15 @@ fn quiz(kind: &str, name: &str, language: Language, up: &str) -> Result<String, 
         )
     };
     let items: String = choices.iter().map(item).collect();
-    let phase = |class: &str, html: &str| format!("<div class=\"phase {class}\">{html}</div>");
-    let question = phase("asks", &format!("<p>{asks}</p>{items}"));
-    let answer = phase("answer", &format!("<p class=\"right\">{answer}</p><p>{why}</p>"));
-    Ok(match figure {
-        Some(figure) if exercise.is_some_and(|it| matches!(it.task, Task::Break { .. })) => {
-            phase("run", &figure) + &phase("answer", &format!("<p>{why}</p>"))
-        }
-        Some(figure) => phase("run", &figure) + &question + &answer,
-        None => question + &answer,
-    })
+    let figure = figure.unwrap_or_default();
+    // A cluster to break has no question: the slide before it has the instructions.
+    if exercise.is_some_and(|exercise| matches!(exercise.task, Task::Break { .. })) {
+        return Ok(format!(
+            "{figure}<div class=\"phase choices\"></div><div class=\"phase answer\"><p>{why}</p></div>"
+        ));
+    }
+    Ok(format!(
+        "<p class=\"asks\">{asks}</p>{figure}<div class=\"phase choices\">{items}</div>\
+         <div class=\"phase answer\"><p class=\"right\">{answer}</p><p>{why}</p></div>"
+    ))
 }

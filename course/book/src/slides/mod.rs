@@ -8,9 +8,11 @@
 //!   both   ─▶ plan       sessions/05-plan.html, with the lab's `mistakes`
 //! ```
 //! A slide can only show a figure, question, table or command that its prose has, so the two cannot drift apart.
+//! Only its illustration is its own.
 
 mod body;
 mod deck;
+mod illustrations;
 mod mistakes;
 mod notes;
 mod plan;
