@@ -1,8 +1,11 @@
 //! [`ZipWriter`]: writes a zip file in memory.
 
-use std::io::{self, Write};
+use std::{
+    io::{self, Write},
+    time::UNIX_EPOCH,
+};
 
-use rawzip::{CompressionMethod, DataDescriptorOutput, ZipArchiveWriter};
+use rawzip::{CompressionMethod, DataDescriptorOutput, ZipArchiveWriter, time::UtcDateTime};
 
 /// The fastest level: an autograder contains all of archipel.
 const COMPRESSION_LEVEL: u8 = 1;
@@ -23,7 +26,11 @@ impl ZipWriter {
     /// # Errors
     /// If the path is too long for the format.
     pub fn add(&mut self, path: &str, bytes: &[u8], permissions: u32) -> io::Result<()> {
-        let file = self.0.new_file(path).compression_method(CompressionMethod::DEFLATE);
+        let now = UtcDateTime::from_unix(
+            UNIX_EPOCH.elapsed().unwrap_or_default().as_secs().cast_signed(),
+        );
+        let file =
+            self.0.new_file(path).compression_method(CompressionMethod::DEFLATE).last_modified(now);
         let (mut entry, _) =
             file.unix_permissions(permissions).start().map_err(io::Error::other)?;
         entry.write_all(&miniz_oxide::deflate::compress_to_vec(bytes, COMPRESSION_LEVEL))?;

@@ -436,12 +436,7 @@ mod tests {
             path: path.split('/').map(str::to_owned).collect(),
             content: Content::Link,
         };
-        let mut class = Class {
-            submissions: Vec::new(),
-            left_out: Vec::new(),
-            chosen,
-            language: Language::English,
-        };
+        let mut class = Class::empty(chosen, Language::English);
         class.divide_archive(paths.iter().map(item).collect(), "eve.zip").unwrap();
         let rows = class.submissions.iter().map(|row| {
             let files: Vec<String> = row.items.iter().map(|item| item.path.join("/")).collect();

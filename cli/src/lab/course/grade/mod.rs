@@ -48,7 +48,7 @@ Examples:
   archipel lab grade --lab raft-log --first-seed random repositories
 
 Grade a term, from a folder with echo.zip and pay-once.zip:
-  archipel lab grade --lab echo --lab pay-once --weight pay-once=2 --csv grades.csv term
+  archipel lab grade --lab echo --lab pay-once --csv grades.csv term
 
 Fill in the worksheet of Moodle or Canvas, as class-filled.csv:
   archipel lab grade --lab pay-once --worksheet class.csv submissions.zip
