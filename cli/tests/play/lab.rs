@@ -45,6 +45,7 @@ fn a_learner_sees_log_and_state_and_breaks_the_program_with_a_partition() {
     let (_server, mut browser) =
         watch(&folder.join("once.py"), "-w broadcast --node-count 3 --time-limit 3 --seed 1");
     browser.wait_for("document.querySelector('#stage').textContent.includes('n2')");
+    click(&mut browser, "#show-details");
     step_until(&mut browser, &includes("#stderr", "<b id=injected>learned"));
     assert_eq!(browser.evaluate("document.querySelector('#injected')"), serde_json::Value::Null);
     browser.wait_for(&includes("#contents mark", "["));
@@ -54,6 +55,7 @@ fn a_learner_sees_log_and_state_and_breaks_the_program_with_a_partition() {
     browser.wait_for("document.querySelector('#stderr') === null");
 
     browser.press("p");
+    click(&mut browser, "#verdict summary");
     browser.wait_for(&includes("#verdict", "but the link is cut"));
     browser.wait_for("location.hash.includes('actions=')");
     browser.save_screenshot("lab-failure");
@@ -71,6 +73,8 @@ fn a_program_that_shows_role_and_term_is_drawn_as_raft_and_can_be_crashed() {
         watch(&folder.join("main.py"), "--node-count 3 --time-limit 3 --seed 1");
     open(&server, &mut browser, "&lang=en&at=2000", &[]);
     browser.wait_for("!!document.querySelector('#stage .node.leader') && !!document.querySelector('#logs .committed')");
+    click(&mut browser, "#show-cluster");
+    browser.wait_for(&includes("#logs", "n0"));
     browser.save_screenshot("lab-raft");
     browser.press("0");
     browser.wait_for(&includes("#dialog fieldset button", "Cut the power"));
@@ -128,6 +132,20 @@ fn a_failed_scene_is_a_sequence_diagram_in_both_languages() {
         "#sequence .failure[aria-current]",
         "La règle `up-to-date` est violée.",
     ));
-    browser.wait_for(&includes("#timeline", "n0 reçoit request_vote"));
+    browser.wait_for(&includes("#show-details", "Détails"));
+    browser.wait_for("document.querySelector('#verdict').textContent.includes('Vous')");
+    click(&mut browser, "#verdict summary");
     browser.wait_for(&includes("#verdict", "Vous avez accordé votre voix"));
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn the_failing_step_of_a_run_names_its_messages_without_repeating_their_bodies() {
+    let folder = Folder::new("lab-play-bodies");
+    let (_server, mut browser) = watch_failure(&folder, "agree", &["--seed", "1"]);
+    browser.resize(1366, 680);
+    browser.wait_for(&includes("#sequence .failure[aria-current]", "sends propose_ok to c"));
+    browser.wait_for(&includes("#sequence", "propose_ok {"));
+    browser.wait_for(&includes("#faults", "Partition"));
+    browser.wait_for("document.documentElement.scrollHeight === 680");
 }

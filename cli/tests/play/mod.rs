@@ -26,6 +26,7 @@ mod learn_instructions;
 mod learn_labs;
 mod learn_long_lines;
 mod learn_machine;
+mod learn_player;
 mod learn_sessions;
 mod learn_site;
 mod learn_slides;

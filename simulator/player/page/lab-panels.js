@@ -38,6 +38,8 @@ export class LabPanels {
     for (const { name, panel, toggle } of this.panels) {
       panel.classList.toggle("closed", name !== wanted);
       toggle.setAttribute("aria-expanded", `${name === wanted}`);
+      // On a phone, the panels are below the controls.
+      if (name === wanted) panel.scrollIntoView({ block: "nearest" });
     }
   }
 

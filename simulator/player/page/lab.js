@@ -1,7 +1,8 @@
-// The parts of the page for `archipel lab play`: the verdict, standard error, and the states that nodes show.
+// The parts of the page for `archipel lab play`: the verdict, the details of a step, and the states that nodes show.
 // Everything here comes from somebody's program, so it only ever becomes text.
 
 import { element } from "./elements.js";
+import { formatTime } from "./events.js";
 import { texts } from "./texts.js";
 
 /**
@@ -73,12 +74,42 @@ export function drawFoldedVerdict(host, failure) {
 }
 
 /**
- * Adds what the node wrote in the current step to the panel of that step.
+ * Draws the details of a step: each different message that it handles or sends, and what its node has logged.
  * @param {HTMLElement} host
- * @param {string[]} lines
+ * @param {{ at: number, says: string, lines: string[], stderr: string[] }} moment A line is `n0 → n1  {…}`.
  */
-export function drawStandardError(host, lines) {
-  if (lines.length === 0) return;
+export function drawStep(host, { at, says, lines, stderr }) {
+  /** @type {Map<string, string[]>} */
+  const routesByBody = new Map();
+  for (const line of lines) {
+    const [route] = line.split("  ", 1);
+    const body = line.slice(route.length).trim();
+    routesByBody.set(body, [...(routesByBody.get(body) ?? []), route]);
+  }
+  const messages = [...routesByBody].map(([body, routes]) =>
+    element("figure", {}, element("figcaption", {}, routes.join(", ")), element("pre", {}, ...withBreaks(body))));
+  host.replaceChildren(element("h2", {}, texts().now, element("small", {}, formatTime(at))),
+    ...(messages.length > 0 ? messages : [element("p", {}, says)]));
+  if (stderr.length === 0) return;
   host.append(element("figure", { id: "stderr" }, element("figcaption", {}, texts().standardError),
-    element("pre", { tabindex: 0 }, lines.join("\n"))));
+    element("pre", { tabindex: 0 }, stderr.join("\n"))));
+}
+
+/**
+ * Shortens the sentences in a diagram: a message that is an arrow of the same step is named by its type alone.
+ * @param {import("./sequence.js").Diagram} diagram
+ */
+export function withoutRepeatedBodies(diagram) {
+  const { rows, arrows } = diagram;
+  /** @param {import("./sequence.js").Row} note */
+  const shorten = (note) => {
+    let { text } = note;
+    for (const { start, end } of arrows) {
+      if (rows[start]?.step !== note.step && rows[end]?.step !== note.step) continue;
+      const message = rows[start]?.text.match(/(\S+) \{.*/);
+      if (message) text = text.split(message[0]).join(message[1]);
+    }
+    return { ...note, text };
+  };
+  return { ...diagram, rows: rows.map((row) => (row.lane === null ? shorten(row) : row)) };
 }

@@ -7,7 +7,7 @@ import { drawContents } from "./contents.js";
 import { button, element } from "./elements.js";
 import { drawCurrentEvent, drawMessages, drawTimeline, formatTime, setBeginning } from "./events.js";
 import { LabPanels } from "./lab-panels.js";
-import { drawFoldedVerdict, drawShownStates, drawStandardError, showsLab } from "./lab.js";
+import { drawFoldedVerdict, drawShownStates, drawStep, showsLab, withoutRepeatedBodies } from "./lab.js";
 import { drawHelp } from "./legend.js";
 import { Picture, drawLogs } from "./picture.js";
 import { Player } from "./player.js";
@@ -42,8 +42,8 @@ function onStep(moment) {
   drawLogs(byId("logs"), moment);
   if (showsLab()) drawShownStates(byId("contents"), moment.nodes);
   else drawContents(byId("contents"), moment, chooseNode);
-  drawCurrentEvent(byId("now"), moment, request);
-  drawStandardError(byId("now"), moment.stderr ?? []);
+  if (showsLab()) drawStep(byId("now"), moment);
+  else drawCurrentEvent(byId("now"), moment, request);
   drawMessages(byId("messages"), moment, selectTarget);
   loadTimeline(moment);
 }
@@ -52,7 +52,7 @@ async function loadTimeline(moment) {
   const weight = showsAllEvents ? 0 : 1;
   if (sequence) {
     const diagram = await request("sequence", { step: moment.step, weight });
-    if (player.moment === moment) sequence.show(diagram, moment);
+    if (player.moment === moment) sequence.show(withoutRepeatedBodies(diagram), moment);
     return;
   }
   const timeline = await request("told", { step: moment.step, count: 12, weight, language: currentLanguage() });
