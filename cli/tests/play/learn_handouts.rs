@@ -94,3 +94,27 @@ fn the_lesson_plans_quote_what_the_check_says() {
         misquoted.join("\n")
     );
 }
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn a_handout_has_no_hint_even_if_the_teacher_has_opened_it() {
+    let course = Course::start();
+    let mut browser = Browser::start();
+    for (language, label) in [("en", "Hint"), ("fr", "Indice")] {
+        // Session 2 has hints in its lab, and in an exercise with a cluster to break.
+        course.open(&mut browser, &format!("{language}/sessions/02.html"));
+        browser.evaluate(&format!(
+            "window.hints = [...document.querySelectorAll('details')]
+                .filter((details) => details.textContent.startsWith('{label}'));
+             hints[0].open = true;
+             dispatchEvent(new Event('beforeprint'))"
+        ));
+        browser.call("Emulation.setEmulatedMedia", json!({ "media": "print" }));
+        for place in [".lab", ".break"] {
+            let is_printed =
+                format!("hints.some((hint) => hint.closest('{place}')?.checkVisibility())");
+            assert_eq!(browser.evaluate(&is_printed), true, "{place}");
+        }
+        assert_eq!(browser.evaluate("hints.filter((hint) => hint.checkVisibility()).length"), 0);
+    }
+}

@@ -13,6 +13,22 @@ fn wait_for_text(browser: &mut Browser, text: &str) {
     ));
 }
 
+/// Presses N, and continues in the window with the notes. Returns its tab.
+fn open_notes(browser: &mut Browser) -> String {
+    browser.press("n");
+    let window = harness::wait_for("the window with the notes", || {
+        let all = browser.call("Target.getTargets", json!({}));
+        let mut targets = all["targetInfos"].as_array()?.iter();
+        let notes = targets.find(|target| target["url"].to_string().contains("-notes"))?;
+        Some(notes["targetId"].clone())
+    });
+    browser.attach_to(&window)
+}
+
+fn press_keys(browser: &mut Browser, keys: &str) {
+    keys.split(' ').for_each(|key| browser.press(key));
+}
+
 /// Measures each phase of the slide that is shown, and turns to the next slide.
 fn measure_slide(browser: &mut Browser, name: &str) -> Vec<String> {
     let mut found = Vec::new();
@@ -97,16 +113,7 @@ fn the_notes_have_the_answer_first_and_either_window_turns_the_slides() {
     let is_answered = format!("{SLIDE}.querySelector('.answer').innerText !== ''");
     click(&mut browser, ".shown [data-right=false]");
     assert_eq!(browser.evaluate(&is_answered), false);
-    browser.press("n");
-    let window = harness::wait_for("the window with the notes", || {
-        let all = browser.call("Target.getTargets", json!({}));
-        let mut addresses =
-            all["targetInfos"].as_array()?.iter().filter_map(|it| it["url"].as_str());
-        addresses.find(|address| address.contains("-notes")).map(str::to_owned)
-    });
-
-    let notes = browser.open_tab();
-    browser.open(&window);
+    let notes = open_notes(&mut browser);
     let shown = "document.querySelector('.slide-notes:not(.off)')";
     browser.wait_for(&format!("{shown}.innerText.startsWith('4 /')"));
     let answer = browser.evaluate(&format!("{shown}.querySelector('.good').innerText"));
@@ -135,4 +142,100 @@ fn a_remote_control_still_turns_the_slides_after_a_click_in_a_figure() {
     assert_eq!(browser.evaluate("document.activeElement.tagName"), "IFRAME");
     browser.press("PageDown");
     assert_eq!(browser.evaluate("location.search"), "?slide=9");
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn the_question_and_its_figure_stay_during_the_vote_and_the_answer() {
+    let course = Course::start();
+    let mut browser = Browser::start();
+    let visible = format!(
+        "['.asks', 'iframe', '.choices', '.answer'].filter((part) =>
+            {SLIDE}.querySelector(part).checkVisibility({{ visibilityProperty: true }})).join(' ')"
+    );
+    let time = format!("{SLIDE}.querySelector('iframe').contentDocument.querySelector('#time')");
+    for language in Language::ALL {
+        course.open(&mut browser, &format!("{}/sessions/05-slides.html?slide=5", language.tag()));
+        assert_eq!(browser.evaluate(&visible), ".asks iframe .choices");
+        browser.press("PageDown");
+        browser.wait_for(&format!("{time}.valueAsNumber > {time}.min"));
+        browser.press("PageDown");
+        assert_eq!(browser.evaluate(&visible), ".asks iframe .answer");
+        // Back at the vote, the figure must not show how its run ends.
+        press_keys(&mut browser, "PageUp PageUp");
+        browser.wait_for(&format!("{time}.value === {time}.min"));
+    }
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn keys_blank_the_screen_open_the_overview_and_jump_to_a_slide() {
+    let course = Course::start();
+    let mut browser = Browser::start();
+    course.open(&mut browser, "fr/sessions/08-slides.html");
+    let place = format!("location.search + {SLIDE}.dataset.dots");
+    // A French keyboard needs Shift for each digit.
+    for (keys, expected) in [
+        ("9 9 Enter", "?slide=20"),
+        ("0 Enter", "?slide=1"),
+        ("7 Escape Enter", "?slide=1"),
+        ("Shift 1 Shift 9 Backspace 5 Enter", "?slide=15●○"),
+        ("o ArrowUp ArrowLeft Enter", "?slide=9"),
+        ("4 Enter PageDown o End Escape", "?slide=4●●"),
+    ] {
+        press_keys(&mut browser, keys);
+        assert_eq!(browser.evaluate(&place), expected, "{keys}");
+    }
+
+    let cover = "document.elementFromPoint(innerWidth / 2, innerHeight / 2) === document.body
+        && getComputedStyle(document.body, '::after').backgroundColor";
+    for (key, colour) in [("b", "rgb(0, 0, 0)"), (".", "rgb(0, 0, 0)"), ("w", "rgb(255, 255, 255)")]
+    {
+        browser.press(key);
+        assert_eq!(browser.evaluate(cover), colour);
+        browser.press("PageDown");
+        assert_eq!(browser.evaluate(cover), false);
+        assert_eq!(browser.evaluate(&place), "?slide=4●●");
+    }
+
+    browser.press("o");
+    let answers =
+        "[...document.querySelectorAll('.answer')].filter((answer) => answer.innerText).length";
+    assert_eq!(browser.evaluate(answers), 1, "only slide 4 has been answered");
+    browser.evaluate(
+        "const { x, y, width, height } = document.querySelectorAll('.slide')[11].getBoundingClientRect();
+         document.elementFromPoint(x + width / 2, y + height / 2).click()",
+    );
+    assert_eq!(browser.evaluate(&place), "?slide=12");
+}
+
+#[test]
+#[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
+fn the_speaker_sees_the_current_and_the_next_slide() {
+    let course = Course::start();
+    let mut browser = Browser::start();
+    let slides = browser.open_tab();
+    course.open(&mut browser, "en/sessions/05-slides.html?slide=4");
+    open_notes(&mut browser);
+    let [current, next] = ["current", "next"]
+        .map(|name| format!("document.querySelector('#{name}-slide iframe').contentDocument"));
+    let shows = |preview: &str, text: &str| {
+        format!("{preview}.querySelector('.slide.shown').innerText.includes({text:?})")
+    };
+    browser.wait_for(&shows(&current, "Two replicas without a leader"));
+    browser.wait_for(&shows(&next, "Two towns, one television"));
+    let figure = format!("{next}.querySelector('iframe').contentDocument");
+    browser.wait_for(&format!("{figure}.body.textContent.includes('Small town')"));
+    browser.press("PageDown");
+    browser.wait_for(&format!("{current}.querySelector('.shown .answer').innerText !== ''"));
+    browser.save_screenshot("speaker");
+
+    press_keys(&mut browser, "Escape 8 Enter");
+    browser.wait_for(&shows(&current, "The CAP theorem"));
+    browser.wait_for(&shows(&next, "Which letter is given up?"));
+    browser.wait_for(&format!("{figure}.URL === 'about:blank'"));
+    press_keys(&mut browser, "End b");
+    browser.wait_for("document.body.innerText.includes('This is the last slide.')");
+    browser.switch_to(&slides);
+    browser.wait_for("document.body.dataset.blank === 'black' && location.search === '?slide=25'");
 }

@@ -58,6 +58,8 @@ const hidden = new Set(parameters.hide?.split(","));
 let request, player, picture, view, key;
 /** True while the run waits for the reader's prediction. */
 let isAsking = Boolean(parameters.question);
+/** The replay that may start once the figure is in view. A later message of the other page replaces it. */
+let wantedReplay;
 /** The step at which the figure begins. */
 let firstStep;
 /** Resolves when the sentence of the current step is shown. */
@@ -239,11 +241,18 @@ async function replay({ notice = "" }) {
   isAsking = false;
   for (const name of ["play", "step", "time"]) controls.add(name);
   drawControls();
+  const thisReplay = Symbol();
+  wantedReplay = thisReplay;
   await rewind();
   byId("notice").textContent = notice;
   byId("scene").before(byId("notice"));
   await comeIntoView();
-  play();
+  if (wantedReplay === thisReplay) play();
+}
+
+function cancelReplay() {
+  wantedReplay = undefined;
+  rewind();
 }
 
 /** The keys that the buttons announce. Fields, dialogs and the space on a button keep their own meaning. */
@@ -349,7 +358,7 @@ const MESSAGES = {
   "archipel-question": drawQuestion,
   "archipel-play": ({ until }) => play(until * 1000),
   "archipel-replay": replay,
-  "archipel-rewind": rewind,
+  "archipel-rewind": cancelReplay,
   "archipel-check": checkScenario,
 };
 
