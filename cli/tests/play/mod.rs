@@ -5,6 +5,8 @@
 mod browser;
 mod chat;
 mod chat_messages;
+mod class;
+mod class_load;
 mod cluster;
 mod cluster_controls;
 mod cluster_panels;
@@ -26,6 +28,7 @@ mod learn_instructions;
 mod learn_labs;
 mod learn_long_lines;
 mod learn_machine;
+mod learn_player;
 mod learn_sessions;
 mod learn_site;
 mod learn_slides;
