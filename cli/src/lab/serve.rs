@@ -17,6 +17,7 @@ use command::{
     peer::{PEER_PORT_OFFSET, Peer},
     stop_signals::StopSignals,
 };
+use controls::Access;
 use folder::LearnerFolder;
 use framework::origin::Origins;
 use labs::{Lab, Witness};
@@ -25,7 +26,7 @@ use serve::{Config, Page, Secret, ServeError};
 use tester::{language::Language, translate};
 
 use super::{course::LanguageOption, terminal::command_error};
-use crate::play::CLUSTER_PAGE;
+use crate::play::SYSTEM_PAGE;
 
 /// The port for clients, unless an option names another one.
 const DEFAULT_PORT: u16 = 3001;
@@ -120,6 +121,14 @@ pub(crate) struct ServeOptions {
     #[arg(long, env = "ARCHIPEL_PAGE_PORTS", value_name = "PORT,...", value_delimiter = ',')]
     page_ports: Vec<u16>,
 
+    /// For `archipel lab up`: the port and the token with which the node reports its messages.
+    #[arg(long, env = "ARCHIPEL_LAB_TRACE", hide = true, value_parser = trace_access)]
+    trace: Option<Access>,
+
+    /// For `archipel lab up`: the program uses the labs' library, which answers probes.
+    #[arg(long, hide = true)]
+    probes: bool,
+
     #[command(flatten)]
     language: LanguageOption,
 
@@ -140,6 +149,10 @@ pub(crate) struct ServeOptions {
     #[arg(long, env = "ARCHIPEL_LAB_SECRET", hide_env_values = true, value_name = "WORDS", value_parser = secret,
         help_heading = "Security")]
     secret: Option<Secret>,
+}
+
+fn trace_access(text: &str) -> Result<Access, &'static str> {
+    text.parse().map_err(|()| "only `archipel lab up` sets this")
 }
 
 fn secret(text: &str) -> Result<Secret, String> {
@@ -234,7 +247,7 @@ fn configure(options: &ServeOptions) -> CommandResult<Config> {
         system,
         has_controls: false,
         ports: page_ports(options),
-        shared_files: &CLUSTER_PAGE,
+        shared_files: &SYSTEM_PAGE,
     };
     allowed.extend(page.origins("http").filter_map(|origin| origin.parse().ok()));
     let default_folder = || PathBuf::from("archipel-lab").join(&options.node);
@@ -263,6 +276,11 @@ fn configure(options: &ServeOptions) -> CommandResult<Config> {
         },
         origins: Origins::new(&allowed),
         program_timeout: PROGRAM_TIMEOUT,
+        trace: options.trace.as_ref().map(|access| serve::TraceConfig {
+            port: access.port,
+            greeting: access.to_string(),
+            sends_probes: options.probes,
+        }),
     })
 }
 

@@ -43,6 +43,12 @@ pub(crate) static CLUSTER_PAGE: LazyLock<Vec<PageFile>> = LazyLock::new(|| {
     shared.chain(cluster_page::FILES.iter().copied()).collect()
 });
 
+/// The page of a learner's system also has the player's sequence diagram.
+pub(crate) static SYSTEM_PAGE: LazyLock<Vec<PageFile>> = LazyLock::new(|| {
+    let diagram = text_files(None).filter(|file| file.name.starts_with("sequence."));
+    diagram.chain(CLUSTER_PAGE.iter().copied()).collect()
+});
+
 fn text_files(modules: Option<ModuleNames<'static>>) -> impl Iterator<Item = PageFile> {
     player::page_files(modules).into_iter().map(|file| PageFile {
         name: file.name,

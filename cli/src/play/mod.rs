@@ -35,8 +35,8 @@ use crate::{
 };
 
 #[cfg(unix)]
-pub(crate) use files::WITHOUT_MODULES;
-pub(crate) use files::{CLUSTER_PAGE, file_with_modules, file_without_modules, pages};
+pub(crate) use files::{CLUSTER_PAGE, WITHOUT_MODULES};
+pub(crate) use files::{SYSTEM_PAGE, file_with_modules, file_without_modules, pages};
 pub(crate) use runs::Runs;
 pub(crate) use serve::{EditorBackend, ServedFile, Site, is_same_origin, serve};
 

@@ -27,37 +27,37 @@ impl Controls {
         Self { address: address.to_owned(), host: host.to_owned(), token: token.to_owned() }
     }
 
-    fn ask(&self, request: &str, body: &str) -> Value {
+    pub(super) fn ask(&self, request: &str, body: &str) -> Value {
         let headers = format!("Host: {}\r\nAuthorization: Bearer {}", self.host, self.token);
         let (status, body) = send(&self.host, request, &headers, body);
         assert_eq!(status, 200, "{body}");
         serde_json::from_str(&body).unwrap()
     }
 
-    fn processes(&self) -> Vec<Value> {
+    pub(super) fn processes(&self) -> Vec<Value> {
         serde_json::from_value(self.ask("GET /", "")["nodes"].take()).unwrap()
     }
 
-    fn wait_for_state(&self, process: usize, state: &str) -> Value {
+    pub(super) fn wait_for_state(&self, process: usize, state: &str) -> Value {
         wait_for(state, || Some(self.processes().remove(process)).filter(|it| it["state"] == state))
     }
 
     /// Sends a request to a node as soon as it runs, and returns the status and the body.
-    fn ask_node(&self, node: usize, request: &str, body: &str) -> (u16, String) {
+    pub(super) fn ask_node(&self, node: usize, request: &str, body: &str) -> (u16, String) {
         let node = self.wait_for_state(node, "running");
         send(node["address"].as_str().unwrap(), request, "Host: localhost", body)
     }
 
-    fn process_ids(&self) -> Vec<u32> {
+    pub(super) fn process_ids(&self) -> Vec<u32> {
         self.processes().iter().map(|it| it["processId"].as_u64().unwrap() as u32).collect()
     }
 }
 
 /// The running system of one of our solutions.
 pub(super) struct Up {
-    process: Process,
+    pub(super) process: Process,
     pub(super) controls: Controls,
-    folder: Folder,
+    pub(super) folder: Folder,
 }
 
 impl Up {
@@ -78,19 +78,23 @@ impl Up {
         Self { controls: Controls::at(line.split_whitespace().last().unwrap()), process, folder }
     }
 
-    fn fault(&self, line: &str) -> harness::CommandResult {
+    pub(super) fn fault(&self, line: &str) -> harness::CommandResult {
         run(archipel().arg("fault").args(line.split(' ')).current_dir(self.folder.path()))
     }
 }
 
-/// While the usual port of the page is taken, its systems leave the usual ports of nodes to other tests.
 pub(super) fn start_course() -> Learn {
-    static PAGE_PORT: OnceLock<Option<TcpListener>> = OnceLock::new();
-    PAGE_PORT.get_or_init(|| TcpListener::bind("127.0.0.1:7600").ok());
-    Learn::start(|_| {})
+    start_course_with(|_| {})
 }
 
-fn solution(name: &str) -> Folder {
+/// While the usual port of the page is taken, its systems leave the usual ports of nodes to other tests.
+pub(super) fn start_course_with(configure: fn(&mut Command)) -> Learn {
+    static PAGE_PORT: OnceLock<Option<TcpListener>> = OnceLock::new();
+    PAGE_PORT.get_or_init(|| TcpListener::bind("127.0.0.1:7600").ok());
+    Learn::start(configure)
+}
+
+pub(super) fn solution(name: &str) -> Folder {
     let folder = Folder::new("lab-up");
     run(archipel().args(["lab", "solution", name, "--python", "--write"]).arg(folder.path()))
         .success();
@@ -195,6 +199,9 @@ fn the_controls_need_the_token_and_their_own_origin() {
             "POST /actions",
             "POST /restart",
             "POST /begin-again",
+            "GET /history/0",
+            "POST /split",
+            "POST /nodes",
             "POST /line",
             "POST /stop",
         ] {

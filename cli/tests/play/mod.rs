@@ -17,6 +17,8 @@ mod figures;
 mod firefox;
 mod lab;
 mod lab_up;
+mod lab_up_diagram;
+mod lab_up_history;
 mod lab_up_page;
 mod learn;
 mod learn_drafts;

@@ -13,6 +13,7 @@
 mod choices;
 mod code;
 mod contents;
+mod demos;
 mod diagrams;
 mod editor_files;
 mod excerpts;
@@ -52,6 +53,7 @@ mod files {
 
 pub use code::example_programs;
 pub use contents::{Chapter, Contents, Part};
+pub use demos::{Experiment, experiments};
 pub use editor_files::editor_files;
 pub use exercises::{Exercise, Grade, Task, exercises};
 pub use glossary::{Term, terms};

@@ -100,6 +100,12 @@ impl SystemPage {
         }
     }
 
+    /// True if it is the page of a project.
+    #[must_use]
+    pub fn is_of_project(self) -> bool {
+        Self::OF_PROJECTS.contains(&self)
+    }
+
     /// True if the nodes respond to `GET /status`.
     #[must_use]
     pub const fn has_status(self) -> bool {

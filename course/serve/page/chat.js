@@ -3,7 +3,8 @@
 
 import { currentNode } from "./connection.js";
 import { element } from "./elements.js";
-import { askQuietly, form, nameTag, newId, noteExchange, say, showChildren, toText } from "./parts.js";
+import { ask, newTag, noteExchange } from "./exchanges.js";
+import { askQuietly, form, nameTag, newId, say, showChildren, toText } from "./parts.js";
 
 const RETRY_MS = 500;
 const MESSAGES_MAX = 1000;
@@ -38,6 +39,7 @@ export function chat() {
     const { origin, signal } = currentNode();
     const socket = new WebSocket(`${origin.replace("http", "ws")}/`);
     const join = { type: "join", user, after };
+    const tag = newTag();
     // A frozen node never closes its socket, so the page does not wait for that when it moves.
     const reconnect = () => {
       signal.removeEventListener("abort", reconnect);
@@ -48,7 +50,7 @@ export function chat() {
     signal.addEventListener("abort", reconnect);
     socket.onclose = reconnect;
     socket.onopen = () => {
-      socket.send(JSON.stringify(join));
+      socket.send(JSON.stringify({ ...join, msg_id: tag }));
       const text = say(`Reconnected: continuing after message ${after}`,
         `Connexion rétablie : reprise après le message ${after}`);
       if (hasJoined) append(element("li", { class: "notice" }, text));
@@ -56,7 +58,7 @@ export function chat() {
     };
     socket.onmessage = ({ data }) => {
       const body = JSON.parse(data);
-      if (body.type !== "message") return noteExchange(join, body);
+      if (body.type !== "message") return noteExchange(join, body, tag);
       // Copies and gaps are shown as they arrive: they are the program's to prevent.
       if (Number.isInteger(body.number)) after = body.number;
       append(bubble(body.number, String(body.text), user));
@@ -72,8 +74,7 @@ export function chat() {
     const [post] = outbox;
     showOutbox();
     if (!post) return;
-    const reply = await askQuietly("post", post);
-    noteExchange({ type: "post", ...post }, reply);
+    const reply = await ask("post", post);
     const mayPass = "error" in reply && ["unknown", "unavailable", "busy", undefined].some((it) => it === reply.code);
     if (!mayPass) outbox.shift();
     if (mayPass) setTimeout(sendNext, RETRY_MS);

@@ -5,7 +5,7 @@ const STATUS_TIMEOUT_MS = 4000;
 /** @typedef {{ type: string, fields: string, node: string | null }} ProposedRequest The fields are JSON. */
 /**
  * @type {{ lab: string | null, language: string, ports: number[], page: string, hasFailover: boolean,
- *   hasControls: boolean, requests: ProposedRequest[] | null }}
+ *   hasControls: boolean, isProject: boolean, requests: ProposedRequest[] | null }}
  */
 export const settings = await (await fetch("settings")).json();
 

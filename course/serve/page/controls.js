@@ -13,10 +13,12 @@ import { say } from "./parts.js";
  * @property {string[]} output
  * @property {string} [error]
  * @property {unknown} [shown]
+ * @property {Record<number, string>} [commands] Those of the entries in its log, by their indexes.
+ * @property {string} [stuckAt] Is set if it does not respond, and has its lines once they are known.
  */
 /**
  * @typedef {{ from: string, to: string }} Cut
- * @typedef {{ nodes: Process[], cutLinks: Cut[], isProgramChanged: boolean }} System
+ * @typedef {{ nodes: Process[], cutLinks: Cut[], isProgramChanged: boolean, isResizable: boolean }} System
  */
 
 const FRAGMENT = /^#up=\d+-([\w-]+)$/;
@@ -39,6 +41,28 @@ function takeFragment() {
 export const fragment = takeFragment();
 // An address that differs only in its fragment does not load the page again.
 addEventListener("hashchange", () => FRAGMENT.test(location.hash) && location.reload());
+
+/**
+ * Keeps a value across reloads of this tab, for as long as this system runs.
+ * @type {(name: string, value: unknown) => void}
+ */
+export function remember(name, value) {
+  try {
+    if (fragment) sessionStorage.setItem(`${STORAGE_KEY}-${name}`, JSON.stringify({ fragment, value }));
+  } catch {
+    // Without storage, the value lasts until the next reload.
+  }
+}
+
+/** @type {<Value>(name: string, fallback: Value) => Value} */
+export function recall(name, fallback) {
+  try {
+    const stored = JSON.parse(sessionStorage.getItem(`${STORAGE_KEY}-${name}`) ?? "{}");
+    return stored.fragment === fragment ? stored.value : fallback;
+  } catch {
+    return fallback;
+  }
+}
 
 /** Why the last action has failed. */
 export const problem = element("pre", { id: "problem", class: "error", role: "alert" });
@@ -88,6 +112,9 @@ export function faultButton(label, action, nodes) {
 
 /** @type {(process: Process) => boolean} */
 export const isDown = ({ state }) => state === "stopped" || state === "crashed";
+
+/** @type {(process: Process) => Process["state"] | "stuck"} */
+export const conditionOf = ({ state, stuckAt }) => (state === "running" && stuckAt !== undefined ? "stuck" : state);
 
 /** @type {(system: System, from: string, to: string) => boolean} */
 export const isCut = ({ cutLinks }, from, to) => cutLinks.some((link) => link.from === from && link.to === to);

@@ -9,3 +9,5 @@ export function element<Tag extends keyof HTMLElementTagNameMap>(
 ): HTMLElementTagNameMap[Tag];
 
 export function button(label: string, onclick: () => void, attributes?: Attributes): HTMLButtonElement;
+
+export function svgElement(tag: string, attributes?: Attributes, ...children: (Node | string | null)[]): SVGElement;

@@ -2,11 +2,14 @@
 
 import { chat } from "./chat.js";
 import { fetchStatus, settings } from "./connection.js";
-import { actions } from "./controls.js";
+import { actions, conditionOf, problem } from "./controls.js";
+import { drawDemo } from "./demo.js";
+import { drawDiagram, refreshDiagram } from "./diagram.js";
 import { element } from "./elements.js";
 import { noteEvent } from "./events.js";
+import { exchanges } from "./exchanges.js";
 import { drawNodes, showNodes } from "./nodes.js";
-import { exchanges, isFrench, say, showChildren } from "./parts.js";
+import { isFrench, say, showChildren } from "./parts.js";
 import { lines, ownPages } from "./project.js";
 import { queue } from "./queue.js";
 import { noClients, requests } from "./requests.js";
@@ -87,7 +90,8 @@ async function refreshProcesses() {
   if (!system) return;
   silence.textContent = "";
   chosenClient().client.showSystem?.(system);
-  const [running, all] = [system.nodes.filter(({ state }) => state === "running").length, system.nodes.length];
+  const running = system.nodes.filter((node) => conditionOf(node) === "running").length;
+  const all = system.nodes.length;
   summary.textContent = say(`${running} of ${all} processes running`, `Processus en marche : ${running} sur ${all}`);
   summary.className = running === all ? "healthy" : "wrong";
 }
@@ -113,12 +117,17 @@ const history = element("h3", {}, say("Your requests", "Vos requêtes"));
 const otherLanguage = element("a", { href: say("?lang=fr", "?lang=en") }, say("Français", "English"));
 const tabs = element("nav", { class: "tabs" }, ...(ofProject || !hasClients ? [] : links));
 const hasChooser = !ofProject && hasClients;
-const card = element("section", { class: "card" }, hasChooser ? chooser : null, place, history, exchanges);
+const card = element("section", { id: "clients", class: "card" },
+  hasChooser ? chooser : null, place, history, exchanges);
 document.body.append(element("header", {}, heading, tabs, summary, otherLanguage));
 if (settings.hasControls) {
   const [toolbar, system] = drawSystem(() => chosenClient().client.onRestart?.());
   document.title = heading.textContent = lab;
-  document.body.append(element("main", { id: "up" }, silence, toolbar, card, system));
+  summary.after(toolbar);
+  history.append(" ", element("small", {}, say("Click one to follow it.", "Cliquez pour en suivre une.")));
+  const middle = element("div", { id: "middle" }, drawDemo(), drawDiagram());
+  document.body.append(silence, problem, element("main", { id: "up" }, card, middle, system));
+  repeat(refreshDiagram);
 } else {
   document.body.append(element("main", {}, card, drawNodes()));
 }

@@ -86,10 +86,8 @@ export function shapeOf({ name, state, isReachable }) {
 /** The nodes as they were last drawn. @type {Shape[]} */
 let previous = [];
 
-/** @param {Shape[]} drawn */
-export function noteChanges(drawn) {
-  // A node that is still starting is not back yet.
-  const shapes = drawn.map((shape, index) => (shape.kind === "starting" ? (previous[index] ?? shape) : shape));
+/** @param {Shape[]} shapes */
+function noteChanges(shapes) {
   // A failure is listed before the election that it has caused.
   for (const { name, kind } of shapes) {
     const old = previous.find((shape) => shape.name === name);

@@ -1,6 +1,6 @@
 // What the clients of this page share: the language, forms, tables, and requests to the program.
 
-import { currentNode, nodePrefix, settings } from "./connection.js";
+import { currentNode, settings } from "./connection.js";
 import { element } from "./elements.js";
 
 /** @typedef {Record<string, unknown>} Body */
@@ -21,11 +21,7 @@ export const say = (english, french) => (isFrench ? french : english);
 
 /** A node that runs gives up a request after 5 seconds. */
 const REQUEST_TIMEOUT_MS = 10_000;
-const EXCHANGES_MAX = 30;
 const TEXT_LENGTH_MAX = 400;
-
-/** The last requests and their replies, the latest first. */
-export const exchanges = element("ol", { id: "exchanges", "aria-live": "polite", tabindex: 0 });
 
 /** @type {(value: unknown) => string} */
 export function toText(value) {
@@ -37,14 +33,6 @@ export function toText(value) {
 
 /** @type {(value: unknown) => Body} */
 export const toBody = (value) => (typeof value === "object" && value !== null ? { ...value } : {});
-
-/** @type {(request: Body, reply: Body, prefix?: string) => void} */
-export function noteExchange(request, reply, prefix = nodePrefix()) {
-  const isError = "error" in reply || reply.type === "error";
-  const outcome = element("div", { class: isError ? "bad" : "good" }, `← ${toText(reply.error ?? reply)}`);
-  exchanges.prepend(element("li", {}, `→ ${prefix}${toText(request)}`, outcome));
-  exchanges.children[EXCHANGES_MAX]?.remove();
-}
 
 /**
  * Sends a request, and returns the body of its reply. After a failure, that has the field `error`.
@@ -62,17 +50,6 @@ export async function askQuietly(type, fields = {}) {
     return { error: say("The node does not respond. The outcome is unknown.",
       "Le nœud ne répond pas. Le résultat est inconnu.") };
   }
-}
-
-/**
- * Like `askQuietly`, and lists the request with its reply.
- * @type {(type: string, fields?: Body) => Promise<Body>}
- */
-export async function ask(type, fields = {}) {
-  const prefix = nodePrefix();
-  const reply = await askQuietly(type, fields);
-  noteExchange({ type, ...fields }, reply, prefix);
-  return reply;
 }
 
 /**

@@ -1,7 +1,7 @@
 // A row for each process of `archipel lab up`: its state, its buttons, its error and its output.
 
 import { settings } from "./connection.js";
-import { areLinked, faultButton, isCut, isDown } from "./controls.js";
+import { areLinked, conditionOf, faultButton, isCut, isDown } from "./controls.js";
 import { element } from "./elements.js";
 import { say, showChildren } from "./parts.js";
 import { drawState } from "./state.js";
@@ -13,6 +13,7 @@ export const STATES = {
   starting: say("starting", "démarre"),
   running: say("running", "en marche"),
   paused: say("paused", "en pause"),
+  stuck: say("not responding", "ne répond pas"),
   stopped: say("killed", "tué"),
   crashed: say("crashed", "planté"),
 };
@@ -58,22 +59,25 @@ function addRow({ name, address }) {
   const ontoggle = () => output.scrollTo(0, output.scrollHeight);
   // The page of that project shows the outputs side by side.
   const details = element("details", { ontoggle, hidden: settings.page === "lines" },
-    element("summary", {}, say("Output", "Sortie"), element("span", {}, address)), output);
+    element("summary", {}, say("Output", "Sortie")), element("small", {}, address), output);
   const head = element("div", { class: "row head" }, element("b", {}, name), tags, buttons);
   processes.append(element("div", { id: `process-${name}`, role: "group", "aria-label": name },
-    head, shown, error, details));
+    head, shown, details, error));
 
   return (process, system) => {
     const peers = system.nodes.filter((other) => areLinked(process, other));
     const isIsolated = peers.length > 0
       && peers.every((other) => isCut(system, name, other.name) && isCut(system, other.name, name));
-    const state = element("span", { class: `tag ${process.state}` }, STATES[process.state]);
+    const condition = conditionOf(process);
+    const state = element("span", { class: `tag ${condition}` }, STATES[condition]);
     showChildren(tags, isIsolated ? [state, element("span", { class: "tag bad" }, say("isolated", "isolé"))] : [state]);
     const focused = [...buttons.children].findIndex((it) => it.matches(":focus"));
     showChildren(buttons, buttonsFor(process, system, isIsolated));
     buttons.querySelectorAll("button")[focused]?.focus({ preventScroll: true });
-    showChildren(shown, process.shown ? [drawState(process.shown)] : []);
-    showChildren(error, process.error ? [new Text(process.error)] : []);
+    showChildren(shown, process.shown ? [drawState(process.shown, process.commands)] : []);
+    const place = process.stuckAt && `${say("It is stuck at", "Il est bloqué à la ligne")} ${process.stuckAt}`;
+    const problems = [place, process.error].filter(Boolean).join("\n\n");
+    showChildren(error, problems ? [new Text(problems)] : []);
     showOutput(output, process.output);
   };
 }

@@ -2,7 +2,8 @@
 
 import { currentNode } from "./connection.js";
 import { button, element } from "./elements.js";
-import { ask, askQuietly, form, nameTag, say, showChildren, table, toText } from "./parts.js";
+import { ask } from "./exchanges.js";
+import { askQuietly, form, nameTag, say, showChildren, table, toText } from "./parts.js";
 
 /** @typedef {{ task: string, workers: (string | null)[], lease_ms: number }} Task */
 

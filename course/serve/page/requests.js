@@ -2,7 +2,8 @@
 
 import { settings } from "./connection.js";
 import { button, element } from "./elements.js";
-import { ask, form, noteExchange, say, toBody } from "./parts.js";
+import { ask, noteExchange } from "./exchanges.js";
+import { form, say, toBody } from "./parts.js";
 import { chooseNode } from "./system.js";
 
 /** @typedef {import("./connection.js").ProposedRequest} ProposedRequest */

@@ -1,7 +1,8 @@
 // A customer of the lab `shop`, and the books of the shop or of the bank, whichever this node runs.
 
 import { button, element } from "./elements.js";
-import { ask, askQuietly, form, newId, say, table, toBody, toText } from "./parts.js";
+import { ask } from "./exchanges.js";
+import { askQuietly, form, newId, say, table, toBody, toText } from "./parts.js";
 
 /** @returns {import("./parts.js").Client} */
 export function shop() {

@@ -4,11 +4,13 @@ import { element } from "./elements.js";
 import { say, tint, toBody, toText } from "./parts.js";
 
 const ENTRIES_MAX = 12;
+/** Boxes with commands are wider. */
+const COMMANDS_MAX = 4;
 const PAIRS_MAX = 12;
 
 const legend = element("small", { hidden: true },
-  say("Each box is one of the last entries of the log, with its term. A filled box is committed.",
-    "Chaque case est une des dernières entrées du journal, avec son mandat. Une case pleine est validée."));
+  say("A box is a log entry, with its term. A filled box is committed.",
+    "Une case : une entrée du journal et son mandat. Pleine : validée."));
 const uncommitted = element("p", { id: "uncommitted", class: "panel", hidden: true }, say(
   "After a restart of all nodes, “committed: 0” does not mean that data is lost. Raft saves its log, but not how much "
     + "of it is committed, and a new leader commits old entries only together with one of its own term. Send a "
@@ -30,9 +32,9 @@ export function explainLogs(states) {
 
 /**
  * Draws the log of Raft and the values of a store. What neither they nor the picture show remains JSON.
- * @type {(state: unknown) => HTMLElement}
+ * @type {(state: unknown, commands?: Record<number, string>) => HTMLElement}
  */
-export function drawState(state) {
+export function drawState(state, commands = {}) {
   const { log, first_index, commit, data, values = data } = toBody(state);
   /** @type {(parts: HTMLElement[], drawn: string[]) => HTMLElement} */
   const row = (parts, drawn) => {
@@ -43,10 +45,14 @@ export function drawState(state) {
   if (Array.isArray(log) && log.every(Number.isInteger) && typeof first_index === "number") {
     const entries = log.map((term, offset) => {
       const kind = first_index + offset <= Number(commit) ? "entry committed" : "entry";
-      return tint(element("span", { class: kind, title: `index ${first_index + offset}` }, `${term}`), term);
+      const command = commands[first_index + offset] ?? "";
+      const title = `index ${first_index + offset} ${command}`.trim();
+      const label = command ? element("span", {}, command.replace(/^write /, "")) : null;
+      return tint(element("span", { class: kind, title }, `${term}`, label), term);
     });
     const count = element("small", {}, say(`committed: ${toText(commit)}`, `validées : ${toText(commit)}`));
-    return row([...entries.slice(-ENTRIES_MAX), count], ["role", "term", "log", "first_index", "commit"]);
+    const shownCount = Object.keys(commands).length > 0 ? COMMANDS_MAX : ENTRIES_MAX;
+    return row([...entries.slice(-shownCount), count], ["name", "role", "term", "log", "first_index", "commit"]);
   }
   if (typeof values === "object" && values !== null && !Array.isArray(values)) {
     const texts = Object.entries(values).map(([key, value]) => `${toText(key)} = ${toText(value)}`);

@@ -2,7 +2,8 @@
 
 import { nodePrefix, settings } from "./connection.js";
 import { button, element } from "./elements.js";
-import { ask, askQuietly, form, say, toText } from "./parts.js";
+import { ask } from "./exchanges.js";
+import { askQuietly, form, say, toText } from "./parts.js";
 
 const WRITE_INTERVAL_MS = 250;
 const BARS_MAX = 120;

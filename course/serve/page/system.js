@@ -1,16 +1,20 @@
 // The whole system of `archipel lab up`: its picture, its controls, and the choice of the node that gets the requests.
 
 import { currentNode, moveTo, settings } from "./connection.js";
-import { act, areLinked, askControls, faultButton, fragment, isCut, isDown, problem } from "./controls.js";
+import { act, areLinked, askControls, conditionOf, faultButton, fragment, isCut, isDown } from "./controls.js";
+import { showLanes } from "./diagram.js";
 import { button, element } from "./elements.js";
 import { events, noteEvent } from "./events.js";
-import { describeDirections, drawPicture, noteChanges, shapeOf } from "./nodes.js";
-import { say } from "./parts.js";
+import { forgetExchanges } from "./exchanges.js";
+import { describeDirections, drawPicture, shapeOf } from "./nodes.js";
+import { say, toBody } from "./parts.js";
 import { STATES, processes, showProcesses } from "./processes.js";
 import { explainLogs, logNotes } from "./state.js";
 
 /** @typedef {import("./controls.js").Process} Process */
 /** @typedef {import("./controls.js").System} System */
+
+const NODE_COUNTS = [3, 5, 7];
 
 /** The system as it was last drawn. @type {System | undefined} */
 let shown;
@@ -19,6 +23,14 @@ let shown;
 export const chooser = element("div", { id: "chooser", class: "row", role: "group", hidden: true });
 
 const heal = faultButton(say("Heal all links", "Rétablir tous les liens"), "heal", []);
+const split = button("", splitNetwork, { id: "split", class: "danger", hidden: true });
+const nodeCount = element("select", {
+  id: "node-count",
+  hidden: true,
+  "aria-label": say("Number of nodes", "Nombre de nœuds"),
+  title: say("Another number begins again with empty disks.", "Un autre nombre repart avec des disques vides."),
+  onchange: () => beginAgain("/nodes", { count: Number(nodeCount.value) }),
+});
 const changed = element("small", { id: "changed", hidden: true },
   say("Your program has changed.", "Votre programme a changé."));
 const hint = element("small", {},
@@ -36,18 +48,54 @@ const picture = drawPicture((names) => {
  */
 export function drawSystem(onRestart) {
   const restart = async () => {
-    if (!(await act("/restart"))) return;
-    noteEvent(say("All processes restart, and keep their disks.", "Tous les processus redémarrent, avec leur disque."));
-    onRestart();
+    if (await act("/restart")) onRestart();
   };
-  // The clients begin again too: a chat would otherwise wait for the numbers after its last message.
-  const beginAgain = async () => (await act("/begin-again")) && location.reload();
-  const toolbar = element("div", { id: "toolbar", class: "row" }, heal,
-    button(say("Restart with my program", "Relancer avec mon programme"), restart, { id: "restart" }), changed,
-    button(say("Begin again with empty disks", "Repartir de zéro"), beginAgain, { id: "begin-again", class: "danger" }),
-    button(say("Stop the system", "Arrêter le système"), () => act("/stop"), { id: "stop", class: "danger" }), problem);
-  return [toolbar, element("section", { id: "system", class: "card" }, picture.stage, hint, processes, logNotes,
-    element("h3", {}, say("What has happened", "Ce qui s'est passé")), events)];
+  const toolbar = element("div", { id: "toolbar", class: "row" }, changed,
+    button(say("Restart with my program", "Relancer avec mon programme"), restart, { id: "restart" }),
+    button(say("Begin again with empty disks", "Repartir de zéro"), () => beginAgain("/begin-again"),
+      { id: "begin-again", class: "danger" }),
+    button(say("Stop the system", "Arrêter le système"), () => act("/stop"), { id: "stop", class: "danger" }));
+  const network = element("div", { id: "network" }, picture.stage, element("div", {}, nodeCount, split, heal, hint));
+  return [toolbar, element("section", { id: "system", class: "card" }, network, processes, logNotes,
+    element("h3", {}, say("What has happened, latest first", "Ce qui s'est passé, du plus récent au plus ancien")),
+    events)];
+}
+
+/** The clients begin again too: a chat would otherwise wait for the numbers after its last message. */
+function reloadEmpty() {
+  forgetExchanges();
+  location.reload();
+}
+
+/** @type {(path: string, fields?: object) => Promise<void>} */
+async function beginAgain(path, fields) {
+  if (await act(path, fields)) reloadEmpty();
+  else nodeCount.value = `${settings.ports.length}`;
+}
+
+/** @param {number} count */
+const minorityOf = (count) => Math.floor((count - 1) / 2);
+
+/** @param {number} current */
+function drawSizes(current) {
+  for (const count of [...new Set([...NODE_COUNTS, current])].sort()) {
+    const label = `${count} ${say("node", "nœud")}${count > 1 ? "s" : ""}`;
+    nodeCount.append(element("option", { value: count, selected: count === current }, label));
+  }
+  nodeCount.hidden = false;
+  const minority = minorityOf(current);
+  const majority = current - minority;
+  split.textContent = say(`Split ${minority} from ${majority}`, `Séparer en ${minority} et ${majority}`);
+  // A single node has its button "Isolate".
+  split.hidden = minority < 2;
+}
+
+/** Cuts off a minority: the leader, and its neighbours in the picture. */
+function splitNetwork() {
+  const nodes = shown?.nodes ?? [];
+  const leader = Math.max(0, nodes.findIndex((node) => toBody(node.shown).role === "leader"));
+  const side = [...nodes, ...nodes].slice(leader, leader + minorityOf(nodes.length));
+  act("/split", { nodes: side.map(({ name }) => name) });
 }
 
 /** @param {number} index */
@@ -86,21 +134,10 @@ function failOver(before, now) {
   choose(next);
 }
 
-/** @type {(before: System, now: System) => void} */
-function noteCuts(before, now) {
-  /** @type {(one: System, other: System) => string} */
-  const onlyIn = (one, other) => {
-    const links = one.cutLinks.filter(({ from, to }) => !isCut(other, from, to));
-    return [...new Set(links.map(({ from, to }) => [from, to].sort().join(" – ")))].join(", ");
-  };
-  const [cut, healed] = [onlyIn(now, before), onlyIn(before, now)];
-  if (cut) noteEvent(say(`Cut: ${cut}.`, `Coupé : ${cut}.`), "bad");
-  if (healed) noteEvent(say(`Healed: ${healed}.`, `Rétabli : ${healed}.`));
-}
-
 /** @type {(process: Process) => import("./nodes.js").Shape} */
 function shapeOfProcess(process) {
-  const { name, state } = process;
+  const { name } = process;
+  const state = conditionOf(process);
   const shape = state === "running" ? shapeOf({ name, state: process.shown, isReachable: true, hears: null })
     : { name, kind: isDown(process) ? "down" : state, role: STATES[state], text: STATES[state] };
   return { ...shape, canBeChosen: true };
@@ -114,8 +151,8 @@ function show(system) {
     if (node.processId && node.processId === shown?.nodes[index].processId) node.shown ??= shown.nodes[index].shown;
   }
   const shapes = nodes.map(shapeOfProcess);
-  if (shown) noteCuts(shown, system);
-  noteChanges(shapes);
+  showLanes(shapes);
+  if (!shown && system.isResizable) drawSizes(nodes.length);
   if (shown) failOver(shown.nodes, nodes);
   else drawChooser(nodes.filter(({ address }) => address));
   shown = system;
@@ -133,6 +170,9 @@ function show(system) {
 /** Fetches the state of the system, shows it, and returns it. Throws an error with a message for people. */
 export async function refreshSystem() {
   const system = /** @type {System} */ (await askControls("/"));
-  show(system);
+  // Another number of nodes has other ports, and the page may only contact those with which it was loaded.
+  const ports = system.nodes.flatMap(({ address }) => address.split(":").slice(1));
+  if (`${ports}` === `${settings.ports}`) show(system);
+  else reloadEmpty();
   return system;
 }

@@ -35,14 +35,14 @@ fn serve_batch(file: &mut DiskFile, batch: &[Message], router: &Router) -> io::R
     for request in batch {
         match (request.kind(), request.body.get("record")) {
             ("append", Some(record)) => file.append(record.to_string().as_bytes())?,
-            ("flush", _) => flushes.push(request.reply(json!({ "type": "flush_ok" }))),
-            ("load", _) => reply(router, load_reply(file, request, router)?)?,
+            ("flush", _) => flushes.push(request),
+            ("load", _) => reply(router, request, load_reply(file, request, router)?)?,
             // The simulated disk words the errors, so that both say the same.
             _ => {
                 if let Some(keep) = disk::records_to_keep(request) {
                     file.trim(keep)?;
                 } else if let DiskReply::Now(error) = Disk::default().handle(request) {
-                    reply(router, router.line_of(&error))?;
+                    reply(router, request, router.line_of(&error))?;
                 }
             }
         }
@@ -50,7 +50,9 @@ fn serve_batch(file: &mut DiskFile, batch: &[Message], router: &Router) -> io::R
     if !flushes.is_empty() {
         file.flush()?;
     }
-    flushes.iter().try_for_each(|message| reply(router, router.line_of(message)))
+    flushes.iter().try_for_each(|request| {
+        reply(router, request, router.line_of(&request.reply(json!({ "type": "flush_ok" }))))
+    })
 }
 
 /// The line of `load_ok`. The records are copied as text, because their parsed form needs many times the memory.
@@ -61,8 +63,8 @@ fn load_reply(file: &DiskFile, request: &Message, router: &Router) -> io::Result
     Ok([unclosed, br#","records":"#, &file.load()?, b"}}\n"].concat())
 }
 
-fn reply(router: &Router, line: Vec<u8>) -> io::Result<()> {
-    if router.give_disk_reply(line) {
+fn reply(router: &Router, request: &Message, line: Vec<u8>) -> io::Result<()> {
+    if router.give_disk_reply(line, request) {
         Ok(())
     } else {
         Err(io::Error::other("the program does not read its replies"))

@@ -16,7 +16,7 @@ use bytes::Bytes;
 use framework::{
     ClientInfo, body::NAME_BYTES_MAX, error::ApiError, memory::MemoryPool, response::ApiResponse,
 };
-use hyper::{Method, StatusCode, http::request::Parts};
+use hyper::{Method, StatusCode, header::HOST, http::request::Parts};
 use notation::percent;
 use serde_json::{Value, json};
 use tester::{language::Language, message::abbreviate, translate};
@@ -24,7 +24,7 @@ use tokio::{task::spawn_blocking, time::timeout};
 
 use crate::{
     request,
-    router::{Router, lock},
+    router::{RequestOrigin, Router, lock},
     task_board::{event_of, now_ms, queue_fields},
     websocket,
 };
@@ -61,14 +61,20 @@ pub(crate) async fn respond(
     }
     let (request, mut fields) = parse_route(&head.method, path, &body, language)?;
     request::check(&request, &router.request_types, language)?;
+    let origin = RequestOrigin { tag: request["msg_id"].as_u64(), port: host_port(&head) };
     let reply = match queue_fields(&request) {
         Some(asked) => {
             // In a task of its own, the reply reaches the board even if the worker is killed while it waits.
-            let reply =
-                tokio::spawn(call_queue(Arc::clone(&router), request, asked, request_timeout));
+            let reply = tokio::spawn(call_queue(
+                Arc::clone(&router),
+                request,
+                origin,
+                asked,
+                request_timeout,
+            ));
             reply.await.map_err(|_| unknown_outcome(&router))??
         }
-        None => call(&router, request, request_timeout).await?,
+        None => call(&router, request, origin, request_timeout).await?,
     };
     let Value::Object(reply) = reply else { return Err(unknown_outcome(&router)) };
     for (name, value) in reply {
@@ -81,6 +87,10 @@ pub(crate) async fn respond(
     // Without memory the response is sent all the same, because the request cannot be repeated.
     permit.resize(response.length());
     Ok(response.holding(permit))
+}
+
+fn host_port(head: &Parts) -> Option<u16> {
+    head.headers.get(HOST)?.to_str().ok()?.rsplit_once(':')?.1.parse().ok()
 }
 
 /// The name of the leader as a line of text, which a shell can pass to another command.
@@ -198,14 +208,18 @@ fn object(body: &[u8], language: Language) -> Result<Value, ApiError> {
 async fn call(
     router: &Arc<Router>,
     mut request: Value,
+    origin: RequestOrigin,
     limit: Duration,
 ) -> Result<Value, ApiError> {
     request["msg_id"] = 1.into();
     let mut client = router.connect(true);
-    if !client.send(request) {
+    if !client.send(request, origin) {
         return Err(request::busy(router.language));
     }
-    let reply = timeout(limit, client.bodies.next()).await.ok().flatten();
+    let Ok(reply) = timeout(limit, client.bodies.next()).await else {
+        client.time_out();
+        return Err(unknown_outcome(router));
+    };
     let reply: Value = reply
         .and_then(|text| serde_json::from_slice(&text).ok())
         .ok_or_else(|| unknown_outcome(router))?;
@@ -216,10 +230,11 @@ async fn call(
 async fn call_queue(
     router: Arc<Router>,
     request: Value,
+    origin: RequestOrigin,
     asked: Value,
     limit: Duration,
 ) -> Result<Value, ApiError> {
-    let reply = call(&router, request, limit).await?;
+    let reply = call(&router, request, origin, limit).await?;
     let Some(event) = event_of(&asked, &reply, now_ms()) else { return Ok(reply) };
     let shared = Arc::clone(&router);
     if let Ok(Err(error)) = spawn_blocking(move || lock(&shared.task_board).record(&event)).await {

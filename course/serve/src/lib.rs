@@ -8,6 +8,7 @@
 //! ```
 //! The program runs in real time, without a shim. Clients and peers are served once it has answered `init`.
 //! `presence` and `task_board` follow the requests of a chat and of a queue, whose programs see no sockets or pages.
+//! Under `archipel lab up`, the router also reports each message through the `tracer`.
 
 mod disk_file;
 mod disk_thread;
@@ -23,6 +24,7 @@ mod queue;
 mod request;
 mod router;
 mod task_board;
+mod tracer;
 mod websocket;
 
 use std::{
@@ -47,6 +49,7 @@ use tokio::{
     sync::{mpsc, oneshot, watch},
     task::{JoinSet, spawn_blocking},
 };
+pub use tracer::TraceConfig;
 
 use overview::Overview;
 use queue::{LineReceiver, line_queue};
@@ -94,6 +97,8 @@ pub struct Config {
     pub origins: Origins,
     /// How long the program may take to answer `init`, and to read from its full input.
     pub program_timeout: Duration,
+    /// Where the node reports its messages, if `archipel lab up` has started it.
+    pub trace: Option<TraceConfig>,
 }
 
 /// Runs a node until `stop` is ready. The program ends with it.
@@ -118,6 +123,9 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()>) -> Result<(),
     router.overview = Overview::new(witness, language).into();
     router.language = language;
     router.task_board = TaskBoard::load(&config.folder).into();
+    if let Some(trace) = &config.trace {
+        router.start_tracing(trace);
+    }
     let router = Arc::new(router);
     let (disk_requests, requests) = mpsc::channel(disk_thread::REQUESTS_MAX);
     let disk_router = Arc::clone(&router);

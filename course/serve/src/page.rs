@@ -28,9 +28,18 @@ macro_rules! files {
 const FILES: &[PageFile] = files! {
     "index.html": "html";
     "served.css": "css";
+    "up.css": "css";
     "main.js": "javascript";
     "connection.js": "javascript";
     "controls.js": "javascript";
+    "demo.js": "javascript";
+    "details.js": "javascript";
+    "diagram.js": "javascript";
+    "exchanges.js": "javascript";
+    "flights.js": "javascript";
+    "history.js": "javascript";
+    "notes.js": "javascript";
+    "rows.js": "javascript";
     "processes.js": "javascript";
     "project.js": "javascript";
     "state.js": "javascript";
@@ -88,6 +97,7 @@ impl Page {
                     "lab": self.lab, "language": language.tag(), "ports": self.ports,
                     "page": self.system.page.name(), "hasFailover": self.system.has_failover(),
                     "hasControls": self.has_controls, "requests": requests,
+                    "isProject": self.system.page.is_of_project(),
                 });
                 return Some(ApiResponse::ok(&settings));
             }

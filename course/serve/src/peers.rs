@@ -158,8 +158,8 @@ pub(crate) async fn receive_from_all(listener: TcpListener, router: Arc<Router>)
             let (sender, replaced) = oneshot::channel::<()>();
             lock(&current).insert(peer.clone(), sender);
             let receive = async {
-                while let Some(message) = read_message(&mut stream).await {
-                    router.route_from_peer(&peer, message);
+                while let Some((id, message)) = read_message(&mut stream).await {
+                    router.route_from_peer(&peer, id, message);
                 }
             };
             tokio::select! {
@@ -170,7 +170,13 @@ pub(crate) async fn receive_from_all(listener: TcpListener, router: Arc<Router>)
     }
 }
 
-async fn read_message(stream: &mut BufReader<TcpStream>) -> Option<Message> {
+/// The next message, with the number that its sender gave it.
+async fn read_message(stream: &mut BufReader<TcpStream>) -> Option<(u64, Message)> {
     let Ok(Line::Whole(line)) = read_line(stream, PEER_LINE_BYTES_MAX).await else { return None };
-    Message::parse(&line).ok()
+    Some((leading_id(&line).unwrap_or_default(), Message::parse(&line).ok()?))
+}
+
+fn leading_id(line: &[u8]) -> Option<u64> {
+    let digits = line.strip_prefix(br#"{"id":"#)?.split(|byte| *byte == b',').next()?;
+    str::from_utf8(digits).ok()?.parse().ok()
 }

@@ -27,7 +27,8 @@ use tokio::{
 use crate::{
     Config, ServeError,
     queue::{LINE_BYTES_MAX, Line, LineReceiver, read_line},
-    router::{Router, lock},
+    router::{RequestOrigin, Router, lock},
+    tracer::{self, PROBE},
 };
 
 /// How often the program's processes are examined.
@@ -116,12 +117,12 @@ fn start(config: &Config) -> io::Result<((ChildStdin, ChildStdout, ChildStderr),
     Ok(((stdin, stdout, ChildStderr::from_std(stderr)?), process))
 }
 
-/// Sends `init`, and fires `ready` when the program has answered it.
+/// Sends `init`, and fires `ready` when the program has answered it. From then on, probes a traced program.
 async fn initialize(router: &Arc<Router>, ready: oneshot::Sender<()>, limit: Duration) -> Fault {
     let mut client = router.connect(true);
     let mut init = init_body(&router.name, &router.names);
     init["msg_id"] = 1.into();
-    client.send(init);
+    client.send(init, RequestOrigin::default());
     let Ok(Some(reply)) = timeout(limit, client.bodies.next()).await else {
         let advice = router.language.choose([
             "Reply with `init_ok` and `in_reply_to`, and flush standard output after \
@@ -151,6 +152,10 @@ async fn initialize(router: &Arc<Router>, ready: oneshot::Sender<()>, limit: Dur
         );
     }
     let _ = ready.send(());
+    while router.tracer.is_some() {
+        sleep(tracer::TICK_INTERVAL).await;
+        router.probe();
+    }
     std::future::pending().await
 }
 
@@ -184,6 +189,9 @@ async fn read_output(
         };
         match Message::parse(&line) {
             Ok(message) if message.dest == disk::NAME => {
+                if let Some(tracer) = &router.tracer {
+                    tracer.on_disk_request(&message);
+                }
                 // If the disk has failed, `run` is about to end.
                 let _ = disk.send(message).await;
             }
@@ -224,7 +232,9 @@ async fn write_input(
                 }
             }
         }
-        *lock(last_input) = Some(line);
+        if let Some(message) = tracer::without_probes(&line) {
+            *lock(last_input) = Some(line.slice_ref(message));
+        }
     }
 }
 
@@ -252,6 +262,10 @@ async fn copy_log(stderr: ChildStderr, node: &str, log_end: &Mutex<RecentLog>) {
             Err(_) => return,
         };
         let line = String::from_utf8_lossy(line.trim_ascii_end()).into_owned();
+        // The library warns that no handler exists for the probes, which is not the learner's mistake.
+        if line.contains(PROBE) {
+            continue;
+        }
         tracing::info!("{node}: {line}");
         lock(log_end).push(line);
     }

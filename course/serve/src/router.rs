@@ -13,6 +13,7 @@ use std::{
 
 use bytes::Bytes;
 use framework::memory::MemoryPool;
+use message_history::{Event, MessageId, abridge};
 use serde_json::{Map, Value, json};
 use tester::{
     language::Language,
@@ -26,6 +27,7 @@ use crate::{
     presence::Presence,
     queue::{LineReceiver, LineSender, line_queue},
     task_board::TaskBoard,
+    tracer::{TraceConfig, Tracer, Turn, first_message_id},
 };
 
 /// If this many bytes wait for the program, requests are refused and peers' messages are dropped.
@@ -65,6 +67,7 @@ pub(crate) struct Router {
     /// It writes a file, so only threads that may block lock it.
     pub(crate) task_board: Mutex<TaskBoard>,
     pub(crate) language: Language,
+    pub(crate) tracer: Option<Tracer>,
     presence: Mutex<Presence>,
     input: LineSender,
     clients: Mutex<BTreeMap<String, ClientQueue>>,
@@ -84,6 +87,13 @@ struct ClientQueue {
     queue: LineSender,
     /// A client of HTTP gets only the reply to its request, whose `msg_id` is 1.
     wants_one_reply: bool,
+}
+
+/// What tells the page of `archipel lab up` whose request it is. See [`Event::Requested`].
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct RequestOrigin {
+    pub(crate) tag: Option<u64>,
+    pub(crate) port: Option<u16>,
 }
 
 /// A connected client. Its name ends when it is dropped.
@@ -117,6 +127,7 @@ impl Router {
             overview: Mutex::default(),
             task_board: Mutex::default(),
             language: Language::default(),
+            tracer: None,
             presence: Mutex::default(),
             input,
             clients: Mutex::default(),
@@ -127,6 +138,26 @@ impl Router {
             shown: Mutex::default(),
             warnings: Mutex::default(),
             failure: OnceLock::new(),
+        }
+    }
+
+    /// Reports all messages from now on. If that is impossible, the node runs all the same.
+    pub(crate) fn start_tracing(&mut self, config: &TraceConfig) {
+        self.message_count = first_message_id().into();
+        match Tracer::connect(config, &self.name, self.index_of(&self.name)) {
+            Ok(tracer) => self.tracer = Some(tracer),
+            Err(error) => self.warn(translate!(
+                self.language,
+                "The diagram will lack the messages of this node: {error}.",
+                "Les messages de ce nœud manqueront dans le diagramme : {error}."
+            )),
+        }
+    }
+
+    /// Asks a traced program whether it still responds.
+    pub(crate) fn probe(&self) {
+        if let Some(probe) = self.tracer.as_ref().and_then(Tracer::tick) {
+            self.input.offer(probe.into(), usize::MAX);
         }
     }
 
@@ -155,18 +186,23 @@ impl Router {
 
     /// A message as a numbered line, with its line break.
     pub(crate) fn line_of(&self, message: &Message) -> Vec<u8> {
-        let line = message.to_line(self.message_count.fetch_add(1, Ordering::Relaxed));
-        (line + "\n").into_bytes()
+        numbered_line(message, self.next_id())
     }
 
     /// Queues a line of the disk for the program; false if the program has long stopped reading.
-    pub(crate) fn give_disk_reply(&self, line: Vec<u8>) -> bool {
+    pub(crate) fn give_disk_reply(&self, mut line: Vec<u8>, request: &Message) -> bool {
+        if let Some(tracer) = &self.tracer {
+            line = tracer.bracket_disk_reply(line, request);
+        }
         self.input.offer(line.into(), DISK_REPLY_BYTES_MAX)
     }
 
     /// Routes a message of the program, unless it is for the disk.
     pub(crate) fn route_from_program(&self, mut message: Message) {
         if message.dest == LAB {
+            if let Some(tracer) = &self.tracer {
+                tracer.on_message_to_lab(&message);
+            }
             if message.kind() == "show" {
                 *lock(&self.shown) = message.body["state"].take();
             }
@@ -178,26 +214,22 @@ impl Router {
                 "Les messages de {src} sont écartés : aucun nœud ni client n'a ce nom."
             ));
         } else {
-            match self.node_of(&message.dest).map(|node| self.links.get(node)) {
-                Some(Some(link)) => {
-                    self.judge(&self.name, &message);
-                    link.queue.offer(self.line_of(&message).into(), PEER_BYTES_MAX);
-                }
-                Some(None) => self.deliver(&message),
+            match self.node_of(&message.dest) {
+                Some(node) => self.send(node, &message),
                 None => self.refuse(&message),
             }
         }
     }
 
     /// Routes a message of a peer. It is never sent on, and cannot pass for a reply of the disk.
-    pub(crate) fn route_from_peer(&self, peer: &str, message: Message) {
+    pub(crate) fn route_from_peer(&self, peer: &str, id: MessageId, message: Message) {
         if message.dest == LAB {
             lock(&self.overview).record_report(peer, message.body);
         } else if self.node_of(&message.src).is_some()
             && self.node_of(&message.dest) == Some(&self.name)
             && self.judge(peer, &message)
         {
-            self.deliver(&message);
+            self.receive(peer, id, &message);
         }
     }
 
@@ -253,15 +285,68 @@ impl Router {
         self.names.iter().find(|known| *known == node)
     }
 
+    fn index_of(&self, node: &str) -> usize {
+        self.names.iter().position(|name| name == node).expect("only known nodes are traced")
+    }
+
+    fn next_id(&self) -> MessageId {
+        self.message_count.fetch_add(1, Ordering::Relaxed)
+    }
+
+    fn trace(&self, event: impl FnOnce() -> Event) {
+        if let Some(tracer) = &self.tracer {
+            tracer.report(event());
+        }
+    }
+
+    /// Sends a message of the program to `node`, or to a client of that node.
+    fn send(&self, node: &str, message: &Message) {
+        let id = self.next_id();
+        let cause = self.tracer.as_ref().and_then(Tracer::cause);
+        if node == self.name && message.dest != self.name {
+            self.deliver(message, id, cause);
+            return;
+        }
+        self.trace(|| Event::Sent {
+            id,
+            to: self.index_of(node),
+            body: abridge(&message.body),
+            cause,
+        });
+        match self.links.get(node) {
+            Some(link) => {
+                self.judge(&self.name, message);
+                link.queue.offer(numbered_line(message, id).into(), PEER_BYTES_MAX);
+            }
+            None => self.receive(node, id, message),
+        }
+    }
+
+    fn receive(&self, from: &str, id: MessageId, message: &Message) {
+        self.trace(|| Event::Received {
+            id,
+            from: self.index_of(from),
+            body: abridge(&message.body),
+        });
+        self.deliver(message, id, Some(id));
+    }
+
     /// Queues a message for the program; false if too much is waiting for it.
-    fn give(&self, message: &Message) -> bool {
-        self.input.offer(self.line_of(message).into(), INPUT_BYTES_MAX)
+    fn give(&self, message: &Message, id: MessageId, bytes_max: usize) -> bool {
+        let mut line = self.line_of(message);
+        // Before `init`, a program has no name under which it could answer a probe.
+        if let Some(tracer) = &self.tracer
+            && message.kind() != "init"
+        {
+            line = tracer.bracket(line, Turn::Message(id));
+        }
+        self.input.offer(line.into(), bytes_max)
     }
 
     /// Delivers a message to this node or to one of its clients. A client that has left gets nothing.
-    fn deliver(&self, message: &Message) {
+    fn deliver(&self, message: &Message, id: MessageId, cause: Option<MessageId>) {
         if message.dest == self.name {
-            if !self.give(message) {
+            if !self.give(message, id, INPUT_BYTES_MAX) {
                 self.warn(translate!(
                     self.language,
                     "The program reads too slowly, so messages to it are dropped.",
@@ -271,10 +356,17 @@ impl Router {
             return;
         }
         let mut clients = lock(&self.clients);
-        let Some(client) = clients.get(&message.dest) else { return };
-        if client.wants_one_reply && message.in_reply_to() != Some(1) {
-            return;
-        }
+        let waiting = clients
+            .get(&message.dest)
+            .filter(|client| !client.wants_one_reply || message.in_reply_to() == Some(1));
+        self.trace(|| Event::Replied {
+            id: self.next_id(),
+            client: message.dest.clone(),
+            body: abridge(&message.body),
+            cause,
+            is_delivered: waiting.is_some(),
+        });
+        let Some(client) = waiting else { return };
         let body = Bytes::from(message.body.to_string());
         let mut permit = self.response_memory.permit(0);
         // The result of a request is sent in any case, because the request cannot be repeated.
@@ -320,22 +412,40 @@ impl Router {
                 let reply = Message { src: self.name.clone(), ..reply.clone() };
                 link.queue.offer(self.line_of(&reply).into(), PEER_BYTES_MAX);
             }
-            None => self.deliver(reply),
+            None => self.deliver(reply, self.next_id(), None),
         }
     }
 }
 
 impl Client {
     /// Sends a message to the program; false if too much is waiting for it.
-    pub(crate) fn send(&self, body: Value) -> bool {
+    pub(crate) fn send(&self, body: Value, origin: RequestOrigin) -> bool {
         let message = Message::new(&self.name, &self.router.name, body);
         // Under this lock, the `leave` for an old socket cannot come after the `join` of a new one.
         let mut presence = lock(&self.router.presence);
-        let is_queued = self.router.give(&message);
+        let is_queued = self.give(&message, origin, INPUT_BYTES_MAX);
         if is_queued {
             presence.observe(&message.body, self.is_socket.then_some(self.name.as_str()));
         }
         is_queued
+    }
+
+    fn give(&self, message: &Message, origin: RequestOrigin, bytes_max: usize) -> bool {
+        let id = self.router.next_id();
+        let RequestOrigin { tag, port } = origin;
+        self.router.trace(|| Event::Requested {
+            id,
+            client: self.name.clone(),
+            body: abridge(&message.body),
+            tag,
+            port,
+        });
+        self.router.give(message, id, bytes_max)
+    }
+
+    /// Stops waiting for the reply.
+    pub(crate) fn time_out(self) {
+        self.router.trace(|| Event::TimedOut { client: self.name.clone() });
     }
 
     /// True if a user is in the chat through this client.
@@ -349,9 +459,9 @@ impl Client {
         for user in presence.remove_client(&self.name) {
             last_id = last_id.saturating_add(1);
             let body = json!({ "type": "leave", "user": user, "msg_id": last_id });
-            let line = self.router.line_of(&Message::new(&self.name, &self.router.name, body));
+            let message = Message::new(&self.name, &self.router.name, body);
             // Nobody would send it again, so it is queued even while requests are refused.
-            self.router.input.offer(line.into(), usize::MAX);
+            self.give(&message, RequestOrigin::default(), usize::MAX);
         }
     }
 }
@@ -360,6 +470,10 @@ impl Drop for Client {
     fn drop(&mut self) {
         lock(&self.router.clients).remove(&self.name);
     }
+}
+
+fn numbered_line(message: &Message, id: MessageId) -> Vec<u8> {
+    (message.to_line(id) + "\n").into_bytes()
 }
 
 /// No update of these values can be left half done.
@@ -372,7 +486,8 @@ mod tests {
     use std::sync::Arc;
 
     use super::{
-        CLIENT_BYTES_MAX, LineReceiver, Link, MemoryPool, Message, Router, json, line_queue,
+        CLIENT_BYTES_MAX, LineReceiver, Link, MemoryPool, Message, RequestOrigin, Router, json,
+        line_queue,
     };
 
     /// The router of `n0`, the input of its program, and its queue for the peer `n-1`.
@@ -404,10 +519,10 @@ mod tests {
     fn a_peer_can_neither_speak_for_the_disk_nor_have_messages_sent_on() {
         let (router, program, peer) = router();
         for (src, dest) in [("disk", "n0"), ("n-1", "disk"), ("n-1", "n-1"), ("n9", "n0")] {
-            router.route_from_peer("n-1", Message::new(src, dest, json!({})));
+            router.route_from_peer("n-1", 1, Message::new(src, dest, json!({})));
         }
         assert!(program.is_empty() && peer.is_empty());
-        router.route_from_peer("n-1", Message::new("c7-00ff-n-1", "n0", json!({})));
+        router.route_from_peer("n-1", 1, Message::new("c7-00ff-n-1", "n0", json!({})));
         assert!(!program.is_empty());
     }
 
@@ -428,7 +543,7 @@ mod tests {
     fn requests_are_refused_while_the_program_does_not_read() {
         let (router, mut program, _) = router();
         let client = router.connect(true);
-        let send = || client.send(json!({ "text": "x".repeat(1 << 20) }));
+        let send = || client.send(json!({ "text": "x".repeat(1 << 20) }), RequestOrigin::default());
         assert_eq!((0..20).filter(|_| send()).count(), 16);
         program.clear();
         assert!(send());

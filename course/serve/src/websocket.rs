@@ -25,7 +25,7 @@ use tokio_tungstenite::tungstenite::{
 
 use crate::{
     request,
-    router::{Client, Router},
+    router::{Client, RequestOrigin, Router},
 };
 
 /// The longest message of a client, in bytes.
@@ -117,7 +117,12 @@ fn forward(client: &Client, text: &str, last_id: &mut u64) -> Result<(), Value> 
     let id = given_id.unwrap_or_else(|| last_id.saturating_add(1));
     *last_id = id.max(*last_id);
     body["msg_id"] = id.into();
-    if client.send(body) { Ok(()) } else { Err(error_reply(&request::busy(language), Some(id))) }
+    let origin = RequestOrigin { tag: given_id, port: None };
+    if client.send(body, origin) {
+        Ok(())
+    } else {
+        Err(error_reply(&request::busy(language), Some(id)))
+    }
 }
 
 fn error_reply(error: &ApiError, in_reply_to: Option<u64>) -> Value {

@@ -240,8 +240,11 @@ impl Direction {
 
     /// Forwards a piece as soon as the direction is not cut. An empty one is the end, which does not pass a cut either.
     fn pass(&self, piece: &[u8], mut to: &TcpStream, way: Way<'_>) -> Option<End> {
-        if self.is_cut() && !self.outlasts_cut() {
-            return Some(End::Broken);
+        if self.is_cut() {
+            self.report_held(piece, way.is_response);
+            if !self.outlasts_cut() {
+                return Some(End::Broken);
+            }
         }
         if piece.is_empty() {
             return Some(End::Finished);
@@ -268,6 +271,14 @@ impl Direction {
         (is_lost || to.write_all(piece).is_err()).then_some(End::Broken)
     }
 
+    fn report_held(&self, piece: &[u8], is_response: bool) {
+        if let Some(tap) = self.tap.get()
+            && !piece.is_empty()
+        {
+            tap.hold(piece, is_response);
+        }
+    }
+
     /// Waits while the direction is cut. True if an open connection continues afterwards.
     fn outlasts_cut(&self) -> bool {
         let cut_at = Instant::now();
@@ -283,7 +294,12 @@ impl Direction {
         while self.is_cut() {
             let waited = self.restored.wait_timeout(connections, POLL_INTERVAL);
             (connections, _) = waited.unwrap_or_else(PoisonError::into_inner);
-            read_available(sender, &mut early).ok()?;
+            let was_silent = early.is_empty();
+            let outcome = read_available(sender, &mut early);
+            if was_silent && self.is_cut() {
+                self.report_held(&early, false);
+            }
+            outcome.ok()?;
         }
         Some(early)
     }

@@ -17,6 +17,9 @@ pub enum Fate {
 pub trait Tap: fmt::Debug + Send + Sync {
     /// Is called for each connection that reaches its receiver.
     fn open(&self) -> Box<dyn Inspector>;
+
+    /// Is called with the first piece of a connection that a cut holds back. It must not block.
+    fn hold(&self, _piece: &[u8], _is_response: bool) {}
 }
 
 /// Watches one connection.

@@ -421,6 +421,10 @@ async function start() {
     sequence = new Sequence(byId("sequence"), (step) => {
       labPanels.open("details");
       player.showStep(step);
+    }, {
+      headings: () => ({ title: texts().sequence, time: "ms", changes: texts().stateChanges }),
+      formatTime: (at) => formatTime(at, ""),
+      describeNode: ({ state, role }) => (state === "up" ? texts().roles[role ?? ""] : texts().states[state]),
     });
   }
   if (showsRecording(location)) {

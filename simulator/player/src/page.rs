@@ -94,6 +94,7 @@ const TEXT_FILES: &[PageFile] = files! {
     "index.html": HTML;
     "figure.html": HTML;
     "play.css": STYLE;
+    "sequence.css": STYLE;
     "views.css": STYLE;
     "actions.js": SCRIPT;
     "address.js": SCRIPT;

@@ -4,16 +4,20 @@
 //!   page, `archipel fault` ─▶ server ─▶ running ─▶ chaos::Cluster ─▶ the processes, and the proxies between them
 //!                               │          │
 //!                            requests     plan       the manifest's `system` as commands and variables
+//!
+//!   nodes, proxies, running, watchdog ─▶ collector ─▶ message_history::History ─▶ server ─▶ the page's diagram
 //! ```
 //! The page sends the requests of its client straight to the nodes, so no cut affects them. If the folder's system
 //! runs already, `second_start` takes the place of all this.
 
+mod collector;
 mod plan;
 mod requests;
 mod running;
 mod second_start;
 mod sentences;
 mod server;
+mod watchdog;
 
 use std::{
     fs::{self, File, TryLockError},
@@ -36,9 +40,14 @@ use framework::server::{listen, wait_for_stop};
 use runner::OWN_FOLDER;
 use serde_json::json;
 use tester::translate;
-use tokio::{sync::watch, time::sleep};
+use tokio::{sync::watch, task::JoinSet, time::sleep};
 
-use self::{plan::Plan, running::RunningSystem, second_start::FoundSystem, server::Server};
+use self::{
+    plan::{NODES_MAX, Plan},
+    running::RunningSystem,
+    second_start::FoundSystem,
+    server::Server,
+};
 use super::{
     course::LanguageOption,
     terminal::{command_error, say},
@@ -57,14 +66,15 @@ const ALREADY_RUNNING: [&str; 2] =
 /// Run your whole system on this machine, and break it on its page.
 ///
 /// This starts the nodes of a lab or a project, with the producer, workers, bank or store that belong to it. The page
-/// sends requests to any node, kills and pauses processes, cuts links, and restarts the nodes with your saved program.
-/// `archipel fault` works in the same folder. Ctrl-C ends all processes and removes their data. See `archipel docs
-/// lab-up`.
+/// shows the messages between the nodes, sends requests to any node, kills and pauses processes, cuts links, and
+/// restarts the nodes with your saved program. `archipel fault` works in the same folder. Ctrl-C ends all processes and
+/// removes their data. See `archipel docs lab-up`.
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Examples:
   archipel lab up
   archipel lab up failover --no-open
+  archipel lab up raft-log --nodes 5
 
 In another terminal:
   archipel fault isolate n0")]
@@ -77,6 +87,10 @@ pub(crate) struct UpOptions {
     /// Default: 3001 for a lab, and the port in its text for a project.
     #[arg(long, value_name = "PORT", value_parser = value_parser!(u16).range(..=64_000))]
     port: Option<u16>,
+
+    /// The number of nodes, if all of them run the same program. Default: that of the lab or the project, usually 3.
+    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u16).range(1..=i64::from(NODES_MAX)))]
+    nodes: Option<u16>,
 
     /// Only print the address of the page.
     #[arg(long)]
@@ -113,11 +127,12 @@ async fn serve(options: &UpOptions) -> CommandResult {
             usual.flatten().map_or_else(|| listen("127.0.0.1:0"), Ok).map_err(cannot_start)?;
         let access = Access::new(listener.local_addr().map_err(cannot_start)?.port());
         let folder = LearnerFolder::at(&options.folder);
-        let plan = Plan::new(folder, access.port, language).map_err(command_error)?;
+        let plan =
+            Plan::new(folder, access.port, options.nodes, language).map_err(command_error)?;
         if let Some(lock) = lock(&own_folder).map_err(unwritable)? {
             break (listener, access, plan, lock);
         }
-        if let Some(found) = second_start::update(&own_folder).await? {
+        if let Some(found) = second_start::update(&own_folder, options.nodes, language).await? {
             open_running(options, &found);
             return Ok(Exit::Success);
         }
@@ -154,6 +169,10 @@ async fn serve(options: &UpOptions) -> CommandResult {
     let server = Arc::new(Server::new(system, access, stop.clone()));
     let http = Arc::clone(&server).http(connections_max).serve(listener, stopped.clone());
     let supervise = async {
+        let mut watchdogs = JoinSet::new();
+        for node in 0..NODES_MAX.into() {
+            watchdogs.spawn(watchdog::watch(Arc::clone(&server), node));
+        }
         loop {
             tokio::select! {
                 _ = signals.next() => break,
@@ -162,6 +181,7 @@ async fn serve(options: &UpOptions) -> CommandResult {
             }
         }
         stop.send_replace(true);
+        watchdogs.shutdown().await;
         server.with_system(RunningSystem::kill_all).await;
     };
     tokio::join!(http, supervise);

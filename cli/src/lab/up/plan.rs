@@ -3,14 +3,20 @@
 //! The nodes come first, and then the producer and the workers. The placeholders are those of `docs/chaos.md`, which
 //! calls the processes n1, n2 and so on, whatever their names are here.
 
-use std::{env, path};
+use std::{env, fs, path};
 
 use chaos::{NodeConfig, node_name};
+use controls::Access;
 use folder::{CourseError, CourseResult, LearnerFolder};
-use labs::System;
+use labs::{System, SystemNode};
 use projects::Server;
-use runner::ScratchFolder;
+use runner::{ScratchFolder, Toolchain};
 use tester::{language::Language, translate};
+
+/// A cluster on one machine has ports for so many nodes.
+pub(super) const NODES_MAX: u16 = 9;
+/// Every release of the labs' library refuses an unknown request with these words.
+const LIBRARY_REFUSAL: &str = "this node has no handler for";
 
 /// What stays the same while a system runs.
 pub(super) struct Plan {
@@ -24,6 +30,8 @@ pub(super) struct Plan {
     /// Has the logs, and the temporary files that a killed node cannot remove.
     pub(super) scratch: ScratchFolder,
     is_project: bool,
+    /// False if the nodes have different jobs, or the lab is about a single node.
+    pub(super) is_resizable: bool,
     page_port: u16,
 }
 
@@ -31,6 +39,7 @@ impl Plan {
     pub(super) fn new(
         folder: LearnerFolder,
         page_port: u16,
+        node_count: Option<u16>,
         language: Language,
     ) -> CourseResult<Self> {
         if folder.given().exists()
@@ -47,10 +56,25 @@ impl Plan {
             )));
         }
         let project = folder.project(None);
-        let (name, system) = match project {
+        let (name, mut system) = match project {
             Some(project) => (project.name.clone(), project.system.clone()),
             None => folder.lab(None, language).map(|lab| (lab.name.clone(), lab.system.clone()))?,
         };
+        let is_resizable =
+            system.has_failover() && system.nodes.iter().all(|node| node.env.is_empty());
+        if let Some(count) = node_count.filter(|count| usize::from(*count) != system.nodes.len()) {
+            if !is_resizable {
+                return Err(CourseError::from(translate!(
+                    language,
+                    "The system of {name} has a fixed number of nodes. Leave out --nodes.",
+                    "Le système de {name} a un nombre fixe de nœuds. Retirez --nodes."
+                )));
+            }
+            // A project counts its nodes from n1, and a lab from n0.
+            let first = u16::from(project.is_some());
+            let node = |number| SystemNode { name: format!("n{number}"), ..SystemNode::default() };
+            system.nodes = (first..first + count).map(node).collect();
+        }
         let nodes = system.nodes.iter().map(|node| node.name.clone());
         let names = nodes.chain(system.clients().map(|(name, _)| name)).collect();
         let scratch =
@@ -63,8 +87,19 @@ impl Plan {
             language,
             scratch,
             is_project: project.is_some(),
+            is_resizable,
             page_port,
         })
+    }
+
+    /// The same system with another number of nodes.
+    pub(super) fn resized(&self, node_count: u16) -> CourseResult<Self> {
+        Self::new(
+            LearnerFolder::at(self.folder.given()),
+            self.page_port,
+            Some(node_count),
+            self.language,
+        )
     }
 
     /// False for the producer and the workers.
@@ -85,12 +120,13 @@ impl Plan {
             .is_some_and(|node| node.is_internal && node.supplied.is_some())
     }
 
-    /// Loads the programs as they are saved now, and says how each process is started.
-    pub(super) fn load(&self) -> CourseResult<(Vec<Server>, Vec<NodeConfig>)> {
+    /// Loads the programs as they are saved now, and says how each process is started. A lab's nodes report their
+    /// messages to `trace`.
+    pub(super) fn load(&self, trace: &Access) -> CourseResult<(Vec<Server>, Vec<NodeConfig>)> {
         let programs = self.folder.load_system(&self.system, self.language)?;
         let configs = programs.iter().enumerate().map(|(process, program)| {
             if self.is_served(process) {
-                self.served_node(process, program)
+                self.served_node(process, program, trace)
             } else {
                 Ok(self.plain_process(process, program))
             }
@@ -122,7 +158,12 @@ impl Plan {
         config
     }
 
-    fn served_node(&self, node: usize, program: &Server) -> CourseResult<NodeConfig> {
+    fn served_node(
+        &self,
+        node: usize,
+        program: &Server,
+        trace: &Access,
+    ) -> CourseResult<NodeConfig> {
         let mut config = program.node_config(&self.names[node], "");
         let is_compiled = program.program().toolchain().is_some_and(|it| it.is_compiled);
         if is_compiled && self.system.nodes[node].supplied.is_none() {
@@ -139,13 +180,25 @@ impl Plan {
         };
         let peers = (0..count).map(peer).collect::<Vec<_>>().join(",");
         let (name, port, lang) = (&self.names[node], self.page_port, self.language.tag());
+        let probes = if self.uses_library() { " --probes" } else { "" };
+        config.env.insert("ARCHIPEL_LAB_TRACE".to_owned(), trace.to_string());
         let serve = format!(
-            "archipel lab serve --node {name} --peers {peers} --dir {{folder}} --lang {lang} \
+            "archipel lab serve{probes} --node {name} --peers {peers} --dir {{folder}} --lang {lang} \
              --allow-origins http://127.0.0.1:{port},http://localhost:{port} --"
         );
         config.command.splice(..0, serve.split(' ').map(str::to_owned));
         let temporary = if cfg!(windows) { "TMP" } else { "TMPDIR" };
         config.env.insert(temporary.to_owned(), self.scratch.path().display().to_string());
         Ok(config)
+    }
+
+    /// True if the learner's program imports the labs' library, and not merely a file of the same name.
+    fn uses_library(&self) -> bool {
+        let Ok(main) = self.folder.main(self.language) else { return false };
+        let Some(toolchain) = Toolchain::of_file(&main) else { return false };
+        let read = |file| folder::text::decode(&fs::read(file).unwrap_or_default());
+        let (library, _) = toolchain.language.companions()[0];
+        toolchain.imports_library(&read(main))
+            && read(self.folder.file(library)).contains(LIBRARY_REFUSAL)
     }
 }

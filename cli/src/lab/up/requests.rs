@@ -7,23 +7,23 @@ use serde_json::Value;
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
     net::TcpStream,
-    time::timeout,
+    time::{error::Elapsed, timeout},
 };
 
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 const LINE_TIMEOUT: Duration = Duration::from_secs(5);
 const RESPONSE_BYTES_MAX: u64 = 1 << 20;
 
-/// The object with which a node responds to `GET /status`, if it does so in time.
-pub(super) async fn fetch_status(port: u16) -> Option<Value> {
+/// The object with which a node responds to `GET /status`, or `None` after any other response.
+pub(super) async fn fetch_status(port: u16) -> Result<Option<Value>, Elapsed> {
     let exchange = async {
         let request = Request::get("/status").encode(port);
         let mut bytes = Vec::new();
         send(port, &request).await?.take(RESPONSE_BYTES_MAX).read_to_end(&mut bytes).await?;
         Response::read(&bytes[..])
     };
-    let response = timeout(STATUS_TIMEOUT, exchange).await.ok()?.ok()?;
-    Some(response.json()).filter(|status| response.status == 200 && status.is_object())
+    let Ok(response) = timeout(STATUS_TIMEOUT, exchange).await? else { return Ok(None) };
+    Ok(Some(response.json()).filter(|status| response.status == 200 && status.is_object()))
 }
 
 /// Sends a line, and returns the first line of the response.

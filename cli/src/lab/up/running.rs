@@ -16,21 +16,30 @@ use std::{
 use api::controls::{ClusterEvent, ControlledCluster, ControlledNode, CutLink};
 use chaos::{Cluster, ClusterConfig};
 use command::exit::{CommandError, CommandResult};
-use controls::{Action, ActionKind};
+use controls::{Access, Action, ActionKind};
 use folder::Stamp;
 use labs::SystemPage;
+use message_history::{Event, ProcessState};
 use projects::Server;
 use runner::{Process, RecentLog, describe_exit};
 use serde_json::{Value, json};
 use tester::{traceback::Activity, translate};
 
-use super::{cannot_start, plan::Plan, sentences};
+use super::{
+    cannot_start,
+    collector::{Collector, ReportPort},
+    plan::Plan,
+    sentences,
+    watchdog::WatchedNode,
+};
 
 /// How many of the last events are kept.
 const EVENTS_MAX: usize = 50;
 /// How long the other processes wait for a backend or a queue, and how often it is probed.
 const LISTEN_TIMEOUT: Duration = Duration::from_secs(5);
 const PROBE_INTERVAL: Duration = Duration::from_millis(20);
+/// A correct burst may reach the proxies' limit on connections, but not for so long.
+const EXCESS_TIMEOUT: Duration = Duration::from_secs(3);
 /// Begins the error with which `archipel lab serve` ends.
 const ERROR_PREFIX: &str = "archipel: ";
 const HEAL_ALL: Action<usize> =
@@ -65,6 +74,11 @@ pub(super) struct RunningSystem {
     pub(super) plan: Arc<Plan>,
     /// The port for clients of each node.
     pub(super) ports: Vec<u16>,
+    first_port: Option<u16>,
+    pub(super) collector: Collector,
+    trace: Access,
+    /// Since when a process has had more connections than the proxies carry.
+    excess_since: Option<Instant>,
     programs: Vec<Server>,
     /// The learner's files when the programs were loaded.
     stamps: Vec<Stamp>,
@@ -81,8 +95,10 @@ impl RunningSystem {
         report: fn(&str),
     ) -> CommandResult<Self> {
         let (stamps, node_count) = (plan.folder.stamps(), plan.system.nodes.len());
+        let report_port = ReportPort::open().map_err(cannot_start)?;
+        let trace = report_port.access.clone();
         let (programs, configs) =
-            plan.load().map_err(|error| CommandError::usage(error.message))?;
+            plan.load(&trace).map_err(|error| CommandError::usage(error.message))?;
         let mut config = ClusterConfig::new(configs);
         config.preferred_ports =
             first_port.into_iter().flat_map(|first| first..).take(node_count).collect();
@@ -90,7 +106,21 @@ impl RunningSystem {
             Cluster::new(config, plan.scratch.path(), Instant::now()).map_err(cannot_start)?;
         let ports = cluster.addresses().ports[..node_count].to_vec();
         let (states, events) = (vec![State::Stopped; programs.len()], VecDeque::new());
-        let mut system = Self { cluster, plan, ports, programs, stamps, states, events, report };
+        let collector = Collector::start(report_port, &plan, &cluster);
+        let mut system = Self {
+            cluster,
+            plan,
+            ports,
+            first_port,
+            collector,
+            trace,
+            excess_since: None,
+            programs,
+            stamps,
+            states,
+            events,
+            report,
+        };
         system.start_all();
         Ok(system)
     }
@@ -100,6 +130,7 @@ impl RunningSystem {
         while let Some((process, status)) = self.cluster.find_ended() {
             self.record_crash(process, self.explain_end(process, status));
         }
+        self.kill_on_excess_connections();
         let was_starting = self.states.contains(&State::Starting);
         for (process, state) in self.states.iter_mut().enumerate() {
             // A WebSocket library would log a probe as a failed handshake, with a traceback.
@@ -155,11 +186,77 @@ impl RunningSystem {
                 )
             })?;
         }
+        self.collector.observe(0, Event::Erased);
         self.start_all();
         Ok(self.record(self.plan.language.choose([
             "All processes begin again with empty disks.",
             "Tous les processus repartent avec un disque vide.",
         ])))
+    }
+
+    /// Replaces the system by an empty one with another number of nodes. If the programs cannot be loaded, nothing
+    /// changes.
+    pub(super) fn resize(&mut self, node_count: u16) -> Result<String, String> {
+        let plan = self.plan.resized(node_count)?;
+        plan.load(&self.trace)?;
+        self.kill_all();
+        *self = Self::start(Arc::new(plan), self.first_port, self.report)
+            .map_err(|error| error.message)?;
+        Ok(self.record(&sentences::addresses(self, Some(self.first_port.unwrap_or(0)))))
+    }
+
+    /// Cuts the links between these processes and all others, and heals the rest.
+    pub(super) fn split(&mut self, side: &[usize]) -> String {
+        self.set_cuts(|from, to| side.contains(&from) != side.contains(&to));
+        let names: Vec<&str> =
+            side.iter().map(|process| self.plan.names[*process].as_str()).collect();
+        let names = names.join(", ");
+        self.record(&translate!(
+            self.plan.language,
+            "The network is split, with {names} on one side.",
+            "Le réseau est coupé en deux, avec {names} d'un côté."
+        ))
+    }
+
+    /// `None` unless this is a node that runs.
+    pub(super) fn watched_node(&self, node: usize) -> Option<WatchedNode> {
+        if self.states.get(node) != Some(&State::Running) {
+            return None;
+        }
+        Some(WatchedNode {
+            plan: Arc::clone(&self.plan),
+            collector: self.collector.clone(),
+            program: self.programs[node].clone(),
+            data_folder: self.cluster.data_folder(node),
+            port: *self.ports.get(node)?,
+            process_id: self.cluster.process_id(node)?,
+        })
+    }
+
+    fn kill_on_excess_connections(&mut self) {
+        let Some(excess) = self.cluster.network.excess_connections() else {
+            self.excess_since = None;
+            return;
+        };
+        let since = self.excess_since.get_or_insert_with(Instant::now);
+        if since.elapsed() >= EXCESS_TIMEOUT && self.cluster.is_up(excess.node) {
+            self.cluster.kill(&[excess.node]);
+            self.record_crash(
+                excess.node,
+                sentences::excess_connections(&self.plan, excess.node, excess.count),
+            );
+        }
+    }
+
+    fn set_state(&mut self, process: usize, state: State) {
+        let observed = match state {
+            State::Starting | State::Running => ProcessState::Running,
+            State::Paused => ProcessState::Paused,
+            State::Stopped => ProcessState::Killed,
+            State::Crashed(_) => ProcessState::Crashed,
+        };
+        self.collector.observe(process, Event::Process(observed));
+        self.states[process] = state;
     }
 
     pub(super) fn kill_all(&mut self) {
@@ -168,7 +265,7 @@ impl RunningSystem {
 
     fn kill(&mut self, processes: &[usize]) {
         self.cluster.kill(processes);
-        processes.iter().for_each(|process| self.states[*process] = State::Stopped);
+        processes.iter().for_each(|process| self.set_state(*process, State::Stopped));
     }
 
     /// The state in the format of `archipel up`, with what the page needs in addition.
@@ -201,12 +298,16 @@ impl RunningSystem {
             done,
             clients: None,
         });
+        json["isResizable"] = self.plan.is_resizable.into();
         json["isProgramChanged"] = (folder.stamps() != self.stamps).into();
         for (process, state) in self.states.iter().enumerate() {
             let own = &mut json["nodes"][process];
             own["isInternal"] =
                 system.nodes.get(process).is_none_or(|node| node.is_internal).into();
             own["output"] = self.cluster.recent_output(process).into();
+            if let Some(place) = self.collector.history().stuck_at(process) {
+                own["stuckAt"] = place.into();
+            }
             if let State::Crashed(error) = state {
                 own["error"] = error.as_str().into();
             }
@@ -222,8 +323,8 @@ impl RunningSystem {
     ) -> Result<[&'static str; 2], [&'static str; 2]> {
         match (kind, &self.states[process]) {
             (ActionKind::Resume | ActionKind::Start, State::Paused) => {
+                self.set_state(process, State::Starting);
                 self.cluster.set_paused(process, false);
-                self.states[process] = State::Starting;
                 Ok(["continues.", "reprend."])
             }
             (ActionKind::Restart | ActionKind::Start, State::Stopped | State::Crashed(_)) => {
@@ -248,7 +349,7 @@ impl RunningSystem {
             ]),
             (ActionKind::Pause, _) => {
                 self.cluster.set_paused(process, true);
-                self.states[process] = State::Paused;
+                self.set_state(process, State::Paused);
                 Ok([
                     "is paused: it neither responds nor ends.",
                     "est en pause : il ne répond plus.",
@@ -262,20 +363,38 @@ impl RunningSystem {
     }
 
     fn change_links(&self, action: &Action<usize>) {
-        let is_used =
-            |(from, to): &(usize, usize)| self.plan.is_node(*from) || self.plan.is_node(*to);
-        for (from, to) in action.directions(self.states.len()).filter(is_used) {
-            let direction = self.cluster.network.direction(from, to);
-            match action.kind {
-                ActionKind::Reset => direction.reset(),
-                kind => direction.set_cut(kind != ActionKind::Heal),
+        let network = &self.cluster.network;
+        let chosen: Vec<_> = action.directions(self.states.len()).collect();
+        if action.kind == ActionKind::Reset {
+            chosen.into_iter().for_each(|(from, to)| network.direction(from, to).reset());
+            return;
+        }
+        self.set_cuts(|from, to| {
+            if chosen.contains(&(from, to)) {
+                action.kind != ActionKind::Heal
+            } else {
+                network.direction(from, to).is_cut()
             }
+        });
+    }
+
+    fn set_cuts(&self, is_cut: impl Fn(usize, usize) -> bool) {
+        let used: Vec<[usize; 2]> = HEAL_ALL
+            .directions(self.states.len())
+            .filter(|(from, to)| self.plan.is_node(*from) || self.plan.is_node(*to))
+            .map(Into::into)
+            .collect();
+        let cut: Vec<_> = used.iter().copied().filter(|[from, to]| is_cut(*from, *to)).collect();
+        // The history must hear of a healing before the messages that it releases.
+        self.collector.observe(0, Event::Links(cut.clone()));
+        for [from, to] in used {
+            self.cluster.network.direction(from, to).set_cut(cut.contains(&[from, to]));
         }
     }
 
     fn reload_and_kill(&mut self) -> Result<(), String> {
         let stamps = self.plan.folder.stamps();
-        let (programs, configs) = self.plan.load()?;
+        let (programs, configs) = self.plan.load(&self.trace)?;
         // A backend keeps its data in memory.
         self.kill(&Vec::from_iter((0..self.states.len()).filter(|it| !self.plan.is_backend(*it))));
         // What a cut has held back must not reach the new processes.
@@ -306,7 +425,7 @@ impl RunningSystem {
 
     fn start_process(&mut self, process: usize) {
         match self.cluster.start(process) {
-            Ok(()) => self.states[process] = State::Starting,
+            Ok(()) => self.set_state(process, State::Starting),
             Err(error) => self.record_crash(process, error),
         }
     }
@@ -331,7 +450,7 @@ impl RunningSystem {
 
     fn record_crash(&mut self, process: usize, error: String) {
         self.record(&error);
-        self.states[process] = State::Crashed(error);
+        self.set_state(process, State::Crashed(error));
     }
 
     /// Prints an event, keeps it for `archipel fault`, and returns it.

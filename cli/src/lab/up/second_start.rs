@@ -8,6 +8,7 @@ use client::{ConnectOptions, Connection, Request, Response};
 use command::exit::{CommandError, CommandResult};
 use controls::{Access, AccessFile};
 use serde_json::Value;
+use tester::{language::Language, translate};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -22,10 +23,24 @@ pub(super) struct FoundSystem {
 /// the learner only wants the page back, with the faults that they have caused.
 ///
 /// `None` if the system does not respond, because it is starting or stopping.
-pub(super) async fn update(own_folder: &Path) -> CommandResult<Option<FoundSystem>> {
+pub(super) async fn update(
+    own_folder: &Path,
+    node_count: Option<u16>,
+    language: Language,
+) -> CommandResult<Option<FoundSystem>> {
     let Some(access) = AccessFile::read(own_folder) else { return Ok(None) };
     let Some((200, state)) = ask(&access, Request::get("/")).await else { return Ok(None) };
     let mut processes = state["nodes"].as_array().into_iter().flatten();
+    let running_count = processes.clone().filter(|process| process["address"] != "").count();
+    if node_count.is_some_and(|count| usize::from(count) != running_count) {
+        return Err(CommandError::usage(translate!(
+            language,
+            "The system of this folder is already running with {running_count} nodes. Choose another number on its \
+             page, or stop it first. Both erase its data.",
+            "Le système de ce dossier tourne déjà avec {running_count} nœuds. Choisissez un autre nombre sur sa page, \
+             ou arrêtez-le d'abord. Dans les deux cas, ses données sont effacées."
+        )));
+    }
     let has_crashed = processes.any(|process| process["state"] == "crashed");
     if !has_crashed && state["isProgramChanged"] != true {
         return Ok(Some(FoundSystem { access, is_restarted: false }));

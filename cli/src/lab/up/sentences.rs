@@ -29,6 +29,18 @@ pub(super) fn addresses(system: &RunningSystem, chosen_port: Option<u16>) -> Str
     lines.join("\n")
 }
 
+/// Explains why a process that multiplies its connections was killed.
+pub(super) fn excess_connections(plan: &Plan, process: usize, count: usize) -> String {
+    let name = &plan.names[process];
+    translate!(
+        plan.language,
+        "{name} has opened {count} connections, and was stopped. Does it reconnect twice after one failure, or \
+         leave its connections open?",
+        "{name} a ouvert {count} connexions, et a été arrêté. Se reconnecte-t-il deux fois après une même panne, ou \
+         laisse-t-il ses connexions ouvertes ?"
+    )
+}
+
 /// Says what an action on links has done.
 pub(super) fn links(action: &Action<usize>, plan: &Plan) -> String {
     let name = |process: usize| plan.names[process].as_str();

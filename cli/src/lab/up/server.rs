@@ -4,6 +4,10 @@
 //!   GET  /page/...     the page of `lab serve`
 //!   GET  /own/NODE     a project's `page.html`, for that node
 //!   GET  /             the state of the processes and links
+//!   GET  /history/N    the messages and events, with the rows of the diagram that changed after revision N
+//!   GET  /demo/LANG    the experiments of the lab's demo
+//!   POST /split        cuts the network in two; `nodes` names one side
+//!   POST /nodes        begins again with `count` nodes
 //!   POST /actions      carries out an action of `archipel fault`, and returns the new state
 //!   POST /restart      restarts all processes with the saved program; /begin-again also erases their disks
 //!   POST /line         sends its body to the first node as a line, and returns the `reply`
@@ -31,14 +35,19 @@ use hyper::{
     header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, HeaderValue},
     http::request::Parts,
 };
-use labs::SystemPage;
+use labs::{CodeLanguage, SystemPage};
 use serde_json::{Value, json};
 use serve::Page;
-use tester::translate;
+use tester::{language::Language, translate};
 use tokio::{sync::watch, task::spawn_blocking};
 
-use super::{plan::Plan, requests, running::RunningSystem};
-use crate::play::{CLUSTER_PAGE, is_same_origin};
+use super::{
+    collector::Collector,
+    plan::{NODES_MAX, Plan},
+    requests,
+    running::RunningSystem,
+};
+use crate::play::{SYSTEM_PAGE, is_same_origin};
 
 pub(super) const CONNECTIONS_MAX: u32 = 1024;
 const OWN_PAGE: &str = "page.html";
@@ -49,23 +58,22 @@ const OWN_PAGE_POLICY: &str =
 
 pub(super) struct Server {
     system: Arc<Mutex<RunningSystem>>,
-    plan: Arc<Plan>,
-    page: Page,
+    view: Arc<Mutex<Arc<SystemView>>>,
     access: Access,
     stop: watch::Sender<bool>,
 }
 
+/// What requests can read while an action locks the system. It is replaced when the number of nodes changes.
+struct SystemView {
+    plan: Arc<Plan>,
+    page: Page,
+    collector: Collector,
+}
+
 impl Server {
     pub(super) fn new(system: RunningSystem, access: Access, stop: watch::Sender<bool>) -> Self {
-        let plan = Arc::clone(&system.plan);
-        let page = Page {
-            lab: Some(plan.name.clone()),
-            system: plan.system.clone(),
-            has_controls: true,
-            ports: system.ports.clone(),
-            shared_files: &CLUSTER_PAGE,
-        };
-        Self { system: Arc::new(Mutex::new(system)), plan, page, access, stop }
+        let view = Arc::new(Mutex::new(SystemView::of(&system)));
+        Self { system: Arc::new(Mutex::new(system)), view, access, stop }
     }
 
     pub(super) fn http(self: Arc<Self>, connections_max: u32) -> StandaloneServer {
@@ -97,8 +105,9 @@ impl Server {
             return Err(ApiError::new(StatusCode::FORBIDDEN, "origin", message));
         }
         let path = head.uri.path();
+        let view = Arc::clone(&self.view.lock().unwrap_or_else(PoisonError::into_inner));
         if let Some(file) =
-            self.page.respond(head, self.plan.language).or_else(|| self.own_page(path))
+            view.page.respond(head, view.plan.language).or_else(|| view.own_page(path))
         {
             return Ok(file);
         }
@@ -106,16 +115,24 @@ impl Server {
             let message = "This needs the token in the address that `archipel lab up` has printed.";
             return Err(ApiError::new(StatusCode::UNAUTHORIZED, "unauthenticated", message));
         }
+        if let Some(response) = view.history(path).or_else(|| view.demo(path)) {
+            return Ok(response.header(CACHE_CONTROL, HeaderValue::from_static("no-store")));
+        }
         let refuse = |message: String| ApiError::new(StatusCode::CONFLICT, "refused", message);
         let done = match (head.method.as_str(), path) {
             ("GET", "/") => None,
             ("POST", "/actions") => {
-                let action = Action::parse(body, &self.plan.names).map_err(refuse)?;
-                Some(self.with_system(move |system| system.carry_out(&action)).await)
+                let body = body.to_vec();
+                let act = move |system: &mut RunningSystem| {
+                    system.carry_out(&Action::parse(&body, &system.plan.names)?)
+                };
+                Some(self.with_system(act).await)
             }
+            ("POST", "/split") => Some(self.split(body).await),
+            ("POST", "/nodes") => Some(self.resize(body).await),
             ("POST", "/restart") => Some(self.with_system(RunningSystem::restart).await),
             ("POST", "/begin-again") => Some(self.with_system(RunningSystem::begin_again).await),
-            ("POST", "/line") => return self.send_line(body).await.map_err(refuse),
+            ("POST", "/line") => return view.send_line(body).await.map_err(refuse),
             ("POST", "/stop") => {
                 self.stop.send_replace(true);
                 return Ok(ApiResponse::ok(&json!({})));
@@ -132,23 +149,85 @@ impl Server {
         Ok(ApiResponse::ok(&state).header(CACHE_CONTROL, HeaderValue::from_static("no-store")))
     }
 
+    async fn split(&self, body: &[u8]) -> Result<String, String> {
+        let fields: Value = serde_json::from_slice(body).unwrap_or_default();
+        self.with_system(move |system| {
+            let names = &system.plan.names;
+            let named = fields["nodes"].as_array().into_iter().flatten();
+            let side: Option<Vec<_>> =
+                named.map(|node| names.iter().position(|name| node == name)).collect();
+            match side {
+                Some(side) if !side.is_empty() => Ok(system.split(&side)),
+                _ => Err(format!("`nodes` must list some of {}.", names.join(", "))),
+            }
+        })
+        .await
+    }
+
+    async fn resize(&self, body: &[u8]) -> Result<String, String> {
+        let fields: Value = serde_json::from_slice(body).unwrap_or_default();
+        let count = (1..=NODES_MAX).find(|count| fields["count"] == *count);
+        let count =
+            count.ok_or_else(|| format!("`count` must be a number from 1 to {NODES_MAX}."))?;
+        let view = Arc::clone(&self.view);
+        self.with_system(move |system| {
+            let done = system.resize(count)?;
+            *view.lock().unwrap_or_else(PoisonError::into_inner) = SystemView::of(system);
+            Ok(done)
+        })
+        .await
+    }
+
     /// The state of the system, with what each running node shows. Each is asked itself, so a cut hides none.
     async fn state(&self, done: Option<String>) -> Value {
-        let mut state = self.with_system(|system| system.to_json(done)).await;
+        let (mut state, view) =
+            self.with_system(|system| (system.to_json(done), SystemView::of(system))).await;
+        // The last state of a stuck program says nothing about its present role.
         let is_asked = |node: &usize| {
-            self.plan.system.page.has_status() && state["nodes"][node]["state"] == "running"
+            let own = &state["nodes"][node];
+            view.plan.system.page.has_status()
+                && own["state"] == "running"
+                && own["stuckAt"].is_null()
         };
-        let ask = |node: usize| (node, tokio::spawn(requests::fetch_status(self.page.ports[node])));
-        let requests: Vec<_> = (0..self.page.ports.len()).filter(is_asked).map(ask).collect();
+        let ask = |node: usize| (node, tokio::spawn(requests::fetch_status(view.page.ports[node])));
+        let requests: Vec<_> = (0..view.page.ports.len()).filter(is_asked).map(ask).collect();
         for (node, request) in requests {
-            let Ok(Some(mut status)) = request.await else { continue };
-            let shown = if self.plan.is_served(node) { status["state"].take() } else { status };
+            let Ok(Ok(Some(mut status))) = request.await else { continue };
+            let shown = if view.plan.is_served(node) { status["state"].take() } else { status };
             let own = &mut state["nodes"][node];
             own["role"] = shown["role"].as_str().into();
             own["term"] = shown["term"].as_u64().or_else(|| shown["epoch"].as_u64()).into();
+            own["commands"] = json!(view.collector.history().commands(node, &shown));
             own["shown"] = shown;
         }
         state
+    }
+}
+
+impl SystemView {
+    fn of(system: &RunningSystem) -> Arc<Self> {
+        let plan = Arc::clone(&system.plan);
+        let page = Page {
+            lab: Some(plan.name.clone()),
+            system: plan.system.clone(),
+            has_controls: true,
+            ports: system.ports.clone(),
+            shared_files: &SYSTEM_PAGE,
+        };
+        Arc::new(Self { plan, page, collector: system.collector.clone() })
+    }
+
+    fn history(&self, path: &str) -> Option<ApiResponse> {
+        let revision = path.strip_prefix("/history/")?.parse().ok()?;
+        Some(ApiResponse::json_text(self.collector.history().report(revision)))
+    }
+
+    fn demo(&self, path: &str) -> Option<ApiResponse> {
+        let language = Language::from_tag(path.strip_prefix("/demo/")?);
+        let code_language = self.plan.folder.code_language().unwrap_or(CodeLanguage::Python);
+        let experiments = book::experiments(&self.plan.name, language, code_language).into_iter();
+        let describe = |experiment: book::Experiment| json!({ "title": experiment.title, "html": experiment.html });
+        Some(ApiResponse::ok(&experiments.map(describe).collect::<Value>()))
     }
 
     async fn send_line(&self, line: &[u8]) -> Result<ApiResponse, String> {

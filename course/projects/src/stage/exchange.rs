@@ -21,7 +21,7 @@ pub(super) struct Recording {
     pub(super) from: usize,
     pub(super) to: usize,
     pub(super) time: Duration,
-    answered_at: Option<Duration>,
+    pub(super) answered_at: Option<Duration>,
     pub(super) request: Vec<u8>,
     pub(super) response: Vec<u8>,
     pub(super) fault: Option<Fault>,

@@ -6,6 +6,7 @@
 //!   files                                  what a node has stored
 //!   clients                                several conversations at the same time
 //!   traffic ─▶ exchange, frames            what the nodes send each other, and faults for single requests
+//!   live ─▶ traffic                        the same traffic for the diagram of `archipel lab up`
 //!   waiting                                timeouts that do not blame a program for a slow machine
 //!   trial ─▶ chaos::run                    many clients, a fault and a checker
 //!   advice                                 a failure that does not count
@@ -24,6 +25,7 @@ mod files;
 mod frames;
 mod hang;
 mod http;
+mod live;
 mod log;
 mod nodes;
 mod race;
@@ -55,6 +57,7 @@ use self::{
 pub use self::{
     exchange::Exchange,
     files::TextFiles,
+    live::LiveTraffic,
     nodes::Node,
     tcp::Tcp,
     traffic::{Fault, Trap},

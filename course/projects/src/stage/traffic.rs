@@ -59,11 +59,11 @@ pub(super) struct Traffic {
 }
 
 #[derive(Clone, Debug)]
-struct Link {
-    traffic: Arc<Traffic>,
-    from: usize,
-    to: usize,
-    began: Instant,
+pub(super) struct Link {
+    pub(super) traffic: Arc<Traffic>,
+    pub(super) from: usize,
+    pub(super) to: usize,
+    pub(super) began: Instant,
 }
 
 struct Connection {
@@ -73,7 +73,7 @@ struct Connection {
     frames: Mutex<Option<[Frames; 2]>>,
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -134,7 +134,12 @@ impl Traffic {
         network.tap(|from, to| Box::new(Link { traffic: Arc::clone(self), from, to, began }));
     }
 
-    fn add(&self, recording: Recording) -> Arc<Mutex<Recording>> {
+    /// Removes the recordings so far. Those of open connections keep growing.
+    pub(super) fn take_recordings(&self) -> VecDeque<Arc<Mutex<Recording>>> {
+        std::mem::take(&mut lock(&self.recordings))
+    }
+
+    pub(super) fn add(&self, recording: Recording) -> Arc<Mutex<Recording>> {
         let (new, mut recordings) = (Arc::new(Mutex::new(recording)), lock(&self.recordings));
         if recordings.len() == EXCHANGES_MAX {
             recordings.pop_front();

@@ -42,6 +42,7 @@ impl Served {
             (free_port(), concat!(env!("CARGO_MANIFEST_DIR"), "/tests/served/probe.py"));
         let folder = Folder::new(&format!("lab-served-{port}"));
         let mut config = Config {
+            trace: None,
             program: Program::new(vec!["python3".into(), probe.into()]).unwrap(),
             name: "n0".to_owned(),
             peers: Vec::new(),

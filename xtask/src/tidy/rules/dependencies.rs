@@ -72,6 +72,7 @@ fn layer(folder: &str) -> u8 {
         "servers/etcd/bbolt" | "servers/etcd/messages" | "simulator/player/excerpt" => 0,
         "simulator/checker"
         | "course/tester"
+        | "course/message-history"
         | "bench/load"
         | "cli/command"
         | "simulator/fault-proxy" => 0,

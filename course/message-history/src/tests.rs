@@ -1,0 +1,314 @@
+//! Plays short stories into a [`History`], and reads the report that the page would get.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+use crate::{
+    Event, History, MessageId, Observation, ProcessState, SECOND, abridge, diagram::ROWS_MAX,
+};
+
+/// Three running nodes, each with an empty store.
+struct Story {
+    history: History,
+    now: u64,
+}
+
+impl Story {
+    fn new() -> Self {
+        let mut story = Self { history: History::new(0, 3, BTreeMap::new()), now: 0 };
+        for node in 0..3 {
+            story.observe(node, Event::Process(ProcessState::Running));
+            story.show(node, json!({ "data": {} }), &[]);
+        }
+        story
+    }
+
+    fn observe(&mut self, process: usize, event: Event) {
+        self.now += 1000;
+        self.history.observe(Observation { at: self.now, process, event });
+    }
+
+    fn show(&mut self, node: usize, state: Value, causes: &[MessageId]) {
+        self.observe(node, Event::Shown { state, causes: causes.to_vec() });
+    }
+
+    fn send(
+        &mut self,
+        from: usize,
+        to: usize,
+        body: &Value,
+        cause: Option<MessageId>,
+    ) -> MessageId {
+        let id = self.now;
+        self.observe(from, Event::Sent { id, to, body: body.clone(), cause });
+        id
+    }
+
+    fn deliver(
+        &mut self,
+        from: usize,
+        to: usize,
+        body: Value,
+        cause: Option<MessageId>,
+    ) -> MessageId {
+        let id = self.send(from, to, &body, cause);
+        self.observe(to, Event::Received { id, from, body });
+        self.observe(to, Event::Handling(id));
+        id
+    }
+
+    fn request(&mut self, node: usize, mut body: Value) -> MessageId {
+        let id = self.now;
+        body["msg_id"] = 1.into();
+        self.observe(
+            node,
+            Event::Requested { id, client: format!("c{id}"), body, tag: None, port: None },
+        );
+        id
+    }
+
+    fn reply(&mut self, node: usize, request: MessageId, mut body: Value) {
+        body["in_reply_to"] = 1.into();
+        let client = format!("c{request}");
+        self.observe(
+            node,
+            Event::Replied { id: self.now, client, body, cause: None, is_delivered: true },
+        );
+    }
+
+    fn book_unconfirmed(&mut self, node: usize, name: &str) -> MessageId {
+        let request =
+            self.request(node, json!({ "type": "write", "key": "table7", "value": name }));
+        self.show(node, booked(name), &[request]);
+        request
+    }
+
+    fn book(&mut self, node: usize, name: &str) {
+        let request = self.book_unconfirmed(node, name);
+        self.reply(node, request, json!({ "type": "write_ok" }));
+    }
+
+    fn copy(&mut self, from: usize, to: usize, name: &str) -> MessageId {
+        let id = self.deliver(from, to, heartbeat(&booked(name)), None);
+        self.show(to, booked(name), &[id]);
+        id
+    }
+
+    /// The report after a moment in which nothing happens.
+    fn report(&mut self) -> Value {
+        self.history.tick(self.now);
+        self.now += SECOND;
+        self.history.tick(self.now);
+        self.history.report(0).parse().unwrap()
+    }
+
+    fn lost_values(&mut self) -> Vec<Value> {
+        self.report()["lostWrites"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|write| write["value"].clone())
+            .collect()
+    }
+
+    fn listed(&mut self) -> Vec<Value> {
+        self.report()["rows"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter_map(|row| row.get("message").cloned())
+            .collect()
+    }
+}
+
+fn booked(name: &str) -> Value {
+    json!({ "data": { "table7": name } })
+}
+
+fn heartbeat(state: &Value) -> Value {
+    json!({ "type": "heartbeat", "state": { "epoch": 2, "values": state["data"] } })
+}
+
+#[test]
+fn a_write_that_the_other_side_displaces_is_lost_and_its_message_is_named() {
+    let mut story = Story::new();
+    story.book(0, "Ada");
+    story.book(2, "Ben");
+    assert!(story.lost_values().is_empty());
+    let id = story.copy(2, 0, "Ben");
+    assert_eq!(story.lost_values(), ["Ada"]);
+    let cause = json!({ "id": id, "from": 2, "kind": "heartbeat", "era": { "name": "epoch", "number": 2 } });
+    assert_eq!(
+        story.report()["lostWrites"][0]["removal"],
+        json!({ "kind": "replaced", "process": 0, "key": "table7", "old": "Ada", "new": "Ben", "cause": cause })
+    );
+    story.book(0, "Cleo");
+    assert_eq!(story.lost_values(), ["Ada"], "a later write does not undo the loss");
+}
+
+#[test]
+fn a_write_that_a_client_overwrites_or_deletes_is_not_lost() {
+    let mut story = Story::new();
+    for name in ["Ada", "Ben", "Ada", "Ada", "Cleo"] {
+        story.book(0, name);
+        story.copy(0, 1, name);
+    }
+    story.book_unconfirmed(1, "Dan");
+    story.copy(1, 0, "Dan");
+    assert!(story.lost_values().is_empty());
+    for body in [json!({ "type": "delete", "key": "table7" }), json!({ "type": "clear" })] {
+        story.book(2, "Eve");
+        let request = story.request(2, body);
+        story.show(2, json!({ "data": {} }), &[request]);
+        assert!(story.lost_values().is_empty());
+    }
+}
+
+#[test]
+fn a_refused_request_overwrites_nothing() {
+    let mut story = Story::new();
+    story.book(0, "Ada");
+    let request =
+        story.request(0, json!({ "type": "cas", "key": "table7", "from": "Eve", "to": "Dan" }));
+    story.reply(0, request, json!({ "type": "error", "code": 22 }));
+    story.copy(2, 0, "Ben");
+    assert_eq!(story.lost_values(), ["Ada"]);
+}
+
+#[test]
+fn no_loss_is_claimed_without_evidence() {
+    let mut unconfirmed = Story::new();
+    unconfirmed.book_unconfirmed(0, "Ada");
+    unconfirmed.copy(2, 0, "Ben");
+    assert!(unconfirmed.lost_values().is_empty());
+
+    let mut never_shown = Story::new();
+    let request =
+        never_shown.request(0, json!({ "type": "write", "key": "table7", "value": "Ada" }));
+    never_shown.reply(0, request, json!({ "type": "write_ok" }));
+    assert!(never_shown.lost_values().is_empty());
+
+    let mut too_large = Story::new();
+    too_large.book(0, "Ada");
+    too_large.show(
+        0,
+        abridge(&json!({ "data": { "é": "é".repeat(1 << 20), "table7": "Ada" } })),
+        &[],
+    );
+    assert!(too_large.lost_values().is_empty());
+}
+
+#[test]
+fn a_write_is_missing_only_while_its_node_is_down() {
+    let mut story = Story::new();
+    story.book(0, "Ada");
+    story.observe(0, Event::Process(ProcessState::Paused));
+    assert!(story.lost_values().is_empty());
+    story.observe(0, Event::Process(ProcessState::Killed));
+    assert_eq!(story.report()["lostWrites"][0]["stoppedHolders"], json!([0]));
+    story.observe(0, Event::Process(ProcessState::Running));
+    story.show(0, booked("Ada"), &[]);
+    assert!(story.lost_values().is_empty());
+}
+
+#[test]
+fn of_several_messages_the_one_that_carries_the_value_is_the_cause() {
+    let mut story = Story::new();
+    story.book(0, "Ada");
+    let empty = story.deliver(1, 0, heartbeat(&json!({ "data": {} })), None);
+    let with_ben = story.deliver(2, 0, heartbeat(&booked("Ben")), None);
+    story.show(0, booked("Ben"), &[empty, with_ben]);
+    assert_eq!(story.report()["notes"][0]["note"]["cause"]["id"], with_ben);
+}
+
+#[test]
+fn heartbeats_are_folded_unless_they_change_the_receiver() {
+    let mut story = Story::new();
+    let mut last = 0;
+    for count in 0..100 {
+        last = story.deliver(0, 1, json!({ "type": "heartbeat", "count": count }), None);
+    }
+    assert_eq!(story.listed().len(), 1);
+    story.show(1, booked("Ada"), &[last]);
+    let rows = &story.report()["rows"];
+    assert_eq!(rows[1]["fold"][0]["count"], 98);
+    assert_eq!(rows[2]["message"]["before"], r#"{"data":{}}"#);
+    assert_eq!(rows[2]["message"]["after"], booked("Ada").to_string());
+}
+
+#[test]
+fn a_repeated_poll_is_listed_when_its_reply_is_new() {
+    let mut story = Story::new();
+    for task in [None, None, None, Some("pizza")] {
+        let request = story.request(0, json!({ "type": "take" }));
+        story.reply(0, request, json!({ "type": "take_ok", "task": task }));
+    }
+    let labels: Vec<_> = story.listed().iter().map(|message| message["label"].clone()).collect();
+    assert_eq!(labels, ["take", "take_ok task=null", "take", "take_ok task=pizza"]);
+}
+
+#[test]
+fn a_held_message_keeps_its_request_through_a_long_partition() {
+    let mut story = Story::new();
+    story.observe(0, Event::Links(vec![[0, 1]]));
+    let request = story.book_unconfirmed(0, "Ada");
+    let body = heartbeat(&booked("Ada"));
+    let id = story.send(0, 1, &body, Some(request));
+    for _ in 0..5000 {
+        story.send(0, 1, &body, None);
+    }
+    story.observe(0, Event::Links(Vec::new()));
+    story.observe(1, Event::Received { id, from: 0, body });
+    let listed = story.listed();
+    assert_eq!(
+        listed.iter().map(|message| &message["fate"]).collect::<Vec<_>>(),
+        ["sent", "held", "late"]
+    );
+    assert!(listed.iter().all(|message| message["request"] == request));
+}
+
+#[test]
+fn a_replaced_entry_is_told_with_both_commands_and_is_lost_only_if_it_was_confirmed() {
+    let log =
+        |terms: &[u64]| json!({ "role": "follower", "first_index": 1, "commit": 0, "log": terms });
+    for is_confirmed in [false, true] {
+        let mut story = Story::new();
+        (0..3).for_each(|node| story.show(node, log(&[]), &[]));
+        for (leader, term, name) in [(0, 1, "Ada"), (2, 2, "Ben")] {
+            let write = json!({ "type": "write", "key": "table7", "value": name });
+            let request = story.request(leader, write.clone());
+            let entry = json!({ "term": term, "op": { "request": write, "client": format!("c{request}") } });
+            let append =
+                json!({ "type": "append", "term": term, "prev_index": 0, "entries": [entry] });
+            let id = story.deliver(leader, 1, append, None);
+            story.show(1, log(&[term]), &[id]);
+            if is_confirmed {
+                story.reply(leader, request, json!({ "type": "write_ok" }));
+            }
+        }
+        let note = &story.report()["notes"][0]["note"];
+        assert_eq!(note["old"]["command"], "write table7=Ada");
+        assert_eq!(note["new"]["command"], "write table7=Ben");
+        assert_eq!(story.history.commands(1, &log(&[2]))[&1], "write table7=Ben");
+        assert_eq!(story.lost_values().len(), usize::from(is_confirmed));
+    }
+}
+
+#[test]
+fn a_chatty_program_leaves_the_history_bounded() {
+    let mut story = Story::new();
+    for round in 0..5000_u32 {
+        let letters: String =
+            round.to_string().bytes().map(|digit| char::from(digit + 49)).collect();
+        let body = json!({ "type": letters });
+        story.send(0, 1, &body, None);
+        story.send(0, 1, &body, None);
+    }
+    let report = story.report();
+    assert!(story.history.traffic.is_within_limits());
+    assert_eq!(report["rows"].as_array().unwrap().len(), ROWS_MAX);
+    assert_eq!(report["rows"][0]["number"], report["firstNumber"]);
+    let next: Value = story.history.report(report["revision"].as_u64().unwrap()).parse().unwrap();
+    assert_eq!(next["rows"], json!([]));
+}

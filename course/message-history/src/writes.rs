@@ -1,0 +1,241 @@
+//! [`Writes`]: finds the confirmed writes that no running node holds any more, although no client overwrote them.
+//!
+//! A later request *overwrites* a write only if it reaches a node that the write had reached before. So a write on
+//! the other side of a partition overwrites nothing: it never met the value that it later displaces.
+//!
+//! In doubt nothing is reported: a write must have been seen in a node's state, and every running node must show a
+//! state in which it could be seen.
+
+use std::collections::{BTreeSet, VecDeque};
+
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::{
+    MessageId, Micros, SECOND,
+    message::word,
+    node_state::{EntryId, NodeState, appended_entries},
+    notes::Note,
+};
+
+const WRITES_MAX: usize = 256;
+/// Writes with a longer key or value are not followed.
+const WRITE_BYTES_MAX: usize = 4096;
+/// A write may be missing for a moment while the only copy is in a message.
+const GRACE: Micros = SECOND / 2;
+/// Maelstrom's codes for requests that have certainly not taken effect.
+const DEFINITE_ERRORS: [u64; 9] = [1, 10, 11, 12, 14, 20, 21, 22, 30];
+
+/// A request that may change a key.
+#[derive(Debug, Default)]
+struct Write {
+    request: MessageId,
+    client: String,
+    key: String,
+    /// `None` for a request such as `delete`, which can only overwrite others.
+    value: Option<Value>,
+    /// Where Raft's log has it.
+    entry: Option<EntryId>,
+    /// The nodes that received one of its messages, or showed its value.
+    reached: BTreeSet<usize>,
+    /// The requests that overwrite it, unless they are refused.
+    overwriters: BTreeSet<MessageId>,
+    is_answered: bool,
+    confirmed_by: Option<usize>,
+    /// The nodes whose last shown state contains it, including those that have stopped since.
+    holders: BTreeSet<usize>,
+    was_shown: bool,
+    /// How the last copy disappeared.
+    removal: Option<Note>,
+    missing_since: Option<Micros>,
+}
+
+impl Write {
+    /// `None` if the state does not tell.
+    fn is_in(&self, state: &NodeState) -> Option<bool> {
+        if let Some(entry) = self.entry
+            && state.indexes().is_some()
+        {
+            return Some(state.may_hold(entry));
+        }
+        Some(state.data()?.get(&self.key) == Some(self.value.as_ref()?))
+    }
+}
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct LostWrite<'a> {
+    request: MessageId,
+    key: String,
+    value: String,
+    confirmed_by: usize,
+    /// The nodes that showed it when they stopped. Their disks may still have it.
+    stopped_holders: &'a BTreeSet<usize>,
+    removal: Option<&'a Note>,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Writes(VecDeque<Write>);
+
+impl Writes {
+    pub(crate) fn on_request(&mut self, request: MessageId, client: &str, body: &Value) {
+        let key = match &body["key"] {
+            Value::Null => return,
+            Value::String(key) => key.clone(),
+            other => other.to_string(),
+        };
+        let value = match body["type"].as_str() {
+            Some("read") => return,
+            Some("write") => body.get("value"),
+            Some("cas") => body.get("to"),
+            _ => None,
+        };
+        if key.len() > WRITE_BYTES_MAX {
+            return;
+        }
+        let value = value.filter(|value| value.to_string().len() <= WRITE_BYTES_MAX).cloned();
+        if self.0.len() == WRITES_MAX {
+            // A steady writer on one key must not evict the writes to other keys.
+            let overwritten = self.0.iter().position(|write| !write.overwriters.is_empty());
+            self.0.remove(overwritten.unwrap_or(0));
+        }
+        self.0.push_back(Write {
+            request,
+            client: client.to_owned(),
+            key,
+            value,
+            ..Write::default()
+        });
+    }
+
+    /// A message that belongs to this request has arrived at a node.
+    pub(crate) fn on_arrival(&mut self, request: MessageId, node: usize) {
+        let Some(index) = self.position(request) else { return };
+        self.0[index].reached.insert(node);
+        // A copy that arrives after the reply, as at the end of a partition, is no longer the client's doing.
+        if !self.0[index].is_answered {
+            self.overwrite_at(index, node);
+        }
+    }
+
+    /// Finds the writes among the entries of an `append`.
+    pub(crate) fn on_append(&mut self, body: &Value) {
+        for (id, entry) in appended_entries(body) {
+            let operation = &entry["op"];
+            let is_proposed = |write: &&mut Write| {
+                !write.is_answered
+                    && operation["client"] == write.client
+                    && operation["request"]["key"] == write.key
+            };
+            if let Some(write) = self.0.iter_mut().find(is_proposed) {
+                // A request that is in the log twice may lose either copy, so it is not followed.
+                if write.entry.is_some_and(|first| first != id) {
+                    write.value = None;
+                }
+                write.entry = Some(id);
+            }
+        }
+    }
+
+    pub(crate) fn on_reply(&mut self, request: MessageId, node: usize, body: &Value) {
+        let Some(index) = self.position(request) else { return };
+        self.0[index].is_answered = true;
+        if body["type"] == "write_ok" || body["type"] == "cas_ok" {
+            self.0[index].confirmed_by = Some(node);
+        } else if body["code"].as_u64().is_some_and(|code| DEFINITE_ERRORS.contains(&code)) {
+            self.0.remove(index);
+            for write in &mut self.0 {
+                write.overwriters.remove(&request);
+            }
+        }
+    }
+
+    /// A node shows a new state. `notes` describe the values and the entries that this state replaces.
+    pub(crate) fn on_state(&mut self, node: usize, state: &NodeState, notes: &[Note]) {
+        for index in 0..self.0.len() {
+            let write = &mut self.0[index];
+            match write.is_in(state) {
+                Some(true) => {
+                    write.holders.insert(node);
+                    write.reached.insert(node);
+                    // A program may forward a request on a timer, which hides the request's path.
+                    if !write.was_shown {
+                        write.was_shown = true;
+                        self.overwrite_at(index, node);
+                    }
+                }
+                Some(false) if write.holders.remove(&node) => record_removal(write, notes),
+                _ => {}
+            }
+        }
+    }
+
+    /// `running` has the states of the nodes that run or are paused.
+    pub(crate) fn audit(&mut self, now: Micros, running: &[&NodeState]) {
+        for write in &mut self.0 {
+            let must_exist =
+                write.confirmed_by.is_some() && write.was_shown && write.overwriters.is_empty();
+            if !must_exist || running.iter().any(|state| write.is_in(state) == Some(true)) {
+                write.missing_since = None;
+            } else if !running.is_empty()
+                && running.iter().all(|state| write.is_in(state).is_some())
+            {
+                write.missing_since.get_or_insert(now);
+            }
+        }
+    }
+
+    pub(crate) fn lost(&self, now: Micros) -> Vec<LostWrite<'_>> {
+        let missing = self
+            .0
+            .iter()
+            .filter(|write| write.missing_since.is_some_and(|since| now >= since + GRACE));
+        missing
+            .filter_map(|write| {
+                Some(LostWrite {
+                    request: write.request,
+                    key: word(&write.key.as_str().into()),
+                    value: word(write.value.as_ref()?),
+                    confirmed_by: write.confirmed_by?,
+                    stopped_holders: &write.holders,
+                    removal: write.removal.as_ref(),
+                })
+            })
+            .collect()
+    }
+
+    fn position(&self, request: MessageId) -> Option<usize> {
+        self.0.iter().rposition(|write| write.request == request)
+    }
+
+    fn overwrite_at(&mut self, index: usize, node: usize) {
+        let request = self.0[index].request;
+        let key = self.0[index].key.clone();
+        for other in &mut self.0 {
+            // A write that is lost already stays lost, and a later write never replaces a log entry.
+            let is_present = other.reached.contains(&node)
+                && other.missing_since.is_none()
+                && other.entry.is_none();
+            if is_present && other.key == key && other.request != request {
+                other.overwriters.insert(request);
+            }
+        }
+    }
+}
+
+fn record_removal(write: &mut Write, notes: &[Note]) {
+    let key = word(&write.key.as_str().into());
+    let removal = notes.iter().find(|note| match note {
+        Note::Replaced(replacement) => replacement.key == key,
+        Note::EntryReplaced { index, .. } => write.entry.is_some_and(|entry| entry.index == *index),
+        _ => false,
+    });
+    // A request without a `key`, such as a transaction, can overwrite a value too.
+    if let Some(Note::Replaced(replacement)) = removal
+        && let Some(cause) = &replacement.cause
+        && cause.from.is_none()
+    {
+        write.overwriters.insert(cause.id);
+    }
+    write.removal = removal.cloned();
+}
