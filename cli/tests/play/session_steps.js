@@ -338,6 +338,15 @@
       for (const type of ["input", "change"]) control.dispatchEvent(new Event(type, { bubbles: true }));
     }
 
+    /** @param {string} label */
+    choose(label) {
+      const option = [...this.findScope().querySelectorAll("option")].find((one) => one.text === label);
+      const menu = expect(option, `no menu offers "${label}"`).parentElement;
+      this.look(menu, label);
+      option.selected = true;
+      menu.dispatchEvent(new Event("change"));
+    }
+
     /** Fills in the form of a button, and presses that. @type {(label: string, ...values: string[]) => void} */
     submit(label, ...values) {
       const button = this.control(label, document.getElementById("client"));

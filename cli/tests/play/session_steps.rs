@@ -12,8 +12,11 @@ use labs::{CodeLanguage, Lab, LabFolder, Version};
 use serde_json::{Value, json};
 
 use super::{
-    browser::Browser, lab_up::start_course, learn_instructions::cases, learn_labs::code,
-    learn_machine::Learn,
+    browser::Browser,
+    lab_up::start_course_with,
+    learn_instructions::cases,
+    learn_labs::code,
+    learn_machine::{Learn, add_node},
 };
 
 const STEPS: &str = "session_steps.txt";
@@ -29,24 +32,28 @@ struct Learner {
     _learn: Learn,
     downloads: Folder,
     language: Language,
+    code_language: CodeLanguage,
     /// The tabs by their names in the steps.
     tabs: BTreeMap<String, String>,
     failures: Vec<String>,
 }
 
 impl Learner {
-    fn open(session: &str, language: Language) -> Self {
-        let learn = start_course();
+    fn open(session: &str, language: Language, code_language: CodeLanguage) -> Self {
+        let learn = start_course_with(add_node);
         let downloads = Folder::new("downloads");
         let mut browser = Browser::start();
         let tabs = BTreeMap::from([("book".to_owned(), browser.open_tab())]);
         browser.resize(WIDTH, HEIGHT);
         browser.prefer(&[("prefers-reduced-motion", "reduce")]);
         browser.call("Page.enable", json!({}));
-        browser.call(
-            "Page.addScriptToEvaluateOnNewDocument",
-            json!({ "source": read(FIGURE_READER) }),
+        let choice = format!(
+            "if (top === self) localStorage.setItem('archipel-code-language', '{}')",
+            code_language.name()
         );
+        for source in [read(FIGURE_READER), choice] {
+            browser.call("Page.addScriptToEvaluateOnNewDocument", json!({ "source": source }));
+        }
         let behavior = json!({ "behavior": "allow", "downloadPath": downloads.path() });
         browser.call("Page.setDownloadBehavior", behavior);
         let page = format!("{}/sessions/{session}.html", language.tag());
@@ -54,7 +61,15 @@ impl Learner {
         // The editor's script changes the layout.
         browser.wait_for("document.querySelector('.lab.docked textarea') !== null");
         browser.evaluate(&read(PAGE_READER));
-        Self { browser, _learn: learn, downloads, language, tabs, failures: Vec::new() }
+        Self {
+            browser,
+            _learn: learn,
+            downloads,
+            language,
+            code_language,
+            tabs,
+            failures: Vec::new(),
+        }
     }
 
     /// Goes to a part, performs its steps, and compares the controls that they use with those that the text names.
@@ -67,7 +82,8 @@ impl Learner {
         let mut named: Vec<String> = serde_json::from_value(named).unwrap();
         let mut used = Vec::new();
         for step in steps {
-            let step = in_language(step, self.language);
+            let step = in_language(step, self.language)
+                .replace("main.py", &format!("main.{}", self.code_language.extension()));
             used.extend(step.split('*').skip(1).step_by(2).map(str::to_owned));
             self.perform(&title, &step);
         }
@@ -86,10 +102,19 @@ impl Learner {
             ("picture", name) => {
                 // The reader of the figures hides the book, to save the time of painting it.
                 self.browser.evaluate("document.body.style.opacity = ''");
-                self.browser.save_screenshot(&format!("session-{name}-{}", self.language.tag()));
+                let languages =
+                    format!("{}-{}", self.language.tag(), self.code_language.extension());
+                self.browser.save_screenshot(&format!("session-{name}-{languages}"));
+            }
+            ("reloaded", _) => {
+                self.browser.wait_for(
+                    "!window.reader && document.querySelector('#summary.healthy') !== null",
+                );
+                self.browser.evaluate(&read(PAGE_READER));
             }
             ("type", program) => {
-                let script = format!("reader.type({})", json!(read_program(program)));
+                let script =
+                    format!("reader.type({})", json!(read_program(program, self.code_language)));
                 self.browser.wait_for(&script);
             }
             _ => {
@@ -149,12 +174,12 @@ fn in_language(step: &str, language: Language) -> String {
 }
 
 /// The solution of `LAB` or `LAB short`, or the wrong solution `LAB > NAME` from the lab's `mistakes.toml`.
-fn read_program(description: &str) -> String {
+fn read_program(description: &str, code_language: CodeLanguage) -> String {
     let lab = Lab::named(description.split(' ').next().unwrap()).unwrap();
     let Some((_, mistake_name)) = description.split_once(" > ") else {
         let is_short = description.ends_with(" short");
         let version = if is_short { Version::ShortSolution } else { Version::Solution };
-        return code(lab, CodeLanguage::Python, version);
+        return code(lab, code_language, version);
     };
     let file = "mistakes.toml";
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../course/labs").join(&lab.name);
@@ -170,7 +195,7 @@ fn follow(number: usize) {
     let cases = cases(&table);
     let mut failures = Vec::new();
     for language in Language::ALL {
-        let mut learner = Learner::open(&session, language);
+        let mut learner = Learner::open(&session, language, CodeLanguage::Python);
         for (part, _) in book::sessions()[number - 1].parts(language) {
             let title = format!("{session} {}", part.id);
             let case = cases.iter().find(|(known, _)| *known == title);
@@ -179,6 +204,24 @@ fn follow(number: usize) {
         failures.append(&mut learner.failures);
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));
+}
+
+/// Skips to the session's demo, and plays it with the solution in TypeScript. `edits` put that into the editor.
+fn play_demo_in_typescript(number: usize, edits: &[&str]) {
+    let session = format!("{number:02}");
+    let title = format!("{session} demo");
+    let mut learner = Learner::open(&session, Language::English, CodeLanguage::TypeScript);
+    let parts = book::sessions()[number - 1].parts(Language::English);
+    for (part, _) in parts.iter().take_while(|(part, _)| part.id != "demo") {
+        learner.perform(&title, &format!("part {}", part.id));
+    }
+    for step in ["within editor", "see main.ts"].iter().chain(edits) {
+        learner.perform(&title, step);
+    }
+    let table = read(STEPS);
+    let (_, steps) = cases(&table).into_iter().find(|(known, _)| *known == title).unwrap();
+    learner.follow_part(&title, &steps);
+    assert!(learner.failures.is_empty(), "{}", learner.failures.join("\n"));
 }
 
 #[test]
@@ -248,4 +291,34 @@ fn session_09_can_be_followed_word_for_word() {
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn session_10_can_be_followed_word_for_word() {
     follow(10);
+}
+
+#[test]
+#[ignore = "needs Chromium and Node: `cargo xtask ci --only play` runs it"]
+fn the_demo_of_session_02_works_in_typescript() {
+    play_demo_in_typescript(2, &["type work-queue short"]);
+}
+
+#[test]
+#[ignore = "needs Chromium and Node: `cargo xtask ci --only play` runs it"]
+fn the_demo_of_session_05_works_in_typescript() {
+    play_demo_in_typescript(
+        5,
+        &["type failover short", "replace TIMEOUT_S = 2.0 > TIMEOUT_S = 5.0"],
+    );
+}
+
+#[test]
+#[ignore = "needs Chromium and Node: `cargo xtask ci --only play` runs it"]
+fn the_demo_of_session_07_works_in_typescript() {
+    play_demo_in_typescript(7, &["type room short"]);
+}
+
+#[test]
+#[ignore = "needs Chromium and Node: `cargo xtask ci --only play` runs it"]
+fn the_demo_of_session_10_works_in_typescript() {
+    play_demo_in_typescript(
+        10,
+        &["type raft-log short", "replace min: 0.15, max: 0.3 > min: 2, max: 4"],
+    );
 }
