@@ -5,7 +5,7 @@ use std::{
     net::{Shutdown, SocketAddr, TcpStream},
     sync::{
         Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError, Weak,
-        atomic::{AtomicBool, AtomicU64, Ordering},
+        atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering},
         mpsc,
     },
     thread,
@@ -61,6 +61,7 @@ pub struct Direction {
     loss_interval: AtomicU64,
     response_count: AtomicU64,
     passed_bytes: AtomicU64,
+    open_count: AtomicUsize,
     /// The longest cut that a connection outlasts; `None` if there is no limit.
     silence_max: Option<Duration>,
     connections: Mutex<Vec<Weak<Connection>>>,
@@ -105,6 +106,19 @@ impl Direction {
         self.passed_bytes.load(Ordering::Relaxed)
     }
 
+    /// How many connections the sender is known to keep open. Those that only wait for the receiver to accept or to
+    /// close them are left out, because a paused receiver is not the sender's fault.
+    pub(crate) fn open_count(&self) -> usize {
+        self.open_count.load(Ordering::Relaxed)
+    }
+
+    fn count_as_open<T>(&self, read_from_sender: impl FnOnce() -> T) -> T {
+        self.open_count.fetch_add(1, Ordering::Relaxed);
+        let result = read_from_sender();
+        self.open_count.fetch_sub(1, Ordering::Relaxed);
+        result
+    }
+
     fn delay(&self) -> Duration {
         Duration::from_micros(self.delay_us.load(Ordering::Relaxed))
     }
@@ -132,9 +146,12 @@ impl Direction {
     /// # Errors
     /// If the receiver cannot be reached.
     pub(crate) fn forward(&self, sender: TcpStream, to: SocketAddr) -> io::Result<()> {
-        let Some(early) = self.wait_for_link(&sender).filter(|_| !self.is_removed()) else {
+        let Some(early) = self.count_as_open(|| self.wait_for_link(&sender)) else {
             return Ok(());
         };
+        if self.is_removed() {
+            return Ok(());
+        }
         thread::sleep(self.delay());
         let receiver = TcpStream::connect(to)?;
         sender.set_nodelay(true)?;
@@ -170,8 +187,11 @@ impl Direction {
             }
         };
         thread::scope(|scope| {
-            scope.spawn(|| carry_one_way(receiver, sender, true));
-            carry_one_way(sender, receiver, false);
+            let carry_responses = || carry_one_way(receiver, sender, true);
+            // If the system has no thread left, the connection is closed.
+            if thread::Builder::new().spawn_scoped(scope, carry_responses).is_ok() {
+                self.count_as_open(|| carry_one_way(sender, receiver, false));
+            }
         });
     }
 
@@ -202,7 +222,8 @@ impl Direction {
     ) -> End {
         let (pieces, on_the_way) = mpsc::sync_channel(PIECES_MAX);
         thread::scope(|scope| {
-            scope.spawn(move || {
+            // Without this thread the channel is closed, which breaks the connection.
+            let _ = thread::Builder::new().spawn_scoped(scope, move || {
                 while pieces.send((Instant::now(), buffer[..count].to_vec())).is_ok() && count > 0 {
                     count = from.read(buffer).unwrap_or(0);
                 }

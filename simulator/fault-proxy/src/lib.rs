@@ -2,8 +2,12 @@
 //!
 //! A cut link forwards nothing and refuses nothing, like an unplugged cable. Each connection has two threads: they cost
 //! less than an event loop, because a message needs only one read and one write.
+//!
+//! Each port and each [`Network`] carries a limited number of connections at a time. Further ones wait in the listen
+//! backlog, as at a busy server. Closing them instead would make a node with a reconnection bug open even more.
 
 mod direction;
+mod limit;
 mod network;
 mod tap;
 
@@ -16,11 +20,16 @@ use std::{
 };
 
 pub use direction::Direction;
-pub use network::Network;
+use limit::ConnectionLimit;
+pub use network::{ExcessConnections, Network};
 pub use tap::{Fate, Inspector, Tap};
 
 /// While no file descriptor is free, accepting fails at once. Without this pause it would occupy a processor.
 const ACCEPT_RETRY: Duration = Duration::from_millis(50);
+/// How many connections one port carries at a time.
+const PORT_CONNECTIONS_MAX: usize = 400;
+/// Connecting to a port whose backlog is full would block for minutes.
+const WAKE_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// A [`Direction`] with a port of its own. Its connections end with this value.
 #[derive(Debug)]
@@ -29,6 +38,7 @@ pub struct Link {
     pub port: u16,
     /// Cuts or delays the link.
     pub direction: Arc<Direction>,
+    limit: Arc<ConnectionLimit>,
 }
 
 impl Link {
@@ -45,7 +55,7 @@ impl Link {
     /// # Errors
     /// If there is no free port.
     pub fn open_with(to: u16, direction: Arc<Direction>) -> io::Result<Self> {
-        Self::open_shared(to, direction, |_| None)
+        Self::listen(0, (Ipv4Addr::LOCALHOST, to).into(), direction, None, |_| None)
     }
 
     /// Opens a link from a given port of this machine to any address.
@@ -53,39 +63,55 @@ impl Link {
     /// # Errors
     /// If the port is in use.
     pub fn open_at(port: u16, to: SocketAddr) -> io::Result<Self> {
-        Self::listen(port, to, Arc::default(), |_| None)
+        Self::listen(port, to, Arc::default(), None, |_| None)
     }
 
-    /// Opens a port for several senders. A connection belongs to `direction` unless `choose` names another.
-    fn open_shared(
+    /// Opens a port of a network. A connection belongs to `direction` unless `choose` names another.
+    fn open_in_network(
         to: u16,
         direction: Arc<Direction>,
+        network_limit: &Arc<ConnectionLimit>,
         choose: impl Fn(&TcpStream) -> Option<Arc<Direction>> + Send + Sync + 'static,
     ) -> io::Result<Self> {
-        Self::listen(0, (Ipv4Addr::LOCALHOST, to).into(), direction, choose)
+        Self::listen(
+            0,
+            (Ipv4Addr::LOCALHOST, to).into(),
+            direction,
+            Some(Arc::clone(network_limit)),
+            choose,
+        )
     }
 
     fn listen(
         port: u16,
         to: SocketAddr,
         direction: Arc<Direction>,
+        network_limit: Option<Arc<ConnectionLimit>>,
         choose: impl Fn(&TcpStream) -> Option<Arc<Direction>> + Send + Sync + 'static,
     ) -> io::Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))?;
-        let link = Self { port: listener.local_addr()?.port(), direction };
-        let (direction, choose) = (Arc::clone(&link.direction), Arc::new(choose));
-        thread::spawn(move || {
+        let limit = ConnectionLimit::new(PORT_CONNECTIONS_MAX);
+        let limits: Vec<_> = [Arc::clone(&limit)].into_iter().chain(network_limit).collect();
+        let link = Self { port: listener.local_addr()?.port(), direction, limit };
+        let direction = Arc::clone(&link.direction);
+        let choose = Arc::new(choose);
+        thread::Builder::new().spawn(move || {
             for sender in listener.incoming().take_while(|_| !direction.is_removed()) {
                 let Ok(sender) = sender else {
                     thread::sleep(ACCEPT_RETRY);
                     continue;
                 };
-                let (direction, choose) = (Arc::clone(&direction), Arc::clone(&choose));
-                let forward = move || choose(&sender).unwrap_or(direction).forward(sender, to);
+                let permits = limits.iter().map(|limit| limit.acquire(|| direction.is_removed()));
+                let Some(permits) = permits.collect::<Option<Vec<_>>>() else { return };
+                let direction = Arc::clone(&direction);
+                let choose = Arc::clone(&choose);
                 // Without a thread the connection is closed, and the sender may try again.
-                let _ = thread::Builder::new().spawn(forward);
+                let _ = thread::Builder::new().spawn(move || {
+                    let _permits = permits;
+                    choose(&sender).unwrap_or(direction).forward(sender, to)
+                });
             }
-        });
+        })?;
         Ok(link)
     }
 }
@@ -94,7 +120,7 @@ impl Drop for Link {
     fn drop(&mut self) {
         self.direction.remove();
         // This connection wakes the thread that accepts.
-        let _ = TcpStream::connect((Ipv4Addr::LOCALHOST, self.port));
+        let _ = TcpStream::connect_timeout(&(Ipv4Addr::LOCALHOST, self.port).into(), WAKE_TIMEOUT);
     }
 }
 

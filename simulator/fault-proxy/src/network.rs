@@ -2,7 +2,23 @@
 
 use std::{fmt, io, net::TcpStream, sync::Arc, time::Duration};
 
-use crate::{Direction, Link, Tap};
+use crate::{ConnectionLimit, Direction, Link, Tap};
+
+/// How many connections a network carries at a time. Each has two threads, and some Macs allow a process only 2,048.
+const CONNECTIONS_MAX: usize = 900;
+/// A large cluster gets a higher limit, with this many connections for each sender and receiver.
+const CONNECTIONS_PER_LINK: usize = 32;
+/// A node with fewer open connections is not blamed for a limit that has been reached.
+const EXCESS_MIN: usize = 100;
+
+/// A node that keeps too many connections to other nodes open.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ExcessConnections {
+    /// Its index.
+    pub node: usize,
+    /// How many of its connections the proxies carry. More may be waiting.
+    pub count: usize,
+}
 
 /// Names the node that has opened a connection.
 type FindSender = Arc<dyn Fn(&TcpStream) -> Option<usize> + Send + Sync>;
@@ -14,6 +30,7 @@ pub struct Network {
     /// For each call of [`Self::add_proxies`], the port at which each sender reaches each receiver.
     ports: Vec<Vec<Vec<u16>>>,
     links: Vec<Link>,
+    limit: Arc<ConnectionLimit>,
     /// With this, there is a proxy for each receiver instead of each link.
     find_sender: Option<FindSender>,
 }
@@ -28,7 +45,10 @@ impl Network {
     fn new(ports: &[u16], find_sender: Option<FindSender>) -> io::Result<Self> {
         let row = |_| ports.iter().map(|_| Arc::default()).collect();
         let directions = ports.iter().map(row).collect();
-        let mut network = Self { directions, ports: Vec::new(), links: Vec::new(), find_sender };
+        let limit =
+            ConnectionLimit::new(CONNECTIONS_MAX.max(CONNECTIONS_PER_LINK * ports.len().pow(2)));
+        let mut network =
+            Self { directions, ports: Vec::new(), links: Vec::new(), limit, find_sender };
         network.add_proxies(ports)?;
         Ok(network)
     }
@@ -66,14 +86,14 @@ impl Network {
             if let Some(find_sender) = self.find_sender.clone() {
                 let unknown = std::mem::take(&mut column[to]);
                 let choose = move |stream: &TcpStream| column.get(find_sender(stream)?).cloned();
-                let link = Link::open_shared(*port, unknown, choose)?;
+                let link = Link::open_in_network(*port, unknown, &self.limit, choose)?;
                 reached.iter_mut().for_each(|row| row[to] = link.port);
                 self.links.push(link);
                 continue;
             }
             for (from, direction) in column.into_iter().enumerate().filter(|(from, _)| *from != to)
             {
-                let link = Link::open_with(*port, direction)?;
+                let link = Link::open_in_network(*port, direction, &self.limit, |_| None)?;
                 reached[from][to] = link.port;
                 self.links.push(link);
             }
@@ -154,6 +174,22 @@ impl Network {
         self.between(|from, to| from == node || to == node).map(Direction::passed_bytes).sum()
     }
 
+    /// The node with the most open connections, while a port or the whole network has no room for more.
+    ///
+    /// This is the present state. A correct node can reach a limit for a moment, with a burst of requests.
+    #[must_use]
+    pub fn excess_connections(&self) -> Option<ExcessConnections> {
+        let mut limits = self.links.iter().map(|link| &link.limit).chain([&self.limit]);
+        if !limits.any(|limit| limit.is_nearly_reached()) {
+            return None;
+        }
+        let senders = (0..self.directions.len()).map(|node| {
+            let outgoing = self.between(|from, to| from == node && to != node);
+            ExcessConnections { node, count: outgoing.map(Direction::open_count).sum() }
+        });
+        senders.max_by_key(|sender| sender.count).filter(|sender| sender.count >= EXCESS_MIN)
+    }
+
     /// Restores all links.
     pub fn heal(&self) {
         for direction in self.between(|_, _| true) {
@@ -175,9 +211,53 @@ mod tests {
     use std::{
         io::{Write, read_to_string},
         net::{TcpListener, TcpStream},
+        thread,
+        time::{Duration, Instant},
     };
 
-    use super::Network;
+    use super::{ExcessConnections, Network};
+    use crate::PORT_CONNECTIONS_MAX;
+
+    fn wait_for_excess(network: &Network, expected: Option<ExcessConnections>) {
+        let deadline = Instant::now() + Duration::from_secs(60);
+        while network.excess_connections() != expected {
+            assert!(Instant::now() < deadline, "{:?}", network.excess_connections());
+            thread::yield_now();
+        }
+    }
+
+    #[test]
+    #[ignore = "needs 2,000 open files: `cargo xtask ci --only models` runs it"]
+    fn connections_beyond_the_limit_wait_and_their_sender_is_named() {
+        #[cfg(unix)]
+        {
+            use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+            let limit = Rlimit { current: Some(2000), ..getrlimit(Resource::Nofile) };
+            setrlimit(Resource::Nofile, limit).unwrap();
+        }
+        let listeners = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
+        let ports = listeners.each_ref().map(|listener| listener.local_addr().unwrap().port());
+        let network = Network::per_link(&ports).unwrap();
+        let connect = |from, to| TcpStream::connect(("127.0.0.1", network.port(from, to))).unwrap();
+        let accept = |node: usize| listeners[node].accept().unwrap().0;
+        let (senders, receivers): (Vec<_>, Vec<_>) =
+            (0..PORT_CONNECTIONS_MAX).map(|_| (connect(1, 0), accept(0))).unzip();
+        connect(1, 0).write_all(b"late").unwrap();
+        wait_for_excess(&network, Some(ExcessConnections { node: 1, count: PORT_CONNECTIONS_MAX }));
+
+        connect(0, 1).write_all(b"other link").unwrap();
+        assert_eq!(read_to_string(accept(1)).unwrap(), "other link");
+
+        // The link stays full, but now only because of the receiver.
+        drop(senders);
+        wait_for_excess(&network, None);
+        listeners[0].set_nonblocking(true).unwrap();
+        assert!(listeners[0].accept().is_err(), "the last connection still waits");
+        listeners[0].set_nonblocking(false).unwrap();
+
+        drop(receivers);
+        assert_eq!(read_to_string(accept(0)).unwrap(), "late");
+    }
 
     #[test]
     fn a_node_reaches_its_own_ports_through_their_proxies_during_a_cut() {
