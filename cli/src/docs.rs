@@ -28,6 +28,7 @@ const PAGES: &[(&str, &str)] = &[
     ("play", include_str!("../../docs/play.md")),
     ("faults", include_str!("../../docs/faults.md")),
     ("chaos", include_str!("../../docs/chaos.md")),
+    ("chaos-network", include_str!("../../docs/chaos-network.md")),
     ("power-cuts", include_str!("../../docs/power-cuts.md")),
     ("histories", include_str!("../../docs/histories.md")),
     ("operation", include_str!("../../docs/deploy/README.md")),

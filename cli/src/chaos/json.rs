@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use ::chaos::{
-    Effect, LeaderFault, Loss, NodeOutcomes, Operation, Outcome, ScenarioReport, ScenarioVerdict,
+    Effect, LeaderFault, Loss, LossKind, NodeOutcomes, Operation, Outcome, ScenarioReport,
+    ScenarioVerdict,
 };
 use serde_json::{Value, json};
 
@@ -52,7 +53,13 @@ fn of_leader_fault(report: &ScenarioReport, fault: &LeaderFault) -> Value {
 }
 
 fn of_loss(node: &str, loss: &Loss) -> Value {
+    let kind = match loss.kind {
+        LossKind::Writes => "unflushed-write",
+        LossKind::TornWrite => "torn-write",
+        LossKind::Name => "unflushed-folder",
+    };
     json!({
+        "kind": kind,
         "node": node,
         "file": loss.file.to_string_lossy(),
         "bytes": loss.bytes,
@@ -66,8 +73,16 @@ pub(super) fn of_scenario(report: &ScenarioReport) -> Value {
     let faults = report.faults.iter().map(|fault| {
         let nodes: Vec<&String> = fault.nodes.iter().map(|node| &report.nodes[*node]).collect();
         let (began, ended) = (seconds(fault.began), fault.ended.map(seconds));
-        let losses: Value = fault.losses.iter().map(|(node, loss)| of_loss(&report.nodes[*node], loss)).collect();
-        json!({ "kind": fault.kind.name(), "nodes": nodes, "began": began, "ended": ended, "losses": losses })
+        let losses: Value =
+            fault.losses.iter().map(|(node, loss)| of_loss(&report.nodes[*node], loss)).collect();
+        json!({
+            "kind": fault.kind.name(),
+            "nodes": nodes,
+            "began": began,
+            "ended": ended,
+            "hasEffect": fault.has_effect,
+            "losses": losses,
+        })
     });
     let nodes = report.nodes.iter().enumerate().map(|(node, name)| {
         let NodeOutcomes { done, not_done, unknown, redirected } = report.outcomes_at(node);

@@ -2,6 +2,7 @@
 
 mod files;
 mod json;
+mod junit;
 mod page;
 mod text;
 mod timeline;
@@ -31,6 +32,8 @@ use command::{
 };
 use serde_json::{Value, json};
 
+use self::junit::TestCase;
+
 const FILE_BYTES_MAX: u64 = 64 << 10;
 
 /// Test any server under kills, partitions and power cuts.
@@ -57,7 +60,7 @@ pub(crate) struct ChaosOptions {
     #[arg(value_name = "FILE", default_value = "cluster.toml")]
     file: PathBuf,
     /// Write an example to the file, unless it exists.
-    #[arg(long, conflicts_with_all = ["scenario", "time", "seed", "out"])]
+    #[arg(long, conflicts_with_all = ["scenario", "time", "seed", "out", "junit"])]
     init: bool,
     /// Run only these scenarios. `power-cut` finds a missing fsync on Linux; it runs only if it is named here or in the
     /// file's `faults`.
@@ -71,8 +74,8 @@ pub(crate) struct ChaosOptions {
     // It comes first, because clap takes `time` out of the matches when it fills that field.
     #[command(flatten)]
     is_time_given: IsTimeGiven,
-    /// The most time for all scenarios together. The random faults take what the others leave. Without this option, a
-    /// cluster that elects slowly gets longer.
+    /// The most time for all scenarios together. `power-cut` and `random` take what the others leave. Without this
+    /// option, a cluster that elects slowly gets longer.
     #[arg(
         long,
         value_name = "DURATION",
@@ -89,6 +92,9 @@ pub(crate) struct ChaosOptions {
     /// Print the results as JSON.
     #[arg(long)]
     json: bool,
+    /// Write a JUnit report for CI to this file.
+    #[arg(long, value_name = "FILE")]
+    junit: Option<PathBuf>,
 }
 
 /// Parses the name of a scenario. The name of a fault chooses the scenario that is about that fault.
@@ -140,14 +146,40 @@ struct Printer<'a> {
     /// What is printed after the table of all scenarios.
     details: Vec<String>,
     json: Vec<Value>,
+    test_cases: Vec<TestCase>,
     /// What the scenarios that have passed do not show. The random one counts only if it runs alone.
     caveats: Vec<String>,
 }
 
 impl<'a> Printer<'a> {
     fn new(options: &'a ChaosOptions) -> Self {
-        let (verdicts, details, json, caveats) = Default::default();
-        Self { options, progress: Progress::new(options.json), verdicts, details, json, caveats }
+        Self {
+            options,
+            progress: Progress::new(options.json),
+            verdicts: Vec::new(),
+            details: Vec::new(),
+            json: Vec::new(),
+            test_cases: Vec::new(),
+            caveats: Vec::new(),
+        }
+    }
+
+    /// Why a run is undecided: the first scenario that is, or else the first that was skipped.
+    fn reason_for_no_verdict(&self) -> Option<String> {
+        let is_undecided = |(_, verdict): &&(Scenario, ScenarioVerdict)| {
+            matches!(verdict, ScenarioVerdict::Undecided(_))
+        };
+        let (scenario, verdict) =
+            self.verdicts.iter().find(is_undecided).or_else(|| self.verdicts.first())?;
+        match verdict {
+            ScenarioVerdict::Undecided(reason) => {
+                Some(format!("{} is undecided. {}", scenario.name(), text::first_sentence(reason)))
+            }
+            ScenarioVerdict::Skipped(reason) => {
+                Some(format!("{} was skipped: {reason}.", scenario.name()))
+            }
+            ScenarioVerdict::Passed | ScenarioVerdict::Violated(_) => None,
+        }
     }
 
     fn print_end(&self, sentence: &str, folder: &Path) {
@@ -183,6 +215,7 @@ impl Observer for Printer<'_> {
             report.caveat().filter(|_| counts && report.verdict == ScenarioVerdict::Passed),
         );
         self.json.push(json::of_scenario(&report));
+        self.test_cases.push(TestCase::of_scenario(&report));
         self.verdicts.push((report.scenario, report.verdict));
     }
 }
@@ -192,6 +225,8 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
     if options.init {
         return write_example(options);
     }
+    // This shows early that the report cannot be written, and leaves no earlier report that CI could take for this one.
+    write_junit(options, &[TestCase::of_run("The run has not finished. Its output says why.")])?;
     let config = read_config(&options.file)?;
     let warnings = warn(&options.file, &config);
     // Each connection has threads that allocate a few bytes. With huge pages, they would take several times the memory.
@@ -217,6 +252,9 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
             format!("{} nodes", config.node_count())
         };
         println!("Testing {nodes} for {}, with seed {seed}.\n", config.guarantee());
+        if let Some(notice) = config.interception_notice() {
+            println!("{notice}\n");
+        }
     }
     let mut printer = Printer::new(options);
     let ran = ::chaos::run(
@@ -232,6 +270,9 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
     );
     printer.progress.clear();
     let (verdict, exit, sentence) = conclude(&printer.verdicts, &options.file);
+    let reason = if exit == Exit::Unknown { printer.reason_for_no_verdict() } else { None };
+    printer.test_cases.extend(ran.as_ref().err().map(|error| TestCase::of_run(error)));
+    write_junit(options, &printer.test_cases)?;
     match ran {
         // A server that has failed in one scenario may not even start in the next.
         Err(error) if exit == Exit::CHECK_FAILED => printer.details.push(error),
@@ -240,6 +281,8 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
     if options.json {
         print_json(&json!({
             "verdict": verdict,
+            "reason": reason,
+            "interceptionNotice": config.interception_notice(),
             "seed": seed,
             "folder": folder,
             "warnings": warnings,
@@ -248,8 +291,26 @@ pub(crate) fn run(options: &ChaosOptions) -> CommandResult {
         }));
     } else {
         printer.print_end(&sentence, &folder);
+        if let Some(reason) = reason {
+            println!("{}", escape_line(&reason));
+        }
     }
     Ok(exit)
+}
+
+fn write_junit(options: &ChaosOptions, cases: &[TestCase]) -> CommandResult<()> {
+    let Some(path) = &options.junit else { return Ok(()) };
+    // In `archipel chaos --junit etcd.toml`, the report's name was forgotten.
+    if path.extension() == Some("toml".as_ref()) || *path == options.file {
+        return Err(CommandError::usage(format!(
+            "The report would replace {}. Write --junit report.xml, for example.",
+            path.display()
+        )));
+    }
+    let suite = options.file.file_stem().unwrap_or_default().to_string_lossy();
+    fs::write(path, junit::report(&suite, cases)).map_err(|error| {
+        CommandError::usage(format!("{} cannot be written: {error}.", path.display()))
+    })
 }
 
 /// The verdict on the whole run: its name, the exit code, and a sentence.

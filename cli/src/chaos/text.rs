@@ -40,6 +40,12 @@ pub(super) fn row(report: &ScenarioReport) -> String {
     row
 }
 
+/// A reason without the advice and the evidence that follow it.
+pub(super) fn first_sentence(text: &str) -> &str {
+    let line = text.lines().next().unwrap_or_default();
+    line.find(". ").map_or(line, |end| &line[..=end])
+}
+
 pub(super) fn counts(report: &ScenarioReport) -> String {
     let [done, not_done, unknown] = report.outcomes();
     format!("requests: {done} done, {not_done} not done, {unknown} unknown")

@@ -5,8 +5,8 @@ use std::{collections::BTreeSet, time::Duration};
 use tester::language::Language;
 
 use crate::{
-    FaultKind, Operation, Outcome, Scenario, ScenarioReport, cluster::DirectConnection,
-    config::node_name, sentences::list_nodes,
+    FaultKind, Operation, Outcome, Scenario, ScenarioReport, config::node_name,
+    sentences::list_nodes,
 };
 
 /// What has followed from a fault on the leader.
@@ -44,8 +44,6 @@ pub struct LeaderFault {
     pub ended: Option<Duration>,
     /// What has followed.
     pub effect: Effect,
-    /// For a cut, that node's connections around the proxies.
-    pub(crate) direct: BTreeSet<DirectConnection>,
 }
 
 /// How the requests at one node have ended.
@@ -215,16 +213,28 @@ impl ScenarioReport {
         let count = self.faults.len();
         let bytes: u64 =
             self.faults.iter().flat_map(|it| &it.losses).map(|(_, loss)| loss.bytes).sum();
-        format!("power cuts: {count}; unflushed bytes that were dropped: {bytes}")
+        let mut stretches = vec![0_usize; count + 1];
+        for write in self.operations.iter().filter(|operation| operation.is_acknowledged_write()) {
+            stretches[self.faults.partition_point(|cut| cut.began < write.began)] += 1;
+        }
+        let writes = stretches[..count].iter().max().unwrap_or(&0);
+        format!(
+            "power cuts: {count}, after up to {writes} writes in a row; unflushed bytes that were dropped: {bytes}"
+        )
     }
 
     fn describe_random_faults(&self) -> String {
         let count = |kind: &FaultKind| {
-            let times = self.faults.iter().filter(|it| it.kind == *kind).map(|it| it.began);
+            let times = self
+                .faults
+                .iter()
+                .filter(|fault| fault.kind == *kind && fault.has_effect)
+                .map(|fault| fault.began);
             let count = times.collect::<BTreeSet<_>>().len();
             (count > 0).then(|| format!("{count} {}", kind.name()))
         };
         let faults = FaultKind::ALL.iter().filter_map(count).collect::<Vec<_>>().join(", ");
+        let faults = if faults.is_empty() { "none with an effect" } else { &faults };
         let time = |it: &LeaderFault| {
             if let Effect::Takeover { after, .. } = it.effect { Some(after) } else { None }
         };

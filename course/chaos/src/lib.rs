@@ -21,11 +21,13 @@ mod config;
 mod coverage;
 mod disk;
 pub mod http;
+mod intercept;
 mod recorder;
 mod report;
 mod rule;
 mod scenarios;
 pub mod sentences;
+mod socket_table;
 mod template;
 mod trial;
 mod workloads;
@@ -39,7 +41,8 @@ pub use checker::Consistency;
 pub use cluster::{Addresses, Cluster, Unflushed, log_excerpt};
 pub use config::{ClusterConfig, Config, ConfigError, EXAMPLE, NodeConfig, node_name};
 pub use coverage::{Effect, LeaderFault, NodeOutcomes};
-pub use disk::{Loss, PowerCut, power_cut_obstacle};
+pub use disk::{Loss, LossKind, PowerCut};
+pub use intercept::power_cut_obstacle;
 pub use recorder::{Operation, Outcome};
 pub use report::{Fault, FaultKind, ScenarioReport, ScenarioVerdict, StoryLine, Violation};
 pub use rule::BrokenRule;
@@ -97,6 +100,11 @@ pub fn run(
     for &scenario in options.scenarios {
         if scenario == Scenario::Random && !have_all_passed {
             continue;
+        }
+        schedule.planned_end = planned_end;
+        // These two scenarios both use all the time that they get.
+        if scenario == Scenario::PowerCut && options.scenarios.contains(&Scenario::Random) {
+            schedule.planned_end -= planned_end.saturating_duration_since(Instant::now()) / 2;
         }
         let (folder, mut note) = (options.folder.join(scenario.name()), None);
         let mut on_step = |step: &str| observer.on_step(scenario, step);

@@ -113,6 +113,8 @@ pub(crate) fn events(
     events.into_iter().map(|(_, index, is_end)| (index, is_end)).collect()
 }
 
+const LOST_ON_PURPOSE: &str = "the response was lost on purpose";
+
 /// A response, with the index of its operation and the time of its arrival.
 type Arrival = (usize, Response, Instant);
 
@@ -173,6 +175,12 @@ impl Recorder {
         self.last_number
     }
 
+    /// How many responses were withheld from their clients.
+    pub(crate) fn lost_count(&self) -> u64 {
+        self.operations.iter().filter(|operation| operation.response == LOST_ON_PURPOSE).count()
+            as u64
+    }
+
     /// From now on, a response to a read with this wording means that the key has no value.
     pub(crate) fn learn_missing(&mut self, words: Vec<String>) {
         let alike = self.operations.iter_mut().filter(|it| wording(&it.response) == words);
@@ -213,8 +221,7 @@ impl Recorder {
             let mut response = client.call(&call);
             drop(client);
             if is_lost && matches!(response.outcome, Outcome::Done(_)) {
-                (response.outcome, response.text) =
-                    (Outcome::Unknown, "the response was lost on purpose".to_owned());
+                (response.outcome, response.text) = (Outcome::Unknown, LOST_ON_PURPOSE.to_owned());
             }
             let _ = arrivals.send((index, response, Instant::now()));
         });

@@ -69,6 +69,10 @@ pub struct Fault {
     pub began: Duration,
     /// When it was repaired.
     pub ended: Option<Duration>,
+    /// False until there is evidence that it has affected a node, such as data that a partition has stopped.
+    pub has_effect: bool,
+    /// How much impact the faults of its kind had had when it began.
+    pub(crate) earlier_impact: u64,
     /// For a power cut, the files that have lost bytes, each with the index of its node.
     pub losses: Vec<(usize, Loss)>,
 }

@@ -18,7 +18,7 @@ pub enum Scenario {
     LeaderCutOff,
     /// All nodes are killed at once, and started again.
     RestartAll,
-    /// The leader loses power, and later all nodes do.
+    /// The leader loses power, and later all nodes do, also after long stretches of writes.
     PowerCut,
     /// Combinations of all faults, in a random order, until the time is up.
     Random,
@@ -152,14 +152,14 @@ fn restart_all(trial: &mut Trial<'_>) -> Step {
     trial.read_without_writing()
 }
 
-/// A cut may lose only a single write, which a later one hides. So all nodes get two.
+/// A cut may lose only a single write, which a later one hides. So all nodes get two, however little time there is.
 fn cut_power_of_one_and_all(trial: &mut Trial<'_>) -> Step {
     cut_power_of_leader(trial)?;
     for _ in 0..2 {
         trial.recover()?;
         cut_power_of_all(trial)?;
     }
-    Ok(())
+    trial.cut_power_after_stretches()
 }
 
 fn cut_power_of_leader(trial: &mut Trial<'_>) -> Step {

@@ -8,7 +8,7 @@ use tester::{
     translate,
 };
 
-use crate::{FaultKind, Loss, Operation, Outcome, config::node_name};
+use crate::{FaultKind, Loss, LossKind, Operation, Outcome, config::node_name, disk::Moment};
 
 /// How many files of one node a story names.
 const LOSSES_MAX: usize = 3;
@@ -51,6 +51,21 @@ pub fn power_cut(nodes: &[usize]) -> Translated {
     )
 }
 
+/// Such as "n1 loses power just before a rename".
+pub(crate) fn power_cut_at(nodes: &[usize], moment: Option<Moment>) -> Translated {
+    let when = match moment {
+        None => ["", ""],
+        Some(Moment::SlowFlush) => [" just after a slow flush", " juste après un fsync lent"],
+        Some(Moment::NewFile) => [
+            " just after the first write to a file",
+            " juste après la première écriture d'un fichier",
+        ],
+        Some(Moment::BeforeRename) => [" just before a rename", " juste avant un renommage"],
+        Some(Moment::AfterRename) => [" just after a rename", " juste après un renommage"],
+    };
+    in_both(|language| format!("{}{}", power_cut(nodes).get(language), language.choose(when)))
+}
+
 /// A line for each of the largest losses of a power cut.
 #[must_use]
 pub fn losses(all: &[(usize, Loss)], language: Language) -> Vec<String> {
@@ -73,6 +88,13 @@ pub fn losses(all: &[(usize, Loss)], language: Language) -> Vec<String> {
 
 fn describe_loss(name: &str, loss: &Loss, language: Language) -> String {
     let (file, bytes, s) = (&loss.file, loss.bytes, if loss.bytes == 1 { "" } else { "s" });
+    if loss.kind == LossKind::Name {
+        return translate!(
+            language,
+            "{name} loses the new {file:?}, because its folder was not flushed",
+            "{name} perd le nouveau {file:?}, faute de fsync sur son dossier"
+        );
+    }
     let mut text = translate!(
         language,
         "{name} loses {bytes} byte{s} of {file:?}, ",
@@ -86,6 +108,10 @@ fn describe_loss(name: &str, loss: &Loss, language: Language) -> String {
         ),
         None => translate!(language, "which was never flushed", "qui n'a jamais eu de fsync"),
     };
+    if loss.kind == LossKind::TornWrite {
+        text +=
+            language.choose(["; its last write is torn", " ; sa dernière écriture est incomplète"]);
+    }
     if let Some(time) = loss.unfinished_flush.map(|time| time.as_secs_f64()) {
         text += &translate!(
             language,

@@ -49,11 +49,25 @@ enum End {
     Broken,
 }
 
+/// What a fault has done to a piece of data or to a new connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Impact {
+    /// A cut has stopped it.
+    Stopped,
+    /// It was delayed.
+    Delayed,
+    /// It was a response, and was lost.
+    Lost,
+}
+
 /// The connections that one node opens to another, with what passes over them both ways.
 #[derive(Debug, Default)]
 pub struct Direction {
     /// True if nothing passes.
     is_cut: AtomicBool,
+    cut_since: Mutex<Option<Instant>>,
+    /// One for each kind of [`Impact`].
+    impact_counts: [AtomicU64; 3],
     /// True if no new connection passes any more.
     is_removed: AtomicBool,
     delay_us: AtomicU64,
@@ -87,7 +101,37 @@ impl Direction {
         // With the lock, nobody begins to wait between the change and the signal.
         let _connections = self.connections();
         self.is_cut.store(is_cut, Ordering::Relaxed);
+        let mut since = self.cut_since.lock().unwrap_or_else(PoisonError::into_inner);
+        *since = is_cut.then(|| since.unwrap_or_else(Instant::now));
         self.restored.notify_all();
+    }
+
+    /// True if a cut has lasted so long. The caller then refuses a new connection, which counts as stopped.
+    pub fn refuse_if_cut_for(&self, duration: Duration) -> bool {
+        let since = *self.cut_since.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_refused = since.is_some_and(|since| since.elapsed() >= duration);
+        if is_refused {
+            self.record(Impact::Stopped);
+        }
+        is_refused
+    }
+
+    /// Counts a datagram that passes no proxy. False if the caller must drop it.
+    pub fn admit_datagram(&self, bytes: u64) -> bool {
+        if self.is_cut() {
+            self.record(Impact::Stopped);
+            return false;
+        }
+        self.passed_bytes.fetch_add(bytes, Ordering::Relaxed);
+        true
+    }
+
+    fn record(&self, impact: Impact) {
+        self.impact_counts[impact as usize].fetch_add(1, Ordering::Relaxed);
+    }
+
+    pub(crate) fn impact_count(&self, impact: Impact) -> u64 {
+        self.impact_counts[impact as usize].load(Ordering::Relaxed)
     }
 
     /// Sets how long data is on its way, for existing and new connections.
@@ -229,6 +273,9 @@ impl Direction {
                 }
             });
             let end = on_the_way.into_iter().find_map(|(sent, piece): (Instant, Vec<u8>)| {
+                if !self.delay().is_zero() {
+                    self.record(Impact::Delayed);
+                }
                 thread::sleep(self.delay().saturating_sub(sent.elapsed()));
                 self.pass(&piece, to, way)
             });
@@ -265,11 +312,15 @@ impl Direction {
             && interval > 0
             && self.response_count.fetch_add(1, Ordering::Relaxed).is_multiple_of(interval);
         self.passed_bytes.fetch_add(piece.len() as u64, Ordering::Relaxed);
+        if is_lost {
+            self.record(Impact::Lost);
+        }
         (is_lost || to.write_all(piece).is_err()).then_some(End::Broken)
     }
 
     /// Waits while the direction is cut. True if an open connection continues afterwards.
     fn outlasts_cut(&self) -> bool {
+        self.record(Impact::Stopped);
         let cut_at = Instant::now();
         let waiting = self.restored.wait_while(self.connections(), |_| self.is_cut());
         drop(waiting);
@@ -280,6 +331,9 @@ impl Direction {
     /// before.
     fn wait_for_link(&self, sender: &TcpStream) -> Option<Vec<u8>> {
         let (mut connections, mut early) = (self.connections(), Vec::new());
+        if self.is_cut() {
+            self.record(Impact::Stopped);
+        }
         while self.is_cut() {
             let waited = self.restored.wait_timeout(connections, POLL_INTERVAL);
             (connections, _) = waited.unwrap_or_else(PoisonError::into_inner);

@@ -9,6 +9,7 @@
 mod direction;
 mod limit;
 mod network;
+mod routes;
 mod tap;
 
 use std::{
@@ -19,9 +20,10 @@ use std::{
     time::Duration,
 };
 
-pub use direction::Direction;
+pub use direction::{Direction, Impact};
 use limit::ConnectionLimit;
 pub use network::{ExcessConnections, Network};
+pub use routes::Routes;
 pub use tap::{Fate, Inspector, Tap};
 
 /// While no file descriptor is free, accepting fails at once. Without this pause it would occupy a processor.
@@ -38,6 +40,7 @@ pub struct Link {
     pub port: u16,
     /// Cuts or delays the link.
     pub direction: Arc<Direction>,
+    address: SocketAddr,
     limit: Arc<ConnectionLimit>,
 }
 
@@ -55,7 +58,7 @@ impl Link {
     /// # Errors
     /// If there is no free port.
     pub fn open_with(to: u16, direction: Arc<Direction>) -> io::Result<Self> {
-        Self::listen(0, (Ipv4Addr::LOCALHOST, to).into(), direction, None, |_| None)
+        Self::listen(loopback(0), loopback(to), direction, None, |_| None)
     }
 
     /// Opens a link from a given port of this machine to any address.
@@ -63,7 +66,7 @@ impl Link {
     /// # Errors
     /// If the port is in use.
     pub fn open_at(port: u16, to: SocketAddr) -> io::Result<Self> {
-        Self::listen(port, to, Arc::default(), None, |_| None)
+        Self::listen(loopback(port), to, Arc::default(), None, |_| None)
     }
 
     /// Opens a port of a network. A connection belongs to `direction` unless `choose` names another.
@@ -73,26 +76,21 @@ impl Link {
         network_limit: &Arc<ConnectionLimit>,
         choose: impl Fn(&TcpStream) -> Option<Arc<Direction>> + Send + Sync + 'static,
     ) -> io::Result<Self> {
-        Self::listen(
-            0,
-            (Ipv4Addr::LOCALHOST, to).into(),
-            direction,
-            Some(Arc::clone(network_limit)),
-            choose,
-        )
+        Self::listen(loopback(0), loopback(to), direction, Some(Arc::clone(network_limit)), choose)
     }
 
     fn listen(
-        port: u16,
+        address: SocketAddr,
         to: SocketAddr,
         direction: Arc<Direction>,
         network_limit: Option<Arc<ConnectionLimit>>,
         choose: impl Fn(&TcpStream) -> Option<Arc<Direction>> + Send + Sync + 'static,
     ) -> io::Result<Self> {
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))?;
+        let listener = TcpListener::bind(address)?;
+        let address = listener.local_addr()?;
         let limit = ConnectionLimit::new(PORT_CONNECTIONS_MAX);
         let limits: Vec<_> = [Arc::clone(&limit)].into_iter().chain(network_limit).collect();
-        let link = Self { port: listener.local_addr()?.port(), direction, limit };
+        let link = Self { port: address.port(), direction, address, limit };
         let direction = Arc::clone(&link.direction);
         let choose = Arc::new(choose);
         thread::Builder::new().spawn(move || {
@@ -116,11 +114,15 @@ impl Link {
     }
 }
 
+fn loopback(port: u16) -> SocketAddr {
+    (Ipv4Addr::LOCALHOST, port).into()
+}
+
 impl Drop for Link {
     fn drop(&mut self) {
         self.direction.remove();
         // This connection wakes the thread that accepts.
-        let _ = TcpStream::connect_timeout(&(Ipv4Addr::LOCALHOST, self.port).into(), WAKE_TIMEOUT);
+        let _ = TcpStream::connect_timeout(&self.address, WAKE_TIMEOUT);
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::{fmt, io, net::TcpStream, sync::Arc, time::Duration};
 
-use crate::{ConnectionLimit, Direction, Link, Tap};
+use crate::{ConnectionLimit, Direction, Impact, Link, Routes, Tap};
 
 /// How many connections a network carries at a time. Each has two threads, and some Macs allow a process only 2,048.
 const CONNECTIONS_MAX: usize = 900;
@@ -23,6 +23,14 @@ pub struct ExcessConnections {
 /// Names the node that has opened a connection.
 type FindSender = Arc<dyn Fn(&TcpStream) -> Option<usize> + Send + Sync>;
 
+/// Which proxies a port of a node gets.
+enum Layout {
+    PerLink,
+    PerNode(FindSender),
+    /// None until a connection asks [`Routes`] for one.
+    OnDemand,
+}
+
 /// The links between all nodes.
 pub struct Network {
     /// One row for each sender. Where sender and receiver are the same, it has the connections of unknown senders.
@@ -31,8 +39,8 @@ pub struct Network {
     ports: Vec<Vec<Vec<u16>>>,
     links: Vec<Link>,
     limit: Arc<ConnectionLimit>,
-    /// With this, there is a proxy for each receiver instead of each link.
-    find_sender: Option<FindSender>,
+    layout: Layout,
+    routes: Arc<Routes>,
 }
 
 impl fmt::Debug for Network {
@@ -42,13 +50,14 @@ impl fmt::Debug for Network {
 }
 
 impl Network {
-    fn new(ports: &[u16], find_sender: Option<FindSender>) -> io::Result<Self> {
+    fn new(ports: &[u16], layout: Layout) -> io::Result<Self> {
         let row = |_| ports.iter().map(|_| Arc::default()).collect();
-        let directions = ports.iter().map(row).collect();
+        let directions: Vec<Vec<_>> = ports.iter().map(row).collect();
         let limit =
             ConnectionLimit::new(CONNECTIONS_MAX.max(CONNECTIONS_PER_LINK * ports.len().pow(2)));
+        let routes = Arc::new(Routes::new(directions.clone(), Arc::clone(&limit)));
         let mut network =
-            Self { directions, ports: Vec::new(), links: Vec::new(), limit, find_sender };
+            Self { directions, ports: Vec::new(), links: Vec::new(), limit, layout, routes };
         network.add_proxies(ports)?;
         Ok(network)
     }
@@ -59,7 +68,7 @@ impl Network {
     /// # Errors
     /// If there is no free port.
     pub fn per_link(ports: &[u16]) -> io::Result<Self> {
-        Self::new(ports, None)
+        Self::new(ports, Layout::PerLink)
     }
 
     /// A proxy for each receiver, which so has one address for all. `find_sender` names the node that has opened a
@@ -71,7 +80,19 @@ impl Network {
         ports: &[u16],
         find_sender: impl Fn(&TcpStream) -> Option<usize> + Send + Sync + 'static,
     ) -> io::Result<Self> {
-        Self::new(ports, Some(Arc::new(find_sender)))
+        Self::new(ports, Layout::PerNode(Arc::new(find_sender)))
+    }
+
+    /// The nodes are given each other's real ports. The caller redirects their connections to [`Self::routes`].
+    #[must_use]
+    pub fn on_demand(ports: &[u16]) -> Self {
+        Self::new(ports, Layout::OnDemand).expect("no port is opened yet")
+    }
+
+    /// Opens proxies to any address. The faults of a link affect them too.
+    #[must_use]
+    pub fn routes(&self) -> Arc<Routes> {
+        Arc::clone(&self.routes)
     }
 
     /// Adds proxies for one more port of each node. The faults of a link affect all its ports.
@@ -80,10 +101,15 @@ impl Network {
     /// If there is no free port.
     pub fn add_proxies(&mut self, ports: &[u16]) -> io::Result<()> {
         let mut reached = vec![ports.to_vec(); ports.len()];
+        if matches!(self.layout, Layout::OnDemand) {
+            self.ports.push(reached);
+            return Ok(());
+        }
         for (to, port) in ports.iter().enumerate() {
             let mut column: Vec<_> =
                 self.directions.iter().map(|row| Arc::clone(&row[to])).collect();
-            if let Some(find_sender) = self.find_sender.clone() {
+            if let Layout::PerNode(find_sender) = &self.layout {
+                let find_sender = Arc::clone(find_sender);
                 let unknown = std::mem::take(&mut column[to]);
                 let choose = move |stream: &TcpStream| column.get(find_sender(stream)?).cloned();
                 let link = Link::open_in_network(*port, unknown, &self.limit, choose)?;
@@ -174,13 +200,19 @@ impl Network {
         self.between(|from, to| from == node || to == node).map(Direction::passed_bytes).sum()
     }
 
+    /// How often the faults have had this impact so far, on all links.
+    #[must_use]
+    pub fn impact_count(&self, impact: Impact) -> u64 {
+        self.between(|_, _| true).map(|direction| direction.impact_count(impact)).sum()
+    }
+
     /// The node with the most open connections, while a port or the whole network has no room for more.
     ///
     /// This is the present state. A correct node can reach a limit for a moment, with a burst of requests.
     #[must_use]
     pub fn excess_connections(&self) -> Option<ExcessConnections> {
         let mut limits = self.links.iter().map(|link| &link.limit).chain([&self.limit]);
-        if !limits.any(|limit| limit.is_nearly_reached()) {
+        if !limits.any(|limit| limit.is_nearly_reached()) && !self.routes.has_nearly_full_proxy() {
             return None;
         }
         let senders = (0..self.directions.len()).map(|node| {

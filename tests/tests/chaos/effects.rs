@@ -63,10 +63,47 @@ fn a_time_that_ends_the_wait_for_a_takeover_is_no_pass() {
 fn copies_that_avoid_the_proxies_make_a_cut_undecided() {
     // The sidecar sends some bytes through a proxy, and only the cut's own writes show the bypass.
     let keys = "failover = '4s'\nmodel = 'eventual'\nenv.LOCAL_READS = 1\npeer = '127.0.0.1:{client_port}'
-        sidecars = 'python3 toy_cluster.py {name} {spare_port} {n1.spare_address}'\nports = ['spare']";
+        sidecars = 'python3 toy_cluster.py {name} {spare_port} {n1.spare_address}'\nports = ['spare']
+        intercept = false";
     let result = cluster(keys).run(&CUT);
     assert_says(&result, 4, "The cut has not isolated n");
     assert_says(&result, 4, "These requests were on different sides of it");
+}
+
+#[test]
+#[ignore = "needs seccomp: `cargo xtask ci --only real` runs it"]
+fn short_connections_to_a_real_port_are_cut() {
+    let result = cluster("env.TAKEOVER = 6\npeer = 'localhost:{client_port}'").run(&CUT);
+    assert_says(&result, 1, "n2 took over");
+}
+
+#[test]
+#[ignore = "needs seccomp: `cargo xtask ci --only real` runs it"]
+fn a_node_that_fills_the_proxies_is_named() {
+    let keys = "ports = ['spare']\nsidecars = 'python3 hoarder.py {name} {n1.spare_port}'\nready.command = 'false'";
+    assert_says(&cluster(keys).run(&CUT), 4, "n2 has opened ");
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn random_passes_only_after_each_kind_of_fault() {
+    let keys = "failover = false\nfaults = ['pause', 'partition', 'delay', 'lose-response']";
+    let briefly = ["--scenario", "random", "--time", "6s"];
+    // A long `recovery` lets the run exceed its time.
+    let result = cluster(keys).run(&briefly);
+    assert_says(&result, 0, "1 pause, 1 partition, 1 delay, 1 lose-response");
+    assert_says(&Setup::new(&format!("{keys}\n{CLUSTER}")).run(&briefly), 4, "The time was up");
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn a_cut_that_stops_nothing_is_undecided() {
+    // Only this one request passes a proxy, and the copy serves no read that could show the bypass.
+    let keys = r#"intercept = false
+        failover = '1s'
+        peer = '127.0.0.1:{client_port}'
+        node.n2.prepare = "curl --noproxy '*' http://{n1.address}/role""#;
+    assert_says(&cluster(keys).run(&CUT), 4, "The fault `partition` has affected no message");
 }
 
 #[test]

@@ -6,7 +6,7 @@ use harness::{CommandResult, foreign, require_program};
 use rustix::process::getuid;
 use serde_json::Value;
 
-use super::{PATIENT, Setup, findings, finish, repository};
+use super::{PATIENT, Setup, assert_says, findings, finish, repository};
 
 pub(super) const PLANTED: &str = "\
 command = 'python3 planted_store.py --name {name} --port {port} --peers {peers} --data {folder} MISTAKE'
@@ -130,13 +130,11 @@ fn replicas_and_shards_that_are_cut_off_lose_writes_or_serve_old_ones() {
 }
 
 #[test]
-#[ignore = "needs Redis: `cargo xtask ci --only real` runs it"]
-fn redis_cluster_does_not_pass_if_it_replicates_around_the_proxies() {
-    let text = example("redis-cluster")
-        .replace("--cluster-announce-port {announced_port}", "--cluster-node-timeout 2000");
-    let result = run_with_servers(&format!("{PATIENT}{text}"), &["--scenario", "leader-cut-off"]);
-    assert!(result.code == Some(1) || result.stdout.contains("without a proxy"), "{result:?}");
-    assert_ne!(result.code, Some(0));
+#[ignore = "needs etcd: `cargo xtask ci --only real` runs it"]
+fn without_interception_a_proxy_for_each_node_partitions_etcd() {
+    require_program("etcd");
+    let setup = Setup::new(&format!("{PATIENT}intercept = false\n{}", example("etcd")));
+    assert_says(&setup.run(&["--scenario", "leader-cut-off"]), 0, "took over after");
 }
 
 #[test]

@@ -6,7 +6,7 @@ use super::{
     findings,
 };
 
-const POWER_CUT: [&str; 2] = ["--scenario", "power-cut"];
+const POWER_CUT: [&str; 4] = ["--scenario", "power-cut", "--time", "15s"];
 
 /// Files for servers that may lose an acknowledged write.
 fn careless_servers() -> Vec<String> {
@@ -69,6 +69,62 @@ fn a_response_before_the_flush_is_told_with_the_write_the_file_and_its_last_flus
     }
 }
 
+const DISK_FAULTS: &str = "disk-faults = ['unflushed-folder', 'torn-write']";
+
+fn log_store(mistake: &str, keys: &str) -> String {
+    format!(
+        "{PATIENT}{keys}\ncommand = 'python3 log_store.py {{port}} {{folder}} {mistake}'\nnodes = 1\n\
+         [client]\nprotocol = 'lines'\nwrite = '{{key}} {{value}}'\nread = '{{key}}'\nmissing = ['none']\n\
+         fields.value = 'words.0'"
+    )
+}
+
+#[test]
+#[ignore = "needs seccomp: `cargo xtask ci --only real` runs it"]
+fn a_power_cut_that_cannot_reach_the_data_is_undecided() {
+    let result = Setup::new(&log_store("mmap", "")).run(&POWER_CUT);
+    assert_says(&result, 4, "could not drop anything from \"log-000001\"");
+    assert!(result.stdout.lines().last().unwrap().contains("mmap"), "{result:?}");
+    let result = run_with_servers(&log_store("outside", ""), &POWER_CUT);
+    let report: serde_json::Value = serde_json::from_str(&result.stdout).unwrap();
+    assert!(report["reason"].as_str().unwrap().contains("outside the node's {folder}"), "{report}");
+}
+
+#[test]
+#[ignore = "needs seccomp: `cargo xtask ci --only real` runs it"]
+fn a_read_only_file_does_not_escape_the_power_cut_of_an_ordinary_user() {
+    let result = run_with_servers(&log_store("read-only", ""), &POWER_CUT);
+    assert_says(&result, 1, "which was never flushed");
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn mistakes_in_snapshots_and_in_group_commit_are_reached() {
+    for mistake in
+        ["unflushed-snapshot", "snapshot-in-place", "delete-before-rename", "joins-running-flush"]
+    {
+        let result =
+            Setup::new(&log_store(mistake, "")).run(&["--scenario", "power-cut", "--time", "2m"]);
+        assert_says(&result, 1, "n1 loses power");
+    }
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn folders_and_torn_writes_matter_only_on_request() {
+    let run = |mistake, keys| Setup::new(&log_store(mistake, keys)).run(&POWER_CUT);
+    run("none", DISK_FAULTS).success();
+    run("unflushed-folder", "").success();
+    run("torn-write", "").success();
+    assert_says(&run("unflushed-folder", DISK_FAULTS), 1, "because its folder was not flushed");
+    let result = run("torn-write", DISK_FAULTS);
+    for text in
+        ["n1 was restarting after the power cut at ", "of \"log-0", "its last write is torn"]
+    {
+        assert_says(&result, 1, text);
+    }
+}
+
 /// A process can have only one seccomp listener, so a run within a node of another run cannot have its own.
 #[test]
 #[ignore = "needs seccomp: `cargo xtask ci --only real` runs it"]
@@ -78,6 +134,6 @@ fn a_power_cut_that_the_system_does_not_allow_is_reported_as_not_injected() {
         "archipel chaos --scenario power-cut --out {folder}/{port}",
     );
     let result = Setup::new(&format!("{PATIENT}{text}")).run(&POWER_CUT);
-    assert_says(&result, 2, "skipped, the fault was not injected: it needs Linux 5.19");
+    assert_says(&result, 2, "skipped, the fault was not injected: another seccomp listener");
     assert_says(&result, 2, "Undecided");
 }

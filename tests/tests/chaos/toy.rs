@@ -27,7 +27,8 @@ fn payments() -> Setup {
 #[test]
 fn a_lost_write_is_told_with_its_requests_its_fault_and_the_log() {
     let setup = toy("PUT /", "PUT /moved/");
-    let result = setup.run(&["--scenario", "no-fault,leader-cut-off,restart-all"]);
+    let result =
+        setup.run(&["--scenario", "no-fault,leader-cut-off,restart-all", "--junit", "report.xml"]);
     assert_eq!(result.code, Some(1), "{result:?}");
     let mut rest = result.stdout.as_str();
     for text in [
@@ -44,6 +45,12 @@ fn a_lost_write_is_told_with_its_requests_its_fault_and_the_log() {
         rest = rest.split_once(text).unwrap_or_else(|| panic!("{text}: {}", result.stdout)).1;
     }
     assert!(!result.stdout.contains('\x1b'));
+    let list_cases = "import xml.etree.ElementTree as xml\n\
+                      for case in xml.parse('report.xml').iter('testcase'): print(case.get('name'), case[0].tag)";
+    let cases = harness::run(
+        harness::command("python3").args(["-c", list_cases]).current_dir(setup.0.path()),
+    );
+    assert_says(&cases, 0, "no-fault system-out\nleader-cut-off skipped\nrestart-all failure");
     let saved = setup.0.join("cluster-results/restart-all");
     let page = fs::read_to_string(saved.join("timeline.html")).unwrap();
     assert!(
@@ -89,6 +96,7 @@ fn a_wrong_file_is_no_violation() {
     );
     let setup = Setup::new("");
     assert_says(&setup.run(&["--init"]), 2, "cluster.toml was not written");
+    assert_says(&setup.run(&["--junit", "cluster.toml"]), 2, "would replace cluster.toml");
     setup.run(&["--init", "new.toml"]).success();
     assert_says(&setup.run(&["new.toml"]), 2, "server.py");
 }

@@ -8,11 +8,11 @@ mod senders;
 mod task;
 
 use std::{
-    collections::BTreeSet,
     fs,
     io::{self, PipeWriter},
     path::{Path, PathBuf},
     process::{Command, ExitStatus, Stdio},
+    sync::Arc,
     time::{Duration, Instant},
 };
 
@@ -21,12 +21,7 @@ use runner::{FairClock, Process, ScratchFolder, find_on_path};
 
 pub use self::logs::log_excerpt;
 pub use self::power::Unflushed;
-pub(crate) use self::{
-    logs::Log,
-    placeholders::identity,
-    senders::{DirectConnection, can_find_senders},
-    task::Task,
-};
+pub(crate) use self::{logs::Log, placeholders::identity, task::Task};
 use self::{
     ports::{FOR_CLIENTS, FOR_PEERS, Ports},
     senders::Senders,
@@ -34,6 +29,7 @@ use self::{
 use crate::{
     config::{ClusterConfig, NodeConfig, Proxy, node_name},
     disk::Disk,
+    intercept::{Router, Supervisor},
 };
 
 struct Node {
@@ -41,7 +37,9 @@ struct Node {
     processes: Vec<Process>,
     log: Log,
     /// Only in a cluster whose power can be cut.
-    disk: Option<Disk>,
+    disk: Option<Arc<Disk>>,
+    /// Only if it has a disk, or its connections are redirected.
+    supervisor: Option<Supervisor>,
 }
 
 /// Where clients reach the nodes.
@@ -79,6 +77,8 @@ pub struct Cluster {
     nodes: Vec<Node>,
     /// The proxies between the nodes.
     pub network: Network,
+    /// Only if the connections are redirected.
+    router: Option<Arc<Router>>,
     clock: FairClock,
     senders: Senders,
     ports: Ports,
@@ -98,7 +98,8 @@ impl Cluster {
             ports.get(if config.has_peer_port(node) { FOR_PEERS } else { FOR_CLIENTS }, node)
         };
         let for_peers: Vec<u16> = (0..count).map(for_peers).collect();
-        let mut network = match config.proxy {
+        let mut network = match config.layout() {
+            Proxy::Redirected => Network::on_demand(&for_peers),
             Proxy::PerLink => Network::per_link(&for_peers)?,
             Proxy::PerNode => {
                 let senders = senders.clone();
@@ -110,6 +111,10 @@ impl Cluster {
                 &(0..count).map(|node| ports.get(FOR_PEERS + number, node)).collect::<Vec<_>>(),
             )?;
         }
+        let router = match config.layout() {
+            Proxy::Redirected => Some(Arc::new(Router::new(&network)?)),
+            Proxy::PerLink | Proxy::PerNode => None,
+        };
         fs::create_dir_all(logs)?;
         let mut nodes = Vec::new();
         for name in (0..count).map(node_name) {
@@ -118,9 +123,19 @@ impl Cluster {
                 processes: Vec::new(),
                 log: Log::create(logs, &name, began)?,
                 disk: None,
+                supervisor: None,
             });
         }
-        Ok(Self { config, nodes, network, clock: FairClock::default(), senders, ports, data })
+        Ok(Self {
+            config,
+            nodes,
+            network,
+            router,
+            clock: FairClock::default(),
+            senders,
+            ports,
+            data,
+        })
     }
 
     /// Where clients reach the nodes.
@@ -207,9 +222,9 @@ impl Cluster {
         !self.ports.is_free(node) && self.is_listening(node)
     }
 
-    /// The open connections between nodes that pass no proxy, as far as this system tells.
-    pub(crate) fn direct_connections(&self) -> BTreeSet<DirectConnection> {
-        self.senders.direct_connections()
+    /// Describes traffic between nodes that was seen, but could not be redirected.
+    pub(crate) fn bypass(&self) -> Option<&str> {
+        self.router.as_ref()?.bypass()
     }
 
     /// Writes the configuration files of a node.
@@ -261,13 +276,16 @@ impl Cluster {
         let commands =
             commands.map(|words| self.command(node, words)).collect::<Result<Vec<_>, _>>()?;
         for (mut command, line) in commands {
-            let (Node { processes, log, disk }, program) =
+            let (Node { processes, log, disk, supervisor }, program) =
                 (&mut self.nodes[node], command.get_program().to_owned());
             log.note(&format!("starts: {line}"));
             let spawn = |output: PipeWriter| {
                 command.stdout(output.try_clone()?).stderr(output);
-                match disk {
-                    Some(disk) => disk.start(command),
+                if supervisor.is_none() && (disk.is_some() || self.router.is_some()) {
+                    *supervisor = Some(Supervisor::new(node, self.router.clone(), disk.clone())?);
+                }
+                match supervisor {
+                    Some(supervisor) => supervisor.start(command),
                     None => Process::start_command(command),
                 }
             };

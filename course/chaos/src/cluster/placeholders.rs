@@ -25,15 +25,6 @@ impl Cluster {
         template::fill(text, value_of).expect("each placeholder has a value")
     }
 
-    /// The placeholder for a port on which a node listens.
-    pub(crate) fn placeholder_of_port(&self, node: usize, port: u16) -> Option<String> {
-        Some(match self.ports.all_of(node).position(|own| own == port)? {
-            FOR_CLIENTS => "{port}".to_owned(),
-            FOR_PEERS => "{peer_port}".to_owned(),
-            kind => format!("{{{}_port}}", self.config.ports[kind - FOR_PEERS - 1]),
-        })
-    }
-
     /// Divides a placeholder such as `bus_port` into the number of that named port, from 1, and the rest. Without the
     /// name of a port, the number is 0.
     fn split_port<'a>(&self, placeholder: &'a str) -> (usize, &'a str) {

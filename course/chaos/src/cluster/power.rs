@@ -1,9 +1,9 @@
 //! Power cuts of a cluster's nodes.
 
-use std::{io, time::Instant};
+use std::{io, sync::Arc, time::Instant};
 
 use super::Cluster;
-use crate::{Loss, disk::Disk, node_name};
+use crate::{Loss, PowerCut, disk::Disk, node_name, power_cut_obstacle};
 
 /// What a power cut has done to the unflushed writes of its nodes.
 #[derive(Debug, Default)]
@@ -20,8 +20,14 @@ impl Cluster {
     /// # Errors
     /// If this system does not allow that.
     pub fn observe_disks(&mut self, began: Instant) -> io::Result<()> {
-        for node in &mut self.nodes {
-            node.disk = Some(Disk::new(began)?);
+        if let Some(obstacle) = power_cut_obstacle() {
+            return Err(io::Error::other(obstacle));
+        }
+        for node in 0..self.nodes.len() {
+            let disk = Disk::new(&self.data_folder(node), &self.config.disk_faults, began)?;
+            self.nodes[node].disk = Some(Arc::new(disk));
+            // The next start needs a filter that reports the calls of the disk.
+            self.nodes[node].supervisor = None;
         }
         Ok(())
     }
@@ -41,14 +47,22 @@ impl Cluster {
     pub fn drop_unflushed(&self, nodes: &[usize]) -> Result<Unflushed, String> {
         let mut unflushed = Unflushed::default();
         for &node in nodes {
-            assert!(!self.is_up(node), "files are never changed under a running node");
-            let cut = self.disk(node).cut_power(&self.data_folder(node)).map_err(|error| {
-                format!("The unflushed writes of {} cannot be undone: {error}.", node_name(node))
-            })?;
+            let cut = self.cut_power(node)?;
             unflushed.losses.extend(cut.losses.into_iter().map(|loss| (node, loss)));
             unflushed.notes.extend(cut.notes);
         }
         Ok(unflushed)
+    }
+
+    pub(crate) fn cut_power(&self, node: usize) -> Result<PowerCut, String> {
+        assert!(!self.is_up(node), "files are never changed under a running node");
+        self.disk(node).cut_power().map_err(|error| {
+            format!("The unflushed writes of {} cannot be undone: {error}.", node_name(node))
+        })
+    }
+
+    pub(crate) fn disks(&self) -> impl Iterator<Item = &Disk> {
+        self.nodes.iter().filter_map(|node| node.disk.as_deref())
     }
 
     fn disk(&self, node: usize) -> &Disk {

@@ -12,7 +12,7 @@ use super::{
     file::{Any, File, Node, Text},
     number, words,
 };
-use crate::template;
+use crate::{disk::DiskFault, intercept::redirect_obstacle, template};
 
 /// The placeholders that describe a node to itself, besides those of its named ports and of the other nodes.
 const OF_NODE: [&str; 11] = [
@@ -39,6 +39,8 @@ const NAMED_PORTS_MAX: usize = 6;
 pub(crate) enum Proxy {
     PerLink,
     PerNode,
+    /// The nodes use their real addresses, and `connect` is intercepted.
+    Redirected,
 }
 
 /// How one node is started. All texts have placeholders.
@@ -68,7 +70,11 @@ pub struct ClusterConfig {
     pub preferred_ports: Vec<u16>,
     pub(crate) peer: String,
     pub(crate) separator: String,
-    pub(crate) proxy: Proxy,
+    /// True if connections are redirected where the system allows it.
+    intercepts: bool,
+    /// The proxies that the nodes are given otherwise.
+    proxy: Proxy,
+    pub(crate) disk_faults: Vec<DiskFault>,
     /// True if all nodes have a port of their own for their peers, even those whose texts do not name it.
     pub(crate) has_peer_port: bool,
     /// The names of further ports, each of which has proxies.
@@ -109,7 +115,9 @@ impl ClusterConfig {
             preferred_ports: Vec::new(),
             peer: "{address}".to_owned(),
             separator: ",".to_owned(),
+            intercepts: false,
             proxy: Proxy::PerLink,
+            disk_faults: Vec::new(),
             has_peer_port: false,
             ports: Vec::new(),
             init: Vec::new(),
@@ -139,9 +147,36 @@ impl ClusterConfig {
         Ok(Self {
             separator: file.separator.clone().map_or(config.separator, Spanned::into_inner),
             proxy: choose(file.proxy.as_ref(), &proxies)?,
+            intercepts: count > 1 && file.intercept.unwrap_or(true),
+            disk_faults: file
+                .disk_faults
+                .iter()
+                .map(|name| choose(Some(name), &DiskFault::ALL))
+                .collect::<Checked<_>>()?,
             init: commands(file.init.as_ref(), &allowed)?,
             ..config
         })
+    }
+
+    /// How the connections pass through proxies on this system.
+    pub(crate) fn layout(&self) -> Proxy {
+        if self.intercepts && redirect_obstacle().is_none() {
+            Proxy::Redirected
+        } else {
+            self.proxy
+        }
+    }
+
+    /// Says why the connections are not intercepted, although the file allows it.
+    pub(crate) fn interception_notice(&self) -> Option<String> {
+        if !self.intercepts {
+            return None;
+        }
+        Some(format!(
+            "Interception of connections is unavailable: {}. Faults reach only TCP connections to the addresses that \
+             the nodes are given, and no UDP.",
+            redirect_obstacle()?
+        ))
     }
 
     fn read_ports(&mut self, names: &[Text]) -> Checked<()> {

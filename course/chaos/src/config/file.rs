@@ -10,7 +10,7 @@ pub(super) type Text = Spanned<String>;
 pub(super) type Any = Spanned<Value>;
 
 /// The keys that are not tables, for the warning about one that stands in the wrong table.
-pub(super) const KEYS_OF_FILE: [&str; 18] = [
+pub(super) const KEYS_OF_FILE: [&str; 20] = [
     "command",
     "nodes",
     "peer",
@@ -29,6 +29,8 @@ pub(super) const KEYS_OF_FILE: [&str; 18] = [
     "recovery",
     "rate",
     "faults",
+    "disk-faults",
+    "intercept",
 ];
 pub(super) const KEYS_OF_CLIENT: [&str; 22] = [
     "protocol",
@@ -83,6 +85,9 @@ pub(super) struct File {
     pub(super) recovery: Option<Any>,
     pub(super) rate: Option<Spanned<i64>>,
     pub(super) faults: Option<Vec<Text>>,
+    #[serde(default)]
+    pub(super) disk_faults: Vec<Text>,
+    pub(super) intercept: Option<bool>,
     #[serde(default)]
     pub(super) node: BTreeMap<Text, Node>,
     pub(super) client: Option<Spanned<Client>>,

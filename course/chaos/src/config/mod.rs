@@ -110,6 +110,12 @@ impl Config {
         &self.warnings
     }
 
+    /// Says why this system cannot intercept the nodes' connections, and what follows from that.
+    #[must_use]
+    pub fn interception_notice(&self) -> Option<String> {
+        self.cluster.interception_notice()
+    }
+
     /// The number of nodes.
     #[must_use]
     pub const fn node_count(&self) -> usize {
@@ -152,10 +158,13 @@ impl Config {
                 advice.to_owned(),
             ));
         }
-        let faults = match &file.faults {
+        let mut faults: Vec<FaultKind> = match &file.faults {
             Some(names) => names.iter().map(fault_kind).collect::<Checked<_>>()?,
             None => FaultKind::ALL.into_iter().filter(|it| *it != FaultKind::PowerCut).collect(),
         };
+        if !file.disk_faults.is_empty() && !faults.contains(&FaultKind::PowerCut) {
+            faults.push(FaultKind::PowerCut);
+        }
         let client = file.client.as_ref().ok_or_else(|| {
             Mistake(0..0, "Add a table [client] that says how to send requests.".to_owned())
         })?;
@@ -322,6 +331,7 @@ mod tests {
             ("nodes = 3", "timeout = '10m1s'", "from 10ms to 10m"),
             ("nodes = 3", "workload = \"queue\"", "lease = "),
             ("nodes = 3", "faults = [\"crash\"]", "not one of \"kill\""),
+            ("nodes = 3", "disk-faults = ['torn']", "not one of \"unflushed-folder\""),
             ("nodes = 3", "node.n4.env.A = 1", "The nodes are n1, n2, n3."),
             ("nodes = 3", "model = “causal”", "typographic quotes"),
             ("nodes = 3", "ports = ['client']", "different names"),

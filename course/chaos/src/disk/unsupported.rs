@@ -1,33 +1,33 @@
 //! The systems on which the flushes of a process cannot be observed.
 
-use std::{io, path::Path, process::Command, time::Instant};
+use std::{io, path::Path, time::Instant};
 
-use runner::Process;
-
-use super::PowerCut;
-
-/// Why this system cannot simulate a power cut, if it cannot.
-#[must_use]
-pub fn power_cut_obstacle() -> Option<&'static str> {
-    Some("it needs Linux on x86-64 or ARM64")
-}
+use super::{DiskFault, Moment, PowerCut};
 
 pub(crate) enum Disk {}
 
 impl Disk {
-    pub(crate) fn new(_: Instant) -> io::Result<Self> {
+    pub(crate) fn new(_: &Path, _: &[DiskFault], _: Instant) -> io::Result<Self> {
         Err(io::ErrorKind::Unsupported.into())
-    }
-
-    pub(crate) fn start(&self, _: Command) -> io::Result<Process> {
-        match *self {}
     }
 
     pub(crate) fn stall_flushes(&self) {
         match *self {}
     }
 
-    pub(crate) fn cut_power(&self, _: &Path) -> io::Result<PowerCut> {
+    pub(crate) fn stall_at(&self, _: Moment) {
+        match *self {}
+    }
+
+    pub(crate) fn is_stalled(&self) -> bool {
+        match *self {}
+    }
+
+    pub(crate) fn take_moments(&self) -> Vec<Moment> {
+        match *self {}
+    }
+
+    pub(crate) fn cut_power(&self) -> io::Result<PowerCut> {
         match *self {}
     }
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use fault_proxy::Impact;
 use tester::language::Translated;
 
 use super::{Step, Stop, Trial};
@@ -14,8 +15,6 @@ use crate::{
 
 /// Of so many responses between nodes, one is lost.
 const LOSS_INTERVAL: u64 = 5;
-/// How long the flushes stall before a power cut: time for a few writes, but too little for most election timeouts.
-const STALL_MS: u64 = 300;
 
 impl Trial<'_> {
     pub(crate) fn all_but(&self, excluded: &[usize]) -> Vec<usize> {
@@ -31,7 +30,7 @@ impl Trial<'_> {
         nodes
     }
 
-    fn record(&mut self, kind: FaultKind, nodes: &[usize], text: Translated) {
+    pub(super) fn record(&mut self, kind: FaultKind, nodes: &[usize], text: Translated) {
         (self.on_step)(&text.english);
         self.faults.push(Fault {
             kind,
@@ -39,12 +38,51 @@ impl Trial<'_> {
             text,
             began: self.began.elapsed(),
             ended: None,
+            // If a node survives its kill, the trial ends as undecided.
+            has_effect: matches!(kind, Kill | KillAll | PowerCut),
+            earlier_impact: self.impact_of(kind),
             losses: Vec::new(),
         });
     }
 
+    /// How often the faults of this kind have affected any data so far.
+    fn impact_of(&self, kind: FaultKind) -> u64 {
+        let network = &self.cluster.network;
+        match kind {
+            Partition => network.impact_count(Impact::Stopped),
+            Delay => network.impact_count(Impact::Delayed),
+            LoseResponse => network.impact_count(Impact::Lost) + self.recorder.lost_count(),
+            Kill | KillAll | Pause | PowerCut => 0,
+        }
+    }
+
+    /// Looks for evidence that the open faults have taken effect.
+    pub(super) fn note_effects(&mut self) {
+        for index in 0..self.faults.len() {
+            let fault = &self.faults[index];
+            if fault.ended.is_some() {
+                continue;
+            }
+            let has_effect = if fault.kind == Pause {
+                let mut during = self
+                    .recorder
+                    .operations
+                    .iter()
+                    .rev()
+                    .take_while(|request| request.began > fault.began);
+                during.any(|request| {
+                    fault.nodes.contains(&request.node) && request.result().is_none()
+                })
+            } else {
+                self.impact_of(fault.kind) > fault.earlier_impact
+            };
+            self.faults[index].has_effect |= has_effect;
+        }
+    }
+
     /// Ends the open faults that are chosen, and returns their nodes.
     fn end(&mut self, is_chosen: impl Fn(&Fault) -> bool) -> Vec<usize> {
+        self.note_effects();
         let (now, mut nodes) = (self.began.elapsed(), Vec::new());
         for fault in self.faults.iter_mut().filter(|it| it.ended.is_none() && is_chosen(it)) {
             fault.ended = Some(now);
@@ -62,22 +100,7 @@ impl Trial<'_> {
         self.recorder.interrupt(nodes);
     }
 
-    /// The last flushes before the cut never return. Otherwise, a node that responds just before it flushes would lose
-    /// that write only if the cut came within the same millisecond.
-    pub(crate) fn cut_power(&mut self, nodes: &[usize]) -> Step {
-        nodes.iter().for_each(|node| self.cluster.stall_flushes(*node));
-        self.wait(STALL_MS)?;
-        self.record(PowerCut, nodes, sentences::power_cut(nodes));
-        self.cluster.kill(nodes);
-        self.recorder.interrupt(nodes);
-        nodes.iter().try_for_each(|node| self.require_killed(*node))?;
-        let unflushed = self.cluster.drop_unflushed(nodes).map_err(Stop::Undecided)?;
-        self.faults.last_mut().expect("it is recorded").losses = unflushed.losses;
-        self.notes.extend(unflushed.notes);
-        Ok(())
-    }
-
-    fn require_killed(&self, node: usize) -> Step {
+    pub(super) fn require_killed(&self, node: usize) -> Step {
         if self.is_warm && !self.config.is_trusted && self.cluster.has_survivor(node) {
             return Err(Stop::Undecided(format!(
                 "{} was killed, but its port still accepts connections, so the kill shows nothing. Its server must be \
@@ -128,7 +151,6 @@ impl Trial<'_> {
 
     /// Separates these nodes from the others, in place of any earlier partition.
     pub(crate) fn cut_off(&mut self, nodes: &[usize]) {
-        self.inspect_cut();
         let is_replacement = !self.end(|fault| fault.kind == Partition).is_empty();
         let text = sentences::cut_off(nodes, &self.all_but(nodes), is_replacement);
         self.record(Partition, nodes, text);
@@ -153,7 +175,6 @@ impl Trial<'_> {
     }
 
     pub(crate) fn heal(&mut self) {
-        self.inspect_cut();
         self.end(|fault| matches!(fault.kind, Partition | Delay | LoseResponse));
         self.cluster.network.heal();
     }

@@ -2,7 +2,7 @@
 //! So a node that lets requests hang still gets new ones.
 
 use std::{
-    collections::VecDeque,
+    collections::{BTreeSet, VecDeque},
     time::{Duration, Instant},
 };
 
@@ -31,10 +31,28 @@ const LATENESS_MAX: Duration = Duration::from_millis(500);
 /// How glibc and macOS, musl, Node and Windows say that a port is in use.
 const PORT_IN_USE: [&str; 4] =
     ["address already in use", "address in use", "eaddrinuse", "one usage of each socket address"];
+/// How many times the usual rate a stretch has, with bulk writes and with the workload's usual requests.
+const BULK_SPEEDUP: u32 = 20;
+const USUAL_SPEEDUP: u32 = 3;
+/// The most open requests at one node during a stretch. So a slow server sets the pace.
+const OPEN_IN_BULK_MAX: usize = 4;
+/// A correct node may fill the proxies for a moment, with a burst of requests.
+const EXCESS_TIME_MAX: Duration = Duration::from_secs(3);
+
+/// Which requests are sent.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Mix {
+    Usual,
+    ReadsOnly,
+    /// Many writes, for a stretch before a power cut.
+    Bulk,
+}
 
 pub(super) struct Load {
     pub(super) is_on: bool,
-    is_read_only: bool,
+    pub(super) mix: Mix,
+    /// Since when a node has had more connections than the proxies carry.
+    excess_since: Option<Instant>,
     next_request: Instant,
     next_tick: Instant,
     /// What each node had sent and received at the latest ticks.
@@ -47,7 +65,8 @@ impl Load {
     pub(super) const fn new(now: Instant) -> Self {
         Self {
             is_on: false,
-            is_read_only: false,
+            mix: Mix::Usual,
+            excess_since: None,
             next_request: now,
             next_tick: now,
             traffic: VecDeque::new(),
@@ -77,9 +96,9 @@ impl Trial<'_> {
             trial.recorder.operations[first..].iter().filter(|it| it.result().is_some()).count()
                 >= 8
         };
-        self.load.is_read_only = true;
+        self.load.mix = Mix::ReadsOnly;
         self.wait_until(self.election_deadline(), has_read)?;
-        self.load.is_read_only = false;
+        self.load.mix = Mix::Usual;
         Ok(())
     }
 
@@ -134,16 +153,28 @@ impl Trial<'_> {
         // Nodes that are starting need the processors.
         let rate = if self.is_warm { self.config.rate } else { self.config.rate.div_ceil(4) };
         let gap_us = 1_000_000 / (u64::from(rate) * count);
-        self.load.next_request = now + Duration::from_micros(self.rng.below(2 * gap_us));
+        let mut gap = Duration::from_micros(self.rng.below(2 * gap_us));
         let node = self.rng.below(count) as usize;
-        if self.can_send(node, OPEN_MAX) {
-            let requests = match self.load.is_read_only {
-                true => self.workload.recent_read(&mut self.rng).into_iter().collect(),
-                false => self.workload.requests(node, &mut self.rng),
-            };
-            for request in requests {
-                self.send(node, request);
+        let requests = match self.load.mix {
+            Mix::Bulk if !self.can_send(node, OPEN_IN_BULK_MAX) => {
+                gap /= BULK_SPEEDUP;
+                Vec::new()
             }
+            Mix::Bulk => {
+                let write = self.workload.bulk_write();
+                gap /= if write.is_some() { BULK_SPEEDUP } else { USUAL_SPEEDUP };
+                write.map_or_else(
+                    || self.workload.requests(node, &mut self.rng),
+                    |write| vec![write],
+                )
+            }
+            _ if !self.can_send(node, OPEN_MAX) => Vec::new(),
+            Mix::ReadsOnly => self.workload.recent_read(&mut self.rng).into_iter().collect(),
+            Mix::Usual => self.workload.requests(node, &mut self.rng),
+        };
+        self.load.next_request = now + gap;
+        for request in requests {
+            self.send(node, request);
         }
     }
 
@@ -188,17 +219,20 @@ impl Trial<'_> {
             let own = trial.recorder.open.iter().filter(|(index, _)| *index >= first);
             own.filter(|(_, at)| node.is_none_or(|node| node == *at)).count()
         };
+        // A node that lets one of them hang would otherwise hold up all the rest.
+        let mut hung = BTreeSet::new();
+        let mut oldest_open = first;
         for (node, request) in requests {
-            // A node that lets one of them hang would otherwise hold up all the rest.
-            let has_hung = |trial: &Self| {
-                let mut own =
-                    trial.recorder.operations[first..].iter().filter(|it| it.node == node);
-                own.any(|it| it.ended.is_some_and(|end| end - it.began >= trial.config.timeout))
-            };
             self.wait_until(self.deadline, |trial| {
                 open_at(trial, Some(node)) < OPEN_IN_REVIEW_MAX
             })?;
-            if !has_hung(self) {
+            let recent = &self.recorder.operations[oldest_open..];
+            let has_hung = |sent: &&Operation| {
+                sent.ended.is_some_and(|end| end - sent.began >= self.config.timeout)
+            };
+            hung.extend(recent.iter().filter(has_hung).map(|sent| sent.node));
+            oldest_open += recent.iter().take_while(|sent| sent.ended.is_some()).count();
+            if !hung.contains(&node) {
                 self.send(node, request);
             }
         }
@@ -224,10 +258,34 @@ impl Trial<'_> {
         PORT_IN_USE.iter().any(|text| log.contains(text))
     }
 
+    /// Full proxies hold back new connections, which is a fault that nobody has asked for. During a real fault, even a
+    /// correct node may pile up connections, so that only leaves a note.
+    fn watch_connections(&mut self, now: Instant) -> Step {
+        let Some(excess) = self.cluster.network.excess_connections() else {
+            self.load.excess_since = None;
+            return Ok(());
+        };
+        let text = format!(
+            "{} has opened {} connections to other nodes, and the proxies carry no more. Close or reuse them.",
+            node_name(excess.node),
+            excess.count
+        );
+        self.excess_note.get_or_insert_with(|| text.clone());
+        if self.faults.iter().any(|fault| fault.ended.is_none()) {
+            self.load.excess_since = None;
+        } else if now - *self.load.excess_since.get_or_insert(now) > EXCESS_TIME_MAX {
+            self.excess_note = None;
+            return Err(Stop::Undecided(text));
+        }
+        Ok(())
+    }
+
     fn tick(&mut self, now: Instant) -> Step {
         self.load.next_tick = now + TICK;
         if self.config.is_trusted {
             self.cluster.advance_clock();
+        } else {
+            self.watch_connections(now)?;
         }
         let traffic =
             (0..self.config.node_count()).map(|node| self.cluster.network.passed_bytes(node));
@@ -247,7 +305,7 @@ impl Trial<'_> {
             false if self.is_warm => {
                 " To listen on its port again right after a restart, a node must set SO_REUSEADDR."
             }
-            false if self.config.cluster.proxy == Proxy::PerNode => {
+            false if self.config.cluster.layout() == Proxy::PerNode => {
                 " With proxy = \"node\", its {address} and its entry in {cluster} are those of its proxy. It must \
                  listen on {port}, {peer_port} or one of its `ports` instead."
             }

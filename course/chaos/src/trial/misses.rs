@@ -5,7 +5,6 @@ use std::{collections::BTreeMap, time::Duration};
 use super::{Step, Stop, Trial, service::Health};
 use crate::{
     Effect, FaultKind, LeaderFault, Operation, Scenario,
-    cluster::DirectConnection,
     config::{Protocol, Proxy, node_name},
     workloads::WorkloadKind,
 };
@@ -24,41 +23,90 @@ impl Trial<'_> {
         }
         let miss = self
             .find_missed_pause()
+            .or_else(|| self.find_uncut_traffic())
+            .or_else(|| self.find_ineffective_faults())
+            .or_else(|| self.reach.doubt())
             .or_else(|| self.find_idle_follower())
             .or_else(|| self.find_missing_takeover());
         miss.map_or(Ok(()), |reason| Err(Stop::Undecided(reason)))
     }
 
-    /// True if a write has passed from the node that is cut off to the others, so that waiting longer is of no use.
-    pub(super) fn has_write_left_cut(&self) -> bool {
-        let cut = self
-            .leader_faults
-            .last()
-            .filter(|it| it.kind == FaultKind::Partition && !self.is_adapter());
-        cut.is_some_and(|cut| self.find_crossing_of(cut, |write| write.node == cut.node).is_some())
-    }
-
-    /// Before a cut ends, looks for connections around it. That can take seconds on a busy machine, so a random episode
-    /// does it only if the cut seems to have missed.
-    pub(super) fn inspect_cut(&mut self) {
-        let is_due = |cut: &LeaderFault| {
-            self.scenario != Scenario::Random
-                || cut.effect == Effect::NoTakeover
-                || self.find_crossing(cut).is_some()
+    /// True if data passes the present cut, so that waiting longer is of no use.
+    pub(super) fn is_cut_bypassed(&self) -> bool {
+        let Some(cut) =
+            self.leader_faults.last().filter(|fault| fault.kind == FaultKind::Partition)
+        else {
+            return false;
         };
-        if self.leader_faults.last().is_some_and(|it| it.ended.is_none() && is_due(it)) {
-            self.note_direct_connections();
-        }
+        self.cluster.bypass().is_some()
+            || (!self.is_adapter()
+                && self.find_crossing_of(cut, |write| write.node == cut.node).is_some())
     }
 
-    /// Adds to the latest cut the connections that pass it at this moment.
-    pub(super) fn note_direct_connections(&mut self) {
-        if let Some(cut) =
-            self.leader_faults.last_mut().filter(|it| it.kind == FaultKind::Partition)
-        {
-            let (node, direct) = (cut.node, self.cluster.direct_connections());
-            cut.direct.extend(direct.into_iter().filter(|it| it.from == node || it.to == node));
+    pub(super) fn is_redirected(&self) -> bool {
+        self.config.cluster.layout() == Proxy::Redirected
+    }
+
+    /// What to do if the cuts do not reach the traffic between the nodes.
+    pub(super) fn advice_on_links(&self) -> String {
+        let advice = match self.config.cluster.layout() {
+            Proxy::Redirected => {
+                "The nodes must talk to each other directly, and not through Unix sockets, shared files or another \
+                 program. If they connect through io_uring or from a sandbox, add intercept = false."
+            }
+            Proxy::PerLink => {
+                "The nodes must reach each other only at the addresses that they are given. If they pass their \
+                 addresses on, use proxy = \"node\", and let each announce its {address}."
+            }
+            Proxy::PerNode => {
+                "The nodes must reach each other only at the addresses that they are given. Let each announce its \
+                 {address}, and list further ports under `ports`."
+            }
+        };
+        format!("{advice} To test the rest, leave \"partition\" and \"delay\" out of `faults`.")
+    }
+
+    fn find_uncut_traffic(&self) -> Option<String> {
+        if !self.faults.iter().any(|fault| fault.kind == FaultKind::Partition) {
+            return None;
         }
+        self.describe_bypass()
+    }
+
+    pub(super) fn describe_bypass(&self) -> Option<String> {
+        Some(format!(
+            "The links cannot be cut completely: {}. Leave \"partition\" out of `faults`, or add intercept = false to \
+             cut only the TCP connections to the addresses that the nodes are given.",
+            self.cluster.bypass()?
+        ))
+    }
+
+    /// Some faults cannot affect some servers: one-way streams have no response to lose, for example. These leave a
+    /// note. But a partition must have stopped something, and so must one fault at least.
+    fn find_ineffective_faults(&mut self) -> Option<String> {
+        if self.config.is_trusted {
+            return None;
+        }
+        let has_any_effect = self.faults.iter().any(|fault| fault.has_effect);
+        for kind in FaultKind::ALL {
+            let effects =
+                self.faults.iter().filter(|fault| fault.kind == kind).map(|fault| fault.has_effect);
+            if effects.max() != Some(false) {
+                continue;
+            }
+            let text = format!(
+                "The fault `{}` has affected no message, so it shows nothing.",
+                kind.name()
+            );
+            if kind == FaultKind::Partition {
+                return Some(format!("{text} {}", self.advice_on_links()));
+            }
+            if !has_any_effect {
+                return Some(text);
+            }
+            self.notes.insert(text);
+        }
+        None
     }
 
     fn is_adapter(&self) -> bool {
@@ -67,47 +115,24 @@ impl Trial<'_> {
 
     /// Says what has passed a cut.
     fn find_bypass(&self, cut: &LeaderFault) -> Option<String> {
-        let crossing = self.find_crossing(cut);
-        let addresses = self.cluster.addresses();
+        let crossing = self.find_crossing(cut)?;
         let is_bypassed = match cut.effect {
-            // Only a node's port for clients may be in use for something else than the cluster's own protocol.
-            _ if cut.direct.iter().any(|it| it.port != addresses.ports[it.to]) => true,
             // An adapter that finds the leader by itself makes data seem to cross.
-            Effect::Takeover { .. } => {
-                crossing.is_some() && !(self.is_adapter() && cut.direct.is_empty())
-            }
-            // A follower may forward requests to the leader's port for clients.
-            Effect::Unaffected => crossing.is_some() && !self.has_takeover_after_cut(),
-            Effect::NoTakeover | Effect::Bypassed | Effect::Interrupted => {
-                crossing.is_some() || !cut.direct.is_empty()
-            }
+            Effect::Takeover { .. } => !self.is_adapter(),
+            // Without interception, a follower may forward requests to the leader's port for clients.
+            Effect::Unaffected => !self.has_takeover_after_cut(),
+            Effect::NoTakeover | Effect::Bypassed | Effect::Interrupted => true,
         };
-        let mut text =
-            format!("The cut has not isolated {}, so it shows nothing.", node_name(cut.node));
-        if crossing.is_some() {
-            text += " These requests were on different sides of it:";
-        }
-        for operation in crossing.into_iter().flatten() {
+        let mut text = format!(
+            "The cut has not isolated {}, so it shows nothing. These requests were on different sides of it:",
+            node_name(cut.node)
+        );
+        for operation in crossing {
             let (time, node) = (operation.began.as_secs_f64(), node_name(operation.node));
             text += &format!("\n  {time:7.3}    at {node}, {}", operation.describe());
         }
-        for &DirectConnection { from, to, port } in &cut.direct {
-            let port = self
-                .cluster
-                .placeholder_of_port(to, port)
-                .unwrap_or_else(|| format!("port {port}"));
-            text += &format!(
-                "\n{} is connected to the {port} of {} without a proxy.",
-                node_name(from),
-                node_name(to)
-            );
-        }
-        text += "\nThe nodes must reach each other only at the addresses that they are given. ";
-        if self.config.cluster.proxy == Proxy::PerLink {
-            text += "If they pass their addresses on, use proxy = \"node\". ";
-        }
-        text += "Let each announce its {address}, and list further ports under `ports`. If the server cannot announce \
-                 another port than its own, leave \"partition\" and \"delay\" out of `faults`.";
+        text += "\n";
+        text += &self.describe_bypass().unwrap_or_else(|| self.advice_on_links());
         is_bypassed.then(|| text + if self.is_adapter() { ADAPTER_ADVICE } else { "" })
     }
 
@@ -188,8 +213,7 @@ impl Trial<'_> {
             .filter(|it| is_expected && it.effect == Effect::NoTakeover)?;
         Some(format!(
             "No node has taken over from {}, although one did in an earlier scenario. If this takes longer, raise \
-             `failover`. If the nodes notice only a closed connection, or watch each other over UDP, leave \
-             \"partition\" out of `faults`.",
+             `failover`. If the nodes notice only a closed connection, leave \"partition\" out of `faults`.",
             node_name(fault.node)
         ))
     }

@@ -4,18 +4,19 @@
 //!   start ─▶ warm up ─▶ episode of faults ─▶ repair ─▶ review ─▶ check ─▶ … ─▶ last review ─▶ check
 //! ```
 //! `load` sends requests whenever a step waits. `faults` has what an episode can do, `takeover` holds a fault until its
-//! effect is seen, and `misses` finds the faults that had none.
+//! effect is seen, and `misses` finds the faults that had none. `power` has the power cuts.
 
 mod faults;
 mod load;
 mod misses;
+mod power;
 mod questions;
 mod service;
 mod start;
 mod takeover;
 
 use std::{
-    collections::{BTreeSet, VecDeque},
+    collections::BTreeSet,
     hash::{BuildHasher, RandomState},
     path::Path,
     time::{Duration, Instant},
@@ -29,11 +30,13 @@ pub(crate) use self::takeover::Pace;
 use crate::{
     Config, Effect, Fault, FaultKind, LeaderFault, Operation, Scenario, ScenarioReport,
     ScenarioVerdict, Violation, clients,
-    cluster::{Cluster, can_find_senders},
+    cluster::Cluster,
     config::{Proxy, node_name},
+    disk::Reach,
     power_cut_obstacle,
     recorder::Recorder,
     scenarios::{DISTINCT_EPISODES, Episode},
+    socket_table,
     workloads::{self, Workload, WorkloadKind},
 };
 
@@ -49,7 +52,7 @@ const IDLE_ROUNDS_MIN: usize = 20;
 /// The memory of the check for sequential consistency grows with the square of this number.
 const SEQUENTIAL_REQUESTS_MAX: usize = 5_000;
 
-const NO_TRAFFIC: &str = "the nodes have sent nothing over TCP to the {address} of a peer";
+const NO_TRAFFIC: &str = "no traffic between the nodes was seen";
 
 /// What the trials of a run share.
 pub(crate) struct Schedule {
@@ -107,6 +110,15 @@ pub(crate) struct Trial<'a> {
     /// True if the proxies can tell which node has opened a connection.
     can_tell_senders: bool,
     notes: BTreeSet<String>,
+    /// Says that a node has filled the proxies with its connections.
+    excess_note: Option<String>,
+    /// The letters that all keys, tasks and messages of this trial contain.
+    tag: String,
+    reach: Reach,
+    /// When the cluster was last ready after a repair.
+    recovered_at: Duration,
+    /// The kinds of faults that the scenario still has to play.
+    unplayed: Vec<FaultKind>,
     load: load::Load,
     /// False until all nodes have started once.
     is_warm: bool,
@@ -130,11 +142,12 @@ impl<'a> Trial<'a> {
         let client = clients::create(config, cluster.addresses(), (folder, began))
             .map_err(TrialError::Misconfigured)?;
         let mut unseeded = Rng::new(RandomState::new().hash_one(began));
+        let tag = workloads::draw_tag(&mut unseeded);
         let mut trial = Self {
             config,
             cluster,
             recorder: Recorder::new(client, began, config, unseeded.below(1 << 30) as usize),
-            workload: workloads::create(config, workloads::draw_tag(&mut unseeded)),
+            workload: workloads::create(config, tag.clone()),
             rng,
             began,
             scenario,
@@ -148,8 +161,14 @@ impl<'a> Trial<'a> {
             leader_faults: Vec::new(),
             leaders: Vec::new(),
             period_first: 0,
-            can_tell_senders: config.cluster.proxy == Proxy::PerLink || can_find_senders(),
+            can_tell_senders: config.cluster.layout() != Proxy::PerNode
+                || socket_table::is_available(),
             notes: BTreeSet::new(),
+            excess_note: None,
+            tag,
+            reach: Reach::default(),
+            recovered_at: Duration::ZERO,
+            unplayed: Vec::new(),
             load: load::Load::new(began),
             is_warm: false,
         };
@@ -166,6 +185,8 @@ impl<'a> Trial<'a> {
 
     fn into_report(mut self, verdict: ScenarioVerdict) -> ScenarioReport {
         self.notes.extend(self.describe_doubts());
+        self.notes.extend(self.excess_note.take());
+        self.note_effects();
         drop(self.cluster);
         ScenarioReport {
             scenario: self.scenario,
@@ -211,10 +232,17 @@ impl<'a> Trial<'a> {
             },
             _ => played,
         };
+        let restarts: String = (0..self.config.node_count())
+            .filter_map(|node| self.describe_failed_restart(node))
+            .collect();
         Ok(match checked {
             Ok(()) => ScenarioVerdict::Passed,
-            Err(Stop::Violated(violation)) => ScenarioVerdict::Violated(self.with_doubt(violation)),
-            Err(Stop::Undecided(reason)) => ScenarioVerdict::Undecided(reason),
+            Err(Stop::Violated(mut violation)) => {
+                let restart = violation.crash.and_then(|(node, _)| self.describe_failed_restart(node));
+                violation.summary.extend(restart);
+                ScenarioVerdict::Violated(self.with_doubt(violation))
+            }
+            Err(Stop::Undecided(reason)) => ScenarioVerdict::Undecided(reason + &restarts),
             Err(Stop::Skipped(reason)) => ScenarioVerdict::Skipped(reason),
             Err(Stop::OutOfTime) if self.leader_faults.last().is_some_and(|it| it.effect == Effect::Interrupted) => {
                 ScenarioVerdict::Undecided(
@@ -224,7 +252,12 @@ impl<'a> Trial<'a> {
                 )
             }
             Err(Stop::OutOfTime) => {
-                ScenarioVerdict::Undecided("The time was up. Give more with --time.".to_owned())
+                let names: Vec<&str> = self.unplayed.iter().map(|kind| kind.name()).collect();
+                let rest = match names.is_empty() {
+                    true => String::new(),
+                    false => format!(" before these faults were tested: {}", names.join(", ")),
+                };
+                ScenarioVerdict::Undecided(format!("The time was up{rest}. Give more with --time.{restarts}"))
             }
             Err(Stop::Misconfigured(message)) => return Err(message),
         })
@@ -252,33 +285,59 @@ impl<'a> Trial<'a> {
             })?;
         }
         self.warm_up()?;
-        let (mut episodes, mut count) = (VecDeque::new(), 0);
+        let mut episodes = self.possible_episodes()?;
+        let is_needed =
+            |kind: &FaultKind| episodes.iter().any(|episode| episode.needs.contains(kind));
+        if self.scenario == Scenario::Random && !self.config.is_trusted {
+            self.unplayed = FaultKind::ALL.into_iter().filter(is_needed).collect();
+        }
+        let mut count = 0;
         loop {
-            let Some(episode) = episodes.pop_front() else {
-                episodes = self.possible_episodes()?.into();
-                continue;
-            };
+            if episodes.is_empty() {
+                episodes = self.possible_episodes()?;
+            }
+            let episode = episodes.remove(self.choose_episode(&episodes, count));
             (episode.play)(self)?;
             self.recover()?;
+            self.unplayed.retain(|kind| !episode.needs.contains(kind));
             count += 1;
-            let is_last = !self.has_time_for_episode(count);
+            let is_last = self.is_history_full()
+                || (self.unplayed.is_empty() && !self.has_time_for_episode(count));
             self.review(is_last)?;
             if is_last {
+                for kind in &self.unplayed {
+                    self.notes.insert(format!(
+                        "The fault `{}` was not injected: the history was full.",
+                        kind.name()
+                    ));
+                }
                 return Ok(());
             }
         }
+    }
+
+    /// A pass needs every kind of fault. So the missing kinds come first if time may run out.
+    fn choose_episode(&self, episodes: &[Episode], count: usize) -> usize {
+        if !self.has_time_limit && self.has_time_for_episode(count) {
+            return 0;
+        }
+        let is_new =
+            |episode: &Episode| episode.needs.iter().any(|kind| self.unplayed.contains(kind));
+        episodes.iter().position(is_new).unwrap_or(0)
+    }
+
+    fn is_history_full(&self) -> bool {
+        self.config.model == Consistency::Sequential
+            && self.recorder.operations.len() > SEQUENTIAL_REQUESTS_MAX
     }
 
     /// True if another episode follows after so many.
     fn has_time_for_episode(&self, count: usize) -> bool {
         let reserve =
             RESERVE + 3 * self.pace.takeover().max(Duration::from_secs(1)) + self.config.lease;
-        let is_full = self.config.model == Consistency::Sequential
-            && self.recorder.operations.len() > SEQUENTIAL_REQUESTS_MAX;
         let is_slow = self.pace.is_slow() || self.began + RANDOM_TIME_MIN > self.planned_end;
         let is_owed = !self.has_time_limit && is_slow && count < DISTINCT_EPISODES;
         self.scenario == Scenario::Random
-            && !is_full
             && (is_owed || Instant::now() + reserve < self.planned_end)
     }
 
@@ -293,12 +352,14 @@ impl<'a> Trial<'a> {
         {
             match episode.needs.iter().find_map(|kind| Some((kind, self.obstacle(*kind)?))) {
                 None => possible.push(episode),
-                // Most likely the nodes have found each other without the proxies.
-                Some((_, NO_TRAFFIC)) if scenario != Scenario::Random => {
-                    return Err(Stop::Undecided(format!(
-                        "No link can be cut, because {NO_TRAFFIC}. Let them use these, or leave \"partition\" out of \
-                         `faults`."
-                    )));
+                // Most likely the nodes talk in a way that the faults do not reach.
+                Some((FaultKind::Partition, NO_TRAFFIC)) => {
+                    return Err(Stop::Undecided(self.describe_bypass().unwrap_or_else(|| {
+                        format!(
+                            "No link can be cut, because {NO_TRAFFIC}. {}",
+                            self.advice_on_links()
+                        )
+                    })));
                 }
                 Some((_, obstacle)) if scenario == Scenario::PowerCut => {
                     reason = format!("the fault was not injected: {obstacle}");

@@ -44,6 +44,7 @@ impl Trial<'_> {
         let limit = self.service_limit();
         self.wait_for_service("After the repair", self.recorder.operations.len(), limit)?;
         self.wait_until_ready(limit)?;
+        self.recovered_at = self.began.elapsed();
         self.begin_period();
         self.wait(300)
     }
@@ -146,7 +147,11 @@ impl Trial<'_> {
                 operation.response
             ))
         };
-        let responses: String = (0..self.config.node_count()).filter_map(latest).collect();
+        let mut responses: String = (0..self.config.node_count()).filter_map(latest).collect();
+        if !self.is_warm && self.config.node_count() > 1 && !self.is_redirected() {
+            responses += "\nIf the nodes talk over UDP, waiting will not help: without interception, the addresses \
+                          that they are given carry only TCP.";
+        }
         Stop::Undecided(format!(
             "{what} within {:.0} s. If the cluster or this machine is just slow, raise `recovery` and `timeout`. The \
              latest responses:{responses}",

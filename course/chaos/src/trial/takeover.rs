@@ -5,7 +5,6 @@
 
 use std::{
     cmp::Reverse,
-    collections::BTreeSet,
     time::{Duration, Instant},
 };
 
@@ -196,7 +195,6 @@ impl Trial<'_> {
             began,
             ended: None,
             effect: Effect::Interrupted,
-            direct: BTreeSet::new(),
         });
         // An episode may have done other things since the fault.
         let earlier = self.began.elapsed() - began;
@@ -225,7 +223,7 @@ impl Trial<'_> {
     fn hold(&mut self, leader: usize, baseline: &Baseline) -> Step<Effect> {
         let (began, until) = (self.began.elapsed(), Instant::now() + self.takeover_limit());
         let interval = PROBE_INTERVAL_MIN.max(Duration::from_secs(2) / self.config.rate);
-        let (mut first, mut shown_s) = (self.recorder.operations.len(), 1);
+        let (mut first, mut shown_s) = (self.recorder.operations.len(), 1_u64);
         while Instant::now() < until {
             for node in self.all_but(&[leader]) {
                 let request = self.workload.probe(baseline.keys.first().map(String::as_str));
@@ -257,15 +255,11 @@ impl Trial<'_> {
             }
             let seconds = (self.began.elapsed() - began).as_secs();
             if seconds > shown_s {
-                // Connections come and go: a takeover ends that of a replica to its former master, for example.
-                if seconds.ilog2() > std::mem::replace(&mut shown_s, seconds).ilog2() {
-                    if self.scenario != Scenario::Random {
-                        self.note_direct_connections();
-                    }
-                    if self.has_write_left_cut() {
-                        return Ok(Effect::Bypassed);
-                    }
+                // The search reads the whole cut, so it runs at growing intervals.
+                if seconds.ilog2() > shown_s.ilog2() && self.is_cut_bypassed() {
+                    return Ok(Effect::Bypassed);
                 }
+                shown_s = seconds;
                 (self.on_step)(&format!("waiting for a node to take over, for {seconds} s so far"));
             }
         }

@@ -64,6 +64,11 @@ pub(crate) trait Workload {
     /// The next requests for a node, which are sent at the same moment.
     fn requests(&mut self, node: usize, rng: &mut Rng) -> Vec<Value>;
 
+    /// A write that fills the server's files, if the checker can afford many thousands of them.
+    fn bulk_write(&mut self) -> Option<Value> {
+        None
+    }
+
     /// A write that shows whether a node accepts any. If the workload has keys, it is for this one.
     fn probe(&mut self, key: Option<&str>) -> Value;
 

@@ -31,6 +31,8 @@ struct Key {
     is_acknowledged: bool,
     /// True if it was written since the last review.
     is_changed: bool,
+    /// True if it is one of so many that a review asks only one node for it.
+    is_bulk: bool,
     /// The latest read of each node in this review: its index, and what it has found.
     reviewed: BTreeMap<usize, (usize, Option<String>)>,
 }
@@ -179,6 +181,17 @@ impl Workload for Registers {
         }
     }
 
+    /// Each has a new key, so that no later write hides its loss.
+    fn bulk_write(&mut self) -> Option<Value> {
+        // The other models are not checked key by key.
+        if self.model != Consistency::Linearizable {
+            return None;
+        }
+        let key = self.add_key();
+        self.keys[key].is_bulk = true;
+        Some(self.write(key, false))
+    }
+
     fn probe(&mut self, key: Option<&str>) -> Value {
         self.write(key.and_then(|key| self.number_of(key)).unwrap_or(self.hot), false)
     }
@@ -237,7 +250,8 @@ impl Workload for Registers {
         self.review_rounds += 1;
         let mut requests = Vec::new();
         for &key in &self.unreviewed {
-            let asks_all = std::mem::take(&mut self.keys[key].is_changed) || self.review_rounds > 1;
+            let is_changed = std::mem::take(&mut self.keys[key].is_changed);
+            let asks_all = (is_changed && !self.keys[key].is_bulk) || self.review_rounds > 1;
             let asks_all = asks_all || self.model == Consistency::Eventual;
             let nodes =
                 (0..self.node_count).filter(|node| asks_all || *node == key % self.node_count);

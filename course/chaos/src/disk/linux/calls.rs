@@ -4,28 +4,23 @@
 
 use std::{
     ffi::{CStr, OsStr},
-    fs::{self, File, Metadata},
+    fs::{self, Metadata},
     io::{self, ErrorKind},
     os::unix::{ffi::OsStrExt, fs::FileExt},
     path::{Path, PathBuf},
+    time::Duration,
 };
 
 use libc::{AT_FDCWD, c_long};
-use seccompy::SeccompNotif;
 
-use super::{
-    filter::ARCHITECTURE,
-    undo_log::{Exemption, UndoLog},
+use super::undo_log::{Exemption, UndoLog};
+use crate::{
+    disk::Moment,
+    intercept::os::{Call, Condition, Response},
 };
 
-/// What becomes of a call.
-pub(super) enum Response {
-    Continue,
-    /// It never returns.
-    Stall,
-    /// It fails as on a kernel that lacks it.
-    Unsupported,
-}
+/// How long the flush of [`Moment::SlowFlush`] takes. It ends well before the power cut.
+const SLOW_FLUSH: Duration = Duration::from_millis(100);
 
 type Handler = fn(&mut Caller<'_>, [u64; 6]) -> io::Result<Response>;
 
@@ -33,7 +28,7 @@ type Handler = fn(&mut Caller<'_>, [u64; 6]) -> io::Result<Response>;
 const POSITION: u64 = u64::MAX;
 
 #[rustfmt::skip]
-pub(super) const CALLS: &[(c_long, Handler)] = &[
+const CALLS: &[(c_long, Handler)] = &[
     (libc::SYS_write, |it, [fd, _, bytes, ..]| it.write(fd, 0, |_| Ok((POSITION, bytes)))),
     (libc::SYS_pwrite64, |it, [fd, _, bytes, at, ..]| it.write(fd, 0, |_| Ok((at, bytes)))),
     (libc::SYS_writev, |it, [fd, buffers, count, ..]| it.write_buffers(fd, (buffers, count), POSITION, 0)),
@@ -58,26 +53,49 @@ pub(super) const CALLS: &[(c_long, Handler)] = &[
     (libc::SYS_renameat, |it, [paths @ .., _, _]| it.rename(paths)),
     (libc::SYS_renameat2, |it, [paths @ .., _, _]| it.rename(paths)),
 
+    #[cfg(target_arch = "x86_64")]
+    (libc::SYS_open, |caller, [path, ..]| caller.create(AT_FDCWD as u64, path)),
+    #[cfg(target_arch = "x86_64")]
+    (libc::SYS_creat, |caller, [path, ..]| caller.create(AT_FDCWD as u64, path)),
+    (libc::SYS_openat, |caller, [folder, path, ..]| caller.create(folder, path)),
+
     (libc::SYS_io_uring_setup, |it, _| it.set_up_ring()),
     (libc::SYS_io_submit, |it, _| it.exempt_all(Exemption::AsynchronousIo)),
 ];
 
+/// The creation of a file matters only if its name can be lost.
+pub(super) fn to_report(can_lose_names: bool) -> Vec<(c_long, Condition)> {
+    let creates = |argument| {
+        can_lose_names.then_some(Condition::Bits { argument, any: libc::O_CREAT, none: 0 })
+    };
+    let condition = |number| match number {
+        // Only a shared mapping of a file can change it.
+        libc::SYS_mmap => {
+            Some(Condition::Bits { argument: 3, any: libc::MAP_SHARED, none: libc::MAP_ANONYMOUS })
+        }
+        #[cfg(target_arch = "x86_64")]
+        libc::SYS_open => creates(1),
+        libc::SYS_openat => creates(2),
+        _ => Some(Condition::Always),
+    };
+    CALLS.iter().filter_map(|&(number, _)| Some((number, condition(number)?))).collect()
+}
+
 /// Records a call before it is executed. After an error, a flush may have been overlooked.
-pub(super) fn record(call: &SeccompNotif, log: &mut UndoLog) -> io::Result<Response> {
+pub(super) fn record(call: &Call, log: &mut UndoLog) -> io::Result<Response> {
     if log.exemption.is_some() {
         return Ok(Response::Continue);
     }
-    let mut caller = Caller { thread: call.pid, log };
-    let known = CALLS.iter().find(|(number, _)| *number == c_long::from(call.data.nr));
-    match known.filter(|_| call.data.arch == ARCHITECTURE) {
-        Some((_, handle)) => handle(&mut caller, call.data.args),
+    let mut caller = Caller { call, log };
+    match CALLS.iter().find(|(number, _)| Some(*number) == call.number()) {
+        Some((_, handle)) => handle(&mut caller, call.arguments()),
         None => caller.exempt_all(Exemption::OtherArchitecture),
     }
 }
 
 /// A thread that waits in a system call.
-pub(super) struct Caller<'a> {
-    thread: u32,
+struct Caller<'a> {
+    call: &'a Call,
     log: &'a mut UndoLog,
 }
 
@@ -93,6 +111,9 @@ impl Caller<'_> {
             return Ok(Response::Continue);
         };
         let ((position, flags), (offset, bytes)) = (self.position_and_flags(fd)?, extent(self)?);
+        if bytes > 0 && self.log.locate(&self.link(fd), &file) && file.len() == 0 {
+            self.log.reach(Moment::NewFile);
+        }
         // The bits of `O_SYNC` include that of `O_DSYNC`.
         if flags & libc::O_DSYNC != 0 || write_flags & (libc::RWF_DSYNC | libc::RWF_SYNC) != 0 {
             self.log.exempt(&file, Exemption::Synchronous);
@@ -119,23 +140,24 @@ impl Caller<'_> {
         flags: u64,
     ) -> io::Result<Response> {
         self.write(fd, flags as i32, |caller| {
-            // Each buffer is an address and a length.
-            let words =
-                caller.read_words(buffers, 2 * count.min(libc::UIO_MAXIOV as u64) as usize)?;
-            Ok((offset, words.into_iter().skip(1).step_by(2).fold(0, u64::saturating_add)))
+            Ok((offset, caller.call.length_of_buffers(buffers, count)?))
         })
     }
 
     /// A write whose offset is behind a pointer, which may be null.
     fn copy(&mut self, fd: u64, pointer: u64, bytes: u64) -> io::Result<Response> {
         self.write(fd, 0, |caller| {
-            Ok((if pointer == 0 { POSITION } else { caller.read_words(pointer, 1)?[0] }, bytes))
+            Ok((
+                if pointer == 0 { POSITION } else { caller.call.read_words(pointer, 1)?[0] },
+                bytes,
+            ))
         })
     }
 
     fn map(&mut self, fd: u64, protection: u64) -> io::Result<Response> {
-        match self.metadata(fd)? {
+        match self.metadata(fd)?.filter(Metadata::is_file) {
             Some(file) if protection as i32 & libc::PROT_WRITE != 0 => {
+                self.log.locate(&self.link(fd), &file);
                 self.log.exempt(&file, Exemption::Mapped);
             }
             Some(file) => self.log.map(&file),
@@ -146,7 +168,13 @@ impl Caller<'_> {
 
     fn flush_file(&mut self, fd: u64) -> io::Result<Response> {
         let Some(file) = self.metadata(fd)? else { return Ok(Response::Continue) };
-        self.flush(|log| log.flush(&file))
+        if file.is_dir() {
+            let path = fs::read_link(self.link(fd))?;
+            return self.flush(|log| log.flush_folder(path, &file));
+        }
+        let response = self.flush(|log| log.flush(&file))?;
+        let is_slow = file.is_file() && self.log.reach(Moment::SlowFlush);
+        Ok(if is_slow { Response::SucceedAfter(SLOW_FLUSH) } else { response })
     }
 
     fn flush(&mut self, record: impl FnOnce(&mut UndoLog)) -> io::Result<Response> {
@@ -155,15 +183,31 @@ impl Caller<'_> {
     }
 
     fn rename(&mut self, [from_folder, from, to_folder, to]: [u64; 4]) -> io::Result<Response> {
-        self.log.rename(&self.read_path(from_folder, from)?, &self.read_path(to_folder, to)?);
+        let from = resolve(&self.read_path(from_folder, from)?);
+        let to = resolve(&self.read_path(to_folder, to)?);
+        let Some((from, to)) = from.zip(to) else { return Ok(Response::Continue) };
+        if to.starts_with(&self.log.folder) {
+            if self.log.reach(Moment::BeforeRename) {
+                return Ok(Response::Stall);
+            }
+            self.log.reach(Moment::AfterRename);
+        }
+        self.log.rename(&from, &to);
+        Ok(Response::Continue)
+    }
+
+    fn create(&mut self, folder: u64, path: u64) -> io::Result<Response> {
+        if let Some(path) = resolve(&self.read_path(folder, path)?) {
+            self.log.create(&path);
+        }
         Ok(Response::Continue)
     }
 
     /// The flushes in an io_uring pass no filter. Node sets one up in every program, but works the same without it.
     fn set_up_ring(&mut self) -> io::Result<Response> {
-        let program = fs::read_link(format!("/proc/{}/exe", self.thread))?;
+        let program = fs::read_link(format!("/proc/{}/exe", self.call.thread()))?;
         if program.ends_with("node") || program.ends_with("nodejs") {
-            return Ok(Response::Unsupported);
+            return Ok(Response::Fail(libc::ENOSYS));
         }
         self.exempt_all(Exemption::AsynchronousIo)
     }
@@ -176,8 +220,8 @@ impl Caller<'_> {
     /// A path to the file behind a descriptor, even if that has been renamed or has no name.
     fn link(&self, fd: u64) -> PathBuf {
         match fd as i32 {
-            AT_FDCWD => format!("/proc/{}/cwd", self.thread).into(),
-            fd => format!("/proc/{}/fd/{fd}", self.thread).into(),
+            AT_FDCWD => format!("/proc/{}/cwd", self.call.thread()).into(),
+            fd => format!("/proc/{}/fd/{fd}", self.call.thread()).into(),
         }
     }
 
@@ -186,7 +230,7 @@ impl Caller<'_> {
         match fs::metadata(self.link(fd)) {
             // With the mount option `hidepid`, it is the whole process that is not found.
             Err(error) if error.kind() == ErrorKind::NotFound => {
-                fs::metadata(format!("/proc/{}", self.thread)).map(|_| None)
+                fs::metadata(format!("/proc/{}", self.call.thread())).map(|_| None)
             }
             found => found.map(Some),
         }
@@ -194,7 +238,8 @@ impl Caller<'_> {
 
     /// See proc_pid_fdinfo(5).
     fn position_and_flags(&self, fd: u64) -> io::Result<(u64, i32)> {
-        let text = fs::read_to_string(format!("/proc/{}/fdinfo/{}", self.thread, fd as i32))?;
+        let text =
+            fs::read_to_string(format!("/proc/{}/fdinfo/{}", self.call.thread(), fd as i32))?;
         let field = |name: &str, radix| {
             let value = text.lines().find_map(|line| line.strip_prefix(name)).unwrap_or_default();
             u64::from_str_radix(value.trim(), radix).map_err(io::Error::other)
@@ -202,20 +247,15 @@ impl Caller<'_> {
         Ok((field("pos:", 10)?, field("flags:", 8)? as i32))
     }
 
-    fn memory(&self) -> io::Result<File> {
-        File::open(format!("/proc/{}/mem", self.thread))
-    }
-
-    fn read_words(&self, address: u64, count: usize) -> io::Result<Vec<u64>> {
-        let mut words = vec![[0; 8]; count];
-        self.memory()?.read_exact_at(words.as_flattened_mut(), address)?;
-        Ok(words.into_iter().map(u64::from_le_bytes).collect())
-    }
-
     fn read_path(&self, folder: u64, address: u64) -> io::Result<PathBuf> {
         let mut bytes = [0; libc::PATH_MAX as usize];
-        let length = self.memory()?.read_at(&mut bytes, address)?;
+        let length = self.call.memory()?.read_at(&mut bytes, address)?;
         let path = CStr::from_bytes_until_nul(&bytes[..length]).map_err(io::Error::other)?;
         Ok(self.link(folder).join(Path::new(OsStr::from_bytes(path.to_bytes()))))
     }
+}
+
+/// The path without symbolic links before its last part. `None` if its folder does not exist, so that the call fails.
+fn resolve(path: &Path) -> Option<PathBuf> {
+    Some(path.parent()?.canonicalize().ok()?.join(path.file_name()?))
 }

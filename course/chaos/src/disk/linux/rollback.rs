@@ -2,67 +2,84 @@
 
 use std::{
     collections::BTreeMap,
-    fs::{self, File, Metadata},
+    fs::{self, File, Metadata, Permissions},
     io::{self, ErrorKind},
-    os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt},
+    ops::Range,
+    os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt, PermissionsExt},
     path::{Path, PathBuf},
 };
 
 use rustix::fs::{IFlags, StatVfsMountFlags, fstatvfs, ioctl_getflags};
 
 use super::undo_log::{Exemption, FileId, Rename, Undo, UndoLog, identify};
-use crate::disk::{Loss, PowerCut};
+use crate::disk::{Loss, LossKind, PowerCut, Spared};
 
-pub(super) fn roll_back(folder: &Path, log: &UndoLog) -> io::Result<PowerCut> {
-    let is_link = fs::symlink_metadata(folder)?.is_symlink();
+/// A drive writes a sector completely or not at all.
+const SECTOR_BYTES: u64 = 512;
+
+pub(super) fn roll_back(log: &UndoLog) -> io::Result<PowerCut> {
+    let mut cut = PowerCut::default();
+    let is_link = fs::symlink_metadata(&log.folder)?.is_symlink();
     if let Some(exemption) = log.exemption.or_else(|| is_link.then_some(Exemption::LinkedOutside)) {
-        return Ok(PowerCut {
-            losses: Vec::new(),
-            notes: [describe("all files", exemption)].into(),
-        });
+        let reason = explain(exemption);
+        cut.notes.insert(format!("A power cut has left all files unchanged: {reason}."));
+        cut.spared.push(Spared { path: None, description: format!("any file: {reason}") });
+        return Ok(cut);
     }
-    let (folder, mut losses) = (folder.canonicalize()?, Vec::new());
     let mut kept: BTreeMap<Exemption, Vec<PathBuf>> = BTreeMap::new();
-    for (id, (metadata, paths)) in list_files(&folder)? {
-        let (state, undo) = (log.state(id), log.unflushed.get(&id));
-        let name = paths[0].strip_prefix(&folder).expect("it was found there").to_owned();
-        let opened = match (state.exemption, undo) {
-            (Some(exemption), _) => Err(exemption),
-            (None, Some(undo)) => open(&metadata, &paths).map(|file| (file, undo)),
-            (None, None) => continue,
-        };
-        match opened {
-            Err(exemption) => kept.entry(exemption).or_default().push(name),
-            Ok((file, undo)) => {
-                let (bytes, flushed) = match &undo.rename {
-                    None => (undo_writes(&file, undo)?, state.flushed),
-                    Some(rename) if paths == [rename.path.as_path()] => {
-                        (undo_rename(&file, rename)?, rename.flushed)
-                    }
-                    // The rename has failed, or the file has got another name since.
-                    Some(_) => continue,
-                };
-                losses.push(Loss {
-                    file: name,
-                    bytes,
-                    flushed,
-                    unfinished_flush: state.unfinished_flush,
-                });
+    for (id, (metadata, paths)) in list_files(&log.folder)? {
+        let state = log.state(id);
+        let mut exemption = state.exemption;
+        if let Some(undo) = log.unflushed.get(&id) {
+            match open(&metadata, &paths) {
+                Ok(file) => cut.losses.extend(undo_file(log, &file, &paths, undo)?),
+                Err(reason) => exemption = Some(reason),
             }
         }
+        if let Some(exemption) = exemption {
+            kept.entry(exemption).or_default().push(paths[0].clone());
+        }
+        if state.is_inside.is_some() && matches!(exemption, None | Some(Exemption::Synchronous)) {
+            cut.observed.extend(paths);
+        }
     }
-    losses.retain(|loss| loss.bytes > 0);
-    losses.sort_by(|one, other| (other.bytes, &one.file).cmp(&(one.bytes, &other.file)));
-    let notes = kept.into_iter().map(|(exemption, mut names)| {
-        names.sort();
-        let others = if names.len() > 1 { " and other files" } else { "" };
-        describe(&format!("{:?}{others}", names[0]), exemption)
-    });
-    Ok(PowerCut { losses, notes: notes.collect() })
+    for (path, earlier) in log.names.iter().flat_map(|names| &names.earlier) {
+        cut.losses.extend(undo_name(log, path, earlier.as_ref())?);
+    }
+    cut.losses.sort_by(|one, other| (other.bytes, &one.file).cmp(&(one.bytes, &other.file)));
+    kept.insert(Exemption::Outside, log.outside.iter().cloned().collect());
+    for (exemption, paths) in kept {
+        report_kept(&mut cut, log, exemption, paths);
+    }
+    Ok(cut)
 }
 
-fn describe(files: &str, exemption: Exemption) -> String {
-    let reason = match exemption {
+fn report_kept(cut: &mut PowerCut, log: &UndoLog, exemption: Exemption, mut paths: Vec<PathBuf>) {
+    paths.retain(|path| path.is_file());
+    paths.sort();
+    let reason = explain(exemption);
+    // Many servers have temporary files elsewhere, with a new name at each start.
+    if let Some(first) = paths.first()
+        && exemption != Exemption::Outside
+    {
+        let name = short_name(log, first);
+        let others = if paths.len() > 1 { " and other files" } else { "" };
+        cut.notes.insert(format!("A power cut has left {name:?}{others} unchanged: {reason}."));
+    }
+    if exemption != Exemption::Synchronous {
+        cut.spared.extend(paths.into_iter().map(|path| Spared {
+            description: format!("{:?}: {reason}", short_name(log, &path)),
+            path: Some(path),
+        }));
+    }
+}
+
+fn short_name(log: &UndoLog, path: &Path) -> PathBuf {
+    path.strip_prefix(&log.folder).unwrap_or(path).to_owned()
+}
+
+const fn explain(exemption: Exemption) -> &'static str {
+    match exemption {
         Exemption::Synchronous => "synchronous writes, as with O_SYNC, need no flush",
         Exemption::Direct => "writes with O_DIRECT may be durable without a flush",
         Exemption::Mapped => "writes through mmap cannot be observed",
@@ -71,8 +88,8 @@ fn describe(files: &str, exemption: Exemption) -> String {
         Exemption::Inaccessible => "the test has no access to the process or the file",
         Exemption::TooLarge => "over 64 MiB were overwritten without a flush",
         Exemption::LinkedOutside => "a link leads out of the node's {folder}",
-    };
-    format!("A power cut has left {files} unchanged: {reason}.")
+        Exemption::Outside => "it is outside the node's {folder}",
+    }
 }
 
 /// The regular files below a folder, each with all its names there. No symbolic link is followed.
@@ -100,14 +117,115 @@ fn open(metadata: &Metadata, paths: &[PathBuf]) -> Result<File, Exemption> {
     if metadata.nlink() > paths.len() as u64 {
         return Err(Exemption::LinkedOutside);
     }
-    let file =
-        File::options().read(true).write(true).custom_flags(libc::O_NOFOLLOW).open(&paths[0]);
+    let file = open_despite_mode(&paths[0], metadata);
     let is_same = |file: &File| file.metadata().is_ok_and(|it| identify(&it) == identify(metadata));
     let file = file.ok().filter(is_same).ok_or(Exemption::Inaccessible)?;
     // `chattr +S` and `mount -o sync` have the effect of `O_SYNC`.
     let is_synchronous = ioctl_getflags(&file).is_ok_and(|flags| flags.contains(IFlags::SYNC))
         || fstatvfs(&file).is_ok_and(|it| it.f_flag.contains(StatVfsMountFlags::SYNCHRONOUS));
     if is_synchronous { Err(Exemption::Synchronous) } else { Ok(file) }
+}
+
+/// A server may create a file as read-only, and write through the descriptor that created it.
+fn open_despite_mode(path: &Path, metadata: &Metadata) -> io::Result<File> {
+    let open = || File::options().read(true).write(true).custom_flags(libc::O_NOFOLLOW).open(path);
+    match open() {
+        Err(error) if error.kind() == ErrorKind::PermissionDenied => {
+            fs::set_permissions(path, Permissions::from_mode(0o600))?;
+            let file = open();
+            fs::set_permissions(path, metadata.permissions())?;
+            file
+        }
+        opened => opened,
+    }
+}
+
+fn undo_file(
+    log: &UndoLog,
+    file: &File,
+    paths: &[PathBuf],
+    undo: &Undo,
+) -> io::Result<Option<Loss>> {
+    let metadata = file.metadata()?;
+    let state = log.state(identify(&metadata));
+    let mut loss = Loss {
+        kind: LossKind::Writes,
+        file: short_name(log, &paths[0]),
+        bytes: 0,
+        flushed: state.flushed,
+        unfinished_flush: state.unfinished_flush,
+    };
+    if let Some(rename) = &undo.rename {
+        // Otherwise the rename has failed, or the file has got another name since.
+        if paths == [rename.path.as_path()] {
+            loss.bytes = undo_rename(file, rename)?;
+            loss.flushed = rename.flushed;
+        }
+    } else if log.tears_writes
+        && let Some(part) = surviving_part(undo, metadata.len())
+    {
+        loss.kind = LossKind::TornWrite;
+        loss.bytes = undo_writes_except(file, undo, part)?;
+    } else {
+        loss.bytes = undo_writes(file, undo)?;
+    }
+    Ok((loss.bytes > 0).then_some(loss))
+}
+
+/// What reaches the disk of the first unflushed write, if that can be torn. An overwrite tears only between sectors.
+/// An append may end anywhere, because the file's size is stored separately.
+fn surviving_part(undo: &Undo, file_bytes: u64) -> Option<Range<u64>> {
+    let start = undo.first_write.start;
+    let end = undo.first_write.end.min(file_bytes);
+    let middle = start.midpoint(end);
+    let is_within = |offset: &u64| start < *offset && *offset < end;
+    let sector = middle - middle % SECTOR_BYTES;
+    match [sector, sector.saturating_add(SECTOR_BYTES)].into_iter().find(is_within) {
+        Some(boundary) => Some(start - start % SECTOR_BYTES..boundary),
+        None => (start >= undo.size && is_within(&middle)).then_some(start..middle),
+    }
+}
+
+/// Returns the number of bytes that are lost.
+fn undo_writes_except(file: &File, undo: &Undo, part: Range<u64>) -> io::Result<u64> {
+    // A huge write tears after its first megabyte, which bounds the memory.
+    let mut survivor = vec![0; (part.end - part.start).min(1 << 20) as usize];
+    file.read_exact_at(&mut survivor, part.start)?;
+    let lost = undo_writes(file, undo)?;
+    let mut old = vec![0; survivor.len()];
+    let old_bytes = file.read_at(&mut old, part.start)?;
+    let unchanged = old[..old_bytes].iter().zip(&survivor).filter(|(old, new)| old == new).count();
+    file.write_all_at(&survivor, part.start)?;
+    Ok(lost.saturating_sub((survivor.len() - unchanged) as u64))
+}
+
+/// Gives a name back to the file that had it at the folder's last flush, or removes it.
+fn undo_name(log: &UndoLog, path: &Path, earlier: Option<&File>) -> io::Result<Option<Loss>> {
+    // The folder may be gone, or a symbolic link may have taken its place.
+    let is_real = |folder: &Path| folder.canonicalize().is_ok_and(|real| real == folder);
+    let current = fs::symlink_metadata(path).ok();
+    let earlier_id = earlier.map(File::metadata).transpose()?.as_ref().map(identify);
+    if !path.parent().is_some_and(is_real)
+        || current.as_ref().is_some_and(Metadata::is_dir)
+        || current.as_ref().map(identify) == earlier_id
+    {
+        return Ok(None);
+    }
+    if current.is_some() {
+        fs::remove_file(path)?;
+    }
+    if let Some(mut earlier) = earlier {
+        let mut copy = File::create_new(path)?;
+        io::copy(&mut earlier, &mut copy)?;
+        copy.set_permissions(earlier.metadata()?.permissions())?;
+    }
+    Ok(current.map(|file| Loss {
+        kind: LossKind::Name,
+        file: short_name(log, path),
+        bytes: file.len(),
+        flushed: log.state(identify(&file)).flushed,
+        unfinished_flush: None,
+    }))
 }
 
 /// Returns the number of bytes that are lost.

@@ -5,12 +5,14 @@ use std::{
     io::{self, Read},
     path::PathBuf,
     process::Command,
+    sync::Arc,
     time::{Duration, Instant},
 };
 
 use runner::ScratchFolder;
 
-use super::{Disk, PowerCut, lock};
+use super::{Disk, DiskFault, PowerCut};
+use crate::intercept::Supervisor;
 
 /// It opens the file `a` as `f`.
 const PRELUDE: &str = "\
@@ -22,20 +24,25 @@ f = create('a')
 ";
 
 struct Machine {
-    disk: Disk,
+    disk: Arc<Disk>,
+    supervisor: Supervisor,
     scratch: ScratchFolder,
 }
 
 impl Machine {
     /// The file `a` has the durable content "old".
     fn new() -> Self {
-        let machine = Self {
-            scratch: ScratchFolder::new().unwrap(),
-            disk: Disk::new(Instant::now()).unwrap(),
-        };
-        fs::create_dir(machine.folder()).unwrap();
-        fs::write(machine.folder().join("a"), "old").unwrap();
-        machine
+        Self::with(&[])
+    }
+
+    fn with(faults: &[DiskFault]) -> Self {
+        let scratch = ScratchFolder::new().unwrap();
+        let folder = scratch.path().join("n1");
+        fs::create_dir(&folder).unwrap();
+        fs::write(folder.join("a"), "old").unwrap();
+        let disk = Arc::new(Disk::new(&folder, faults, Instant::now()).unwrap());
+        let supervisor = Supervisor::new(0, None, Some(Arc::clone(&disk))).unwrap();
+        Self { disk, supervisor, scratch }
     }
 
     fn folder(&self) -> PathBuf {
@@ -48,14 +55,14 @@ impl Machine {
             .args(["-c", &format!("{PRELUDE}{script}")])
             .current_dir(self.folder())
             .stderr(writer);
-        let (_process, mut printed) = (self.disk.start(python).unwrap(), String::new());
+        let (_process, mut printed) = (self.supervisor.start(python).unwrap(), String::new());
         errors.read_to_string(&mut printed).unwrap();
         assert_eq!(printed, "", "{script}");
         self
     }
 
     fn cut_power(&self) -> PowerCut {
-        self.disk.cut_power(&self.folder()).unwrap()
+        self.disk.cut_power().unwrap()
     }
 
     fn read(&self, name: &str) -> String {
@@ -86,7 +93,7 @@ fn a_power_cut_keeps_whatever_may_be_durable() {
         ("write(f, b'new'); libc.syscall(425, 0, None)", "io_uring"),
     ] {
         let machine = Machine::new();
-        let PowerCut { losses, notes } = machine.run(script).cut_power();
+        let PowerCut { losses, notes, .. } = machine.run(script).cut_power();
         assert_eq!((machine.read("a").as_str(), losses), ("new", Vec::new()), "{script}");
         assert!(
             notes.is_empty() == note.is_empty() && notes.iter().all(|it| it.contains(note)),
@@ -149,11 +156,62 @@ fn a_power_cut_changes_nothing_outside_the_folder() {
 fn old_writes_and_very_large_ones_survive() {
     let machine = Machine::new();
     machine.run("write(f, b'new')");
-    lock(&machine.disk.log).advance(Duration::from_hours(1));
+    machine.disk.log().advance(Duration::from_hours(1));
     let cut = machine
         .run("g = create('b'); ftruncate(g, 65 << 20); write(g, b'x' * (65 << 20))")
         .cut_power();
     assert!(cut.losses.is_empty() && cut.notes.first().unwrap().contains("64 MiB"), "{cut:?}");
+}
+
+#[test]
+#[ignore = "needs seccomp: `cargo xtask ci --only models` runs it"]
+fn a_new_name_survives_only_if_its_folder_was_flushed() {
+    let prelude = "def flush(folder): fsync(open(folder, O_RDONLY))
+mkdir('d'); g = create('b'); write(g, b'new'); fsync(g)";
+    for (script, expected) in [
+        ("", "a=old"),
+        ("flush('d')", "a=old"),
+        ("flush('.')", "a=old b=new"),
+        ("libc.syncfs(open('/proc', O_RDONLY))", "a=old b=new"),
+        ("rename('b', 'a')", "a=old"),
+        ("rename('b', 'a'); flush('d/..')", "a=new"),
+        ("flush('.'); rename('b', 'a')", "a=old b=new"),
+        ("rename('a', 'd/a'); rename('b', 'a')", "a=old"),
+        ("rename('b', 'd/a'); flush('d')", "a=old d/a=new"),
+        ("rename('a', 'd/a'); flush('.')", "b=new d/a=old"),
+        ("rename('a', 'd/a'); rename('d', 'e')", "b=new e/a=old"),
+        ("rename('b', '../a')", "a=old ../a=new"),
+        (
+            "create('d/a'); unlink('d/a'); rmdir('d'); symlink('..', 'd'); create('../a')",
+            "a=old d/a= ../a=",
+        ),
+    ] {
+        let machine = Machine::with(&[DiskFault::UnflushedFolder]);
+        machine.run(&format!("{prelude}\n{script}")).cut_power();
+        let names = ["a", "b", "d/a", "e/a", "../a"]
+            .into_iter()
+            .filter(|name| machine.folder().join(name).exists());
+        let files: Vec<String> =
+            names.map(|name| format!("{name}={}", machine.read(name))).collect();
+        assert_eq!(files.join(" "), expected, "{script}");
+    }
+}
+
+#[test]
+#[ignore = "needs seccomp: `cargo xtask ci --only models` runs it"]
+fn an_append_tears_anywhere_and_an_overwrite_only_between_sectors() {
+    let torn = "y".repeat(512) + &"x".repeat(688);
+    for (script, left, lost) in [
+        ("pwrite(f, b'1234', 3); pwrite(f, b'5', 7)", "old12", 3),
+        ("pwrite(f, b'1234', 3); fsync(f)", "old1234", 0),
+        ("write(f, b'new')", "old", 3),
+        ("write(f, b'x' * 1200); fsync(f); pwrite(f, b'y' * 1200, 0)", &torn, 688),
+    ] {
+        let machine = Machine::with(&[DiskFault::TornWrite]);
+        let losses = machine.run(script).cut_power().losses;
+        assert_eq!(machine.read("a"), left, "{script}");
+        assert_eq!(losses.iter().map(|loss| loss.bytes).sum::<u64>(), lost, "{script}");
+    }
 }
 
 /// At each flush, the script copies the file to a place that the power cut does not reach.

@@ -2,7 +2,7 @@
 //! follows it through renames and hard links.
 
 use std::{
-    collections::{BTreeMap, btree_map::Entry},
+    collections::{BTreeMap, BTreeSet, btree_map::Entry},
     fs::{self, File, Metadata},
     io::{self, ErrorKind},
     ops::Range,
@@ -11,6 +11,9 @@ use std::{
     time::{Duration, SystemTime},
 };
 
+use super::names::UnflushedNames;
+use crate::disk::{DiskFault, Moment};
+
 const PAGE_BYTES: u64 = 4096;
 /// Linux writes data back after this time even without a flush (`vm.dirty_expire_centisecs`).
 const WRITEBACK_TIME: Duration = Duration::from_secs(30);
@@ -18,6 +21,8 @@ const WRITEBACK_TIME: Duration = Duration::from_secs(30);
 const WRITEBACK_INTERVAL: Duration = Duration::from_millis(100);
 /// The most bytes that are saved for one node.
 const SAVED_BYTES_MAX: u64 = 64 << 20;
+/// The most files outside the folder that are recorded for one node.
+const OUTSIDE_FILES_MAX: usize = 1024;
 
 /// The device, the inode, and the time of its creation, because the number of a deleted inode is soon used again.
 pub(super) type FileId = (u64, u64, Option<SystemTime>);
@@ -26,7 +31,7 @@ pub(super) fn identify(file: &Metadata) -> FileId {
     (file.dev(), file.ino(), file.created().ok())
 }
 
-/// Why a power cut leaves a file as it is.
+/// Why a power cut leaves a file as it is. Only the first reason means that the file is durable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Exemption {
     Synchronous,
@@ -37,6 +42,7 @@ pub(super) enum Exemption {
     Inaccessible,
     TooLarge,
     LinkedOutside,
+    Outside,
 }
 
 /// What is known about a file, besides its unflushed writes.
@@ -46,12 +52,16 @@ pub(super) struct FileState {
     pub(super) unfinished_flush: Option<Duration>,
     pub(super) exemption: Option<Exemption>,
     is_mapped: bool,
+    /// Whether it was in the node's folder at its first write. `None` if the node has not written it.
+    pub(super) is_inside: Option<bool>,
 }
 
 /// How to undo the unflushed writes of a file.
 pub(super) struct Undo {
     /// The time of the first.
     since: Duration,
+    /// The bytes that the first has written.
+    pub(super) first_write: Range<u64>,
     /// The smallest size that the file had before one of them. A truncation is durable at once.
     pub(super) size: u64,
     /// The earlier content of the overwritten pages, by their offsets.
@@ -102,6 +112,16 @@ impl Undo {
 
 #[derive(Default)]
 pub(super) struct UndoLog {
+    /// The node's folder, without symbolic links.
+    pub(super) folder: PathBuf,
+    /// The files that the node has written elsewhere.
+    pub(super) outside: BTreeSet<PathBuf>,
+    /// Only with [`DiskFault::UnflushedFolder`].
+    pub(super) names: Option<UnflushedNames>,
+    pub(super) tears_writes: bool,
+    /// The moments that the node has reached, and the one at which its flushes begin to stall.
+    pub(super) moments: BTreeSet<Moment>,
+    pub(super) aim: Option<Moment>,
     files: BTreeMap<FileId, FileState>,
     pub(super) unflushed: BTreeMap<FileId, Undo>,
     /// Applies to all files.
@@ -113,6 +133,44 @@ pub(super) struct UndoLog {
 }
 
 impl UndoLog {
+    pub(super) fn new(folder: PathBuf, faults: &[DiskFault]) -> Self {
+        Self {
+            folder,
+            names: faults.contains(&DiskFault::UnflushedFolder).then(UnflushedNames::default),
+            tears_writes: faults.contains(&DiskFault::TornWrite),
+            ..Self::default()
+        }
+    }
+
+    /// Records a moment. True if the flushes begin to stall with it.
+    pub(super) fn reach(&mut self, moment: Moment) -> bool {
+        self.moments.insert(moment);
+        let is_hit = !self.is_stalled && self.aim == Some(moment);
+        self.is_stalled |= is_hit;
+        is_hit
+    }
+
+    /// Records that the file behind a descriptor's link is written. True if it is in the node's folder.
+    pub(super) fn locate(&mut self, link: &Path, file: &Metadata) -> bool {
+        let id = identify(file);
+        if let Some(is_inside) = self.state(id).is_inside {
+            return is_inside;
+        }
+        let Ok(path) = fs::read_link(link) else { return false };
+        let is_inside = path.starts_with(&self.folder);
+        self.files.entry(id).or_default().is_inside = Some(is_inside);
+        self.note_if_outside(&path);
+        is_inside
+    }
+
+    fn note_if_outside(&mut self, path: &Path) {
+        let is_setting = path.starts_with("/proc") || path.starts_with("/sys");
+        if !is_setting && !path.starts_with(&self.folder) && self.outside.len() < OUTSIDE_FILES_MAX
+        {
+            self.outside.insert(path.to_owned());
+        }
+    }
+
     pub(super) fn state(&self, id: FileId) -> FileState {
         self.files.get(&id).copied().unwrap_or_default()
     }
@@ -123,6 +181,11 @@ impl UndoLog {
         if now >= self.next_writeback {
             self.next_writeback = now + WRITEBACK_INTERVAL;
             self.unflushed.retain(|_, undo| now < undo.since + WRITEBACK_TIME);
+            if let Some(names) = &mut self.names
+                && now >= names.since + WRITEBACK_TIME
+            {
+                names.flush_all();
+            }
         }
     }
 
@@ -133,8 +196,13 @@ impl UndoLog {
             return;
         }
         let room = if range.start < file.len() { self.room() } else { 0 };
-        let first =
-            Undo { since: self.now, size: file.len(), pages: BTreeMap::new(), rename: None };
+        let first = Undo {
+            since: self.now,
+            first_write: range.clone(),
+            size: file.len(),
+            pages: BTreeMap::new(),
+            rename: None,
+        };
         let undo = self.unflushed.entry(id).or_insert(first);
         undo.size = undo.size.min(file.len());
         let overwritten = range.start..range.end.min(undo.size);
@@ -145,8 +213,30 @@ impl UndoLog {
         }
     }
 
-    /// Saves what a rename is about to replace, if nothing of the new file is durable.
+    /// Records a call that creates this file unless it exists.
+    pub(super) fn create(&mut self, path: &Path) {
+        if let Some(names) = &mut self.names
+            && path.starts_with(&self.folder)
+            && fs::symlink_metadata(path).is_err()
+        {
+            names.change(&[path], self.now);
+        }
+    }
+
     pub(super) fn rename(&mut self, from: &Path, to: &Path) {
+        self.outside.remove(from);
+        self.note_if_outside(to);
+        let Some(names) = &mut self.names else { return self.save_replaced(from, to) };
+        match [from, to].map(|path| path.starts_with(&self.folder)) {
+            [true, true] => names.change(&[from, to], self.now),
+            [false, false] => {}
+            // Only one half of this rename could be undone.
+            _ => names.flush_all(),
+        }
+    }
+
+    /// Saves what a rename is about to replace, if nothing of the new file is durable.
+    fn save_replaced(&mut self, from: &Path, to: &Path) {
         let Ok(file) = fs::symlink_metadata(from) else { return };
         let id = identify(&file);
         let is_new = self.state(id).flushed.is_none();
@@ -165,9 +255,8 @@ impl UndoLog {
 
     /// Adds the durable content at this path to the record of the file that replaces it.
     fn replace(&mut self, path: &Path, mut undo: Undo) -> io::Result<Undo> {
-        let (folder, name) = path.parent().zip(path.file_name()).ok_or(ErrorKind::InvalidInput)?;
-        let (path, folder) = (folder.canonicalize()?.join(name), identify(&folder.metadata()?));
-        let mut rename = Rename { path, folder, replaced: None, flushed: None };
+        let folder = identify(&path.parent().ok_or(ErrorKind::InvalidInput)?.metadata()?);
+        let mut rename = Rename { path: path.to_owned(), folder, replaced: None, flushed: None };
         let old = match fs::symlink_metadata(&rename.path) {
             Err(error) if error.kind() == ErrorKind::NotFound => {
                 return Ok(Undo { rename: Some(rename), ..undo });
@@ -195,15 +284,20 @@ impl UndoLog {
         Ok(Undo { rename: Some(rename), ..undo })
     }
 
-    /// The flush of a folder makes the renames in it durable, but not the data of its files.
     pub(super) fn flush(&mut self, file: &Metadata) {
-        let id = identify(file);
-        if !file.is_dir() {
-            self.flush_file(id);
-        } else if !self.is_stalled {
-            self.unflushed
-                .values_mut()
-                .for_each(|undo| drop(undo.rename.take_if(|it| it.folder == id)));
+        self.flush_file(identify(file));
+    }
+
+    /// The flush of a folder makes the names in it durable, but not the data of its files.
+    pub(super) fn flush_folder(&mut self, path: PathBuf, folder: &Metadata) {
+        if self.is_stalled {
+            return;
+        }
+        for undo in self.unflushed.values_mut() {
+            undo.rename.take_if(|rename| rename.folder == identify(folder));
+        }
+        if let Some(names) = &mut self.names {
+            names.flush(path);
         }
     }
 
@@ -214,6 +308,11 @@ impl UndoLog {
 
     pub(super) fn flush_all(&mut self) {
         self.flush_where(|_| true);
+        if let Some(names) = &mut self.names
+            && !self.is_stalled
+        {
+            names.flush_all();
+        }
     }
 
     fn flush_where(&mut self, is_chosen: fn(FileState) -> bool) {
@@ -240,7 +339,9 @@ impl UndoLog {
     /// The file loses nothing in the next power cut. It would not be enough to count a synchronous write as a flush:
     /// it is reported before it is executed, so undoing another thread's write could remove it.
     pub(super) fn exempt(&mut self, file: &Metadata, exemption: Exemption) {
-        self.files.entry(identify(file)).or_default().exemption = Some(exemption);
+        let state = self.files.entry(identify(file)).or_default();
+        // A synchronous write does not make up for the writes that cannot be observed.
+        state.exemption = state.exemption.max(Some(exemption));
         self.unflushed.remove(&identify(file));
     }
 
@@ -260,9 +361,18 @@ impl UndoLog {
     /// After a power cut, all that is left is durable.
     pub(super) fn reboot(&mut self) {
         self.unflushed.clear();
-        (self.is_stalled, self.exemption) = (false, None);
+        if let Some(names) = &mut self.names {
+            names.flush_all();
+        }
+        self.is_stalled = false;
+        self.aim = None;
+        self.exemption = None;
         for state in self.files.values_mut() {
-            *state = FileState { flushed: state.flushed, ..FileState::default() };
+            *state = FileState {
+                flushed: state.flushed,
+                is_inside: state.is_inside,
+                ..FileState::default()
+            };
         }
     }
 }

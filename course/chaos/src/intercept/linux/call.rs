@@ -1,0 +1,114 @@
+//! [`Call`]: a system call whose thread waits for the supervisor. `/proc` shows its memory and descriptors meanwhile.
+
+use std::{
+    fs::{self, File},
+    io::{self, ErrorKind},
+    os::{
+        fd::{OwnedFd, RawFd},
+        unix::fs::FileExt,
+    },
+    time::Duration,
+};
+
+use libc::c_long;
+use rustix::{
+    io::Errno,
+    process::{Pid, PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open},
+};
+use seccompy::SeccompNotif;
+use socket2::Socket;
+
+use super::filter::{ARCHITECTURE, X32_FIRST};
+
+/// What becomes of a call.
+#[derive(Clone, Copy)]
+pub(crate) enum Response {
+    /// The kernel executes it.
+    Continue,
+    /// It is not executed, and returns 0 after this time.
+    SucceedAfter(Duration),
+    /// It is not executed, and never returns.
+    Stall,
+    /// It is not executed, and returns this value.
+    Return(u64),
+    /// It is not executed, and fails with this error number.
+    Fail(i32),
+}
+
+impl From<io::Result<()>> for Response {
+    /// Passes on the result of a call that the supervisor has executed in the node's place.
+    fn from(result: io::Result<()>) -> Self {
+        match result {
+            Ok(()) => Self::Return(0),
+            Err(error) => Self::Fail(error.raw_os_error().unwrap_or(libc::EIO)),
+        }
+    }
+}
+
+pub(crate) struct Call {
+    pub(super) listener: RawFd,
+    pub(super) notification: SeccompNotif,
+}
+
+impl Call {
+    /// `None` for a call of another architecture.
+    pub(crate) fn number(&self) -> Option<c_long> {
+        let data = &self.notification.data;
+        (data.arch == ARCHITECTURE && (data.nr as u32) < X32_FIRST).then_some(data.nr.into())
+    }
+
+    pub(crate) const fn arguments(&self) -> [u64; 6] {
+        self.notification.data.args
+    }
+
+    pub(crate) const fn thread(&self) -> u32 {
+        self.notification.pid
+    }
+
+    /// False if the thread was killed meanwhile. The call is then never executed.
+    pub(crate) fn is_waiting(&self) -> bool {
+        !matches!(seccompy::check_validity(self.listener, &self.notification), Ok(false))
+    }
+
+    /// Returns what was opened by the thread's id, unless that id may have gone to another process.
+    fn confirm<T>(&self, opened: T) -> io::Result<T> {
+        if self.is_waiting() { Ok(opened) } else { Err(ErrorKind::NotFound.into()) }
+    }
+
+    pub(crate) fn memory(&self) -> io::Result<File> {
+        File::open(format!("/proc/{}/mem", self.thread()))
+    }
+
+    pub(crate) fn read_words(&self, address: u64, count: usize) -> io::Result<Vec<u64>> {
+        let mut words = vec![[0; 8]; count];
+        self.memory()?.read_exact_at(words.as_flattened_mut(), address)?;
+        Ok(words.into_iter().map(u64::from_le_bytes).collect())
+    }
+
+    /// The total length of an array of `iovec`, each of which is an address and a length.
+    pub(crate) fn length_of_buffers(&self, address: u64, count: u64) -> io::Result<u64> {
+        let words = self.read_words(address, 2 * count.min(libc::UIO_MAXIOV as u64) as usize)?;
+        Ok(words.into_iter().skip(1).step_by(2).fold(0, u64::saturating_add))
+    }
+
+    pub(super) fn write_memory(&self, address: u64, bytes: &[u8]) -> io::Result<()> {
+        let memory = File::options().write(true).open(format!("/proc/{}/mem", self.thread()))?;
+        self.confirm(memory)?.write_all_at(bytes, address)
+    }
+
+    /// The socket in the first argument. It is shared with the node, including its options and `O_NONBLOCK`.
+    pub(super) fn socket(&self) -> io::Result<Socket> {
+        // Before Linux 6.9, a pidfd can only name a whole process.
+        let status = fs::read(format!("/proc/{}/status", self.thread()))?;
+        let process = String::from_utf8_lossy(&status)
+            .lines()
+            .find_map(|line| line.strip_prefix("Tgid:")?.trim().parse().ok())
+            .ok_or(ErrorKind::InvalidData)?;
+        self.confirm(copy_descriptor(process, self.arguments()[0] as RawFd)?.into())
+    }
+}
+
+pub(super) fn copy_descriptor(process: i32, descriptor: RawFd) -> Result<OwnedFd, Errno> {
+    let process = pidfd_open(Pid::from_raw(process).ok_or(Errno::SRCH)?, PidfdFlags::empty())?;
+    pidfd_getfd(process, descriptor, PidfdGetfdFlags::empty())
+}

@@ -1,0 +1,173 @@
+//! [`Router`]: sends each connection between two nodes through the proxy of their link.
+//!
+//! A port belongs to the node that listens on it, so nodes may compute their ports or let the system choose them. The
+//! supervisor connects the node's own socket to the proxy, which keeps its options and its place in an event loop.
+
+use std::{
+    collections::BTreeSet,
+    fs, io,
+    net::SocketAddr,
+    path::PathBuf,
+    sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError},
+    time::Duration,
+};
+
+use fault_proxy::{Network, Routes};
+use libc::c_long;
+use socket2::Type;
+
+use super::{
+    Call, Condition, Response,
+    addresses::{self, Owners, in_family_of, local_destination},
+};
+use crate::{node_name, socket_table};
+
+pub(super) const CALLS: [(c_long, Condition); 7] = [
+    (libc::SYS_listen, Condition::Always),
+    (libc::SYS_connect, Condition::Always),
+    (libc::SYS_getpeername, Condition::Always),
+    (libc::SYS_bind, Condition::Always),
+    // `send` is a `sendto` whose address has the length 0.
+    (libc::SYS_sendto, Condition::Bits { argument: 5, any: !0, none: 0 }),
+    (libc::SYS_sendmsg, Condition::Always),
+    (libc::SYS_sendmmsg, Condition::Always),
+];
+
+/// After so long a cut, new connections fail, as on a local network when ARP gives up. A proxy would accept them, and
+/// a health check that only connects would never notice the cut.
+const UNREACHABLE_AFTER: Duration = Duration::from_secs(3);
+
+#[derive(Default)]
+pub(super) struct Tables {
+    tcp: Owners,
+    pub(super) udp: Owners,
+    /// The destinations of connected UDP sockets, with their senders.
+    pub(super) udp_connections: BTreeSet<(SocketAddr, usize)>,
+}
+
+pub(crate) struct Router {
+    pub(super) routes: Arc<Routes>,
+    network_namespace: Option<PathBuf>,
+    tables: Mutex<Tables>,
+    bypass: OnceLock<String>,
+}
+
+impl Router {
+    /// It fails only on systems without interception.
+    pub(crate) fn new(network: &Network) -> io::Result<Self> {
+        Ok(Self {
+            routes: network.routes(),
+            network_namespace: fs::read_link("/proc/self/ns/net").ok(),
+            tables: Mutex::default(),
+            bypass: OnceLock::new(),
+        })
+    }
+
+    /// Describes traffic between nodes that a cut does not stop, if there was any.
+    pub(crate) fn bypass(&self) -> Option<&str> {
+        self.find_udp_connection();
+        self.bypass.get().map(String::as_str)
+    }
+
+    pub(super) fn note_bypass(&self, node: usize, what: &str) {
+        self.bypass.get_or_init(|| format!("{} {what}", node_name(node)));
+    }
+
+    pub(super) fn tables(&self) -> MutexGuard<'_, Tables> {
+        self.tables.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// `None` if this is not one of [`CALLS`].
+    pub(super) fn handle(&self, node: usize, call: &Call) -> Option<Response> {
+        let Some(number) = call.number() else {
+            self.note_bypass(
+                node,
+                "runs a 32-bit program, whose connections cannot be intercepted",
+            );
+            return None;
+        };
+        let response = match number {
+            libc::SYS_listen => self.listen(node, call),
+            libc::SYS_connect => self.connect(node, call),
+            libc::SYS_getpeername => self.name_peer(call),
+            libc::SYS_bind => self.bind(node, call),
+            libc::SYS_sendto => self.send_to(node, call),
+            libc::SYS_sendmsg => self.send_message(node, call),
+            libc::SYS_sendmmsg => self.send_messages(node, call),
+            _ => return None,
+        };
+        Some(response.unwrap_or_else(|error| {
+            // With a bad descriptor or pointer, the call fails by itself.
+            let is_invalid =
+                matches!(error.raw_os_error(), Some(libc::EBADF | libc::ENOTSOCK | libc::EIO));
+            let has_destination = matches!(number, libc::SYS_connect | libc::SYS_sendto);
+            if has_destination && !is_invalid && call.is_waiting() {
+                self.note_bypass(
+                    node,
+                    &format!("has a socket that cannot be intercepted: {error}"),
+                );
+            }
+            Response::Continue
+        }))
+    }
+
+    fn listen(&self, node: usize, call: &Call) -> io::Result<Response> {
+        let socket = call.socket()?;
+        if socket.local_addr()?.as_socket().is_none() {
+            return Ok(Response::Continue);
+        }
+        // With the lock held, no node can connect to the port before its owner is recorded.
+        let mut tables = self.tables();
+        let result = socket.listen(call.arguments()[1] as i32);
+        if result.is_ok()
+            && let Some(address) = socket.local_addr()?.as_socket()
+        {
+            tables.tcp.insert(address, node);
+        }
+        Ok(result.into())
+    }
+
+    fn connect(&self, from: usize, call: &Call) -> io::Result<Response> {
+        let [_, pointer, length, ..] = call.arguments();
+        let Some(named) = addresses::read(call, pointer, length)? else {
+            return Ok(Response::Continue);
+        };
+        let Some(destination) = local_destination(named) else { return Ok(Response::Continue) };
+        let socket = call.socket()?;
+        if socket.r#type()? != Type::STREAM {
+            self.tables().udp_connections.insert((destination, from));
+            return Ok(Response::Continue);
+        }
+        if fs::read_link(format!("/proc/{}/ns/net", call.thread())).ok() != self.network_namespace {
+            return Err(io::Error::other("it is in another network namespace"));
+        }
+        let tables = self.tables();
+        if !socket_table::is_listening(destination)? {
+            // The kernel refuses this connection. The lock keeps the port closed until it has.
+            return Ok(socket.connect(&named.into()).into());
+        }
+        let Some(to) = tables.tcp.of(destination).next().filter(|to| *to != from) else {
+            return Ok(Response::Continue);
+        };
+        drop(tables);
+        if self.routes.direction(from, to).refuse_if_cut_for(UNREACHABLE_AFTER) {
+            return Ok(Response::Fail(libc::EHOSTUNREACH));
+        }
+        let proxy = self.routes.proxy(from, to, destination)?;
+        Ok(socket.connect(&in_family_of(named, proxy).into()).into())
+    }
+
+    /// Hides the proxy from `getpeername`. Otherwise a node could pass its address on to a third node.
+    fn name_peer(&self, call: &Call) -> io::Result<Response> {
+        let Some(peer) = call.socket()?.peer_addr()?.as_socket() else {
+            return Ok(Response::Continue);
+        };
+        let proxy = SocketAddr::new(peer.ip().to_canonical(), peer.port());
+        let Some(destination) = self.routes.destination_of(proxy) else {
+            return Ok(Response::Continue);
+        };
+        let [_, buffer, size, ..] = call.arguments();
+        addresses::write(call, in_family_of(peer, destination), buffer, size)?;
+        Ok(Response::Return(0))
+    }
+}
