@@ -32,6 +32,8 @@ pub(crate) fn needs(root: &Path) -> Result<(), String> {
     foreign::install(root)?;
     // The book has programs in Go.
     scripts::go::install(root)?;
+    // An example of `archipel chaos`.
+    debian::install(&["go-dqlite"])?;
     // A copy-on-write file system for full disks, and what readers of the pages use in a network of their own.
     debian::install(&["btrfs-progs", "curl", "iproute2", "zsh"])
 }

@@ -157,6 +157,7 @@ fn cut_power_of_one_and_all(trial: &mut Trial<'_>) -> Step {
     cut_power_of_leader(trial)?;
     for _ in 0..2 {
         trial.recover()?;
+        trial.look_for_lost_tasks()?;
         cut_power_of_all(trial)?;
     }
     trial.cut_power_after_stretches()

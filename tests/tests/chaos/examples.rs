@@ -56,6 +56,18 @@ pub(super) fn run_with_servers(text: &str, options: &[&str]) -> CommandResult {
 const BRIEFLY: [&str; 2] = ["--time", "35s"];
 
 #[test]
+#[ignore = "needs dqlite: `cargo xtask ci --only real` runs it"]
+fn dqlite_is_partitioned_although_it_announces_its_own_port() {
+    require_program("dqlite-demo");
+    let result = Setup::new(&format!("{PATIENT}{}", example("dqlite")))
+        .run(&["--scenario", "leader-cut-off"]);
+    assert!(
+        matches!(result.code, Some(0 | 1)) && result.stdout.contains("took over after"),
+        "{result:?}"
+    );
+}
+
+#[test]
 fn our_store_loses_nothing_when_all_nodes_are_killed_under_load() {
     assert_passes(&example("archipel-kv"), &["--scenario", "restart-all"]);
 }

@@ -143,7 +143,7 @@ fn ctrl_c_leaves_no_process() {
 #[test]
 fn a_node_gets_its_files_and_steps_and_a_failed_step_shows_its_error() {
     let file =
-        "command = 'python3 server.py {port} {folder}'\nworking-folder = '{folder}'\nnodes = 1
+        "command = 'python3 server.py {port} {folder}'\nworking-folder = '{n1.folder}'\nnodes = 1
         prepare = ['cp {here}/toy_server.py first.py']\ninit = 'python3 conf/init.py'
         files.'server.py' = 'import first'\nfiles.'conf/init.py' = 'open(\"ready-{name}\", \"x\")'
         ready = { command = 'ls', match = 'ready-{name}' }

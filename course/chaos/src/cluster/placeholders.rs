@@ -69,6 +69,7 @@ impl Cluster {
             "address" => Some(format!("127.0.0.1:{port}")),
             "port" | "peer_port" => Some(port.to_string()),
             "client_port" => Some(self.ports.get(FOR_CLIENTS, to).to_string()),
+            "folder" => Some(self.data_folder(to).display().to_string()),
             _ => identity(to, placeholder),
         }
     }

@@ -29,8 +29,8 @@ const OF_NODE: [&str; 11] = [
     "cluster",
 ];
 /// Those that describe it to another node.
-const OF_PEER: [&str; 7] =
-    ["name", "number", "index", "address", "port", "peer_port", "client_port"];
+const OF_PEER: [&str; 8] =
+    ["name", "number", "index", "address", "port", "peer_port", "client_port", "folder"];
 pub(crate) const NODES_MAX: u16 = 9;
 const NAMED_PORTS_MAX: usize = 6;
 

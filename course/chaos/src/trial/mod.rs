@@ -414,7 +414,11 @@ impl<'a> Trial<'a> {
         }
         self.workload.begin_review(self.recorder.operations.len(), is_last);
         let first = self.recorder.operations.len();
-        let limit = self.config.recovery.max(2 * self.pace.takeover()) + self.config.lease;
+        let mut limit = self.config.recovery.max(2 * self.pace.takeover()) + self.config.lease;
+        // Copies converge only after they have reconnected, which may take as long as any recovery.
+        if self.config.model == Consistency::Eventual && !self.config.is_trusted {
+            limit = limit.max(self.service_limit());
+        }
         let (began, mut requests) = (Instant::now(), self.workload.review());
         // The time counts from the last progress, so a review that is merely slow misses nothing.
         let (mut progress, mut progress_at, mut idle_rounds) = (self.workload.progress(), began, 0);

@@ -12,6 +12,7 @@ use crate::{
     BrokenRule, FaultKind,
     disk::{Disk, Moment},
     node_name, sentences,
+    workloads::WorkloadKind,
 };
 
 /// How long the flushes stall before a power cut: time for a few writes, but too little for most election timeouts.
@@ -64,6 +65,14 @@ impl Trial<'_> {
             let fault = self.faults.last_mut().expect("it is recorded");
             fault.losses.extend(cut.losses.into_iter().map(|loss| (node, loss)));
             self.notes.extend(cut.notes);
+        }
+        Ok(())
+    }
+
+    /// A lost task shows only when the queue is drained, and a damaged queue may not serve after its next power cut.
+    pub(crate) fn look_for_lost_tasks(&mut self) -> Step {
+        if self.config.workload == WorkloadKind::Queue && !self.config.is_trusted {
+            self.review(true)?;
         }
         Ok(())
     }

@@ -99,7 +99,8 @@ impl Trial<'_> {
             let owner =
                 if key == "init" { String::new() } else { format!(" for {}", node_name(node)) };
             return Err(Stop::Misconfigured(format!(
-                "A command of `{key}`{owner} {ended}:\n  {line}\n  {lines}"
+                "A command of `{key}`{owner} {ended}:\n  {line}\n  {lines}\nThe nodes' logs are in {}.",
+                self.folder.display()
             )));
         }
     }

@@ -26,6 +26,8 @@ type Handler = fn(&mut Caller<'_>, [u64; 6]) -> io::Result<Response>;
 
 /// The offset of a write at the descriptor's own position.
 const POSITION: u64 = u64::MAX;
+/// `MAP_SHARED_VALIDATE | MAP_SYNC`.
+const MAP_PERSISTENT: u64 = 0x8_0003;
 
 #[rustfmt::skip]
 const CALLS: &[(c_long, Handler)] = &[
@@ -40,7 +42,7 @@ const CALLS: &[(c_long, Handler)] = &[
     // These two write nothing, but a descriptor with `O_SYNC` makes the new size durable.
     (libc::SYS_ftruncate, |it, [fd, ..]| it.copy(fd, 0, 0)),
     (libc::SYS_fallocate, |it, [fd, ..]| it.copy(fd, 0, 0)),
-    (libc::SYS_mmap, |it, [_, _, protection, _, fd, _]| it.map(fd, protection)),
+    (libc::SYS_mmap, |it, [_, _, protection, flags, fd, _]| it.map(fd, protection, flags)),
 
     (libc::SYS_fsync, |it, [fd, ..]| it.flush_file(fd)),
     (libc::SYS_fdatasync, |it, [fd, ..]| it.flush_file(fd)),
@@ -154,7 +156,11 @@ impl Caller<'_> {
         })
     }
 
-    fn map(&mut self, fd: u64, protection: u64) -> io::Result<Response> {
+    fn map(&mut self, fd: u64, protection: u64, flags: u64) -> io::Result<Response> {
+        // MariaDB probes for persistent memory in this way. An ordinary disk refuses, so the file is not mapped.
+        if flags & MAP_PERSISTENT == MAP_PERSISTENT {
+            return Ok(Response::Fail(libc::EOPNOTSUPP));
+        }
         match self.metadata(fd)?.filter(Metadata::is_file) {
             Some(file) if protection as i32 & libc::PROT_WRITE != 0 => {
                 self.log.locate(&self.link(fd), &file);

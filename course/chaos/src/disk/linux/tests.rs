@@ -113,6 +113,7 @@ fn a_power_cut_undoes_each_kind_of_unflushed_write() {
             "old",
             2,
         ),
+        ("libc.mmap(None, 3, 3, 0x80003, f, None); write(f, b'new')", "old", 3),
         ("writev(f, [b'n', b'ew'])", "old", 3),
         ("sendfile(f, create('a'), 2, 1)", "old", 1),
         ("write(create('a', O_TRUNC), b'new')", "", 3),
