@@ -142,7 +142,8 @@ fn fail_over(trial: &mut Trial<'_>) -> Step {
 }
 
 fn cut_off_leader(trial: &mut Trial<'_>) -> Step {
-    hit_leader(trial, |trial, nodes| trial.cut_off(nodes), 600)
+    hit_leader(trial, |trial, nodes| trial.cut_off(nodes), 600)?;
+    trial.wait_for_stopped_message()
 }
 
 fn restart_all(trial: &mut Trial<'_>) -> Step {

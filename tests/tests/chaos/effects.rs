@@ -107,6 +107,25 @@ fn a_cut_that_stops_nothing_is_undecided() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn a_copy_that_polls_rarely_is_cut_off_and_gets_time_to_converge() {
+    let keys =
+        "failover = false\nmodel = 'eventual'\nenv = { LOCAL_READS = 1, POLL_INTERVAL = 14 }";
+    Setup::new(&format!("{keys}\n{CLUSTER}")).run(&CUT).success();
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn a_copy_whose_reads_all_fail_has_not_converged() {
+    let run = |status| {
+        cluster(&format!("model = 'eventual'\nenv.REFUSAL = {status}"))
+            .run(&["--scenario", "no-fault"])
+    };
+    assert_says(&run(500), 4, "n2 has served no read");
+    run(503).success();
+}
+
+#[test]
 fn a_node_that_never_serves_is_not_healthy() {
     let failing = "failover = '1s'\nenv.REFUSAL = 500";
     assert_says(&cluster(failing).run(&CUT), 4, "n2 has served no request and has not taken over");

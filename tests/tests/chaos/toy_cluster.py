@@ -28,7 +28,7 @@ def copy():
             heard = time.monotonic()
         except (OSError, ValueError):
             is_primary = heard is not None and time.monotonic() - heard > float(os.environ.get("TAKEOVER", "inf"))
-        time.sleep(0.05)
+        time.sleep(float(os.environ.get("POLL_INTERVAL", "0.05")))
 
 
 class Handler(BaseHTTPRequestHandler):

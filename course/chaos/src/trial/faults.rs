@@ -46,7 +46,7 @@ impl Trial<'_> {
     }
 
     /// How often the faults of this kind have affected any data so far.
-    fn impact_of(&self, kind: FaultKind) -> u64 {
+    pub(super) fn impact_of(&self, kind: FaultKind) -> u64 {
         let network = &self.cluster.network;
         match kind {
             Partition => network.impact_count(Impact::Stopped),

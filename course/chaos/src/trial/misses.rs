@@ -1,14 +1,19 @@
 //! Finds faults that have missed. A scenario with one does not pass, because its situation has not arisen.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::BTreeMap,
+    time::{Duration, Instant},
+};
 
-use super::{Step, Stop, Trial, service::Health};
+use super::{NO_TRAFFIC, Step, Stop, Trial, service::Health};
 use crate::{
-    Effect, FaultKind, LeaderFault, Operation, Scenario,
+    Consistency, Effect, FaultKind, LeaderFault, Operation, Outcome, Scenario,
     config::{Protocol, Proxy, node_name},
     workloads::WorkloadKind,
 };
 
+/// How long nodes that only poll each other may be silent.
+const SILENCE_MAX: Duration = Duration::from_secs(30);
 const ADAPTER_ADVICE: &str = " An adapter must send each request only to its own node.";
 
 impl Trial<'_> {
@@ -27,8 +32,34 @@ impl Trial<'_> {
             .or_else(|| self.find_ineffective_faults())
             .or_else(|| self.reach.doubt())
             .or_else(|| self.find_idle_follower())
+            .or_else(|| self.find_unread_copy())
             .or_else(|| self.find_missing_takeover());
         miss.map_or(Ok(()), |reason| Err(Stop::Undecided(reason)))
+    }
+
+    pub(super) fn has_traffic(&self) -> bool {
+        (0..self.config.node_count()).any(|node| self.cluster.network.passed_bytes(node) > 0)
+    }
+
+    /// Waits for the first message between nodes, if the scenario will cut their links.
+    pub(super) fn wait_for_traffic(&mut self) -> Step {
+        let needs_traffic = matches!(self.scenario, Scenario::LeaderCutOff | Scenario::Random)
+            && self.config.node_count() > 1
+            && self.obstacle(FaultKind::Partition) == Some(NO_TRAFFIC);
+        if needs_traffic && !self.config.is_trusted {
+            (self.on_step)("waiting for traffic between the nodes");
+            self.wait_until(Instant::now() + SILENCE_MAX, Self::has_traffic)?;
+        }
+        Ok(())
+    }
+
+    /// Holds the present cut until a message has been stopped.
+    pub(crate) fn wait_for_stopped_message(&mut self) -> Step {
+        if !self.config.is_trusted && !self.is_cut_bypassed() {
+            let has_stopped = |trial: &Self| trial.impact_of(FaultKind::Partition) > 0;
+            self.wait_until(Instant::now() + SILENCE_MAX, has_stopped)?;
+        }
+        Ok(())
     }
 
     /// True if data passes the present cut, so that waiting longer is of no use.
@@ -74,10 +105,10 @@ impl Trial<'_> {
     }
 
     pub(super) fn describe_bypass(&self) -> Option<String> {
+        let bypass = self.cluster.bypass()?;
         Some(format!(
-            "The links cannot be cut completely: {}. Leave \"partition\" out of `faults`, or add intercept = false to \
-             cut only the TCP connections to the addresses that the nodes are given.",
-            self.cluster.bypass()?
+            "The links cannot be cut completely: {bypass}. Leave \"partition\" out of `faults`, or see \
+             `archipel docs chaos-network`."
         ))
     }
 
@@ -216,6 +247,25 @@ impl Trial<'_> {
              `failover`. If the nodes notice only a closed connection, leave \"partition\" out of `faults`.",
             node_name(fault.node)
         ))
+    }
+
+    /// The copies agree trivially if a broken one cannot be read. Such a node may still forward writes.
+    fn find_unread_copy(&self) -> Option<String> {
+        if self.config.model != Consistency::Eventual || self.config.is_trusted {
+            return None;
+        }
+        (0..self.config.node_count()).find_map(|node| {
+            let mut reads = self.recorder.operations.iter().filter(|read| read.asked == node && read.kind() == "read");
+            let last = reads.clone().next_back()?;
+            (last.outcome == Outcome::Unknown && reads.all(|read| read.result().is_none())).then(|| {
+                format!(
+                    "{} has served no read, so nothing shows that its copy converges. If this response is a \
+                     refusal, list it under `not-done`:\n  {}",
+                    node_name(node),
+                    last.response
+                )
+            })
+        })
     }
 
     /// A follower whose requests all fail has shown that it works only if a node has taken over.

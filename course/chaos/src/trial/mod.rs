@@ -285,6 +285,7 @@ impl<'a> Trial<'a> {
             })?;
         }
         self.warm_up()?;
+        self.wait_for_traffic()?;
         let mut episodes = self.possible_episodes()?;
         let is_needed =
             |kind: &FaultKind| episodes.iter().any(|episode| episode.needs.contains(kind));
@@ -385,9 +386,6 @@ impl<'a> Trial<'a> {
             matches!(self.config.workload, WorkloadKind::Queue | WorkloadKind::Payments);
         let needs_proxy = matches!(kind, FaultKind::Partition | FaultKind::Delay)
             || (kind == FaultKind::LoseResponse && !loses_own);
-        let has_traffic = || {
-            (0..self.config.node_count()).any(|node| self.cluster.network.passed_bytes(node) > 0)
-        };
         if !self.config.faults.contains(&kind) {
             Some("`faults` does not list it")
         } else if kind == FaultKind::PowerCut {
@@ -398,7 +396,7 @@ impl<'a> Trial<'a> {
             Some(
                 "with proxy = \"node\", this system does not tell which node has opened a connection",
             )
-        } else if needs_proxy && self.is_warm && !has_traffic() {
+        } else if needs_proxy && self.is_warm && !self.has_traffic() {
             Some(NO_TRAFFIC)
         } else {
             None
@@ -414,11 +412,10 @@ impl<'a> Trial<'a> {
         }
         self.workload.begin_review(self.recorder.operations.len(), is_last);
         let first = self.recorder.operations.len();
-        let mut limit = self.config.recovery.max(2 * self.pace.takeover()) + self.config.lease;
-        // Copies converge only after they have reconnected, which may take as long as any recovery.
-        if self.config.model == Consistency::Eventual && !self.config.is_trusted {
-            limit = limit.max(self.service_limit());
-        }
+        // Copies converge and tasks return only after the nodes have reconnected, which is part of their recovery.
+        let recovery =
+            if self.config.is_trusted { self.config.recovery } else { self.service_limit() };
+        let limit = recovery.max(2 * self.pace.takeover()) + self.config.lease;
         let (began, mut requests) = (Instant::now(), self.workload.review());
         // The time counts from the last progress, so a review that is merely slow misses nothing.
         let (mut progress, mut progress_at, mut idle_rounds) = (self.workload.progress(), began, 0);
@@ -435,7 +432,14 @@ impl<'a> Trial<'a> {
             && progress_at.elapsed() >= limit
             && idle_rounds >= IDLE_ROUNDS_MIN
             && self.was_responsive_since(progress_at + limit / 2);
-        self.check(is_overdue)?;
+        let mut checked = self.check(is_overdue);
+        if is_overdue && let Err(Stop::Violated(violation)) = &mut checked {
+            violation.summary += &format!(
+                " The test has waited {} s; if your server needs longer, raise `recovery`.",
+                limit.as_secs()
+            );
+        }
+        checked?;
         if !requests.is_empty() {
             return Err(self.undecided(
                 "What was written could not all be read back",
