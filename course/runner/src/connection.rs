@@ -180,15 +180,14 @@ impl Connection {
         }
     }
 
-    /// Ends a node between two turns. Its process stays if it can run the program's next node.
-    pub(crate) fn release(self) {
+    /// Keeps the process of a node that has ended for the program's next node with this hash seed.
+    pub(crate) fn release(self, hash_seed: Option<u64>) {
         if let (Some(stdin), Some(stdout), Some(stderr)) =
             (self.stdin, self.stdout.pipe, self.stderr.pipe)
-            && let Some(spares) = self.program.spares()
             && self.unsent.is_empty()
             && !stderr.has_unread_bytes()
         {
-            spares.put((self.process, (stdin, stdout, stderr)));
+            self.program.spares.put(hash_seed, (self.process, (stdin, stdout, stderr)));
         }
     }
 

@@ -111,13 +111,11 @@ pub(crate) fn turn_line(Clock { monotonic_ns, wall_ns }: Clock, message: Option<
     format!("{monotonic_ns} {wall_ns} {}", message.unwrap_or_default())
 }
 
-/// The value of `PYTHONHASHSEED`, on which the order of a set of strings depends.
-pub(crate) fn hash_seed(seed: u64) -> String {
-    (seed >> 32 ^ seed & 0xffff_ffff).to_string()
-}
-
 /// The standard output and the standard error of a command.
-fn output_of(mut command: Command, workspace: &Arc<Workspace>) -> io::Result<[String; 2]> {
+pub(crate) fn output_of(
+    mut command: Command,
+    workspace: &Arc<Workspace>,
+) -> io::Result<[String; 2]> {
     let (stdin, stdout, stderr) = pipes::attach(&mut command)?;
     let _process = Process::spawn(command, workspace)?;
     drop(stdin);

@@ -24,9 +24,11 @@ mod program;
 mod real_time;
 mod replay;
 mod scratch;
+mod spares;
 mod toolchain;
 mod traceback;
 mod usage;
+mod warm;
 mod wasi;
 mod workspace;
 

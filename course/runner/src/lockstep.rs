@@ -31,11 +31,10 @@ use crate::{
     toolchain::Toolchain,
     traceback,
     usage::{Growth, Overrun, Stall, Usage},
-    wasi::Spares,
 };
 
 /// Begins what a shim tells the lab, and separates the messages of one turn. JSON never contains this byte.
-const SHIM_MARK: u8 = 0x1e;
+pub(crate) const SHIM_MARK: u8 = 0x1e;
 /// How long a line may stay without its end, in virtual time. The shim for Python allows as much for a flush.
 const UNFINISHED_NS_MAX: u64 = 900 * MILLISECOND_NS;
 
@@ -56,6 +55,7 @@ pub struct Lockstep {
 struct Node {
     connection: Connection,
     shim: Option<&'static Toolchain>,
+    hash_seed: Option<u64>,
     turn_count: u64,
     /// True if its last turn has ended properly.
     is_idle: bool,
@@ -109,17 +109,22 @@ impl Nodes for Lockstep {
             command.env("ARCHIPEL_LAB_TURNS", "1").env("ARCHIPEL_LAB_SEED", seed.to_string());
             command
         });
-        let connection = match program.spares().and_then(Spares::take) {
-            Some(spare) => {
-                let mut connection = Connection::to(node, program, spare);
-                connection.send(&format!("!{}", start_line(seed, clock)), None);
-                connection
-            }
+        let hash_seed = program.hash_seed(seed);
+        let is_warm = program.warm_start().is_some();
+        let has_spares = is_warm || program.is_module_with_shim();
+        let spare = if has_spares { program.spares.take(hash_seed) } else { None };
+        let awaits_start_line = is_warm || spare.is_some();
+        let mut connection = match spare {
+            Some(spare) => Connection::to(node, program, spare),
             None => Connection::open(node, program, command)?,
         };
+        if awaits_start_line {
+            connection.send(&format!("!{}", start_line(seed, clock)), None);
+        }
         self.nodes[node] = Some(Node {
             connection,
             shim,
+            hash_seed,
             turn_count: 0,
             is_idle: false,
             message_count: 0,
@@ -166,7 +171,9 @@ impl Nodes for Lockstep {
 
     fn find_blocked(&mut self, node: usize) -> Option<Vec<Blocked>> {
         // Only the shim for WebAssembly understands the request.
-        self.programs[node].spares()?;
+        if !self.programs[node].is_module_with_shim() {
+            return None;
+        }
         let running = self.nodes[node].as_mut().filter(|it| it.is_idle && it.shim.is_some())?;
         running.connection.send("?", None);
         let output = running.finish_turn();
@@ -178,8 +185,14 @@ impl Nodes for Lockstep {
     }
 
     fn kill(&mut self, node: usize) {
-        if let Some(idle) = self.nodes[node].take().filter(|running| running.is_idle) {
-            idle.connection.release();
+        let Some(mut idle) = self.nodes[node].take().filter(|running| running.is_idle) else {
+            return;
+        };
+        let program = &self.programs[node];
+        if program.is_module_with_shim()
+            || program.warm_start().is_some_and(|warm| warm.end_node(&mut idle.connection))
+        {
+            idle.connection.release(idle.hash_seed);
         }
     }
 }

@@ -1,6 +1,7 @@
 //! [`Program`]: a command from the terminal, with its file and its interpreter found; and [`choose_time`].
 
 use std::{
+    collections::BTreeSet,
     env,
     ffi::{OsStr, OsString},
     fs::{self, File},
@@ -11,6 +12,7 @@ use std::{
 };
 
 use tester::{
+    language::CodeLanguage,
     traceback::Traceback,
     turn::{Clock, Misbehaviour},
 };
@@ -20,9 +22,11 @@ use crate::{
     interpreter::{Interpreter, START_VARIABLE, start_line},
     limits::Limits,
     os::executables::{candidates, is_executable},
+    spares::Spares,
     toolchain::{Toolchain, count_options},
     traceback,
     usage::Growth,
+    warm::{IMAGE_VARIABLE, WarmStart, hash_seed},
     wasi,
     workspace::Workspace,
 };
@@ -41,7 +45,8 @@ pub struct Program {
     interpreter: Option<Interpreter>,
     /// The file that the interpreter runs, or that was compiled.
     script: Option<PathBuf>,
-    spares: Arc<wasi::Spares>,
+    pub(crate) spares: Arc<Spares>,
+    warm_start: Option<Arc<WarmStart>>,
     /// Each node begins with a clone of it.
     pub(crate) growth: Growth,
     build: Option<Arc<Build>>,
@@ -112,6 +117,7 @@ impl Program {
             interpreter: None,
             script: None,
             spares: Arc::default(),
+            warm_start: None,
             growth: Growth::default(),
             build: None,
             is_module,
@@ -252,9 +258,38 @@ impl Program {
             .or_else(|| Some(self.interpreter.as_ref()?.toolchain))
     }
 
-    /// Its processes that wait for a node, if it is a module under the shim.
-    pub(crate) fn spares(&self) -> Option<&wasi::Spares> {
-        (self.is_module && !self.takes_turns).then_some(&self.spares)
+    /// True if it is a WebAssembly module under the shim.
+    pub(crate) const fn is_module_with_shim(&self) -> bool {
+        self.is_module && !self.takes_turns
+    }
+
+    /// Compiles a script once, so that its nodes start sooner in virtual time and report [`Self::missed_lines`].
+    /// It has no effect on a program for which that is not possible.
+    pub fn warm_up(&mut self) {
+        if self.warm_start.is_none() && self.can_be_replayed() {
+            self.warm_start = WarmStart::prepare(self).map(Arc::new);
+        }
+    }
+
+    pub(crate) fn warm_start(&self) -> Option<&WarmStart> {
+        if self.takes_turns { None } else { self.warm_start.as_deref() }
+    }
+
+    /// After [`Self::warm_up`]: the text of its main file, and the numbers of the lines that no ended node has run.
+    #[must_use]
+    pub fn missed_lines(&self) -> Option<(&str, BTreeSet<usize>)> {
+        self.warm_start().map(|warm| (warm.source.as_str(), warm.missed_lines()))
+    }
+
+    /// Ends the processes that are waiting to run another node.
+    pub fn end_spare_processes(&self) {
+        self.spares.clear();
+    }
+
+    /// The [`hash_seed`] of a node, if it runs Python.
+    pub(crate) fn hash_seed(&self, seed: u64) -> Option<u64> {
+        let is_python = self.toolchain()?.language == CodeLanguage::Python;
+        is_python.then(|| hash_seed(seed, self.warm_start().is_some()))
     }
 
     pub(crate) const fn workspace(&self) -> &Arc<Workspace> {
@@ -292,9 +327,29 @@ impl Program {
             self.command_in_real_time()
         } else {
             let (runtime, shims) = (interpreter.toolchain.runtime, self.workspace.shims());
-            self.with_arguments(runtime.command_with_shim(interpreter, &shims, seed))
+            let hash_seed = self.hash_seed(seed).unwrap_or_default();
+            let mut command = runtime.command_with_shim(interpreter, &shims, hash_seed);
+            if let Some(warm) = self.warm_start() {
+                command.args(runtime.warm_arguments(&shims)).env(IMAGE_VARIABLE, &warm.image);
+                return Some(self.with_arguments(command));
+            }
+            self.with_arguments(command)
         };
         command.env(START_VARIABLE, start_line(seed, clock));
+        Some(command)
+    }
+
+    /// The command that compiles it for a [`WarmStart`].
+    pub(crate) fn command_to_prepare(&self) -> Option<Command> {
+        let interpreter = self.interpreter.as_ref()?;
+        let runtime = interpreter.toolchain.runtime;
+        let script = self.script()?;
+        // The user's own options may change how the interpreter loads a program.
+        if self.interpreter_command().1 != runtime.options(interpreter.version, script, &[]).ok()? {
+            return None;
+        }
+        let mut command = runtime.command_to_prepare(interpreter, &self.workspace.shims())?;
+        command.arg(script);
         Some(command)
     }
 

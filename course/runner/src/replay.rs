@@ -25,9 +25,10 @@ use tester::{
 
 use crate::{
     environment,
-    interpreter::{hash_seed, start_line, turn_line},
+    interpreter::{start_line, turn_line},
     program::Program,
     toolchain::Toolchain,
+    warm::hash_seed,
     workspace::write_shims,
 };
 
@@ -45,6 +46,8 @@ pub struct Replay {
     pub(crate) folder: PathBuf,
     executable: PathBuf,
     pub(crate) options: Vec<String>,
+    /// True if the recorded node had a warm start.
+    is_warm: bool,
 }
 
 impl Replay {
@@ -85,6 +88,7 @@ impl Replay {
             executable: executable.to_owned(),
             options: options.iter().map(|option| option.to_string_lossy().into_owned()).collect(),
             toolchain,
+            is_warm: program.warm_start().is_some(),
         })
     }
 
@@ -116,10 +120,11 @@ impl Replay {
                 "sent": sent.as_ref().map(|sent| sent.iter().map(to_json).collect::<Value>()),
             })
         });
+        let hash_seed = hash_seed(recording.seed, self.is_warm);
         let file = json!({
             "program": self.script_name(),
             "start": start_line(recording.seed, recording.clock),
-            "hashSeed": hash_seed(recording.seed),
+            "hashSeed": hash_seed.to_string(),
             "stop": recording.stop + 1,
             "firstShown": (recording.stop + 1).saturating_sub(SHOWN_TURNS),
             "texts": texts(language, escape),
@@ -127,7 +132,7 @@ impl Replay {
         });
         write_shims(&self.folder.join("shims"))?;
         fs::write(self.folder.join(".gitignore"), "*\n")?;
-        self.toolchain.runtime.save_replay(self, recording.seed)?;
+        self.toolchain.runtime.save_replay(self, hash_seed)?;
         fs::write(self.folder.join("recording.json"), file.to_string())
     }
 

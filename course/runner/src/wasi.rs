@@ -1,11 +1,6 @@
 //! WebAssembly modules for WASI preview 1. Node runs them with `shims/wasi/run.cjs`, which gives them virtual time.
 
-use std::{
-    path::Path,
-    sync::{Mutex, PoisonError},
-};
-
-use crate::connection::Attached;
+use std::path::Path;
 
 /// From this version on, Node passes 64-bit integers to and from a module.
 pub(crate) const NODE_VERSION_MIN: (u32, u32) = (16, 0);
@@ -17,21 +12,6 @@ pub(crate) const HOW_TO_BUILD: &str = "`GOOS=wasip1 GOARCH=wasm go build -o node
 
 const MAGIC: &[u8] = b"\0asm";
 const MODULE_VERSION: &[u8] = &[1, 0, 0, 0];
-
-/// The processes of a module whose nodes have ended. One starts a new instance far sooner than a new process would,
-/// and has optimized the code already. `shims/wasi/turns.cjs` describes the line that asks for it.
-#[derive(Debug, Default)]
-pub(crate) struct Spares(Mutex<Vec<Attached>>);
-
-impl Spares {
-    pub(crate) fn put(&self, process: Attached) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).push(process);
-    }
-
-    pub(crate) fn take(&self) -> Option<Attached> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).pop()
-    }
-}
 
 /// True if the file that begins with `head` is a module.
 ///

@@ -10,6 +10,8 @@ const SECOND_NS = 1e9;
 const UPTIME_NS = 1000 * SECOND_NS;
 
 let lastReadingNs = -1000;
+let startNs = 0;
+let startWallMs = 0;
 
 /** The time of the turn, but a microsecond after the last reading at least: programs make ids from readings. */
 function distinctNs() {
@@ -52,13 +54,23 @@ function installAtomicsWait() {
   replace(Atomics, { wait });
 }
 
+function patchPerformance() {
+  const { performance } = builtin("perf_hooks");
+  replace(performance, { now: () => (distinctNs() - startNs) / MILLISECOND_NS });
+  Reflect.defineProperty(performance, "timeOrigin", { get: () => startWallMs, configurable: true });
+}
+
+function reset() {
+  lastReadingNs = -1000;
+  startNs = clock.nowNs;
+  startWallMs = clock.wallMs;
+}
+
 function install() {
-  const startNs = clock.nowNs;
   installDate();
   installAtomicsWait();
-  const timing = { now: () => (distinctNs() - startNs) / MILLISECOND_NS, timeOrigin: clock.wallMs };
-  beforeUse(() => replace(builtin("perf_hooks").performance, timing));
+  beforeUse(patchPerformance);
   replace(process, { hrtime, uptime: () => (distinctNs() - startNs) / SECOND_NS });
 }
 
-module.exports = { install };
+module.exports = { install, reset };

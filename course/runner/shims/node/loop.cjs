@@ -102,6 +102,13 @@ const readers = [];
 const immediateLoop = new BusyLoop(1000, 10);
 const clockLoop = new BusyLoop(100000, 1000);
 
+let isWaiting = false;
+
+/** True if the node waits for its next turn with none of its own functions on the stack. */
+function isBetweenCallbacks() {
+  return isWaiting;
+}
+
 function findReader() {
   return readers.find((reader) => reader.isAwaited());
 }
@@ -111,7 +118,10 @@ function step() {
   clockLoop.reset();
   while (!runOne(reader)) {
     const dueNs = timers.heap[0]?.dueNs;
-    exchange(immediates.size > 0 ? Math.min(dueNs ?? Infinity, clock.nowNs + MILLISECOND_NS) : dueNs);
+    isWaiting = true;
+    const goesOn = exchange(immediates.size > 0 ? Math.min(dueNs ?? Infinity, clock.nowNs + MILLISECOND_NS) : dueNs);
+    isWaiting = false;
+    if (!goesOn) return;
   }
 }
 
@@ -144,6 +154,14 @@ function look() {
   if (clockLoop.mustWait()) sleep(MILLISECOND_NS);
 }
 
+function reset() {
+  timers.heap.length = 0;
+  readers.length = 0;
+  immediates.clear();
+  immediateLoop.reset();
+  clockLoop.reset();
+}
+
 function install() {
   const realEmit = process.emit;
   const { flushCompileCache } = builtin("module");
@@ -162,4 +180,4 @@ function install() {
   replace(process, { emit });
 }
 
-module.exports = { MILLISECOND_NS, timers, immediates, readers, look, install };
+module.exports = { MILLISECOND_NS, timers, immediates, readers, isBetweenCallbacks, look, install, reset };

@@ -8,12 +8,15 @@ const { builtin, process, replace } = require("./runtime.cjs");
 const PROCESS_ID_MIN = 5000000;
 
 /** @param {bigint} seed */
-function install(seed) {
+function setProcessId(seed) {
+  replace(process, { pid: PROCESS_ID_MIN + Number(seed % 1000000000n) });
+}
+
+function install() {
   const { pid: realId, kill: realKill } = process;
-  const pid = PROCESS_ID_MIN + Number(seed % 1000000000n);
   /** @type {(target: number, signal?: string) => boolean} */
-  const kill = (target, signal) => realKill(target === pid ? realId : target, signal);
-  replace(process, { pid, kill });
+  const kill = (target, signal) => realKill(target === process.pid ? realId : target, signal);
+  replace(process, { kill });
   beforeUse(refuseChildren);
 }
 
@@ -32,4 +35,4 @@ function refuseChildren() {
   replace(builtin("worker_threads"), { Worker });
 }
 
-module.exports = { install };
+module.exports = { install, setProcessId };

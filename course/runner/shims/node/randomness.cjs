@@ -80,9 +80,7 @@ function seedRandomness(seed) {
   for (let round = 0; round < 32; round++) nextWord();
 }
 
-/** @param {bigint} seed */
-function install(seed) {
-  seedRandomness(seed);
+function install() {
   replace(Math, { random });
 }
 

@@ -6,6 +6,8 @@ const { Buffer, builtin, process, replace } = require("./runtime.cjs");
 
 const fs = builtin("fs");
 const { Readable, Writable } = builtin("stream");
+const { Console } = /** @type {any} */ (console);
+let isConsoleUsed = false;
 
 /** @type {Map<unknown, number>} */
 const DESCRIPTORS = new Map();
@@ -91,8 +93,7 @@ function intercept(name, applies, replacement) {
   fs[name] = choose;
 }
 
-function installDescriptors() {
-  readers.push({ isAwaited: () => pendingReads.length > 0, deliver: () => pendingReads.shift()?.() });
+function install() {
   intercept("openSync", isInput, () => 0);
   intercept("read", isInput, readLater);
   intercept("readSync", isInput, (_descriptor, buffer, offset, length) => {
@@ -133,10 +134,15 @@ function installDirectLog() {
   replace(console, { log });
 }
 
-function install() {
+/** Gives a node its streams. A later node of the process also needs a console that nobody has changed or used. */
+function reset() {
   replace(process, { stdin: createInput(), stdout: createOutput(1), stderr: createOutput(2) });
-  installDescriptors();
+  readers.push({ isAwaited: () => pendingReads.length > 0, deliver: () => pendingReads.shift()?.() });
+  if (isConsoleUsed) {
+    replace(globalThis, { console: Object.assign(new Console(process.stdout, process.stderr), { Console }) });
+  }
+  isConsoleUsed = true;
   installDirectLog();
 }
 
-module.exports = { install };
+module.exports = { install, reset };

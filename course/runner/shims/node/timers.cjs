@@ -200,4 +200,9 @@ function install() {
   replace(builtin("timers"), callbacks);
 }
 
-module.exports = { install };
+function reset() {
+  timeoutsById.clear();
+  timeoutCount = 0;
+}
+
+module.exports = { install, reset };

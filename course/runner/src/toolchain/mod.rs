@@ -107,7 +107,14 @@ pub(crate) trait Runtime: fmt::Debug + Sync {
     fn prepare(&self, _command: &mut Command, _arguments: &[OsString]) {}
 
     /// The command that runs the interpreter with its shim. The program's arguments must follow.
-    fn command_with_shim(&self, interpreter: &Interpreter, shims: &Path, seed: u64) -> Command;
+    fn command_with_shim(&self, interpreter: &Interpreter, shims: &Path, hash_seed: u64)
+    -> Command;
+
+    /// The command that compiles a script for [warm starts](crate::warm), if this version can. The script must follow.
+    fn command_to_prepare(&self, interpreter: &Interpreter, shims: &Path) -> Option<Command>;
+
+    /// The arguments that turn [`Self::command_with_shim`] into the command for warm starts.
+    fn warm_arguments(&self, shims: &Path) -> Vec<OsString>;
 
     /// The signal at which a program under the shim writes its stack, and ends.
     fn stack_signal(&self) -> Signal;
@@ -115,8 +122,8 @@ pub(crate) trait Runtime: fmt::Debug + Sync {
     /// The traceback with which a log ends.
     fn parse_traceback(&self, lines: &[&str]) -> Option<Parsed>;
 
-    /// Writes what a replay with this seed needs besides the recording.
-    fn save_replay(&self, _replay: &Replay, _seed: u64) -> io::Result<()> {
+    /// Writes what a replay with this hash seed needs besides the recording.
+    fn save_replay(&self, _replay: &Replay, _hash_seed: u64) -> io::Result<()> {
         Ok(())
     }
 

@@ -166,6 +166,19 @@ impl Runtime for Node {
         command
     }
 
+    fn command_to_prepare(&self, interpreter: &Interpreter, shims: &Path) -> Option<Command> {
+        if interpreter.version < STRIPS_TYPES {
+            return None;
+        }
+        let mut command = Command::new(&interpreter.executable);
+        command.args(self.warm_arguments(shims)).arg(shims.join("node/prepare.cjs"));
+        Some(command)
+    }
+
+    fn warm_arguments(&self, _: &Path) -> Vec<OsString> {
+        vec!["--experimental-vm-modules".into()]
+    }
+
     fn stack_signal(&self) -> Signal {
         Signal::Interrupt
     }

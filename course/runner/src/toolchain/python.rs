@@ -15,7 +15,7 @@ use tester::language::CodeLanguage;
 
 use super::{Installation, Runtime, Toolchain, count_options};
 use crate::{
-    interpreter::{Interpreter, hash_seed},
+    interpreter::Interpreter,
     os::Signal,
     replay::{Replay, in_editor},
     traceback::{self, Parsed},
@@ -136,7 +136,12 @@ impl Runtime for Python {
         }
     }
 
-    fn command_with_shim(&self, interpreter: &Interpreter, shims: &Path, seed: u64) -> Command {
+    fn command_with_shim(
+        &self,
+        interpreter: &Interpreter,
+        shims: &Path,
+        hash_seed: u64,
+    ) -> Command {
         let mut command = match &interpreter.redirects_to {
             // Python's `multiprocessing` does the same. The lab then measures the process that runs the program.
             Some(real) => {
@@ -146,9 +151,22 @@ impl Runtime for Python {
             }
             None => without_address_randomization(&interpreter.executable),
         };
-        command.env("PYTHONHASHSEED", hash_seed(seed)).env("PYTHONDONTWRITEBYTECODE", "1");
+        command.env("PYTHONHASHSEED", hash_seed.to_string()).env("PYTHONDONTWRITEBYTECODE", "1");
         prepend_python_path(&mut command, &shims.join("python"));
         command
+    }
+
+    fn command_to_prepare(&self, interpreter: &Interpreter, shims: &Path) -> Option<Command> {
+        if interpreter.version < TOOLCHAIN.version_min {
+            return None;
+        }
+        let mut command = self.command_with_shim(interpreter, shims, 0);
+        command.arg(shims.join("python/prepare.py"));
+        Some(command)
+    }
+
+    fn warm_arguments(&self, shims: &Path) -> Vec<OsString> {
+        vec![shims.join("python/run_warm.py").into()]
     }
 
     fn stack_signal(&self) -> Signal {
@@ -159,8 +177,8 @@ impl Runtime for Python {
         traceback::python::parse(lines)
     }
 
-    fn save_replay(&self, replay: &Replay, seed: u64) -> io::Result<()> {
-        let text = format!("PYTHONHASHSEED={}\nPYTHONUTF8=1\nPYTHONSAFEPATH=\n", hash_seed(seed));
+    fn save_replay(&self, replay: &Replay, hash_seed: u64) -> io::Result<()> {
+        let text = format!("PYTHONHASHSEED={hash_seed}\nPYTHONUTF8=1\nPYTHONSAFEPATH=\n");
         fs::write(replay.folder.join(REPLAY_VARIABLES), text)
     }
 

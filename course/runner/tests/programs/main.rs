@@ -10,4 +10,5 @@ mod real_time;
 mod runtimes;
 mod samples;
 mod virtual_time;
+mod warm;
 mod workloads;

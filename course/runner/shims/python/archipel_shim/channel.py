@@ -56,10 +56,23 @@ class Channel:
         line = self._from_lab.readline()
         if not line:
             os._exit(0)
+        if line == b".\n":
+            self.end_node()
         monotonic_ns, wall_ns, messages = line.split(b" ", 2)
         if len(messages) > 1:
             self.undelivered += messages.replace(b"\x1e", b"\n").splitlines(keepends=True)
         return int(monotonic_ns), int(wall_ns)
+
+    def await_start(self) -> list[int]:
+        """In a warm start: waits for the seed and the clocks of the node."""
+        line = self._from_lab.readline()
+        if not line:
+            os._exit(0)
+        return [int(word) for word in line[1:].split()]
+
+    def end_node(self) -> NoReturn:
+        """Ends the node at the lab's request, without running any more of the program."""
+        os._exit(0)
 
     def deliver(self, everything: bool = False) -> None:
         """Writes waiting messages to the program's standard input.

@@ -13,6 +13,7 @@ assert sys.implementation.name == "cpython", "the shim depends on the private na
 assert "sitecustomize" in sys.modules, "with the option -S, Python does not load the shim"
 
 compile_library()
+importlib.import_module(".warm", __package__)
 
 # Nodes write no bytecode, since the addresses of objects would then differ between the first run and later ones. Some
 # installations come without it, and would compile the standard library at every start.

@@ -1,0 +1,81 @@
+//! [`WarmStart`]: a program that is compiled once for the many nodes of a check, which report the lines that they ran.
+//!
+//! ```text
+//!   lab to shim:  !SEED MONOTONIC_NS WALL_NS\n     a node starts in this process
+//!                 ...                              its turns, as usual
+//!                 .\n                              the node ends
+//!   shim to lab:  \x1e spare LINE...\n             the process can run another node; these lines have not run
+//!                 \x1e spent LINE...\n             the same, but the process must end too
+//! ```
+//! `shims/python/archipel_shim/warm.py` and `shims/node/warm.cjs` explain why nothing of a node reaches the next one.
+
+use std::{
+    collections::BTreeSet,
+    fs,
+    path::PathBuf,
+    sync::{Mutex, PoisonError},
+};
+
+use crate::{
+    connection::Connection, interpreter::output_of, lockstep::SHIM_MARK, program::Program,
+};
+
+/// The environment variable that holds the path of the compiled program.
+pub(crate) const IMAGE_VARIABLE: &str = "ARCHIPEL_LAB_IMAGE";
+/// A forked Python keeps the hash seed of its parent, so each seed needs processes of its own. A few are enough to
+/// expose a program that expects `hash` to give the same result in all processes.
+const HASH_SEED_COUNT: u64 = 4;
+
+/// The `PYTHONHASHSEED` of the node with this seed. The order of a set of strings depends on it.
+pub(crate) const fn hash_seed(seed: u64, is_warm: bool) -> u64 {
+    let folded = seed >> 32 ^ seed & 0xffff_ffff;
+    if is_warm { 1 + folded % HASH_SEED_COUNT } else { folded }
+}
+
+/// What the nodes of a prepared program share.
+#[derive(Debug)]
+pub(crate) struct WarmStart {
+    /// The file with the compiled program.
+    pub(crate) image: PathBuf,
+    /// The text of its main file.
+    pub(crate) source: String,
+    /// The lines of that file which no node has run; `None` until a node has ended.
+    missed_lines: Mutex<Option<BTreeSet<usize>>>,
+}
+
+impl WarmStart {
+    /// Compiles a program. If that fails, its nodes start in the usual way, and so show the interpreter's own error.
+    pub(crate) fn prepare(program: &Program) -> Option<Self> {
+        let workspace = program.workspace();
+        let source = fs::read_to_string(program.script()?).ok()?;
+        let image = workspace.create_working_folder().ok()?.join("image");
+        let mut command = program.command_to_prepare()?;
+        command.env(IMAGE_VARIABLE, &image);
+        let [output, _] = output_of(command, workspace).ok()?;
+        (output.trim() == "ready").then(|| Self { image, source, missed_lines: Mutex::default() })
+    }
+
+    /// Ends a node between two turns. Returns true if its process can run another one.
+    pub(crate) fn end_node(&self, connection: &mut Connection) -> bool {
+        connection.send(".", None);
+        // Without a report, every line may have run.
+        let line = connection.await_line(connection.limits.stall).unwrap_or_default();
+        let report = String::from_utf8_lossy(line.strip_prefix(&[SHIM_MARK]).unwrap_or_default());
+        self.keep_missed(report.split(' ').filter_map(|word| word.parse().ok()).collect());
+        // A file in the working folder would survive a simulated crash.
+        report.starts_with("spare")
+            && fs::read_dir(&connection.process.folder)
+                .is_ok_and(|mut files| files.next().is_none())
+    }
+
+    fn keep_missed(&self, of_node: BTreeSet<usize>) {
+        match &mut *self.missed_lines.lock().unwrap_or_else(PoisonError::into_inner) {
+            Some(lines) => lines.retain(|line| of_node.contains(line)),
+            first => *first = Some(of_node),
+        }
+    }
+
+    pub(crate) fn missed_lines(&self) -> BTreeSet<usize> {
+        self.missed_lines.lock().unwrap_or_else(PoisonError::into_inner).clone().unwrap_or_default()
+    }
+}
