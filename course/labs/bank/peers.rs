@@ -140,6 +140,10 @@ impl Peers for Merchants {
         self.audit(play)
     }
 
+    fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+self.begin_order(play)
+    }
+
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.wait_for_replies(play, 0)?;
         for payment in self.payments.clone() {

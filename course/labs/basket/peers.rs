@@ -77,6 +77,11 @@ impl Peers for Shoppers {
         change(&mut Cluster::new(play.stage), kind, item)
     }
 
+    fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+let kind = play.pick(&["add", "remove"]);
+self.change(play, kind)
+    }
+
     /// The node gets all the gossip that it still lacks.
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         (0..self.recordings.len()).try_for_each(|_| self.receive_next(play))

@@ -45,6 +45,10 @@ impl Peers for Thread {
         Ok(())
     }
 
+    fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+self.check_read(play.stage, RELEASE_MS)
+    }
+
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.catch_up(play)
     }

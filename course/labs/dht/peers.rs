@@ -39,7 +39,7 @@ impl RandomRing {
     fn draw_key(&self, play: &mut Play<'_, '_>) -> u64 {
         let arc = self.ring.arc();
         match play.rng.below(6) {
-            0 => play.rng.below(RING_SIZE),
+            0 => play.draw_below(RING_SIZE),
             1 => (play.pick(&[arc.start, arc.end, RING_SIZE - 1]) + play.rng.below(2)) % RING_SIZE,
             2 | 3 if !self.written_keys.is_empty() => {
                 *play.pick(&Vec::from_iter(&self.written_keys))
@@ -140,7 +140,7 @@ impl RandomRing {
     }
 
     fn join_elsewhere(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let position = play.rng.below(RING_SIZE);
+        let position = play.draw_below(RING_SIZE);
         if self.ring.arc().contains(position) || !self.is_free(position) {
             return play.skip();
         }
@@ -209,8 +209,9 @@ impl Peers for RandomRing {
         let (mut ring, any) = (Ring::default(), play.rng.below(RING_SIZE));
         ring.position = [any, 0, any / 8, RING_SIZE - 1, any][turn % 5];
         for _ in 0..[0, 1, 2, 3, 1, 2, 1, 3][turn % 8] {
-            ring.add_member(play.stage, play.rng.below(RING_SIZE));
-            ring.values.extend((0..4).map(|_| (play.rng.below(RING_SIZE), play.draw_value())));
+            let position = play.draw_below(RING_SIZE);
+ring.add_member(play.stage, position);
+            ring.values.extend((0..4).map(|_| (play.draw_below(RING_SIZE), play.draw_value())));
         }
         if play.rng.ratio(1, 4) {
             ring.mishaps.push(("find", play.pick(&[Mishap::Refusal, Mishap::Timeout])));
@@ -282,6 +283,22 @@ impl Peers for RandomRing {
             self.ring.add_member(play.stage, before(owner.position, gap / 4));
         }
         Ok(())
+    }
+
+    fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+let key = self.draw_key(play);
+self.send_request(play, key);
+Ok(())
+    }
+
+    fn audit_promises(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+play.stage.heal();
+self.wait_until(play, JOIN_MS, |peers, _| peers.ring.has_joined)?;
+for key in self.written_keys.clone() {
+self.ring.send(play.stage, CLIENT, json!({ "type": "read", "key": key }));
+self.wait(play, 3)?;
+}
+self.wait_until(play, REPLY_MS, |peers, _| peers.ring.is_idle()).map(drop)
     }
 
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {

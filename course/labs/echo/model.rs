@@ -116,6 +116,11 @@ impl Peers for Senders {
         Ok(())
     }
 
+    fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+let number = play.draw_below(1000);
+self.begin(play, json!({ "type": "echo", "echo": number }))
+    }
+
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.wait_for_replies(play, 0)
     }

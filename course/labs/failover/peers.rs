@@ -399,6 +399,16 @@ impl Peers for Cluster {
         if play.rng.ratio(1, 2) { self.sleep(play, SILENCE_MS) } else { Ok(()) }
     }
 
+    fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+let body = draw_write(play);
+self.begin(play, body)
+    }
+
+    fn audit_promises(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+play.stage.heal();
+self.show_state(play)
+    }
+
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.show_state(play)?;
         self.sleep(play, SILENCE_MS)?;

@@ -150,6 +150,10 @@ impl Peers for Users {
         self.finish(play)
     }
 
+    fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+self.request(play)
+    }
+
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.changes.reads().into_iter().try_for_each(|read| self.ask(play, read))
     }

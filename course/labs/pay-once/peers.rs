@@ -77,6 +77,14 @@ impl Peers for Payers {
         Ok(())
     }
 
+    fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+self.pay(play)
+    }
+
+    fn audit_promises(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+self.payments.clone().into_iter().try_for_each(|copy| self.ask(play, copy))
+    }
+
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         for copy in self.payments.clone() {
             self.ask(play, copy)?;

@@ -270,6 +270,16 @@ impl Peers for Cluster {
         Ok(())
     }
 
+    fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+if is_primary(play) && play.rng.ratio(3, 4) { self.write(play) } else { self.read(play) }
+    }
+
+    fn audit_promises(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+if is_primary(play) { self.wait_for_confirmations(play)?; }
+play.stage.heal();
+self.read_all(play)
+    }
+
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         if is_primary(play) { self.finish_as_primary(play) } else { self.finish_as_backup(play) }
     }

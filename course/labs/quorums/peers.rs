@@ -314,6 +314,11 @@ impl Peers for Cluster {
         self.get_all(play)
     }
 
+    fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+let request = self.draw_request(play);
+self.begin(play, request)
+    }
+
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.get_all(play)?;
         self.request_with_majority(play)

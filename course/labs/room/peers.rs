@@ -115,6 +115,17 @@ impl Peers for Visitors {
         Ok(())
     }
 
+    fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+self.write(play)
+    }
+
+    fn audit_promises(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+self.catch_up(play)?;
+if is_sequencer(play) { self.request(play, "n1", json!({ "type": "fetch", "after": 0 })); }
+self.who(play)?;
+self.catch_up(play)
+    }
+
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         if is_sequencer(play) {
             if play.is_long {

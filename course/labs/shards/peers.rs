@@ -181,6 +181,10 @@ impl Peers for Cluster {
         self.finish(play)
     }
 
+    fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+self.request(play)
+    }
+
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         for question in self.questions.clone().into_iter().rev() {
             self.ask(play, question)?;

@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use crate::{
     MILLISECOND_NS, SECOND_NS, advice,
+    causes::Cause,
     fault::Fault,
     history::{Operation, Outcome},
     language::Language,
@@ -20,9 +21,10 @@ use crate::{
     verdict::{Fact, Violation},
 };
 
-/// The most messages and faults in an explanation.
+/// The most messages, faults and causes in an explanation.
 const MESSAGES_MAX: usize = 6;
 const FAULTS_MAX: usize = 8;
+const CAUSES_MAX: usize = 8;
 /// The most characters of a body.
 const BODY_CHARACTERS: usize = 100;
 
@@ -265,6 +267,22 @@ impl Report {
                 operation.describe(remark, self.options.language),
             ));
         }
+        let telling_messages = self.telling_messages(violation);
+        let mut causes = self.trace.causes(&self.cited_steps(violation));
+        causes.retain(|cause| {
+            !telling_messages.contains(&cause.message) && !self.is_cited(*cause, violation)
+        });
+        // A violation that cites much has already chosen what matters.
+        causes.truncate(if violation.facts.len() > CAUSES_MAX {
+            CAUSES_MAX / 2
+        } else {
+            CAUSES_MAX
+        });
+        for cause in causes {
+            let Step { at_ns, sent, .. } = &self.trace.steps[cause.step];
+            let text = cause.describe(&self.trace, self.options.language);
+            lines.push((*at_ns, sent.start.max(cause.message), cause.step, text));
+        }
         for Fact { step, text, .. } in self.facts() {
             let texts =
                 if text.is_empty() { self.describe_turn(*step) } else { vec![text.clone()] };
@@ -299,7 +317,7 @@ impl Report {
                 faults.drain(faults.len().saturating_sub(count_max)..).map(|(_, line)| line),
             );
         }
-        for number in self.telling_messages(violation) {
+        for number in telling_messages {
             let message = &self.trace.messages[number];
             lines.push((
                 message.sent_ns,
@@ -310,6 +328,37 @@ impl Report {
         }
         lines.sort_by_key(|(ns, number, rank, _)| (*ns, *number, *rank));
         lines.into_iter().map(|(ns, _, _, text)| (ns, text)).collect()
+    }
+
+    /// The turns of a violation's facts. In a lab, also those in which nodes have answered the requests that it cites.
+    fn cited_steps(&self, violation: &Violation) -> BTreeSet<usize> {
+        let mut steps: BTreeSet<usize> = violation.facts.iter().map(|fact| fact.step).collect();
+        if self.options.rulebook.is_none() {
+            return steps;
+        }
+        for (index, _) in &violation.evidence {
+            let operation = &self.history[*index];
+            let client = self.trace.messages[self.requests[*index].message].from;
+            let is_reply = |sent: &SentMessage| {
+                sent.to == client && sent.fate == Fate::Delivered(operation.end.ns)
+            };
+            let mut later = self.requests[*index].message..self.trace.messages.len();
+            let reply = later.find(|number| is_reply(&self.trace.messages[*number]));
+            steps.extend(reply.map(|reply| self.trace.step_that_sent(reply)));
+        }
+        steps
+    }
+
+    /// True if a fact or an operation of the violation tells this message already.
+    fn is_cited(&self, cause: Cause, violation: &Violation) -> bool {
+        let arrival = self.trace.messages[cause.message].describe_arrival(self.options.language);
+        let tells_it =
+            |fact: &Fact| fact.step == cause.step && (fact.text.is_empty() || fact.text == arrival);
+        violation.facts.iter().any(tells_it)
+            || violation
+                .evidence
+                .iter()
+                .any(|(index, _)| self.requests[*index].message == cause.message)
     }
 
     /// The end of all faults, with the nodes that are down until then.

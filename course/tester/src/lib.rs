@@ -18,6 +18,7 @@
 pub mod action;
 pub mod advice;
 pub mod blame;
+mod causes;
 pub mod cost;
 pub mod disk;
 pub mod explain;

@@ -76,13 +76,31 @@ impl Blocked {
         let lines: Vec<String> =
             Self::list(all, language).iter().map(|it| quote_line(it)).collect();
         let lines = Some(lines.join("\n")).filter(|lines| !lines.is_empty())?;
-        Some(translate!(
-            language,
-            "At the end, {node} was blocked at these lines. If nothing can wake one of them, that is a deadlock.\n\
-             {lines}",
-            "À la fin, {node} était bloqué à ces lignes. Si rien ne peut réveiller l'une d'elles, c'est un \
-             interblocage.\n{lines}"
-        ))
+        // A sleeping goroutine wakes by itself, and may then release the others.
+        let sleeping_count = all.iter().filter(|blocked| blocked.state == "sleep").count();
+        let heading = if sleeping_count == 0 {
+            translate!(
+                language,
+                "At the end, {node} was blocked at these lines. If nothing can wake one of them, that is a deadlock.",
+                "À la fin, {node} était bloqué à ces lignes. Si rien ne peut réveiller l'une d'elles, c'est un \
+                 interblocage."
+            )
+        } else if sleeping_count == all.len() {
+            translate!(
+                language,
+                "At the end, {node} was sleeping at these lines. That only matters if a message had to wait for it.",
+                "À la fin, {node} dormait à ces lignes. Cela ne compte que si un message a dû attendre son réveil."
+            )
+        } else {
+            translate!(
+                language,
+                "At the end, {node} was waiting at these lines. A goroutine in `time.Sleep` wakes by itself, but keeps \
+                 its locks until then. What wakes the others?",
+                "À la fin, {node} attendait à ces lignes. Une goroutine dans `time.Sleep` se réveille seule, mais \
+                 garde ses verrous d'ici là. Qu'est-ce qui réveille les autres ?"
+            )
+        };
+        Some(format!("{heading}\n{lines}"))
     }
 }
 
@@ -171,5 +189,26 @@ impl Traceback {
             Activity::Unknown => translate!(language, "Its last input:", "Sa dernière entrée :"),
         };
         Some(format!("{title}\n{}", quote_line(last_input?)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Blocked, Frame, Language};
+
+    fn explain(states: &[&str]) -> String {
+        let frame =
+            Frame { file: "main.go".into(), line: 7, source: String::new(), function: Vec::new() };
+        let blocked =
+            |state: &&str| Blocked { state: (*state).into(), frame: frame.clone(), count: 1 };
+        let all: Vec<Blocked> = states.iter().map(blocked).collect();
+        Blocked::explain(&all, "n0", Language::English).unwrap()
+    }
+
+    #[test]
+    fn a_sleeping_goroutine_is_not_called_a_deadlock() {
+        assert!(explain(&["sync.Mutex.Lock"]).contains("deadlock"));
+        assert!(!explain(&["sleep"]).contains("deadlock"));
+        assert!(explain(&["sleep", "sync.Mutex.Lock"]).contains("keeps its locks"));
     }
 }

@@ -231,6 +231,13 @@ pub(crate) fn explain_loss(
             " La coupure a effacé des enregistrements qui attendaient encore un flush quand vous l'avez annoncé. \
              Votre message l'avait-il attendu ?",
         ]
+    } else if at.power_cuts.last().is_some_and(|last| last.deleted > 0) {
+        [
+            " The power cut erased no record from that time, but you had deleted records yourself. Did the remaining \
+             ones hold this, were they flushed before you deleted the others, and do you load them correctly?",
+            " La coupure n'a effacé aucun enregistrement de ce moment-là, mais vous en aviez supprimé vous-même. Ceux \
+             qui restaient contenaient-ils cela, leur flush a-t-il précédé la suppression, et les rechargez-vous ?",
+        ]
     } else {
         [
             " The power cut erased no record from that time, so this was not on your disk, or was not loaded \

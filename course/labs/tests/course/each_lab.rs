@@ -97,7 +97,9 @@ fn assert_only_the_solution_passes(name: &str, code_language: CodeLanguage) {
 
 fn assert_mistakes_are_explained_and_alternatives_pass(name: &str) {
     let (lab, mut catching, mut unexplained) = (judge::lab(name), Vec::new(), Vec::new());
-    for mistake in sweep::sample(name, judge::mistakes(name)) {
+    let has_all_scenes = judge::plan_of_chosen_scenes(lab).is_none();
+    let mistakes = if has_all_scenes { judge::mistakes(name) } else { Vec::new() };
+    for mistake in sweep::sample(name, mistakes) {
         let what = &mistake.patch.name;
         let failure = assert_fails(lab, CodeLanguage::Python, &mistake.patch.program, what);
         if !mistake.is_explained_by(&failure) {
@@ -105,7 +107,7 @@ fn assert_mistakes_are_explained_and_alternatives_pass(name: &str) {
         }
         catching.extend(failure.place.scene());
     }
-    if sweep::is_exhaustive() {
+    if has_all_scenes && sweep::is_exhaustive() {
         crate::raft::assert_each_scene_is_the_first_to_catch_a_mistake(name, &catching);
     }
     let alternatives = lab.alternatives(&judge::folder(name)).unwrap();

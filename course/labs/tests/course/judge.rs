@@ -149,7 +149,10 @@ pub(crate) fn grade_with(
     };
     let others: Vec<_> = plan.lab.supplied.iter().map(supplied).collect();
     prepare(&mut own, &folder);
-    grade(plan, &own, &others)
+    own.warm_up();
+    let grade = grade(plan, &own, &others);
+    own.end_spare_processes();
+    grade
 }
 
 /// All seeds of a lab, without its scenes.
@@ -196,7 +199,17 @@ pub(crate) fn assert_python_solution_passes(lab: &'static Lab) -> Grade {
     assert_plan_passes(plan, CodeLanguage::Python, &text, &[], "the solution")
 }
 
+/// Only the scenes that `ARCHIPEL_SCENES` names, if it is set. It tries a new scene on all correct programs.
+pub(crate) fn plan_of_chosen_scenes(lab: &'static Lab) -> Option<Plan> {
+    let names = env::var("ARCHIPEL_SCENES").ok()?;
+    let scenes = names.split(',').filter_map(|name| lab.scene_named(name)).collect();
+    Some(Plan { scenes, seeds: None, ..Plan::whole(lab, Language::English) })
+}
+
 fn plan_for_correct_programs(lab: &'static Lab) -> Plan {
+    if let Some(plan) = plan_of_chosen_scenes(lab) {
+        return plan;
+    }
     let seeds = env::var("ARCHIPEL_SEEDS")
         .map_or_else(|_| lab.runs().len() as u64, |count| count.parse().unwrap());
     Plan::whole(lab, Language::English).with_seeds(seeds)

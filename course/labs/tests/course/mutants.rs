@@ -87,7 +87,9 @@ fn listed(lab: &Lab, mutants: &[(String, String)]) -> BTreeSet<String> {
 
 /// Checks each program up to its first failure, and returns the names of those that pass.
 fn accepted<'a>(lab: &'static Lab, programs: &[&'a (String, String)]) -> Vec<&'a String> {
-    let mut plan = Plan { shrinks: false, ..Plan::whole(lab, Language::English) };
+    let plan =
+        judge::plan_of_chosen_scenes(lab).unwrap_or_else(|| Plan::whole(lab, Language::English));
+    let mut plan = Plan { shrinks: false, ..plan };
     let mut accepted = Vec::new();
     let is_verbose =
         ["ARCHIPEL_MUTANTS", "ARCHIPEL_MISTAKES"].iter().any(|name| env::var_os(name).is_some());
@@ -119,7 +121,7 @@ fn accepted<'a>(lab: &'static Lab, programs: &[&'a (String, String)]) -> Vec<&'a
     accepted
 }
 
-/// `ARCHIPEL_MUTANTS` selects the `unlisted` mutants, the `last` survivors among them, or those whose key contains it.
+/// `ARCHIPEL_MUTANTS` selects the `listed` or `unlisted` mutants, the `last` survivors, or those whose key contains it.
 pub(crate) fn assert_each_is_rejected_or_listed(name: &str) {
     let (lab, began_at) = (Lab::named(name).unwrap(), Instant::now());
     if let Some(folder) = env::var_os("ARCHIPEL_MISTAKES") {
@@ -132,6 +134,7 @@ pub(crate) fn assert_each_is_rejected_or_listed(name: &str) {
     let selection = env::var("ARCHIPEL_MUTANTS").unwrap_or_default();
     let is_selected = |key: &String| match &*selection {
         "last" => last.lines().any(|line| line == key) && !listed.contains(key),
+        "listed" => listed.contains(key),
         "unlisted" => !listed.contains(key),
         part => key.contains(part),
     };

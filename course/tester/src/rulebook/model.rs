@@ -77,6 +77,8 @@ pub struct PowerCut {
     pub restarted_ns: u64,
     /// When the node had appended the first record that was erased, if any was.
     pub erased_since_ns: Option<u64>,
+    /// The number of records that the node itself had deleted by then.
+    pub deleted: usize,
 }
 
 /// The situation of the node that a model judges.

@@ -88,7 +88,11 @@ impl Referee {
     pub(crate) fn start(&mut self, turn: Turn<'_>) {
         if let Some(node) = self.nodes.get_mut(&turn.node) {
             let erased_since_ns = node.appended_ns.get(turn.disk.record_count()).copied();
-            node.at.power_cuts.push(PowerCut { restarted_ns: turn.now_ns, erased_since_ns });
+            node.at.power_cuts.push(PowerCut {
+                restarted_ns: turn.now_ns,
+                erased_since_ns,
+                deleted: turn.disk.deleted(),
+            });
             node.wake_ns = None;
             return self.consult(turn, None, |model, at, _| {
                 model.restart(at);

@@ -9,6 +9,7 @@
 //! | `random` | stands for all generated scenes of a lab, which [`Search`](super::Search) plays one by one |
 //! | `random-7` | all steps of the seventh |
 //! | `random-7:3.9.14` | only these three |
+//! | `random-stress-2` | the second stress scene, which also has the steps of `stress` |
 
 use std::fmt;
 
@@ -18,6 +19,7 @@ use serde_json::Value;
 use super::{
     Event, Scene, Stage, Stop,
     faults::{self, SceneFault, Swarm},
+    stress::{self, Stress},
 };
 use crate::{
     MILLISECOND_NS,
@@ -28,6 +30,7 @@ use crate::{
 
 /// The name of the scene that stands for all generated ones.
 const NAME: &str = "random";
+const STRESS_NAME: &str = "random-stress";
 /// A scene takes no further step after so many turns, so that a program that polls is checked as fast as others.
 const TURNS_MAX: usize = 6_000;
 /// The pauses after a step, in milliseconds. After the short ones, the next step falls into a flush.
@@ -137,6 +140,30 @@ pub trait Peers: Sized + 'static {
         Ok(())
     }
 
+    /// In a stress scene: sends a request of a client. Links may be cut, so it neither heals them nor demands a reply.
+    ///
+    /// # Errors
+    /// If the node breaks a rule.
+    fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop>;
+
+    /// Before a blackout: may lead the node into a state in which it depends on its peers.
+    ///
+    /// # Errors
+    /// If the node breaks a rule.
+    fn prepare_blackout(&mut self, _play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        Ok(())
+    }
+
+    /// After a blackout, after a rush, and at the end of a stress scene: heals the links, and asks the node about what
+    /// it has promised. Unlike after a power cut, the node still owes its replies.
+    ///
+    /// # Errors
+    /// If the node breaks a rule.
+    fn audit_promises(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        play.stage.heal();
+        self.finish(play)
+    }
+
     /// After the last step, when the faults have ended: demands progress, and makes the node show its state.
     ///
     /// # Errors
@@ -220,6 +247,7 @@ pub struct Play<'s, 'n> {
     pub power_cuts: u64,
     /// True in one scene of each check. That one also has the steps that take minutes, or very many requests.
     pub is_long: bool,
+    is_stress: bool,
     pub(super) swarm: Swarm,
     is_skipped: bool,
     may_cut_power: bool,
@@ -270,6 +298,14 @@ impl Play<'_, '_> {
     /// If there is none.
     pub fn pick<T: Clone>(&mut self, items: &[T]) -> T {
         self.rng.pick(items).expect("a move picks from a list that is not empty").clone()
+    }
+
+    /// A random number below the bound. In a stress scene it is often at an edge of that range.
+    pub fn draw_below(&mut self, bound: u64) -> u64 {
+        if self.is_stress && self.rng.ratio(1, 2) {
+            return self.pick(&[0, 0, 1 % bound, bound - 1]);
+        }
+        self.rng.below(bound)
     }
 
     /// Ends a move that does not suit the situation, and has changed nothing.
@@ -376,6 +412,13 @@ fn cut_power_keeping<P: Peers>(
     play.stage.wait_for_message(play.stage.now_ns())?;
     if play.should_cut_bare_disk() {
         play.stage.cut_power()?;
+    } else if play.is_stress {
+        // The second crash falls before or after the flush of whatever the recovery has written.
+        let uptime_ms = play.pick(&[1, 1, 12]);
+        peers.wait_until(play, uptime_ms, |_, _| false)?;
+        let kept = play.pick(&[0, play.stage.unflushed().div_ceil(2)]);
+        play.stage.cut_power_for(0, kept)?;
+        play.stage.wait_for_message(play.stage.now_ns())?;
     }
     let may_cut_power = std::mem::take(&mut play.may_cut_power);
     peers.recover(play)?;
@@ -385,15 +428,20 @@ fn cut_power_keeping<P: Peers>(
 
 /// The script of all generated scenes with these peers.
 fn play_steps<P: Peers>(stage: &mut Stage<'_>) -> Result<(), Stop> {
-    let Selection { number, steps } = stage.selection();
-    let is_long = number % P::SCENES == 1;
+    let selection = stage.selection();
+    let seed = selection.seed();
+    let Selection { number, is_stress, steps } = selection;
+    let is_long = !is_stress && number % P::SCENES == 1;
+    let step_count = if is_stress { stress::STEPS } else { P::STEPS };
+    let stress_index = number.saturating_sub(1) % Generator::of::<P>().stress_count();
     stage.network.may_repeat = Some(P::may_repeat);
     let mut play = Play {
         stage,
-        rng: Rng::new(number << 32),
+        rng: Rng::new(seed << 32),
         power_cuts: 0,
         is_long,
-        swarm: Swarm::draw(P::FAULTS, is_long, Rng::new(number).fork()),
+        is_stress,
+        swarm: Swarm::draw(P::FAULTS, is_long, Rng::new(seed).fork()),
         is_skipped: false,
         may_cut_power: true,
         planned_cut: None,
@@ -411,17 +459,19 @@ fn play_steps<P: Peers>(stage: &mut Stage<'_>) -> Result<(), Stop> {
     play.begin_bursts();
     let mut peers = P::new(&mut play);
     peers.prepare(&mut play)?;
-    for step in steps.unwrap_or_else(|| (1..=P::STEPS).collect()) {
+    for step in steps.unwrap_or_else(|| (1..=step_count).collect()) {
         if play.stage.turn_count() > TURNS_MAX || play.stage.is_nearly_full() {
             break;
         }
-        play.rng = Rng::new(number << 32 | step);
+        play.rng = Rng::new(seed << 32 | step);
         play.stage.network.twin_rng =
-            play.swarm.has(SceneFault::Copy).then(|| Rng::new(step << 32 | number).fork());
+            play.swarm.has(SceneFault::Copy).then(|| Rng::new(step << 32 | seed).fork());
         play.stage.steps.push(step);
-        if step == P::STEPS && P::POWER_CUTS > 0 {
+        if step == step_count && P::POWER_CUTS > 0 {
             // It shows what the node has promised since the last one, and has never written.
             cut_power(&mut peers, &mut play)?;
+        } else if is_stress && let Some(stress) = Stress::at(stress_index, step) {
+            take_stress_step(&mut peers, &mut play, stress)?;
         } else {
             take_step(&mut peers, &mut play, &weights)?;
         }
@@ -429,10 +479,26 @@ fn play_steps<P: Peers>(stage: &mut Stage<'_>) -> Result<(), Stop> {
             play.stage.steps.pop();
         }
     }
-    (play.rng, play.may_cut_power) = (Rng::new(!(number << 32)), false);
+    (play.rng, play.may_cut_power) = (Rng::new(!(seed << 32)), false);
     play.stage.network.twin_rng = None;
+    if is_stress {
+        return peers.audit_promises(&mut play);
+    }
     play.stage.heal();
     peers.finish(&mut play)
+}
+
+fn take_stress_step<P: Peers>(
+    peers: &mut P,
+    play: &mut Play<'_, '_>,
+    stress: Stress,
+) -> Result<(), Stop> {
+    // A restart would reset the timers and the counters that the step is meant to exhaust.
+    play.may_cut_power = false;
+    stress.apply(peers, play)?;
+    play.may_cut_power = true;
+    play.is_skipped = false;
+    Ok(())
 }
 
 fn take_step<P: Peers>(
@@ -494,12 +560,19 @@ impl Generator {
         Self { scene_count, ..self }
     }
 
-    /// The size of the cluster in the scene with this number, and the index of the node under test.
-    pub(super) fn cluster(&self, number: u64) -> (usize, usize) {
-        let index = usize::try_from(number.saturating_sub(1)).unwrap_or_default();
+    /// The number of stress scenes in a check. A node without peers has only one role, and no messages to lose.
+    pub(super) const fn stress_count(&self) -> u64 {
+        if self.node_counts[0] == 1 { 1 } else { 2 }
+    }
+
+    /// The size of the cluster in a scene, and the index of the node under test.
+    pub(super) fn cluster(&self, selection: &Selection) -> (usize, usize) {
+        let index = usize::try_from(selection.number.saturating_sub(1)).unwrap_or_default();
         let kinds = self.node_counts.len();
         let node_count = self.node_counts[index % kinds];
-        (node_count, if self.is_any_node { index / kinds % node_count } else { 0 })
+        // The few stress scenes of a check must include both n0 and another node.
+        let turn = if selection.is_stress { index % 2 } else { index / kinds };
+        (node_count, if self.is_any_node { turn % node_count } else { 0 })
     }
 }
 
@@ -507,34 +580,43 @@ impl Generator {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Selection {
     pub(super) number: u64,
+    pub(super) is_stress: bool,
     /// `None` stands for all.
     pub(super) steps: Option<Vec<u64>>,
 }
 
 impl Default for Selection {
     fn default() -> Self {
-        Self { number: 1, steps: None }
+        Self { number: 1, is_stress: false, steps: None }
     }
 }
 
 impl Selection {
+    /// The number from which all its random choices follow.
+    pub(super) const fn seed(&self) -> u64 {
+        if self.is_stress { self.number ^ (1 << 31) } else { self.number }
+    }
+
     pub(super) fn parse(name: &str) -> Option<Self> {
         if name == NAME {
             return Some(Self::default());
         }
         let parse = |text: &str| text.parse::<u32>().ok().map(u64::from);
-        let rest = name.strip_prefix(NAME)?.strip_prefix('-')?;
+        let is_stress = name.starts_with(STRESS_NAME);
+        let rest =
+            name.strip_prefix(if is_stress { STRESS_NAME } else { NAME })?.strip_prefix('-')?;
         let Some((number, steps)) = rest.split_once(':') else {
-            return Some(Self { number: parse(rest)?, steps: None });
+            return Some(Self { number: parse(rest)?, is_stress, steps: None });
         };
         let steps = steps.split_terminator('.').map(parse).collect::<Option<_>>()?;
-        Some(Self { number: parse(number)?, steps: Some(steps) })
+        Some(Self { number: parse(number)?, is_stress, steps: Some(steps) })
     }
 }
 
 impl fmt::Display for Selection {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{NAME}-{}", self.number)?;
+        let name = if self.is_stress { STRESS_NAME } else { NAME };
+        write!(formatter, "{name}-{}", self.number)?;
         let Some(steps) = &self.steps else { return Ok(()) };
         write!(formatter, ":{}", steps.iter().map(u64::to_string).collect::<Vec<_>>().join("."))
     }
@@ -550,9 +632,11 @@ impl Rulebook {
     /// The generated scene with this name. Like a lab it is never freed; a check makes about a hundred.
     #[must_use]
     pub fn generated(&'static self, name: &str) -> Option<&'static Scene> {
-        let (generator, Selection { number, steps }) = (self.generator?, Selection::parse(name)?);
-        let steps = steps.unwrap_or_default();
-        if !steps.is_sorted_by(|a, b| a < b) || steps.last() > Some(&generator.step_count) {
+        let generator = self.generator?;
+        let selection = Selection::parse(name)?;
+        let steps = selection.steps.as_deref().unwrap_or_default();
+        let step_count = if selection.is_stress { stress::STEPS } else { generator.step_count };
+        if !steps.is_sorted_by(|a, b| a < b) || steps.last() > Some(&step_count) {
             return None;
         }
         Some(Box::leak(Box::new(Scene {
@@ -561,7 +645,7 @@ impl Rulebook {
                 "The lab takes random steps, and checks every message against the rules.",
                 "Le TP agit au hasard, et vérifie que chaque message respecte les règles.",
             ],
-            node_count: generator.cluster(number).0,
+            node_count: generator.cluster(&selection).0,
             script: generator.script,
             rulebook: Some(self),
         })))

@@ -37,6 +37,7 @@ pub mod request;
 mod search;
 mod stage;
 mod story;
+mod stress;
 
 pub use faults::SceneFault;
 pub use generated::{Generator, Move, Peers, Play};

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use kernel::{Rng, checksum::crc32c};
 
-use super::Stage;
+use super::{Stage, stress::Rhythm};
 use crate::{explain::format_body, message::Message, translate};
 
 /// The most messages in each of the network's lists.
@@ -74,6 +74,9 @@ pub(super) struct Network {
     burst_seed: Option<u64>,
     /// True while no burst ends.
     pub(super) is_in_outage: bool,
+    /// While it is set, all links are cut once so many more messages have been sent.
+    pub(super) messages_until_blackout: Option<u64>,
+    pub(super) rhythm: Rhythm,
     /// True if a burst has lost a message since this was last reset.
     pub(super) has_burst_lost: bool,
     /// For a sender, a receiver and a type: what has happened to the last messages, and to how many in a row.
@@ -215,6 +218,15 @@ impl Stage<'_> {
     /// Decides about a message between the node and a peer. If it passes, the caller delivers it.
     pub fn passes(&mut self, message: &Message) -> bool {
         let is_to_node = message.dest == self.name();
+        if !is_to_node {
+            self.network.rhythm.add_message(self.now_ns());
+        }
+        if let Some(count) = self.network.messages_until_blackout {
+            self.network.messages_until_blackout = count.checked_sub(1);
+            if count == 0 {
+                self.set_links(Link::Cut);
+            }
+        }
         let link = match self.link(if is_to_node { &message.src } else { &message.dest }) {
             Link::Cut => Link::Cut,
             link @ (Link::Slow | Link::Lagging(_)) if is_to_node => link,

@@ -18,7 +18,9 @@ const UPCOMING_MAX: usize = 64;
 #[derive(Clone, Debug)]
 pub struct Search {
     rulebook: &'static Rulebook,
+    /// The ordinary scenes have these numbers. Those from `stress_start` on stand for the stress scenes.
     numbers: Range<u64>,
+    stress_start: u64,
     shrinks: bool,
     /// The number of the scene that is played or shrunk.
     number: u64,
@@ -39,19 +41,30 @@ impl Search {
     #[must_use]
     pub fn new(all: &'static Scene, first: u64, count_min: u64, shrinks: bool) -> Option<Self> {
         let rulebook = all.rulebook.filter(|_| all.is_all_generated())?;
-        let count = rulebook.generator?.scene_count.max(count_min);
+        let generator = rulebook.generator?;
+        let count = generator.scene_count.max(count_min);
+        let stress_count = generator.stress_count() * count / generator.scene_count;
         Some(Self {
             rulebook,
-            numbers: first..first + count,
+            numbers: first..first + count + stress_count,
+            stress_start: first + count,
             shrinks,
             number: first,
-            next: rulebook.generated(&Selection { number: first, steps: None }.to_string()),
+            next: rulebook
+                .generated(&Selection { number: first, ..Selection::default() }.to_string()),
             shown: None,
             name: all.name,
             position: 0,
             length: 0,
             starts: 0,
         })
+    }
+
+    const fn select(&self, number: u64, steps: Option<Vec<u64>>) -> Selection {
+        match number.checked_sub(self.stress_start) {
+            Some(index) => Selection { number: self.numbers.start + index, is_stress: true, steps },
+            None => Selection { number, is_stress: false, steps },
+        }
     }
 
     /// The scene to play; `None` if the search has ended.
@@ -68,8 +81,7 @@ impl Search {
         } else {
             UPCOMING_MAX
         });
-        let scene =
-            |number| self.rulebook.generated(&Selection { number, steps: None }.to_string());
+        let scene = |number| self.rulebook.generated(&self.select(number, None).to_string());
         self.next.into_iter().chain(later.filter_map(scene)).collect()
     }
 
@@ -116,10 +128,7 @@ impl Search {
                 self.shown = Some((Box::leak(Box::new(all)), outcome));
             }
             self.number += 1;
-            return self
-                .numbers
-                .contains(&self.number)
-                .then_some(Selection { number: self.number, steps: None });
+            return self.numbers.contains(&self.number).then(|| self.select(self.number, None));
         }
         let is_quick = !has_hit_limit(&outcome);
         self.length = outcome.steps.len().div_ceil(2);
@@ -140,7 +149,7 @@ impl Search {
         let rule = |outcome: &Outcome| outcome.stop.as_ref().map(Stop::name);
         if !is_given_up && rule(&outcome) == rule(&self.shown.as_ref()?.1) {
             let steps = Some(outcome.steps.clone());
-            let name = Selection { number: self.number, steps }.to_string();
+            let name = self.select(self.number, steps).to_string();
             self.length = self.length.min(outcome.steps.len().div_ceil(2));
             self.shown = Some((self.rulebook.generated(&name)?, outcome));
         } else {
@@ -160,7 +169,7 @@ impl Search {
         }
         let end = steps.len().min(self.position + self.length);
         let kept = [&steps[..self.position], &steps[end..]].concat();
-        Some(Selection { number: self.number, steps: Some(kept) })
+        Some(self.select(self.number, Some(kept)))
     }
 }
 

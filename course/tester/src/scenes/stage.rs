@@ -59,11 +59,13 @@ struct Delivery {
     flushed: Option<usize>,
     /// What the story says when it arrives.
     sentence: Option<String>,
+    /// The position in the transcript of the message that it answers.
+    cause: Option<usize>,
 }
 
 impl Delivery {
     const fn of(message: Message) -> Self {
-        Self { message, flushed: None, sentence: None }
+        Self { message, flushed: None, sentence: None, cause: None }
     }
 }
 
@@ -102,13 +104,15 @@ pub struct Stage<'a> {
     sent: VecDeque<(usize, Message)>,
     client_count: u64,
     turn_count: usize,
-    written_bytes: usize,
+    pub(super) written_bytes: usize,
     gauge: FloodGauge,
     transcript: Vec<(u64, Event)>,
     rulebook: Option<&'static Rulebook>,
     referee: Referee,
     /// For the position of a sentence in the transcript, that of the event that it tells.
     subjects: BTreeMap<usize, usize>,
+    /// For the position of a message, that of the one which its sender was handling.
+    causes: BTreeMap<usize, usize>,
     /// The event that the next sentences tell.
     pub(super) subject: Option<usize>,
     /// The turns whose records are not all flushed, the oldest first.
@@ -130,7 +134,7 @@ impl<'a> Stage<'a> {
         goes_on: &'a dyn Fn(usize) -> bool,
     ) -> Self {
         let ((node_count, position), selection) = match scene.generator() {
-            Some((generator, selection)) => (generator.cluster(selection.number), Some(selection)),
+            Some((generator, selection)) => (generator.cluster(&selection), Some(selection)),
             None => ((scene.node_count, 0), None),
         };
         let names: Vec<String> = (0..node_count).map(node_name).collect();
@@ -138,7 +142,7 @@ impl<'a> Stage<'a> {
             referee: new_referee(scene.rulebook, &names, nodes, language),
             nodes,
             goes_on,
-            rng: Rng::new(seed ^ selection.as_ref().map_or(0, |selection| selection.number << 16)),
+            rng: Rng::new(seed ^ selection.as_ref().map_or(0, |selection| selection.seed() << 16)),
             language,
             names,
             position,
@@ -159,6 +163,7 @@ impl<'a> Stage<'a> {
             transcript: Vec::new(),
             rulebook: scene.rulebook,
             subjects: BTreeMap::new(),
+            causes: BTreeMap::new(),
             subject: None,
             writes: Vec::new(),
             has_waited: false,
@@ -484,6 +489,7 @@ impl<'a> Stage<'a> {
         let story = Story {
             transcript: &self.transcript,
             subjects: &self.subjects,
+            causes: &self.causes,
             citations: self.referee.found().map_or(&none, |(_, violation)| &violation.citations),
             language: self.language,
         };
@@ -528,7 +534,8 @@ impl<'a> Stage<'a> {
         Err(self.fail(rule, sentence))
     }
 
-    fn deliver(&mut self, delay_ns: u64, delivery: Delivery) {
+    fn deliver(&mut self, delay_ns: u64, mut delivery: Delivery) {
+        delivery.cause = delivery.cause.or(self.subject);
         self.delivery_count += 1;
         self.deliveries.insert((self.now_ns + delay_ns, self.delivery_count), delivery);
     }
@@ -544,7 +551,8 @@ impl<'a> Stage<'a> {
         }
         self.turn_count += 1;
         let mut input = None;
-        if let Some(Delivery { message, flushed, sentence }) = &delivery {
+        if let Some(Delivery { message, flushed, sentence, cause }) = &delivery {
+            self.causes.extend(cause.map(|cause| (self.transcript.len(), cause)));
             if let Some(through) = flushed {
                 self.disk.finish_flush(*through);
                 self.writes.retain(|write| write.records.end > *through);
@@ -576,7 +584,11 @@ impl<'a> Stage<'a> {
         self.has_waited = is_flush && !output.messages.iter().any(|sent| self.is_early_reply(sent));
         let first = self.disk.record_count();
         let mut messages = output.messages.into_iter();
-        messages.by_ref().take(TURN_MESSAGES_MAX).try_for_each(|message| self.route(message))?;
+        let cause = input.map(|(position, _)| position);
+        messages
+            .by_ref()
+            .take(TURN_MESSAGES_MAX)
+            .try_for_each(|message| self.route(message, cause))?;
         if messages.next().is_some() {
             return Err(self.blame_endless());
         }
@@ -597,9 +609,10 @@ impl<'a> Stage<'a> {
         }
     }
 
-    fn route(&mut self, message: Message) -> Result<(), Stop> {
+    fn route(&mut self, message: Message, cause: Option<usize>) -> Result<(), Stop> {
         self.written_bytes += message.to_line(0).len();
         let position = self.record(Event::Sent(message.clone()), None);
+        self.causes.extend(cause.map(|cause| (position, cause)));
         let is_known = self.names.contains(&message.dest) || message.dest.starts_with('c');
         if is_known {
             self.consult(|referee, turn| referee.send(turn, position, &message))?;
@@ -611,7 +624,11 @@ impl<'a> Stage<'a> {
                 DiskReply::Flush { through, reply } => {
                     self.deliver(
                         FLUSH_NS,
-                        Delivery { flushed: Some(through), ..Delivery::of(reply) },
+                        Delivery {
+                            flushed: Some(through),
+                            cause: Some(position),
+                            ..Delivery::of(reply)
+                        },
                     );
                 }
             }

@@ -1,12 +1,15 @@
 //! [`Story`]: chooses the sentences with which a scene is told.
 //!
 //! A written scene is short, and is told whole. A generated one may have hundreds of events even after shrinking. Its
-//! story has the messages that the violation cites, the power cuts since the first of them, and the last few events.
+//! story has the messages that the violation cites and their causes, the power cuts since the first of them with the
+//! deletions before these, and the last few events.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Event;
-use crate::{SECOND_NS, explain::format_body, language::Language, rulebook::Citations, translate};
+use crate::{
+    SECOND_NS, disk, explain::format_body, language::Language, rulebook::Citations, translate,
+};
 
 /// A generated scene with more sentences is shortened.
 const SENTENCES_MAX: usize = 24;
@@ -16,6 +19,8 @@ const ENDING_SENTENCES: usize = 6;
 const GAP_MIN: usize = 3;
 /// So many sentences in a row that differ only in their numbers are told by the first and the last one.
 const REPETITIONS_MIN: usize = 5;
+/// How far the causes of a cited message are followed. Waiting for a flush takes two of these steps.
+const CAUSES_MAX: usize = 3;
 
 /// The transcript of a scene, with what its sentences are about.
 pub(super) struct Story<'a> {
@@ -23,6 +28,8 @@ pub(super) struct Story<'a> {
     /// For the position of a sentence, that of the message or the power cut that it tells.
     pub(super) subjects: &'a BTreeMap<usize, usize>,
     pub(super) citations: &'a Citations,
+    /// For the position of a message, that of the one which its sender was handling.
+    pub(super) causes: &'a BTreeMap<usize, usize>,
     pub(super) language: Language,
 }
 
@@ -86,13 +93,37 @@ impl Story<'_> {
         )
     }
 
+    fn causes_of_citations(&self) -> BTreeSet<usize> {
+        let cause_of = |position: &usize| self.causes.get(position).copied();
+        let chain = |cited| std::iter::successors(cause_of(cited), cause_of).take(CAUSES_MAX);
+        self.citations.keys().flat_map(chain).collect()
+    }
+
+    /// The last `trim` before each power cut that follows this position, with the number of records that it keeps.
+    fn deletions_since(&self, first: usize) -> BTreeMap<usize, usize> {
+        let mut deletions = BTreeMap::new();
+        let mut last = None;
+        for (position, (_, event)) in self.transcript.iter().enumerate().skip(first) {
+            match event {
+                Event::Sent(message) if message.dest == disk::NAME => {
+                    last = disk::records_to_keep(message).map(|keep| (position, keep)).or(last);
+                }
+                Event::PowerCut(_) => deletions.extend(last.take()),
+                _ => {}
+            }
+        }
+        deletions
+    }
+
     /// What the script has told, and a sentence for each cited message about which it has said nothing.
     fn sentences(&self) -> Vec<Sentence> {
         let told: BTreeSet<usize> = self.subjects.values().copied().collect();
         let first_cited = self.citations.keys().next().copied().unwrap_or(usize::MAX);
+        let causes = self.causes_of_citations();
+        let deletions = self.deletions_since(first_cited);
         let is_needed = |subject: &usize| match self.transcript.get(*subject) {
             Some((_, Event::PowerCut(_))) => *subject > first_cited,
-            _ => self.citations.contains_key(subject),
+            _ => self.citations.contains_key(subject) || causes.contains(subject),
         };
         // The violation's own sentence tells the message that ends the scene.
         let is_told =
@@ -102,6 +133,13 @@ impl Story<'_> {
             if let Event::Told(text) = event {
                 let is_needed = self.subjects.get(&position).is_some_and(is_needed);
                 sentences.push(Sentence { at_ns, text: text.clone(), is_needed });
+            } else if let Some(keep) = deletions.get(&position) {
+                let text = translate!(
+                    self.language,
+                    "You deleted the older records on your disk, and kept {keep}.",
+                    "Vous avez supprimé les anciens enregistrements de votre disque, et en avez gardé {keep}."
+                );
+                sentences.push(Sentence { at_ns, text, is_needed: true });
             } else if self.citations.contains_key(&position) && !is_told(position) {
                 let text = event.describe(self.language);
                 sentences.extend(text.map(|text| Sentence { at_ns, text, is_needed: true }));
@@ -157,6 +195,7 @@ mod tests {
             transcript: &events.into_iter().map(|event| (0, event)).collect::<Vec<_>>(),
             subjects: &BTreeMap::from_iter(subjects.iter().copied()),
             citations: &cited.iter().map(|event| (*event, None)).collect(),
+            causes: &BTreeMap::new(),
             language: Language::English,
         }
         .shortened()

@@ -86,18 +86,25 @@ impl Promise {
             "Or, auparavant, vous aviez répondu à {request} de {src} par {reply}. {reason}"
         );
         if self.precedes_power_cut() {
-            sentence = format!("{sentence} {}", at.language.choose(self.describe_disk()));
+            sentence = format!("{sentence} {}", at.language.choose(self.describe_disk(at)));
         }
         RuleViolation { sentence, ..violation }.citing([self.request.id, self.event])
     }
 
     /// The format of the records is free, so only their numbers are known.
-    fn describe_disk(&self) -> [&'static str; 2] {
+    fn describe_disk(&self, at: &Moment) -> [&'static str; 2] {
+        let deleted = at.power_cuts.last().map_or(0, |cut| cut.deleted);
         match self.may_be_erased() {
             true if self.durable <= self.records_before => [
                 "When you sent that earlier reply, your last record had not been flushed, and the power cut erased it.",
                 "Lors de cette première réponse, votre dernier enregistrement attendait encore son flush, et la \
                  coupure l'a effacé.",
+            ],
+            _ if deleted > self.records_before => [
+                "Before the power failed, you had deleted records from that time yourself. Did the remaining ones hold \
+                 this change, were they flushed before you deleted the others, and does your recovery load them?",
+                "Avant la coupure, vous aviez vous-même supprimé des enregistrements d'alors. Ceux qui restaient \
+                 contenaient-ils cette modification, leur flush a-t-il précédé la suppression, et les rechargez-vous ?",
             ],
             true => [
                 "Of the records that you had appended by then, the power cut erased only the last ones. Either your \

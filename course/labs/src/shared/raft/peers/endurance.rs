@@ -7,10 +7,14 @@ use tester::{
     tell,
 };
 
-use super::{Link, NAMES, World, moves::Moved, pick_late, snapshots, view};
+use super::{
+    Link, NAMES, World,
+    moves::{CAMPAIGN_MS, Moved},
+    pick_late, snapshots, view,
+};
 use crate::shared::raft::{
-    cluster::MANY_ENTRIES,
-    messages::{LogEnd, Op, appended},
+    cluster::{HEARTBEAT_MS, MANY_ENTRIES},
+    messages::{LogEnd, Op, appended, request_vote},
     model::Level,
 };
 
@@ -66,6 +70,33 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
             self.wait(play, 5)?;
         }
         self.lead_node(play)
+    }
+
+    /// The node wins a term in which a peer campaigns too. That peer's `request_vote` stays in the network.
+    pub(super) fn elect_against_rival(&mut self, play: &mut Play<'_, '_>) -> Moved {
+        if view(play).is_leader {
+            self.change_leader(play)?;
+            self.wait(play, 20)?;
+        }
+        self.lead_node(play)?;
+        let term = view(play).term + 1;
+        let rival = self.shuffled_peers(play)[0];
+        let member = &mut self.members[rival];
+        if member.peer.term < term {
+            member.peer.term = term;
+            member.vote = (term, rival);
+            self.rival_request = Some((rival, request_vote(term, LogEnd::of(&member.peer.log))));
+        }
+        play.stage.heal();
+        self.wait_until(play, CAMPAIGN_MS, |_, play| view(play).is_leader)?;
+        self.wait(play, 3 * HEARTBEAT_MS)
+    }
+
+    /// Shows whether the node has kept its vote, also if it has stepped down meanwhile.
+    pub(super) fn deliver_rival_request(&mut self, play: &mut Play<'_, '_>) -> Moved {
+        let Some((rival, request)) = self.rival_request.take() else { return Ok(()) };
+        self.deliver(play, rival, request);
+        self.wait(play, 20)
     }
 
     /// A late rejection points further back than one `append` reaches. The leader must still get to the end of its log.

@@ -70,6 +70,8 @@ pub(crate) struct World<const POWER_CUTS: u64> {
     reigns: Vec<Reign>,
     /// A peer that has campaigned with its real log, the term, and whether the node has voted for it.
     candidate: Option<(usize, u64, bool)>,
+    /// A peer that has campaigned against the node, and its `request_vote`, which arrives after a blackout.
+    rival_request: Option<(usize, Value)>,
     /// By term that the node leads: the index that each peer has acknowledged.
     acknowledged: BTreeMap<u64, Vec<usize>>,
     /// The last entry that a majority has. Before the lab about changing leaders, no leader lacks it.
@@ -144,6 +146,7 @@ impl<const POWER_CUTS: u64> Peers for World<POWER_CUTS> {
             members,
             reigns: Vec::new(),
             candidate: None,
+            rival_request: None,
             acknowledged: BTreeMap::new(),
             on_majority: LogEnd::default(),
             committed: 0,
@@ -258,6 +261,24 @@ impl<const POWER_CUTS: u64> Peers for World<POWER_CUTS> {
         }
         self.campaign_term = 0;
         self.wait_until(play, moves::CAMPAIGN_MS, |world, _| world.campaign_term > 0).map(drop)
+    }
+
+    fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        if self.level > Level::Vote {
+            let request = self.new_request(play);
+            self.call(play, request);
+        }
+        Ok(())
+    }
+
+    fn prepare_blackout(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        if play.rng.ratio(2, 3) { self.elect_against_rival(play) } else { Ok(()) }
+    }
+
+    fn audit_promises(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+        play.stage.heal();
+        self.deliver_rival_request(play)?;
+        self.calm_down(play)
     }
 
     /// The node follows and then leads a healthy cluster, and shows its log and its data in both roles.

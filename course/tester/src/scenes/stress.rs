@@ -1,0 +1,158 @@
+//! The steps of stress scenes, which lead a program onto its own timeout paths and to its own limits.
+//!
+//! Our solutions have few of those, so no move of a lab aims at them. The steps are the same for all labs, which only
+//! say what a client asks ([`Peers::ask_as_client`]) and how promises are checked ([`Peers::audit_promises`]).
+
+use super::{Link, Peers, Play, Stop};
+use crate::{MILLISECOND_NS, SECOND_NS};
+
+/// The number of steps in a stress scene.
+pub(super) const STEPS: u64 = 50;
+/// One step in so many is a blackout.
+const BLACKOUT_PERIOD: u64 = 8;
+/// The blackouts of a scene take turns with these durations. Each lies above a usual timeout.
+const BLACKOUTS_MS: [u64; 6] = [1_200, 12_000, 2_500, 62_000, 1_200, 3_500];
+/// The requests of a rush, and the pause after each.
+const RUSH_REQUESTS: usize = 300;
+const RUSH_PAUSE_MS: u64 = 20;
+/// A step ends after so many turns or written bytes, so that a busy program stays far from the limits of a scene.
+const STEP_TURNS_MAX: usize = 1_400;
+const STEP_BYTES_MAX: usize = 300_000;
+
+/// A step that only stress scenes have.
+#[derive(Clone, Copy)]
+pub(super) enum Stress {
+    /// From a random message on, nothing gets through between the node and its peers, while clients keep asking.
+    Blackout { milliseconds: u64 },
+    /// Clients send far more requests than usual.
+    Rush,
+}
+
+impl Stress {
+    /// What this step is in the stress scene with this index; `None` if it is an ordinary one.
+    pub(super) const fn at(index: u64, step: u64) -> Option<Self> {
+        if step.is_multiple_of(BLACKOUT_PERIOD) {
+            let turn = (index + step / BLACKOUT_PERIOD) as usize % BLACKOUTS_MS.len();
+            Some(Self::Blackout { milliseconds: BLACKOUTS_MS[turn] })
+        } else if index == 0 && step == STEPS - 1 {
+            Some(Self::Rush)
+        } else {
+            None
+        }
+    }
+
+    /// The audit comes only at the end, because its messages would restart the timeouts that the step waits for.
+    pub(super) fn apply<P: Peers>(
+        self,
+        peers: &mut P,
+        play: &mut Play<'_, '_>,
+    ) -> Result<(), Stop> {
+        match self {
+            Self::Blackout { milliseconds } => {
+                cut_at_random_message(peers, play)?;
+                keep_asking(peers, play, milliseconds)?;
+            }
+            Self::Rush => rush(peers, play)?,
+        }
+        peers.audit_promises(play)
+    }
+}
+
+/// Returns a function that tells whether the step which begins now has cost too much.
+fn limit_work(play: &Play<'_, '_>) -> impl Fn(&Play<'_, '_>) -> bool + use<> {
+    let turns_max = play.stage.turn_count() + STEP_TURNS_MAX;
+    let bytes_max = play.stage.written_bytes + STEP_BYTES_MAX;
+    move |play| play.stage.turn_count() > turns_max || play.stage.written_bytes > bytes_max
+}
+
+fn cut_at_random_message<P: Peers>(peers: &mut P, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+    peers.prepare_blackout(play)?;
+    let messages_max = 2 * play.stage.names().len().min(5) as u64;
+    play.stage.network.messages_until_blackout = Some(play.rng.below(messages_max));
+    peers.ask_as_client(play)?;
+    peers.wait_until(play, 300, |_, play| play.stage.network.messages_until_blackout.is_none())?;
+    play.stage.network.messages_until_blackout = None;
+    play.stage.set_links(Link::Cut);
+    Ok(())
+}
+
+fn keep_asking<P: Peers>(
+    peers: &mut P,
+    play: &mut Play<'_, '_>,
+    milliseconds: u64,
+) -> Result<(), Stop> {
+    let is_exhausted = limit_work(play);
+    let began_ns = play.stage.now_ns();
+    let end_ns = play.stage.after_ms(milliseconds);
+    // A node that has given up may be wrong only until its next timeout, as a leader is that has stepped down. So the
+    // shorter blackouts end as soon as its regular messages do.
+    let ends_at_silence = end_ns - began_ns < 10 * SECOND_NS;
+    let mut request_ns = began_ns;
+    let mut told_ns = began_ns;
+    while !is_exhausted(play) {
+        let rhythm = play.stage.network.rhythm;
+        let until_ns = match rhythm.broken_ns() {
+            Some(broken_ns) if ends_at_silence && broken_ns > began_ns => broken_ns.min(end_ns),
+            _ => end_ns,
+        };
+        let now_ns = play.stage.now_ns();
+        if now_ns >= until_ns {
+            break;
+        }
+        if now_ns >= request_ns {
+            play.tell_time_since(std::mem::replace(&mut told_ns, now_ns));
+            // The pauses grow, so that few requests pile up.
+            request_ns = now_ns + (3 * (now_ns - began_ns)).max(SECOND_NS / 2);
+            peers.ask_as_client(play)?;
+        } else {
+            let pause_ms = (until_ns.min(request_ns) - now_ns).div_ceil(MILLISECOND_NS).min(500);
+            peers.wait_until(play, pause_ms, |_, play| play.stage.network.rhythm != rhythm)?;
+        }
+    }
+    play.tell_time_since(told_ns);
+    Ok(())
+}
+
+fn rush<P: Peers>(peers: &mut P, play: &mut Play<'_, '_>) -> Result<(), Stop> {
+    let is_exhausted = limit_work(play);
+    for _ in 0..RUSH_REQUESTS {
+        if is_exhausted(play) {
+            break;
+        }
+        peers.ask_as_client(play)?;
+        peers.wait(play, RUSH_PAUSE_MS)?;
+    }
+    Ok(())
+}
+
+/// The regular interval at which a node sends to its peers, as with heartbeats or retries.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Rhythm {
+    last_sent_ns: u64,
+    last_gap_ns: u64,
+    period_ns: Option<u64>,
+}
+
+impl Rhythm {
+    /// Messages that are closer together belong to one round.
+    const GAP_NS_MIN: u64 = 15 * MILLISECOND_NS;
+
+    pub(super) fn add_message(&mut self, now_ns: u64) {
+        let gap_ns = now_ns - self.last_sent_ns;
+        if gap_ns < Self::GAP_NS_MIN {
+            return;
+        }
+        if gap_ns.abs_diff(self.last_gap_ns) <= MILLISECOND_NS {
+            self.period_ns = Some(gap_ns);
+        } else if self.broken_ns().is_some_and(|broken_ns| now_ns > broken_ns) {
+            self.period_ns = None;
+        }
+        self.last_sent_ns = now_ns;
+        self.last_gap_ns = gap_ns;
+    }
+
+    /// When the node will have left out two rounds, unless it sends before.
+    fn broken_ns(self) -> Option<u64> {
+        Some(self.last_sent_ns + 2 * self.period_ns? + Self::GAP_NS_MIN)
+    }
+}
