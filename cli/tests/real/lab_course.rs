@@ -63,6 +63,31 @@ fn a_seed_tells_one_story_and_the_printed_command_repeats_the_shrunk_run() {
 }
 
 #[test]
+#[ignore = "long: `cargo xtask ci --only real` runs it"]
+fn a_pass_points_out_the_lines_that_never_ran() {
+    let learner = Learner::new();
+    learner.run(".", "lab new echo --python").success();
+    let program = "from node import Node
+node = Node()
+@node.on('echo')
+def echo(message):
+    if message['src'] == 'c9999':
+        return  # \x1b[31m
+    node.reply(message, {'type': 'echo_ok', 'echo': message['body']['echo']})
+node.run()
+";
+    fs::write(learner.0.join("echo/main.py"), program).unwrap();
+    let printed = learner.run("echo", "lab check").success();
+    assert!(printed.contains("never ran") && printed.contains("  line 6: return"), "{printed}");
+    assert!(!printed.contains('\x1b'), "{printed}");
+    let result: Value =
+        serde_json::from_str(&learner.run("echo", "lab check --json").success()).unwrap();
+    assert_eq!(result["linesNeverRun"], json!([6]));
+    // A part of a check is not meant to run everything.
+    assert!(!learner.run("echo", "lab check --seed 1").success().contains("never ran"));
+}
+
+#[test]
 fn a_starter_fails_where_its_comment_says_and_a_solution_counts_as_progress() {
     let learner = Learner::new();
     learner.run(".", "lab new pay-once --python").success();

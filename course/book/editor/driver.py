@@ -236,12 +236,28 @@ sources: dict[str, Any] = {}
 codes: dict[str, CodeType] = {}
 # The file of each of the learner's modules and packages, by its name in an import.
 learner_files: dict[str, str] = {}
+# For each line of the learner's program that has a statement: whether a node has run it.
+has_run: dict[int, bool] = {}
 
 
 def compiled(source: str, name: str, flags: int = 0) -> CodeType:
-    if source not in codes:
+    if source in codes:
+        return codes[source]
+    if name == PROGRAM and "coverage" in sources and current.source == sources["programs"][0]:
+        codes[source] = compile_with_probes(source, flags)
+    else:
         codes[source] = compile(source, name, "exec", flags, dont_inherit=True)
     return codes[source]
+
+
+def compile_with_probes(source: str, flags: int) -> Any:
+    coverage: dict[str, Any] = {}
+    exec(compiled(sources["coverage"], "coverage.py"), coverage)
+    code, lines = coverage["compile_with_probes"](source, PROGRAM, flags)
+    for line in lines:
+        has_run.setdefault(line, False)
+    setattr(builtins, coverage["HAS_RUN"], has_run)
+    return code
 
 
 def continuation_of_loop(frame: FrameType) -> Callable[[], object] | None:
@@ -441,6 +457,8 @@ def respond(request: str) -> str:
         sys.settrace(None)
         # Half of a surrogate pair is no text.
         return json.dumps(response, ensure_ascii=False).encode(errors="replace").decode()
+    if verb == "missed":
+        return json.dumps([line for line, is_run in has_run.items() if not is_run])
     if verb == "start":
         node, program, seed, now, wall = rest.split(" ")
         processes[node] = Process(sources["programs"][int(program)], int(seed), int(now), int(wall))

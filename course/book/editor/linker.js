@@ -81,6 +81,7 @@ export function runModules({ files, compile, globals, builtins, countRound, endA
     const [instance, filename] = [addInstance(file, module), `/program/${file}`];
     const steps = module.create(instance.imports)(globals, {
       countRound,
+      hasRun: module.hasRun,
       meta: { main: file === "main.ts", url, filename, dirname: filename.replace(/\/[^/]*$/, "") },
       nameDefault: (/** @type {object} */ it) => Object.defineProperty(it, "name", { value: "default" }),
       export(/** @type {[string, Binding][]} */ locals) {

@@ -12,22 +12,23 @@
  * @property {Map<string, string | Import>} exports Each is a local name, or comes from another module.
  * @property {Dependency[]} stars Those of `export * from`.
  * @property {boolean} awaits True if it has an `await` outside any function.
+ * @property {Record<number, boolean>} hasRun For each line that has a probe: whether any instance has run it.
  */
 
 /**
  * The body uses `$$host`, which `linker.js` provides. Acorn's errors are passed on.
  * @param {Acorn} acorn
  * @param {string} code
- * @param {boolean} watchesLoops
+ * @param {import("./typescript.js").ModuleOptions} options
  * @returns {Links & { body: string, prologue: string }}
  */
-export function rewriteModule(acorn, code, watchesLoops) {
+export function rewriteModule(acorn, code, { watchesLoops, hasProbes }) {
   const DEFAULT = "$$default";
   /** @type {Syntax[]} */
   const tokens = [];
   const program = acorn.parse(code, { ecmaVersion: "latest", sourceType: "module", locations: true, onToken: tokens });
   /** @type {Links} */
-  const links = { dependencies: [], imports: new Map(), exports: new Map(), stars: [], awaits: false };
+  const links = { dependencies: [], imports: new Map(), exports: new Map(), stars: [], awaits: false, hasRun: {} };
   /** @type {{ start: number, end: number, text: string }[]} */
   const edits = [];
   let [prologue, statementStart] = ["", -1];
@@ -93,6 +94,20 @@ export function rewriteModule(acorn, code, watchesLoops) {
     if (node.declaration) visit(node.declaration, false);
   }
 
+  /**
+   * Line coverage: lets a statement in a block or a branch record that it runs. Returns what must follow it.
+   * @type {(node: Syntax, parent: Syntax) => string}
+   */
+  function addProbe(node, parent) {
+    const isStatement = /Statement$|^VariableDeclaration$/.test(node.type) && !/^(Block|Empty)/.test(node.type);
+    const needsBraces = parent.type === "IfStatement";
+    if (!isStatement || !(needsBraces || ["BlockStatement", "SwitchCase"].includes(parent.type))) return "";
+    const { line } = node.loc.start;
+    links.hasRun[line] = false;
+    insert(node.start, `${needsBraces ? "{ " : ""}$$host.hasRun[${line}] = true; `);
+    return needsBraces ? "}" : "";
+  }
+
   /** @type {(node: Syntax, isInFunction: boolean) => void} */
   function visit(node, isInFunction) {
     const { type, start, end } = node;
@@ -109,13 +124,17 @@ export function rewriteModule(acorn, code, watchesLoops) {
     const isWatched = watchesLoops && /^(For|While|DoWhile)/.test(type);
     if (isWatched) insert(node.body.start, "{ $$host.countRound(); ");
     for (const child of Object.values(node).flat()) {
-      if (child?.type) visit(child, isInFunction || type.includes("Function"));
+      if (!child?.type) continue;
+      const closing = hasProbes ? addProbe(child, node) : "";
+      visit(child, isInFunction || type.includes("Function"));
+      if (closing) insert(child.end, closing);
     }
     if (isWatched) insert(node.body.end, "}");
   }
 
   for (const node of program.body) if (node.source) addDependency(node);
   program.body.forEach(rewriteStatement);
+  for (const { loc } of program.body) delete links.hasRun[loc.start.line];
   let [body, copied] = ["", 0];
   for (const { start, end, text } of edits.sort((one, other) => one.start - other.start)) {
     body += code.slice(copied, start) + text + code.slice(start, end).replace(/./g, "");

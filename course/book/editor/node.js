@@ -78,7 +78,8 @@ export function startNode({ compile, stackOf }, runModules, createGlobals, wordL
     /** @type {(source: string, file: string) => Module} */
     function compileOnce(source, file) {
       const known = modules.get(source) ?? new Map();
-      if (!known.has(file)) known.set(file, compile(source, { file, globals: Object.keys(globals), watchesLoops }));
+      const options = { file, globals: Object.keys(globals), watchesLoops, hasProbes: file === "main.ts" };
+      if (!known.has(file)) known.set(file, compile(source, options));
       modules.set(source, known);
       return known.get(file);
     }
@@ -165,6 +166,10 @@ export function startNode({ compile, stackOf }, runModules, createGlobals, wordL
         if (isAsync) return takeAsyncTurn(callbacks);
         for (const callback of callbacks) attempt(callback);
         return finishTurn();
+      }
+      if (verb === "missed") {
+        const hasRun = modules.get(sources.programs[0])?.get("main.ts")?.hasRun ?? {};
+        return JSON.stringify(Object.keys(hasRun).map(Number).filter((line) => !hasRun[line]));
       }
       if (verb === "start") {
         const [program, seed, now, wall] = words;

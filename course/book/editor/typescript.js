@@ -5,7 +5,7 @@
  * @typedef {(imports: object) => (globals: object, host: object) => Generator | AsyncGenerator} Factory
  * The first step of the generator declares the module's variables, and the second runs its statements.
  * @typedef {import("./module-syntax.js").Links & { create: Factory }} Module
- * @typedef {{ file: string, globals: string[], watchesLoops: boolean }} ModuleOptions
+ * @typedef {{ file: string, globals: string[], watchesLoops: boolean, hasProbes: boolean }} ModuleOptions
  */
 
 /**
@@ -45,12 +45,12 @@ export function loadCompiler(scripts, rewriteModule) {
   }
 
   /** @type {(code: string, options: ModuleOptions) => ReturnType<typeof rewriteModule>} */
-  function parse(code, { file, watchesLoops }) {
+  function parse(code, options) {
     try {
-      return rewriteModule(acorn, code, watchesLoops);
+      return rewriteModule(acorn, code, options);
     } catch (error) {
       const { message, loc } = /** @type {Error & { loc?: { line: number } }} */ (error);
-      throw loc ? syntaxError(message.replace(/ \(\d+:\d+\)$/, ""), file, loc.line) : error;
+      throw loc ? syntaxError(message.replace(/ \(\d+:\d+\)$/, ""), options.file, loc.line) : error;
     }
   }
 

@@ -114,6 +114,9 @@ impl Check {
         let programs: Vec<Program> =
             others.iter().map(|(_, program)| program).chain([&own]).cloned().collect();
         let Time { is_virtual, notice } = runner::choose_time(&programs, wish);
+        if is_virtual {
+            own.warm_up();
+        }
         Self { plan: if is_virtual { plan } else { plan.in_real_time() }, own, others, notice }
     }
 
@@ -139,6 +142,10 @@ impl Check {
                 Step::Scene(_) => self.play_scenes(&mut grade, on_status, &mut on_step)?,
                 Step::Runs(_) => self.run_seeds(&mut grade, on_status, &mut on_step)?,
             }
+        }
+        self.own.end_spare_processes();
+        if let Some((source, lines)) = self.own.missed_lines() {
+            grade.record_missed_lines(source, &lines);
         }
         Ok(grade)
     }

@@ -34,6 +34,9 @@ pub struct CheckResult {
     /// What the program could do better, although no rule requires it.
     #[serde(default)]
     pub advice: Vec<String>,
+    /// In a solved lab: the learner's lines of the main file that never ran.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lines_never_run: Vec<usize>,
     /// What a program that has solved a lab costs, beside our solution.
     pub cost: Option<serde_json::Value>,
     /// The first failure.
@@ -100,6 +103,7 @@ impl CheckResult {
             stage_results: Vec::new(),
             undecided: grade.undecided().map(str::to_owned),
             advice: grade.advice.iter().map(|it| (*it).to_owned()).collect(),
+            lines_never_run: grade.missed_lines.keys().copied().collect(),
             cost: grade.cost_table().map(|table| table.to_json()),
             failure: grade.first_failure().map(|failure| FirstFailure {
                 rule: failure.rule.to_owned(),

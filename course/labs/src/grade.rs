@@ -10,7 +10,10 @@
 //!                            ─▶ None  ─▶ verdict, first_failure
 //! ```
 
-use std::{collections::BTreeSet, ops::RangeInclusive};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::RangeInclusive,
+};
 
 use tester::{
     cost::Cost,
@@ -190,6 +193,8 @@ pub struct Grade {
     pub difference: Option<[String; 2]>,
     /// What the program could do better, from the scenes that it has passed. It changes no verdict and no score.
     pub advice: BTreeSet<&'static str>,
+    /// In a solved lab: the learner's lines that never ran, by their numbers. They are advice too.
+    pub missed_lines: BTreeMap<usize, String>,
     /// The cost of the first run of each kind.
     pub cost: Cost,
     /// The search through the generated scenes, until it has ended.
@@ -220,6 +225,7 @@ impl Grade {
             report: None,
             difference: None,
             advice: BTreeSet::new(),
+            missed_lines: BTreeMap::new(),
             cost: Cost::default(),
             search,
             work_after_failure: 0,

@@ -23,6 +23,7 @@ mod catalog;
 pub mod choice;
 mod comments;
 mod cost;
+mod coverage;
 mod document;
 mod gaps;
 mod grade;

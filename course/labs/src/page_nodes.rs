@@ -2,15 +2,16 @@
 //!
 //! | request | meaning |
 //! |---|---|
-//! | `sources {library, programs}` | the texts of the library and of the programs |
+//! | `sources {library, programs, coverage}` | the texts of the library, the programs and `coverage.py` |
 //! | `start NODE PROGRAM SEED MONOTONIC_NS WALL_NS` | the program with this index becomes that node |
 //! | `turn NODE MONOTONIC_NS WALL_NS [MESSAGE]` | one turn; the response is `{out, unflushed, log, wake, end}` |
 //! | `kill NODE` | the node ends |
+//! | `missed` | the response lists the lines of the first program that no node has run |
 //!
 //! A process that has ended has an `end`. Its `kind` is `crash` with an `error`, `exit` with a `code`, `flood` with a
 //! `stream`, `hang`, or `unavailable` with the `name` of a module. Its `lines` are the stack, the innermost line first.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 use tester::{
@@ -30,6 +31,7 @@ const LOG_END_LINES: usize = 10;
 const TURN_LINES_MAX: usize = 30;
 const ERROR_LINES_MAX: usize = 5;
 const FRAMES_MAX: usize = 4;
+const PYTHON_COVERAGE: &str = include_str!("../../runner/shims/python/archipel_shim/coverage.py");
 
 /// Sends a request to the page, and waits for its response.
 pub type CallPage = fn(&str) -> String;
@@ -72,9 +74,16 @@ impl PageNodes {
         language: Language,
     ) -> Self {
         let (_, library) = code_language.companions()[0];
-        call(&format!("sources {}", json!({ "library": library, "programs": programs })));
+        let sources =
+            json!({ "library": library, "programs": programs, "coverage": PYTHON_COVERAGE });
+        call(&format!("sources {sources}"));
         let (supplied, processes) = (BTreeMap::new(), BTreeMap::new());
         Self { call, language, code_language, programs, supplied, processes }
+    }
+
+    /// The learner's program, and the numbers of its lines that have not run.
+    pub(crate) fn missed_lines(&self) -> (&str, BTreeSet<usize>) {
+        (&self.programs[0], serde_json::from_str(&(self.call)("missed")).unwrap_or_default())
     }
 
     fn traceback(

@@ -173,7 +173,7 @@ impl CheckResponder {
         cluster.supplied = lab.supplied.iter().map(|(node, _)| *node).zip(1..).collect();
 
         let is_short = request["short"] == true;
-        let mut grade = Grade::new(Plan { is_short, ..Plan::whole(lab, language) });
+        let mut grade = Grade::new(Plan { is_short, code_language, ..Plan::whole(lab, language) });
         while let Some(step) = grade.next_step() {
             match step {
                 Step::Scene(scene) => grade.play(scene, &mut alone),
@@ -190,6 +190,8 @@ impl CheckResponder {
             }
             (self.call)(&format!("progress {}", grade.progress()));
         }
+        let (source, missed_lines) = alone.missed_lines();
+        grade.record_missed_lines(source, &missed_lines);
         self.player = grade
             .player(move |options, seed| Ok(Run::new(options, seed)?.finish_with(&mut cluster)));
         Ok(grade.result())

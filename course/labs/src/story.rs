@@ -48,11 +48,13 @@ impl Grade {
         of_scene.or_else(of_run) != Some(Misbehaviour::COMPILE)
     }
 
-    /// The advice for a program that has broken no rule, with a line for each piece.
+    /// The advice for a program that has broken no rule. It may quote the program.
     #[must_use]
     pub fn advice_text(&self) -> Option<String> {
         let label = self.plan.language.choose(["Advice:", "Conseil :"]);
-        let lines: Vec<String> = self.advice.iter().map(|it| format!("{label} {it}")).collect();
+        let missed = self.describe_missed_lines();
+        let pieces = self.advice.iter().copied().chain(missed.as_deref());
+        let lines: Vec<String> = pieces.map(|piece| format!("{label} {piece}")).collect();
         (!lines.is_empty()).then(|| lines.join("\n"))
     }
 

@@ -1,0 +1,91 @@
+//! The learner's lines that never ran in a check. A pass says nothing about them, so it points them out.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tester::{blame::shorten, translate};
+
+use crate::{Grade, Version};
+
+const LISTED_LINES_MAX: usize = 12;
+const LINE_CHARACTERS_MAX: usize = 100;
+
+impl Grade {
+    /// Takes the lines of the program's main file that no node has run. They only count in a lab that is solved.
+    pub fn record_missed_lines(&mut self, source: &str, numbers: &BTreeSet<usize>) {
+        if !self.is_solved() {
+            return;
+        }
+        let version = if self.plan.is_short { Version::ShortStarter } else { Version::Starter };
+        let starters = self.plan.lab.starter_texts(self.plan.code_language, version);
+        self.missed_lines = own_lines(source, &starters);
+        self.missed_lines.retain(|number, _| numbers.contains(number));
+    }
+
+    pub(crate) fn describe_missed_lines(&self) -> Option<String> {
+        if self.missed_lines.is_empty() {
+            return None;
+        }
+        let language = self.plan.language;
+        let mut lines = vec![translate!(
+            language,
+            "The check never ran the following code, so it has not tested it. Is it correct, and do you need it?",
+            "Le code suivant n'a jamais été exécuté, et n'a donc pas été testé. Est-il correct, et vous sert-il ?"
+        )];
+        for (number, text) in self.missed_lines.iter().take(LISTED_LINES_MAX) {
+            let text = shorten(text.as_bytes(), LINE_CHARACTERS_MAX);
+            lines.push(translate!(
+                language,
+                "  line {number}: {text}",
+                "  ligne {number} : {text}"
+            ));
+        }
+        if let more @ 1.. = self.missed_lines.len().saturating_sub(LISTED_LINES_MAX) {
+            lines.push(translate!(language, "  and {more} more", "  et {more} de plus"));
+        }
+        Some(lines.join("\n"))
+    }
+}
+
+/// The lines of code that no starter has. A line such as `return` is everywhere, so the line before it must match too.
+fn own_lines(source: &str, starters: &[String]) -> BTreeMap<usize, String> {
+    let mut given = BTreeSet::new();
+    for starter in starters {
+        given.extend(code_lines(starter).into_iter().map(|line| (line.previous, line.text)));
+    }
+    let own =
+        code_lines(source).into_iter().filter(|line| !given.contains(&(line.previous, line.text)));
+    own.map(|line| (line.number, line.text.to_owned())).collect()
+}
+
+struct CodeLine<'a> {
+    number: usize,
+    text: &'a str,
+    /// The line of code before it.
+    previous: &'a str,
+}
+
+/// The lines that are neither comments nor only brackets, without their indentation.
+fn code_lines(source: &str) -> Vec<CodeLine<'_>> {
+    let mut lines = Vec::new();
+    let mut previous = "";
+    for (number, text) in (1..).zip(source.lines().map(str::trim)) {
+        let is_comment = ["# ", "//", "/*", "* "].iter().any(|mark| text.starts_with(mark));
+        if !is_comment && text.contains(char::is_alphanumeric) {
+            lines.push(CodeLine { number, text, previous });
+            previous = text;
+        }
+    }
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::own_lines;
+
+    #[test]
+    fn a_line_of_the_starter_is_the_learners_own_only_in_another_place() {
+        let starter = "def get():\n    if is_old:\n        return\n    # TODO\n".to_owned();
+        let source = "\ndef get():\n    if is_old:\n        # Why?\n        return\n    if is_full:\n        return\n";
+        assert_eq!(Vec::from_iter(own_lines(source, &[starter]).into_keys()), [6, 7]);
+    }
+}
