@@ -25,10 +25,12 @@ mod program;
 mod real_time;
 mod replay;
 mod scratch;
+mod spares;
 pub mod stacks;
 mod toolchain;
 mod traceback;
 mod usage;
+mod warm;
 mod wasi;
 mod workspace;
 
