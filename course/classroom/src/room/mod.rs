@@ -221,7 +221,7 @@ impl Room {
             LearnerRequest::Join { code, name } => self.join(caller, owner, &code, &name)?,
             LearnerRequest::Poll(reports) => self.report(member?, reports, now_s)?,
             LearnerRequest::Vote { question, answer } => {
-                self.vote(member?, question, &answer, now_s)?
+                self.vote(member?, question, &answer, now_s)?;
             }
             LearnerRequest::HandIn { lab, files } => self.hand_in(member?, lab, &files, now_s)?,
             LearnerRequest::Leave => self.record(member?, Change::Left),

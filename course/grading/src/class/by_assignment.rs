@@ -47,7 +47,7 @@ impl Class {
             let named = assignment_in(label, assignments);
             match assignments.iter().position(|assignment| Some(assignment.name()) == named) {
                 Some(index) if candidates.contains(&label.as_str()) => {
-                    classes[index].add_entry(label, items)?
+                    classes[index].add_entry(label, items)?;
                 }
                 _ => classes[0].left_out.push(label.clone()),
             }

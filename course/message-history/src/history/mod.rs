@@ -114,7 +114,7 @@ impl History {
             Event::Process(state) => self.on_process(process, state),
             Event::Links(cut) => self.on_links(cut.into_iter().collect()),
             Event::Erased => {
-                *self = Self::new(at, self.processes.len(), mem::take(&mut self.workers))
+                *self = Self::new(at, self.processes.len(), mem::take(&mut self.workers));
             }
         }
     }
