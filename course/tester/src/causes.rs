@@ -59,12 +59,14 @@ impl Trace {
     /// What the turns with these steps depend on, the most telling causes first.
     pub(crate) fn causes(&self, cited_steps: &BTreeSet<usize>) -> Vec<Cause> {
         let arrivals = self.arrivals();
+        let chain_from = |last: Option<usize>| {
+            let numbers = std::iter::successors(last, |number| self.messages[*number].cause);
+            numbers.filter_map(|number| arrivals.get(&number).copied()).take(CHAIN_MAX)
+        };
         let mut ranked = Vec::new();
         for &step in cited_steps.iter().rev().take(CITED_STEPS_MAX) {
             let Event::Turn(node, input) = self.steps[step].event else { continue };
-            let chain = std::iter::successors(input, |number| self.messages[*number].cause);
-            let chain = chain.filter_map(|number| arrivals.get(&number).copied());
-            ranked.extend(chain.take(CHAIN_MAX).enumerate());
+            ranked.extend(chain_from(input).enumerate());
 
             let news = self.news(&self.received_before(step, &arrivals));
             ranked.extend((1..).zip(news.into_iter().rev().take(NEWS_MAX)));
@@ -76,13 +78,11 @@ impl Trace {
                             && self.steps[cause.step].at_ns + RECENT_NS > self.steps[turn].at_ns
                     });
                 for (rank, cause) in late.take(LATE_MAX).enumerate() {
-                    // A late reply is explained by the late request that it answers.
-                    let request =
-                        self.messages[cause.message].cause.and_then(|number| arrivals.get(&number));
+                    // A late reply is explained by the late request that it answers, perhaps after a flush.
+                    let request = chain_from(self.messages[cause.message].cause)
+                        .find(|earlier| earlier.is_late);
                     ranked.push((rank, cause));
-                    ranked.extend(
-                        request.filter(|request| request.is_late).map(|request| (rank, *request)),
-                    );
+                    ranked.extend(request.map(|request| (rank, request)));
                 }
             }
             // The disk matters if the violation spans a restart.
