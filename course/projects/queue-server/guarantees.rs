@@ -6,10 +6,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use tester::blame::quote;
 
 use super::{GAP, RETURN_S, expect, with_lease};
-use crate::stage::{StageRun, Step, Tcp};
+use crate::stage::{quote, StageRun, Step, Tcp};
 
 const CLIENTS: usize = 12;
 /// Each client puts so many tasks, unless the time is up before.
@@ -23,6 +22,11 @@ const LEASE: Duration = Duration::from_secs(2);
 /// A server may look for expired leases only once a second, and the fair clock advances in steps.
 const LATENESS_MAX: Duration = Duration::from_millis(1400);
 const EARLINESS_MAX: Duration = Duration::from_millis(300);
+/// Two groups of tasks are taken with this lease. The second is taken [`OVERLAP`] before the first expires.
+const LONG_LEASE: Duration = Duration::from_secs(4);
+const OVERLAP: Duration = Duration::from_secs(1);
+/// With so many tasks in each group, a random order almost never has all expired leases first.
+const GROUP: usize = 16;
 
 /// The beginning of the text of each task, by its id.
 type Tasks = BTreeMap<usize, String>;
@@ -330,4 +334,63 @@ fn expired_tasks_are_waiting(run: &StageRun<'_>, ada: &mut Tcp<'_>, count: usize
          garde sa place."
     );
     expect(ada, "TAKE", "TASK 2 pizza 2", &order)
+}
+
+/// Frequent requests would give a faulty search many chances to find each expired lease, so this sends a single one.
+pub(super) fn live_leases_hide_no_expired_ones(run: &StageRun<'_>) -> Step {
+    // Once can be chance: a busy machine may have started the server's timers late.
+    if count_taken_among_mixed_leases(run)? <= GROUP {
+        return Ok(());
+    }
+    let taken = count_taken_among_mixed_leases(run)?;
+    let failure = text!(
+        "`STATS` says `taken={taken}`, but all leases except the last {GROUP} ended more than a second ago. Each task \
+         has a deadline of its own, and is then waiting again, even if no `TAKE` has come since. Does your search \
+         for expired leases stop before it has seen them all?",
+        "`STATS` indique `taken={taken}`, mais tous les baux sauf les {GROUP} derniers ont expiré depuis plus d'une \
+         seconde. Chaque tâche a sa propre échéance, puis repasse en attente, même si aucun `TAKE` n'est arrivé \
+         depuis. Votre recherche des baux expirés s'arrête-t-elle avant de les avoir tous vus ?"
+    );
+    run.ensure(taken <= GROUP, failure)
+}
+
+/// What `STATS` counts as taken when the leases of one group of tasks are over, and those of a later group may not be.
+fn count_taken_among_mixed_leases(run: &StageRun<'_>) -> Step<usize> {
+    run.start(&[with_lease(LONG_LEASE.as_secs())])?;
+    let seconds = LONG_LEASE.as_secs();
+    let count = 2 * GROUP;
+    run.say(text!("LEASE={seconds}, and Bo puts {count} tasks", "LEASE={seconds}, et Bo dépose {count} tâches"));
+    let mut bo = run.tcp("Bo", 0)?;
+    for number in 1..=count {
+        run.briefly(|| put(run, &mut bo, &format!("pizza {number}")))?;
+    }
+    // Task 1 expires in time to join the later group. Live leases then have both the smallest and the greatest ids.
+    bo.expect_answer("TAKE", "TASK 1 pizza 1")?;
+    run.sleep(OVERLAP + GAP);
+    take_group(run)?;
+    let taken_at = Instant::now();
+    run.sleep(LONG_LEASE.saturating_sub(OVERLAP));
+    take_group(run)?;
+    run.sleep(LONG_LEASE.saturating_sub(taken_at.elapsed()));
+    run.let_run(LATENESS_MAX)?;
+    let stats = run.tcp("Ada", 0)?.ask("STATS")?;
+    let taken = stats.split(' ').find_map(|field| field.strip_prefix("taken=")?.parse().ok());
+    taken.ok_or_else(|| {
+        run.fail(text!(
+            "The answer to `STATS` should have the form `waiting=1 taken=2 done=3`.",
+            "La réponse à `STATS` devrait être de la forme `waiting=1 taken=2 done=3`."
+        ))
+    })
+}
+
+fn take_group(run: &StageRun<'_>) -> Step {
+    let answers = run.briefly(|| {
+        let mut worker = run.tcp("Cy", 0)?;
+        worker.send(&"TAKE\n".repeat(GROUP))?;
+        (0..GROUP).map(|_| receive_task(run, &mut worker)).collect::<Step<Vec<_>>>()
+    })?;
+    let ids: Vec<_> = answers.iter().flatten().map(|(id, _)| id.to_string()).collect();
+    let ids = ids.join(", ");
+    run.say(text!("Cy takes the tasks {ids}", "Cy prend les tâches {ids}"));
+    Ok(())
 }

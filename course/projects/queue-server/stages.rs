@@ -6,9 +6,9 @@ mod replay;
 use std::time::{Duration, Instant};
 
 use chaos::Scenario;
-use tester::{blame::quote, language::Translated};
+use tester::language::Translated;
 
-use crate::stage::{Node, StageFn, StageRun, Step, Tcp};
+use crate::stage::{quote, Node, StageFn, StageRun, Step, Tcp};
 
 pub(crate) const STAGES: &[(&str, StageFn)] = &[
     ("listen", listen),
@@ -290,6 +290,7 @@ fn leases(run: &StageRun<'_>) -> Step {
     );
     expect_line(run, &mut cy, "EMPTY", &finished)?;
     cy.expect_answer("STATS", "waiting=0 taken=0 done=1")?;
+    guarantees::live_leases_hide_no_expired_ones(run)?;
     guarantees::each_task_has_its_own_lease(run)
 }
 

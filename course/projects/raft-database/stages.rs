@@ -9,14 +9,14 @@ mod votes;
 use std::time::{Duration, Instant};
 
 use chaos::{Scenario, node_name};
-use tester::{blame::quote, language::Translated};
+use tester::language::Translated;
 
 use crate::{
     key_value::{
         ALL, TIMEOUT_S, get, odd_entries, others, put, read_status, status, three_nodes,
         wait_for_leader,
     },
-    stage::{Node, Request, Response, StageFn, StageRun, Step},
+    stage::{quote, Node, Request, Response, StageFn, StageRun, Step},
 };
 
 pub(crate) const STAGES: &[(&str, StageFn)] = &[
@@ -346,9 +346,13 @@ fn write(run: &StageRun<'_>, node: usize, key: &str, value: &str) -> Step {
 
 fn expect_value(run: &StageRun<'_>, node: usize, key: &str, value: &str) -> Step {
     let (response, shown) = (retry(run, node, &get(key))?, quote(value.as_bytes()));
+    let status = response.status;
+    let received = quote(response.body.as_bytes());
     let failure = text!(
-        "The write of {key} was confirmed, so reading it must give the status 200 and exactly \"{shown}\".",
-        "L'écriture de {key} a été confirmée : sa lecture doit donc donner le statut 200 et exactement « {shown} »."
+        "The write of {key} was confirmed, so reading it must give the status 200 and exactly \"{shown}\". It \
+         gave {status} and \"{received}\".",
+        "L'écriture de {key} a été confirmée : sa lecture doit donc donner le statut 200 et exactement « {shown} ». \
+         Elle a donné {status} et « {received} »."
     );
     run.ensure(response.status == 200 && response.body == value, failure)
 }

@@ -3,12 +3,12 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use chaos::node_name;
-use tester::{blame::quote, language::Translated};
+use tester::language::Translated;
 
 use super::{read, wait_for_value, write};
 use crate::{
     key_value::{ALL, TIMEOUT_S, get, others, put, read_status},
-    stage::{Fault, StageRun, Step, Trap},
+    stage::{quote, Fault, StageRun, Step, Trap},
 };
 
 /// Servers of Python's library let only five connections wait by default.

@@ -82,6 +82,7 @@ pub(super) fn partition(run: &StageRun<'_>) -> Step {
     elect_most_recent(run)?;
     agree_after(run, || outlive_successor(run))?;
     elect_two_in_one_epoch(run)?;
+    ignore_copy_of_rival(run)?;
     half_is_no_majority(run)
 }
 
@@ -207,8 +208,8 @@ fn write_on_both_sides(run: &StageRun<'_>) -> Step {
     };
     let copies = hold_requests();
     run.say(text!(
-        "the leader's next copies are held back",
-        "les prochaines copies du leader sont retenues"
+        "requests to the leader from its followers fail, and its next copies are held back",
+        "les requêtes des suiveurs au leader échouent, et ses prochaines copies sont retenues"
     ));
     // The old leader may accept or refuse these.
     run.http(old, &put("table7", "Dan"))?;
@@ -310,8 +311,8 @@ fn outlive_successor(run: &StageRun<'_>) -> Step {
 }
 
 /// A node takes over unnoticed, and then another. A design with votes does not let that happen, and passes.
-fn elect_two_in_one_epoch(run: &StageRun<'_>) -> Step {
-    let old = replicate(run, &ALL, "table10", "Ida")?;
+/// Returns both. The first has the greater name, and is still cut off.
+fn elect_rivals(run: &StageRun<'_>, old: usize) -> Step<(usize, usize)> {
     let (second, first) = (others(old)[0], others(old)[1]);
     let trap = run.trap(&[second], first, Fault::RejectRequest, "");
     let [from, to] = [second, first].map(node_name);
@@ -322,6 +323,13 @@ fn elect_two_in_one_epoch(run: &StageRun<'_>) -> Step {
     trap.release();
     run.restart(&[old])?;
     leads_within(run, &others(first), ISOLATION)?;
+    Ok((first, second))
+}
+
+/// Both leaders have the same version too, so that only their names can decide.
+fn elect_two_in_one_epoch(run: &StageRun<'_>) -> Step {
+    let old = replicate(run, &ALL, "table10", "Ida")?;
+    let (first, second) = elect_rivals(run, old)?;
     run.http(first, &put("table11", "Jo"))?;
     run.http(second, &put("table11", "Kim"))?;
     run.heal();
@@ -333,6 +341,52 @@ fn elect_two_in_one_epoch(run: &StageRun<'_>) -> Step {
     settle(run, &ALL).map_err(|stop| stop.advise(&advice))?;
     wait_for_agreement(run, "table11", &advice)?;
     wait_for_value(run, &ALL, "table10", "Ida")
+}
+
+/// A copy has the right epoch and the next version, but comes from the leader that has given way.
+fn ignore_copy_of_rival(run: &StageRun<'_>) -> Step {
+    let old = replicate(run, &ALL, "table12", "Lou")?;
+    let (winner, loser) = elect_rivals(run, old)?;
+    let [winner_name, loser_name] = [winner, loser].map(node_name);
+    let copies = [winner, old].map(|to| run.trap(&[loser], to, Fault::HoldRequest, "POST /replicate"));
+    run.say(text!(
+        "the next copies of {loser_name} are held back",
+        "les prochaines copies de {loser_name} sont retenues"
+    ));
+    run.http(loser, &put("table13", "Max"))?;
+    run.heal();
+    let find_holder = || {
+        for node in ALL {
+            if read(run, node, "table13")?.is_some() {
+                return Ok(Some(node));
+            }
+        }
+        Ok(None)
+    };
+    let follows_winner = |node| Ok(read_status(run, node)?["leader"] == winner_name);
+    let is_discarded = || {
+        Ok(follows_winner(winner)? && follows_winner(loser)? && follows_winner(old)? && find_holder()?.is_none())
+    };
+    // With another design, or after another election, the write may rightly survive.
+    if !run.wait_at_most(ISOLATION, is_discarded)? {
+        return Ok(());
+    }
+    let before = run.briefly(|| leaders(run, &ALL))?;
+    run.say(text!(
+        "all nodes have the leader {winner_name}, and none has table13; now the copies of {loser_name} arrive",
+        "tous les nœuds ont pour leader {winner_name}, et aucun n'a table13 ; les copies de {loser_name} arrivent"
+    ));
+    drop(copies);
+    run.wait_at_most(2 * GLITCH, || Ok(find_holder()?.is_some()))?;
+    let Some(holder) = find_holder()? else { return Ok(()) };
+    let name = node_name(holder);
+    let failure = text!(
+        "{name} has table13 from a late copy of {loser_name}, although the leader is {winner_name}. Two leaders can \
+         have the same epoch. Apply a copy only if it has both your epoch and your leader.",
+        "{name} tient table13 d'une copie tardive de {loser_name}, alors que le leader est {winner_name}. Deux leaders \
+         peuvent avoir la même époque. N'appliquez une copie que si elle porte à la fois votre époque et votre leader."
+    );
+    run.ensure(!follows_winner(holder)? || leaders(run, &ALL)? != before, failure)
 }
 
 fn half_is_no_majority(run: &StageRun<'_>) -> Step {

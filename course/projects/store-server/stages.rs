@@ -7,14 +7,13 @@ mod copies;
 mod elections;
 
 use chaos::node_name;
-use tester::blame::quote;
 
 use crate::{
     key_value::{
         ALL, TIMEOUT_S, get, leaders, odd_entries, others, put, read_status, status, three_nodes,
         wait_for_leader,
     },
-    stage::{Fault, Node, Request, StageFn, StageRun, Step},
+    stage::{quote, Fault, Node, Request, StageFn, StageRun, Step},
 };
 
 pub(crate) const STAGES: &[(&str, StageFn)] = &[
@@ -202,11 +201,16 @@ fn wait_for_value(run: &StageRun<'_>, nodes: &[usize], key: &str, value: &str) -
 
 fn expect_value(run: &StageRun<'_>, key: &str, value: &str) -> Step {
     let shown = quote(value.as_bytes());
+    let response = run.http(0, &get(key))?;
+    let status = response.status;
+    let received = quote(response.body.as_bytes());
     let failure = text!(
-        "Reading `{key}` must give the status 200 and exactly the text that was written: \"{shown}\".",
-        "La lecture de `{key}` doit donner le statut 200 et exactement le texte écrit : « {shown} »."
+        "Reading `{key}` must give the status 200 and exactly the text that was written: \"{shown}\". It gave \
+         {status} and \"{received}\".",
+        "La lecture de `{key}` doit donner le statut 200 et exactement le texte écrit : « {shown} ». Elle a donné \
+         {status} et « {received} »."
     );
-    run.ensure(read(run, 0, key)?.as_deref() == Some(value), failure)
+    run.ensure(status == 200 && response.body == value, failure)
 }
 
 fn write(run: &StageRun<'_>, node: usize, key: &str, value: &str) -> Step {

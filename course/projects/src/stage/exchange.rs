@@ -12,6 +12,8 @@ pub(super) const MESSAGE_BYTES_MAX: usize = 4096;
 const SHOWN_CHARACTERS_MAX: usize = 160;
 /// A story has so many exchanges of each kind: errors, those with a fault, those with a body, and the rest.
 const SHOWN_PER_KIND_MAX: usize = 3;
+/// The kind of an exchange without a fault, an error or a body.
+const PLAIN_KIND: usize = 3;
 const SHOWN_MESSAGES_MAX: usize = 16;
 const SHOWN_HEADERS: [&str; 3] = ["if-match:", "if-none-match:", "transfer-encoding:"];
 
@@ -173,9 +175,19 @@ pub(super) fn summarize(exchanges: &[Exchange], language: Language) -> Vec<Strin
     }
     let (mut shown, mut counts) = (Vec::from_iter(groups.into_values()), [0; 4]);
     shown.sort_by_key(|(it, _)| Reverse(it.time));
-    shown.retain(|(it, _)| {
-        counts[it.kind()] += 1;
-        counts[it.kind()] <= SHOWN_PER_KIND_MAX
+    let mut latest_requests = Vec::new();
+    let mut other_count = 0;
+    shown.retain(|&(exchange, _)| {
+        let kind = exchange.kind();
+        counts[kind] += 1;
+        if counts[kind] <= SHOWN_PER_KIND_MAX {
+            latest_requests.push((kind, &exchange.request));
+            return true;
+        }
+        // Polls go on until the end, and would hide a rare request of their kind, such as one for a snapshot.
+        let is_other = kind == PLAIN_KIND && !latest_requests.contains(&(kind, &exchange.request));
+        other_count += usize::from(is_other);
+        is_other && other_count <= SHOWN_PER_KIND_MAX
     });
     let describe = |(exchange, count): (&Exchange, usize)| {
         let mut lines = exchange.describe(SHOWN_CHARACTERS_MAX, language);

@@ -6,10 +6,10 @@ use std::{
 };
 
 use chaos::node_name;
-use tester::{blame::quote, language::Translated};
+use tester::language::Translated;
 
 use super::{
-    Request, Response, StageRun, Step,
+    Request, Response, StageRun, Step, quote,
     stream::{Limit, RESPONSE_S, Stream},
 };
 

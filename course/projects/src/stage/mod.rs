@@ -44,6 +44,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+pub(crate) use self::story::quote;
 use chaos::Cluster;
 pub use chaos::http::{Request, Response};
 use runner::ScratchFolder;

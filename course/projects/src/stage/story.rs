@@ -9,7 +9,7 @@ use std::{
 
 use chaos::{log_excerpt, node_name};
 use tester::{
-    blame::shorten,
+    blame::{self, shorten},
     language::{Language, Translated},
     translate,
 };
@@ -74,7 +74,8 @@ impl StageRun<'_> {
 
     /// Records a message. The arrow is → if the client has sent it, and ← if the node has.
     pub(super) fn record(&self, client: &str, arrow: char, node: usize, message: &[u8]) {
-        let (name, message) = (node_name(node), shorten(message, LINE_CHARACTERS_MAX));
+        let name = node_name(node);
+        let message = double_backslashes(&shorten(message, LINE_CHARACTERS_MAX));
         self.state().add(format!("{client} {arrow} {name}  {message}"), true);
     }
 }
@@ -145,7 +146,15 @@ impl State {
             "What happened (times in seconds):",
             "Ce qui s'est passé (temps en secondes) :"
         );
-        add_section(title, self.transcript_end(MESSAGES_MAX));
+        let mut transcript = self.transcript_end(MESSAGES_MAX);
+        if transcript.iter().any(|line| line.contains(r"\\")) {
+            transcript.push(translate!(
+                language,
+                "  (Above, \\\\ stands for one backslash, and \\n for a newline.)",
+                "  (Ci-dessus, \\\\ représente une seule barre oblique inverse, et \\n un saut de ligne.)"
+            ));
+        }
+        add_section(title, transcript);
         add_section(
             translate!(language, "Between the servers:", "Entre les serveurs :"),
             exchange::summarize(&self.traffic.exchanges(|it| it.time <= ended), language),
@@ -196,6 +205,16 @@ impl State {
         let lines = self.read_log(node).excerpt(self.crash.is_some_and(|crash| crash.node == node));
         lines.iter().map(|line| escape(&shorten(line.as_bytes(), LINE_CHARACTERS_MAX))).collect()
     }
+}
+
+/// The beginning of a message or a value, written as in the transcript.
+pub(crate) fn quote(message: &[u8]) -> String {
+    double_backslashes(&blame::quote(message))
+}
+
+/// Keeps a message's own backslashes apart from those that [`escape`] adds.
+fn double_backslashes(message: &str) -> String {
+    message.replace('\\', r"\\")
 }
 
 /// Shows a line end as `\n`, and lets nothing control the terminal or the direction of the text.

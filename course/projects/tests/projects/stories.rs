@@ -48,6 +48,13 @@ fn a_missing_package_is_named_and_the_log_cannot_control_the_terminal() {
     assert!(result.crash.unwrap().contains("ModuleNotFoundError"));
 }
 
+#[test]
+fn a_backslash_is_told_apart_from_a_newline() {
+    let server = edited(Python, "\"PONG\"", r"r'PONG\n'");
+    let texts = [r"it was `PONG\\n`", r"Ada ← n1  PONG\\n\n", "one backslash"];
+    assert_fails(&check(&server, "listen", English), &texts);
+}
+
 /// A server in Python prints the stack traces, so that the test needs no other runtime.
 #[test]
 fn an_early_error_is_shown_with_the_learners_line_and_without_library_frames() {
