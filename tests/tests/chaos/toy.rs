@@ -119,6 +119,20 @@ fn a_redirect_after_a_write_is_no_refusal() {
 }
 
 #[test]
+#[ignore = "kills nodes under load: the full level runs it"]
+fn a_forwarded_write_that_is_redirected_to_a_dead_node_is_no_refusal() {
+    let cluster = "command = 'python3 redirecting_store.py {port} {n1.folder} {n1.port} {n2.port} {n3.port}'\n\
+                   nodes = 3\nfailover = false\n[client]\nprotocol = 'http'\n\
+                   write = 'PUT /{key} {value}'\nread = 'GET /{key}'\nmissing = 404\n";
+    // The second file claims that a redirect proves that nothing was done, which is wrong for this server.
+    for (claim, finding) in [("", "passed"), ("not-done = 307", "refused-write")] {
+        let result =
+            Setup::new(&format!("{cluster}{claim}")).run(&["--scenario", "kill", "--json"]);
+        assert_eq!(findings(&result), [finding], "{result:?}");
+    }
+}
+
+#[test]
 fn a_write_is_repeated_after_301_or_302_only_if_that_means_not_done() {
     for (status, path) in [(503, "then-refuse"), (302, "found")] {
         let setup = toy("write = 'PUT /", &format!("not-done = {status}\nwrite = 'PUT /{path}/"));

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     Outcome,
-    config::Meaning,
+    config::{Meaning, node_name},
     http::{self, Request},
 };
 
@@ -45,8 +45,16 @@ pub(super) fn exchange(
     mut request: Request,
 ) -> Result<(Call, Received), Response> {
     let mut call = call.clone();
+    // A node may forward a write, lose its leader, and then redirect the client to that leader, as Vault does.
+    let mut forwarder: Option<usize> = None;
     for _ in 0..=REDIRECTS_MAX {
-        let mut stream = context.connect(&call)?;
+        let mut stream = context.connect(&call).map_err(|failure| match forwarder {
+            Some(node) => {
+                let text = format!("{} after a redirect by {}", failure.text, node_name(node));
+                Response { outcome: Outcome::Unknown, text, ..failure }
+            }
+            None => failure,
+        })?;
         let sent = stream.write_all(encode(context, &call, request.clone()).as_bytes());
         let response = sent.and_then(|()| http::Response::read(TimedReader(&stream, &call)));
         let response = response.map_err(|error| call.fail(&error))?;
@@ -57,14 +65,16 @@ pub(super) fn exchange(
             return Ok((call, received));
         };
         // Some servers send 301 or 302 after they have done the request. 307 and 308 ask for it to be repeated.
-        let may_repeat = matches!(status, 307 | 308)
-            || matches!(call.kind(), "read" | "setup" | "ready" | "leader")
+        let had_no_effect = matches!(call.kind(), "read" | "setup" | "ready" | "leader")
             || received.meaning(&context.config, call.kind()) == Some(Meaning::NotDone);
-        if !may_repeat {
+        if !had_no_effect && !matches!(status, 307 | 308) {
             let text = format!(
                 "{status} to {location}, which is followed only if `not-done` lists {status}"
             );
             return Err(call.end(Outcome::Unknown, text));
+        }
+        if !had_no_effect {
+            forwarder = Some(call.node);
         }
         (call.node, request.path) =
             context.addresses.resolve(call.node, &location).ok_or_else(|| {

@@ -29,7 +29,10 @@ pub(super) fn roll_back(log: &UndoLog) -> io::Result<PowerCut> {
     let mut kept: BTreeMap<Exemption, Vec<PathBuf>> = BTreeMap::new();
     for (id, (metadata, paths)) in list_files(&log.folder)? {
         let state = log.state(id);
-        let mut exemption = state.exemption;
+        let mut exemption = match state.exemption {
+            Some(Exemption::Synchronous) if state.is_dirty => Some(Exemption::PartlySynchronous),
+            other => other,
+        };
         if let Some(undo) = log.unflushed.get(&id) {
             match open(&metadata, &paths) {
                 Ok(file) => cut.losses.extend(undo_file(log, &file, &paths, undo)?),
@@ -81,6 +84,7 @@ fn short_name(log: &UndoLog, path: &Path) -> PathBuf {
 const fn explain(exemption: Exemption) -> &'static str {
     match exemption {
         Exemption::Synchronous => "synchronous writes, as with O_SYNC, need no flush",
+        Exemption::PartlySynchronous => "ordinary writes among those with O_SYNC cannot be undone",
         Exemption::Direct => "writes with O_DIRECT may be durable without a flush",
         Exemption::Mapped => "writes through mmap cannot be observed",
         Exemption::AsynchronousIo => "flushes through io_uring or io_submit cannot be observed",

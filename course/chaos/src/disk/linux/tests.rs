@@ -89,6 +89,8 @@ fn a_power_cut_keeps_whatever_may_be_durable() {
         ("write(f, b'x'); write(create('a', O_SYNC), b'new')", "O_SYNC"),
         ("write(f, b'x'); write(create('a', O_DSYNC), b'new')", "O_SYNC"),
         ("write(f, b'x'); pwritev(f, [b'new'], 0, RWF_DSYNC)", "O_SYNC"),
+        ("write(create('a', O_DSYNC), b'x'); write(f, b'new')", "cannot be undone"),
+        ("write(create('a', O_DSYNC), b'x'); write(f, b'new'); fsync(f)", "need no flush"),
         ("write(f, b'x'); m = mmap.mmap(f, 3); m[:] = b'new'; m.flush()", "mmap"),
         ("write(f, b'new'); libc.syscall(425, 0, None)", "io_uring"),
     ] {

@@ -35,6 +35,7 @@ pub(super) fn identify(file: &Metadata) -> FileId {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Exemption {
     Synchronous,
+    PartlySynchronous,
     Direct,
     Mapped,
     AsynchronousIo,
@@ -52,6 +53,8 @@ pub(super) struct FileState {
     pub(super) unfinished_flush: Option<Duration>,
     pub(super) exemption: Option<Exemption>,
     is_mapped: bool,
+    /// True if an ordinary write has followed the last flush, even one that cannot be undone.
+    pub(super) is_dirty: bool,
     /// Whether it was in the node's folder at its first write. `None` if the node has not written it.
     pub(super) is_inside: Option<bool>,
 }
@@ -192,7 +195,9 @@ impl UndoLog {
     /// Saves what a write is about to overwrite.
     pub(super) fn write(&mut self, path: &Path, file: &Metadata, range: Range<u64>) {
         let id = identify(file);
-        if self.state(id).exemption.is_some() {
+        let state = self.files.entry(id).or_default();
+        state.is_dirty = true;
+        if state.exemption.is_some() {
             return;
         }
         let room = if range.start < file.len() { self.room() } else { 0 };
@@ -316,8 +321,8 @@ impl UndoLog {
     }
 
     fn flush_where(&mut self, is_chosen: fn(FileState) -> bool) {
-        let chosen = self.unflushed.keys().copied().filter(|id| is_chosen(self.state(*id)));
-        for id in chosen.collect::<Vec<_>>() {
+        let chosen = self.files.iter().filter(|(_, state)| state.is_dirty && is_chosen(**state));
+        for id in chosen.map(|(id, _)| *id).collect::<Vec<_>>() {
             self.flush_file(id);
         }
     }
@@ -328,6 +333,7 @@ impl UndoLog {
             state.unfinished_flush.get_or_insert(self.now);
         } else {
             state.flushed = Some(self.now);
+            state.is_dirty = false;
             self.unflushed.remove(&id);
         }
     }
