@@ -224,8 +224,8 @@ impl Visitors {
         let seconds = (play.stage.now_ns() - began_ns) / SECOND_NS;
         tell!(
             play,
-            "Clients sent {CROWD} further posts, and then {seconds} seconds passed.",
-            "Des clients ont publié {CROWD} autres messages, puis {seconds} secondes se sont écoulées."
+            "Clients sent a burst of {CROWD} posts, and then {seconds} seconds passed.",
+            "Des clients ont publié une rafale de {CROWD} messages, puis {seconds} secondes se sont écoulées."
         );
         (0..self.posts.len().min(3)).for_each(|index| self.send_post(play, index));
         self.request_as_client(play, json!({ "type": "join", "user": "Kim", "after": 0 }));
