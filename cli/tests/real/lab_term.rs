@@ -2,7 +2,7 @@
 
 use std::{env, fs};
 
-use harness::{Process, command, program, run};
+use harness::{Process, Signal, command, program, run};
 use serde_json::{Value, json};
 
 use super::lab_grading::Teacher;
@@ -79,13 +79,16 @@ fn interrupted_grading_keeps_its_seeds_and_repeats_only_changed_submissions() {
     let mut first = Process::watch(&mut teacher.command(&line));
     let seeds = first.wait_for_line("the same seeds");
     first.wait_for_line("pay-once, weight 1");
-    first.kill();
+    first.signal(Signal::INT);
+    first.wait_for_line("run the same command to resume");
+    assert_eq!(first.wait().code(), Some(130));
 
     fs::remove_file(&trace).unwrap();
     teacher.write("term/bob/echo/main.py", &echo);
     teacher.write("term/bob/pay-once/main.py", &pay_once);
     let second = teacher.run(&line);
     assert!(second.stderr.contains(&seeds), "{second:?}");
+    assert!(second.stderr.contains("saved results are reused"), "{second:?}");
     assert!(!trace.exists() && !teacher.0.join("grades.csv.resume.log").exists());
     assert_eq!(grades(&teacher), ["ann|100|0|50.00", "bob|100|100|100.00"]);
 }
@@ -135,6 +138,30 @@ fn the_workflow_fails_unless_every_committed_lab_passes() {
             shell(&teacher, &format!("{change}; ({script}) || echo failed with $?")).success();
         assert_eq!(output.contains("failed with 1"), fails, "{change}: {output}");
     }
+}
+
+#[test]
+#[ignore = "long: `cargo xtask ci --only course` runs it"]
+fn every_replaced_gradebook_is_kept_as_a_backup() {
+    let teacher = Teacher::new();
+    teacher.write("term/echo/Ann/report.pdf", "");
+    teacher.write("term/pay-once/Ann/report.pdf", "");
+    let grade_term = || teacher.run(&format!("{TWO_LABS} term"));
+    assert!(grade_term().stdout.contains("To finish them"));
+    let term = teacher.read("grades.csv");
+    grade_term();
+    assert!(!teacher.0.join("grades.backup-1.csv").exists());
+
+    // Excel may save the sheet in another encoding than UTF-8.
+    let edited = b"Zo\xe9;80";
+    fs::write(teacher.0.join("grades.csv"), edited).unwrap();
+    grade_term().expect(1, "grades.backup-1.csv");
+    let single = teacher.run("lab grade --lab echo --seeds 1 --csv grades.csv solved/main.py");
+    assert!(single.stderr.contains("grades.backup-2.csv"), "{single:?}");
+    single.success();
+    assert_eq!(fs::read(teacher.0.join("grades.backup-1.csv")).unwrap(), edited);
+    assert_eq!(teacher.read("grades.backup-2.csv"), term);
+    assert!(teacher.read("grades.csv").contains("100"));
 }
 
 #[test]

@@ -52,10 +52,16 @@ impl Journal {
         Ok(journal)
     }
 
-    /// The number of checks that earlier runs have finished.
+    /// True if an earlier run has finished a check.
     #[must_use]
-    pub fn finished_checks(&self) -> usize {
-        self.results.len()
+    pub fn has_results(&self) -> bool {
+        !self.results.is_empty()
+    }
+
+    /// True if it has a file, from which a later run can resume.
+    #[must_use]
+    pub const fn is_stored(&self) -> bool {
+        self.file.is_some()
     }
 
     /// The random seed of the interrupted run, or else `drawn`, so that the whole class gets the same one.

@@ -1,5 +1,7 @@
 //! `archipel lab grade`: grades the submissions of a class.
 
+mod backup;
+mod interruption;
 mod term;
 
 use std::{
@@ -28,6 +30,7 @@ use folder::{Assignment, CourseError, LearnerFolder};
 use grading::{Checker, Class, Filled, Grader, Journal, Layout, Row, Rubric, TextRules, Worksheet};
 use tester::{language::Language, translate};
 
+use self::backup::write_sheet;
 use super::{LanguageOption, part::PartOptions, text};
 use crate::lab::terminal::{command_error, status_line, warn};
 
@@ -164,6 +167,7 @@ impl GradeOptions {
         let mut part = self.part.clone();
         // The gradebook may also go to a pipe.
         let Some(csv) = self.class.csv.as_ref().filter(|csv| csv.is_file() || !csv.exists()) else {
+            interruption::explain_on_signal(false, language);
             return (Journal::default(), part);
         };
         let path = csv.with_added_extension("resume.log");
@@ -176,11 +180,13 @@ impl GradeOptions {
             ));
             Journal::default()
         });
-        if let count @ 1.. = journal.finished_checks() {
+        interruption::explain_on_signal(journal.is_stored(), language);
+        if journal.has_results() {
             warn(&translate!(
                 language,
-                "Resuming. Checks already done: {count}. To start over, delete {shown}.",
-                "Reprise. Vérifications déjà faites : {count}. Pour repartir de zéro, supprimez {shown}."
+                "Resuming: saved results are reused, and listed again. To start over, delete {shown}.",
+                "Reprise : les résultats enregistrés sont réutilisés, et affichés de nouveau. \
+                 Pour repartir de zéro, supprimez {shown}."
             ));
         }
         if let Some(seed) = part.first_seed.as_mut().filter(|seed| seed.is_random) {
@@ -334,7 +340,7 @@ impl<'a> Grading<'a> {
         }
         self.write_reports(&rows)?;
         if let Some((Filled { text, warnings, .. }, sheet, path)) = filled {
-            write(&path, &text)?;
+            write_sheet(&path, &text, language)?;
             warnings.iter().for_each(|warning| warn(warning));
             let (path, column) = (path.display(), sheet.column());
             warn(&translate!(
@@ -380,7 +386,7 @@ impl<'a> Grading<'a> {
     fn write_reports(&self, rows: &[Row]) -> CommandResult<()> {
         let rubric = self.grader.rubric();
         if let Some(path) = &self.options.csv {
-            write(path, &grading::gradebook(rows, rubric, TEXT_RULES))?;
+            write_sheet(path, &grading::gradebook(rows, rubric, TEXT_RULES), rubric.language())?;
         }
         if let Some(path) = &self.options.junit {
             write(path, &grading::junit(rows, rubric, TEXT_RULES))?;

@@ -8,8 +8,8 @@ use folder::{Assignment, CourseResult};
 use grading::{Class, GradedAssignment, Row, Term};
 use tester::{language::Language, translate};
 
-use super::{GradeOptions, PartOptions, TEXT_RULES, write};
-use crate::lab::terminal::command_error;
+use super::{GradeOptions, PartOptions, TEXT_RULES, backup::write_sheet};
+use crate::lab::terminal::{command_error, say};
 
 const WEIGHT_MAX: f64 = 1000.0;
 
@@ -112,7 +112,7 @@ pub(super) fn grade(
         print_totals(&term, language);
     }
     if let Some(path) = &options.class.csv {
-        write(path, &term.gradebook(TEXT_RULES))?;
+        write_sheet(path, &term.gradebook(TEXT_RULES), language)?;
     }
     journal.remove();
     Ok(if rows.iter().all(|row| row.has_passed()) { Exit::Success } else { Exit::CHECK_FAILED })
@@ -131,4 +131,14 @@ fn print_totals(term: &Term<'_>, language: Language) {
         "Étudiants : {students}. Totaux qui attendent votre décision : {open}."
     );
     println!("\n{summary}");
+    if open > 0 {
+        say(language.choose([
+            "To finish them, open the sheet that --csv writes: its columns `note` and `details` give the reasons.\n\
+             Either repair those submissions and run this command again, or enter the missing scores in a copy of\n\
+             the sheet and compute the weighted mean there. `archipel learn teachers` has the formula.",
+            "Pour les terminer, ouvrez la feuille écrite par --csv : `note` et `details` donnent les raisons.\n\
+             Réparez ces rendus et relancez cette commande, ou bien saisissez les notes manquantes dans une copie\n\
+             de la feuille et calculez-y la moyenne pondérée. `archipel learn teachers` donne la formule.",
+        ]));
+    }
 }
