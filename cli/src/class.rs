@@ -88,8 +88,13 @@ pub(crate) async fn run(options: &ClassOptions) -> CommandResult {
             .choose(["The slides will show no votes.", "Les diapositives n'auront pas de votes."]);
         eprintln!("{effect} {}", error.explain(language));
     }
-    let board =
-        format!("http://{local}/board?lang={}#token={}", language.tag(), room.teacher_token());
+    // Many terminals are in English whatever their user speaks, so the browser's language is the better guess.
+    let query = if options.lang.is_none() && language == Language::English {
+        String::new()
+    } else {
+        format!("?lang={}", language.tag())
+    };
+    let board = format!("http://{local}/board{query}#token={}", room.teacher_token());
     announce(options, &room.join_address(), &board, language);
     if !options.no_open {
         desktop::open_in_browser(&board);

@@ -99,7 +99,7 @@ impl Laptop {
 
     fn start_class(&self) -> Process {
         let mut command = self.host.command(program());
-        command.args(["class", "--listen", "0.0.0.0", "--no-open", "--lang", "en"]);
+        command.args(["class", "--listen", "0.0.0.0", "--no-open"]).env("LC_ALL", "C.UTF-8");
         Process::watch(
             command
                 .current_dir(self.folder.path())
@@ -117,9 +117,11 @@ fn three_learners_work_vote_and_hand_in_across_a_restart_of_the_server() {
     let mut server = teacher.start_class();
     let board = teacher.browser.open_tab();
     teacher.browser.resize(1280, 720);
+    let french = json!({ "userAgent": "Chromium", "acceptLanguage": "fr-FR" });
+    teacher.browser.call("Emulation.setUserAgentOverride", french);
     teacher.browser.open(&last_word(&server, "Your board is at"));
     teacher.sees("#address", "192.0.2.1:7600/");
-    teacher.sees("#join", "self-reported");
+    teacher.sees("#join", "déclarés");
     let address = text_of(&mut teacher.browser, "#address");
 
     // Ann and Bob join in their books, and Cy in a terminal.
@@ -136,7 +138,8 @@ fn three_learners_work_vote_and_hand_in_across_a_restart_of_the_server() {
     bob.browser.save_screenshot("class-join");
     bob.submit(".class-dialog", &[&address.to_lowercase(), ODD_NAME]);
     bob.sees(".class-button", "✓");
-    run(&mut cy.archipel(&format!("lab join {address} --name Cy"))).success();
+    let joined = run(&mut cy.archipel(&format!("lab join {address} --name Cy"))).success();
+    assert!(joined.contains("To vote, run"), "{joined}");
 
     // All three fail the same rule.
     for learner in [&mut ann, &mut bob] {
@@ -160,6 +163,15 @@ fn three_learners_work_vote_and_hand_in_across_a_restart_of_the_server() {
     teacher.browser.press("ArrowRight");
     teacher.sees_all(".class-votes b", &["61", "autres"]);
     ann.sees_all(".class-question", &[]);
+    teacher.turn_to_slide(":has([data-accepts*='9 ms'])");
+    ann.sees(".class-question", "millisecondes");
+    ann.submit(".class-question", &["9 ms"]);
+    bob.sees(".class-question", "millisecondes");
+    bob.submit(".class-question", &["Neuf millisecondes"]);
+    teacher.sees_all(".class-votes", &["2/3 votes"]);
+    teacher.browser.press("ArrowRight");
+    teacher.sees_all(".class-votes b", &["9"]);
+    teacher.sees_all(".class-votes progress[value='2']", &[""]);
     teacher.turn_to_slide(":has(.choices button)");
     click(&mut ann.browser, ".class-question [value=b]");
     ann.sees(".class-question", "Your vote is counted");
@@ -177,7 +189,10 @@ fn three_learners_work_vote_and_hand_in_across_a_restart_of_the_server() {
     cy.open_echo("en");
     click(&mut cy.browser, ".class-question [value=a]");
     click(&mut bob.browser, ".class-question [value=b]");
+    teacher.sees_all(".class-votes", &["3/3 votes"]);
+    teacher.browser.press("ArrowRight");
     teacher.sees(".class-votes", "A1B2");
+    ann.sees_all(".class-question", &[]);
     teacher.browser.save_screenshot("class-votes");
     teacher.browser.switch_to(&board);
     teacher.sees_all(".finished bdi", &["Ann Lee"]);

@@ -90,9 +90,11 @@ pub(in crate::lab) async fn join(options: &JoinOptions) -> CommandResult {
         language,
         "You have joined the class as {name}.\n\
          From now on, each check tells your teacher the lab, and the rule or stage that fails, or that it has passed.\n\
+         To vote, run `archipel learn` in another terminal: the questions appear only in the book.\n\
          Your code is sent only by `archipel lab hand-in`. To stop, run `archipel lab leave`.",
         "Vous avez rejoint la classe sous le nom {name}.\n\
          Chaque vérification indiquera à l'enseignant le TP, et la règle ou l'étape en échec, ou bien sa réussite.\n\
+         Pour voter, lancez `archipel learn` dans un autre terminal : les questions s'affichent dans le livre.\n\
          Seul `archipel lab hand-in` envoie votre code. Pour arrêter, lancez `archipel lab leave`."
     ));
     Ok(Exit::Success)

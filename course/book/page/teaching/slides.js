@@ -68,6 +68,7 @@
     const phases = phasesOf(slides[position]);
     phase = Math.min(wantedPhase, phases.length - 1);
     phases[phase]();
+    slides[position].dataset.phase = `${phase}`;
     slides[position].dataset.dots = phases.length > 1 ? "●".repeat(phase + 1).padEnd(phases.length, "○") : "";
   }
 

@@ -96,7 +96,7 @@ fn without_comments(code: &str) -> String {
 
 /// The question and its figure, which stay on the screen while the answer replaces the choices.
 fn quiz(kind: &str, name: &str, language: Language, up: &str) -> Result<String, String> {
-    let Quiz { asks, answer, why, choices } = Quiz::of(kind, name, language)?;
+    let Quiz { asks, answer, why, choices, accepts, rivals } = Quiz::of(kind, name, language)?;
     let exercise = exercises().iter().find(|exercise| exercise.id == name);
     let figure = exercise.map(|it| exercise_figure(it, language, up)).transpose()?.flatten();
     let item = |LetteredChoice { letter, text, is_right, .. }: &LetteredChoice| {
@@ -114,6 +114,7 @@ fn quiz(kind: &str, name: &str, language: Language, up: &str) -> Result<String, 
     }
     Ok(format!(
         "<p class=\"asks\">{asks}</p>{figure}<div class=\"phase choices\">{items}</div>\
-         <div class=\"phase answer\"><p class=\"right\">{answer}</p><p>{why}</p></div>"
+         <div class=\"phase answer\" data-accepts=\"{accepts}\" data-rivals=\"{rivals}\">\
+         <p class=\"right\">{answer}</p><p>{why}</p></div>"
     ))
 }

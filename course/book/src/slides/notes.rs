@@ -34,7 +34,7 @@ pub(super) fn markdown(session: &CourseSession, language: Language) -> Result<St
     (1..).zip(&slides).map(section).collect()
 }
 
-fn answer_key(Quiz { asks, answer, why, choices }: &Quiz) -> String {
+fn answer_key(Quiz { asks, answer, why, choices, .. }: &Quiz) -> String {
     let wrong = |LetteredChoice { letter, text, misconception, .. }: &LetteredChoice| {
         Some(format!("<dt>{letter} · {text}</dt><dd>{}</dd>", misconception.as_ref()?))
     };

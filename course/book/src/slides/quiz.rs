@@ -13,6 +13,10 @@ pub(super) struct Quiz {
     pub(super) why: String,
     /// In the order of the session's page.
     pub(super) choices: Vec<LetteredChoice>,
+    /// The right forms of a short answer, separated by `|`.
+    pub(super) accepts: String,
+    /// Likewise, the wrong answers that must not stand beside the right one.
+    pub(super) rivals: String,
 }
 
 pub(super) struct LetteredChoice {
@@ -37,9 +41,12 @@ impl Quiz {
             answer: String::new(),
             why: inline(why, language),
             choices: Vec::new(),
+            accepts: String::new(),
+            rivals: String::new(),
         };
         if let Some(it) = questions().iter().find(|question| question.id == name) {
-            return new(&it.asks, &it.why).with_answers(name, &it.answers, language);
+            let quiz = Self { rivals: escape(&it.rivals.join("|")), ..new(&it.asks, &it.why) };
+            return quiz.with_answers(name, &it.answers, language);
         }
         let exercise = exercises().iter().find(|exercise| exercise.id == name);
         let exercise = exercise.ok_or_else(|| format!("there is no {kind} {name}"))?;
@@ -57,6 +64,7 @@ impl Quiz {
         language: Language,
     ) -> Result<Self, String> {
         if let Answers::Short(accepts) = answers {
+            self.accepts = escape(&accepts.join("|"));
             let own = accepts.get(usize::from(language == Language::French));
             self.answer = escape(own.or_else(|| accepts.first()).ok_or("`accepts` is empty")?);
         }
