@@ -141,7 +141,7 @@ impl Peers for Merchants {
     }
 
     fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-self.begin_order(play)
+        self.begin_order(play)
     }
 
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {

@@ -78,8 +78,8 @@ impl Peers for Shoppers {
     }
 
     fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-let kind = play.pick(&["add", "remove"]);
-self.change(play, kind)
+        let kind = play.pick(&["add", "remove"]);
+        self.change(play, kind)
     }
 
     /// The node gets all the gossip that it still lacks.

@@ -134,13 +134,13 @@ impl Peers for Cluster {
     }
 
     fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-let value = self.new_value(play);
-self.begin(play, json!({ "type": "broadcast", "message": value }))
+        let value = self.new_value(play);
+        self.begin(play, json!({ "type": "broadcast", "message": value }))
     }
 
     fn audit_promises(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-self.settle(play)?;
-self.ask(play, json!({ "type": "read" }))
+        self.settle(play)?;
+        self.ask(play, json!({ "type": "read" }))
     }
 
     /// One value meets a long partition, many values meet a short one, and much later the first values come again.

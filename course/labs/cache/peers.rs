@@ -412,22 +412,26 @@ impl Peers for Cluster {
     }
 
     fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-if self.parties.open.len() >= OPEN_MAX { return Ok(()); }
-if play.rng.ratio(1, 2) { return self.write(play); }
-let key = self.pick_key(play);
-self.parties.read(play.stage, key);
-Ok(())
+        if self.parties.open.len() >= OPEN_MAX {
+            return Ok(());
+        }
+        if play.rng.ratio(1, 2) {
+            return self.write(play);
+        }
+        let key = self.pick_key(play);
+        self.parties.read(play.stage, key);
+        Ok(())
     }
 
     fn prepare_blackout(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-self.settle(play)?;
-self.read(play)
+        self.settle(play)?;
+        self.read(play)
     }
 
     fn audit_promises(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-self.settle(play)?;
-self.keys.iter().for_each(|key| self.parties.read(play.stage, key));
-self.settle(play)
+        self.settle(play)?;
+        self.keys.iter().for_each(|key| self.parties.read(play.stage, key));
+        self.settle(play)
     }
 
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {

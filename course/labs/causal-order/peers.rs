@@ -46,7 +46,7 @@ impl Peers for Thread {
     }
 
     fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-self.check_read(play.stage, RELEASE_MS)
+        self.check_read(play.stage, RELEASE_MS)
     }
 
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {

@@ -210,7 +210,7 @@ impl Peers for RandomRing {
         ring.position = [any, 0, any / 8, RING_SIZE - 1, any][turn % 5];
         for _ in 0..[0, 1, 2, 3, 1, 2, 1, 3][turn % 8] {
             let position = play.draw_below(RING_SIZE);
-ring.add_member(play.stage, position);
+            ring.add_member(play.stage, position);
             ring.values.extend((0..4).map(|_| (play.draw_below(RING_SIZE), play.draw_value())));
         }
         if play.rng.ratio(1, 4) {
@@ -286,19 +286,19 @@ ring.add_member(play.stage, position);
     }
 
     fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-let key = self.draw_key(play);
-self.send_request(play, key);
-Ok(())
+        let key = self.draw_key(play);
+        self.send_request(play, key);
+        Ok(())
     }
 
     fn audit_promises(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-play.stage.heal();
-self.wait_until(play, JOIN_MS, |peers, _| peers.ring.has_joined)?;
-for key in self.written_keys.clone() {
-self.ring.send(play.stage, CLIENT, json!({ "type": "read", "key": key }));
-self.wait(play, 3)?;
-}
-self.wait_until(play, REPLY_MS, |peers, _| peers.ring.is_idle()).map(drop)
+        play.stage.heal();
+        self.wait_until(play, JOIN_MS, |peers, _| peers.ring.has_joined)?;
+        for key in self.written_keys.clone() {
+            self.ring.send(play.stage, CLIENT, json!({ "type": "read", "key": key }));
+            self.wait(play, 3)?;
+        }
+        self.wait_until(play, REPLY_MS, |peers, _| peers.ring.is_idle()).map(drop)
     }
 
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {

@@ -117,8 +117,8 @@ impl Peers for Senders {
     }
 
     fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-let number = play.draw_below(1000);
-self.begin(play, json!({ "type": "echo", "echo": number }))
+        let number = play.draw_below(1000);
+        self.begin(play, json!({ "type": "echo", "echo": number }))
     }
 
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {

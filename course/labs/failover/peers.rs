@@ -400,13 +400,13 @@ impl Peers for Cluster {
     }
 
     fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-let body = draw_write(play);
-self.begin(play, body)
+        let body = draw_write(play);
+        self.begin(play, body)
     }
 
     fn audit_promises(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-play.stage.heal();
-self.show_state(play)
+        play.stage.heal();
+        self.show_state(play)
     }
 
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {

@@ -78,11 +78,11 @@ impl Peers for Payers {
     }
 
     fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-self.pay(play)
+        self.pay(play)
     }
 
     fn audit_promises(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-self.payments.clone().into_iter().try_for_each(|copy| self.ask(play, copy))
+        self.payments.clone().into_iter().try_for_each(|copy| self.ask(play, copy))
     }
 
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {

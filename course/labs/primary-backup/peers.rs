@@ -271,13 +271,15 @@ impl Peers for Cluster {
     }
 
     fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-if is_primary(play) && play.rng.ratio(3, 4) { self.write(play) } else { self.read(play) }
+        if is_primary(play) && play.rng.ratio(3, 4) { self.write(play) } else { self.read(play) }
     }
 
     fn audit_promises(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-if is_primary(play) { self.wait_for_confirmations(play)?; }
-play.stage.heal();
-self.read_all(play)
+        if is_primary(play) {
+            self.wait_for_confirmations(play)?;
+        }
+        play.stage.heal();
+        self.read_all(play)
     }
 
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {

@@ -315,8 +315,8 @@ impl Peers for Cluster {
     }
 
     fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-let request = self.draw_request(play);
-self.begin(play, request)
+        let request = self.draw_request(play);
+        self.begin(play, request)
     }
 
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {

@@ -116,14 +116,16 @@ impl Peers for Visitors {
     }
 
     fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-self.write(play)
+        self.write(play)
     }
 
     fn audit_promises(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-self.catch_up(play)?;
-if is_sequencer(play) { self.request(play, "n1", json!({ "type": "fetch", "after": 0 })); }
-self.who(play)?;
-self.catch_up(play)
+        self.catch_up(play)?;
+        if is_sequencer(play) {
+            self.request(play, "n1", json!({ "type": "fetch", "after": 0 }));
+        }
+        self.who(play)?;
+        self.catch_up(play)
     }
 
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {

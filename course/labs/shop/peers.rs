@@ -167,16 +167,18 @@ impl Peers for World {
 
     /// An order for an animal that nobody else wants needs the bank, and so does its cancellation.
     fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-self.place_order(play, &[format!("ram{}", self.orders.len())].into())?;
-if play.rng.ratio(1, 2) { return Ok(()); }
-self.wait_for_replies(play, 0)?;
-let order = self.orders.last().map(|request| request["order"].clone());
-self.begin(play, json!({ "type": "cancel", "order": order }))
+        self.place_order(play, &[format!("ram{}", self.orders.len())].into())?;
+        if play.rng.ratio(1, 2) {
+            return Ok(());
+        }
+        self.wait_for_replies(play, 0)?;
+        let order = self.orders.last().map(|request| request["order"].clone());
+        self.begin(play, json!({ "type": "cancel", "order": order }))
     }
 
     fn audit_promises(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-self.audit(play)?;
-self.settle(play)
+        self.audit(play)?;
+        self.settle(play)
     }
 
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {

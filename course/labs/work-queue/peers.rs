@@ -238,12 +238,12 @@ impl<const IS_DURABLE: bool> Peers for Users<IS_DURABLE> {
     }
 
     fn ask_as_client(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-if play.rng.ratio(3, 4) { self.put(play) } else { self.take(play) }
+        if play.rng.ratio(3, 4) { self.put(play) } else { self.take(play) }
     }
 
     fn audit_promises(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-self.wait_for_replies(play, 0)?;
-self.inspect(play)
+        self.wait_for_replies(play, 0)?;
+        self.inspect(play)
     }
 
     fn finish(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {

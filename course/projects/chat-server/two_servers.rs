@@ -223,12 +223,14 @@ fn expect_prompt_replies(run: &StageRun<'_>, user: &mut User<'_>) -> Step {
 
 fn listen_as_sequencer(run: &StageRun<'_>) -> Step<TcpListener> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, run.port(0)));
-    listener.and_then(|listener| listener.set_nonblocking(true).map(|()| listener)).map_err(|error| {
-        run.undecided(text!(
-            "The check cannot open a port: {error}",
-            "La vérification ne peut pas ouvrir de port : {error}"
-        ))
-    })
+    listener.and_then(|listener| listener.set_nonblocking(true).map(|()| listener)).map_err(
+        |error| {
+            run.undecided(text!(
+                "The check cannot open a port: {error}",
+                "La vérification ne peut pas ouvrir de port : {error}"
+            ))
+        },
+    )
 }
 
 /// A program that retries twice for each failure doubles its attempts throughout an outage.
@@ -247,7 +249,10 @@ fn require_one_attempt_at_a_time(run: &StageRun<'_>) -> Step {
          qu'une seule nouvelle tentative après un échec. Avec Node, une connexion qui échoue émet à la fois `error` \
          et `close` : ne vous reconnectez donc que sur `close`."
     );
-    run.ensure(count as u128 * ATTEMPT_INTERVAL_MIN.as_millis() <= began.elapsed().as_millis(), failure)
+    run.ensure(
+        count as u128 * ATTEMPT_INTERVAL_MIN.as_millis() <= began.elapsed().as_millis(),
+        failure,
+    )
 }
 
 /// Listens on the port of n1, which is down, to time the attempts of n2. One of them succeeds, and ends as at Ctrl-C.

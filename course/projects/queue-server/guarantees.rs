@@ -6,9 +6,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-
 use super::{GAP, RETURN_S, expect, with_lease};
-use crate::stage::{quote, StageRun, Step, Tcp};
+use crate::stage::{StageRun, Step, Tcp, quote};
 
 const CLIENTS: usize = 12;
 /// Each client puts so many tasks, unless the time is up before.
@@ -359,7 +358,10 @@ fn count_taken_among_mixed_leases(run: &StageRun<'_>) -> Step<usize> {
     run.start(&[with_lease(LONG_LEASE.as_secs())])?;
     let seconds = LONG_LEASE.as_secs();
     let count = 2 * GROUP;
-    run.say(text!("LEASE={seconds}, and Bo puts {count} tasks", "LEASE={seconds}, et Bo dépose {count} tâches"));
+    run.say(text!(
+        "LEASE={seconds}, and Bo puts {count} tasks",
+        "LEASE={seconds}, et Bo dépose {count} tâches"
+    ));
     let mut bo = run.tcp("Bo", 0)?;
     for number in 1..=count {
         run.briefly(|| put(run, &mut bo, &format!("pizza {number}")))?;

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use chaos::Scenario;
 use tester::language::Translated;
 
-use crate::stage::{quote, Node, StageFn, StageRun, Step, Tcp};
+use crate::stage::{Node, StageFn, StageRun, Step, Tcp, quote};
 
 pub(crate) const STAGES: &[(&str, StageFn)] = &[
     ("listen", listen),

@@ -16,7 +16,7 @@ use crate::{
         ALL, TIMEOUT_S, get, odd_entries, others, put, read_status, status, three_nodes,
         wait_for_leader,
     },
-    stage::{quote, Node, Request, Response, StageFn, StageRun, Step},
+    stage::{Node, Request, Response, StageFn, StageRun, Step, quote},
 };
 
 pub(crate) const STAGES: &[(&str, StageFn)] = &[

@@ -8,7 +8,7 @@ use tester::language::Translated;
 use super::{read, wait_for_value, write};
 use crate::{
     key_value::{ALL, TIMEOUT_S, get, others, put, read_status},
-    stage::{quote, Fault, StageRun, Step, Trap},
+    stage::{Fault, StageRun, Step, Trap, quote},
 };
 
 /// Servers of Python's library let only five connections wait by default.

@@ -149,7 +149,10 @@ pub(super) fn judge_leader_changes(run: &StageRun<'_>, nodes: &[usize]) -> Step<
         if let Some((leader, epoch)) = current.iter().find(|claim| !known.contains(claim)) {
             let name = node_name(*leader);
             let epoch = quote(epoch.to_string().as_bytes());
-            run.say(text!("{name} takes over with the epoch {epoch}", "{name} prend le relais avec l'époque {epoch}"));
+            run.say(text!(
+                "{name} takes over with the epoch {epoch}",
+                "{name} prend le relais avec l'époque {epoch}"
+            ));
             if prompt_since.elapsed() > ELECTION {
                 election_count += 1;
             }
@@ -348,7 +351,8 @@ fn ignore_copy_of_rival(run: &StageRun<'_>) -> Step {
     let old = replicate(run, &ALL, "table12", "Lou")?;
     let (winner, loser) = elect_rivals(run, old)?;
     let [winner_name, loser_name] = [winner, loser].map(node_name);
-    let copies = [winner, old].map(|to| run.trap(&[loser], to, Fault::HoldRequest, "POST /replicate"));
+    let copies =
+        [winner, old].map(|to| run.trap(&[loser], to, Fault::HoldRequest, "POST /replicate"));
     run.say(text!(
         "the next copies of {loser_name} are held back",
         "les prochaines copies de {loser_name} sont retenues"
@@ -365,7 +369,10 @@ fn ignore_copy_of_rival(run: &StageRun<'_>) -> Step {
     };
     let follows_winner = |node| Ok(read_status(run, node)?["leader"] == winner_name);
     let is_discarded = || {
-        Ok(follows_winner(winner)? && follows_winner(loser)? && follows_winner(old)? && find_holder()?.is_none())
+        Ok(follows_winner(winner)?
+            && follows_winner(loser)?
+            && follows_winner(old)?
+            && find_holder()?.is_none())
     };
     // With another design, or after another election, the write may rightly survive.
     if !run.wait_at_most(ISOLATION, is_discarded)? {

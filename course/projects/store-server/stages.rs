@@ -13,7 +13,7 @@ use crate::{
         ALL, TIMEOUT_S, get, leaders, odd_entries, others, put, read_status, status, three_nodes,
         wait_for_leader,
     },
-    stage::{quote, Fault, Node, Request, StageFn, StageRun, Step},
+    stage::{Fault, Node, Request, StageFn, StageRun, Step, quote},
 };
 
 pub(crate) const STAGES: &[(&str, StageFn)] = &[
