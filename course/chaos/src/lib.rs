@@ -15,6 +15,7 @@
 //!
 //! The stages of `course/projects` run scenarios too, and also control a [`Cluster`] step by step.
 
+mod attempts;
 mod clients;
 mod cluster;
 mod config;
@@ -50,11 +51,9 @@ pub use scenarios::Scenario;
 pub use template::split_words;
 pub use workloads::CHECKER_LIMITS;
 
+use attempts::Attempts;
 use kernel::Rng;
-use trial::{Pace, Schedule, Trial, TrialError};
-
-const SECOND_PORT_NOTE: &str = "The nodes have tried to listen twice on their {port}, so they were started again with \
-                                a second port for their peers. Add ports = [\"peer\"] to give it to them at once.";
+use trial::{Pace, Schedule};
 
 /// What a user chooses for one run.
 #[derive(Clone, Copy, Debug)]
@@ -106,20 +105,11 @@ pub fn run(
         if scenario == Scenario::PowerCut && options.scenarios.contains(&Scenario::Random) {
             schedule.planned_end -= planned_end.saturating_duration_since(Instant::now()) / 2;
         }
-        let (folder, mut note) = (options.folder.join(scenario.name()), None);
+        let folder = options.folder.join(scenario.name());
         let mut on_step = |step: &str| observer.on_step(scenario, step);
-        let mut report = loop {
-            match Trial::run(&config, (scenario, rng.fork()), &mut schedule, &folder, &mut on_step)
-            {
-                Ok(report) => break report,
-                Err(TrialError::Misconfigured(message)) => return Err(message),
-                Err(TrialError::PortBoundTwice) => {
-                    (config.cluster.has_peer_port, note) =
-                        (true, Some(SECOND_PORT_NOTE.to_owned()));
-                }
-            }
-        };
-        report.notes.extend(note);
+        let mut attempts =
+            Attempts { scenario, rng: &mut rng, schedule: &mut schedule, on_step: &mut on_step };
+        let report = attempts.run(&mut config, &folder)?;
         let is_undecided = matches!(report.verdict, ScenarioVerdict::Undecided(_));
         have_all_passed &=
             matches!(report.verdict, ScenarioVerdict::Passed | ScenarioVerdict::Skipped(_));

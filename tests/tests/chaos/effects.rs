@@ -184,3 +184,26 @@ fn if_a_fault_changes_nothing_the_next_node_gets_it() {
     assert_ne!(findings(&result), ["passed"], "{result:?}");
     assert_eq!(result.code, Some(1), "{result:?}");
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+#[ignore = "needs seccomp: the full level runs it"]
+fn nodes_that_interception_does_not_reach_get_the_addresses_of_proxies() {
+    // Under a seccomp filter, the first script fails as sudo does. The second then shows no traffic between nodes.
+    for reaction in
+        ["echo 'sudo: The \"no new privileges\" flag is set'; exit 1", "set -- $1 $2 127.0.0.1:$2"]
+    {
+        let setup = Setup::new(&format!(
+            "{PATIENT}failover = false\n{}",
+            CLUSTER.replace("python3 toy_cluster.py", "sh start.sh")
+        ));
+        let script = format!(
+            "if grep -q 'NoNewPrivs:.1' /proc/self/status; then {reaction}; fi\n\
+             exec python3 toy_cluster.py \"$@\"\n"
+        );
+        std::fs::write(setup.0.join("start.sh"), script).unwrap();
+        let scenario = only_scenario(&setup, "leader-cut-off");
+        assert_eq!(scenario["verdict"], "passed", "{scenario}");
+        assert!(scenario["notes"].to_string().contains("intercept = false"), "{scenario}");
+    }
+}

@@ -227,6 +227,10 @@ impl Cluster {
         self.router.as_ref()?.bypass()
     }
 
+    pub(crate) fn has_uncut_udp(&self) -> bool {
+        self.router.as_ref().is_some_and(|router| router.has_uncut_udp())
+    }
+
     /// Writes the configuration files of a node.
     pub(crate) fn write_files(&self, node: usize) -> Result<(), String> {
         for (name, text) in &self.config.nodes[node].files {

@@ -71,7 +71,7 @@ pub struct ClusterConfig {
     pub(crate) peer: String,
     pub(crate) separator: String,
     /// True if connections are redirected where the system allows it.
-    intercepts: bool,
+    pub(crate) intercepts: bool,
     /// The proxies that the nodes are given otherwise.
     proxy: Proxy,
     pub(crate) disk_faults: Vec<DiskFault>,

@@ -24,6 +24,10 @@ impl Router {
         Err(io::ErrorKind::Unsupported.into())
     }
 
+    pub(crate) fn has_uncut_udp(&self) -> bool {
+        match *self {}
+    }
+
     pub(crate) fn bypass(&self) -> Option<&str> {
         match *self {}
     }

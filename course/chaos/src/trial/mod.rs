@@ -187,6 +187,7 @@ impl<'a> Trial<'a> {
         self.notes.extend(self.describe_doubts());
         self.notes.extend(self.excess_note.take());
         self.note_effects();
+        let has_uncut_udp = self.cluster.has_uncut_udp();
         drop(self.cluster);
         ScenarioReport {
             scenario: self.scenario,
@@ -197,6 +198,7 @@ impl<'a> Trial<'a> {
             operations: self.recorder.operations,
             faults: self.faults,
             leader_faults: self.leader_faults,
+            has_uncut_udp,
             expects_failover: self.config.failover.is_some(),
             notes: self.notes.into_iter().collect(),
             folder: self.folder.to_owned(),

@@ -79,7 +79,7 @@ impl Router {
                 return Ok(Response::Return(1));
             }
             let what = "sends UDP to several nodes in one sendmmsg, which cannot be partitioned";
-            self.note_bypass(node, what);
+            self.note_uncut_udp(node, what);
         }
         Ok(Response::Continue)
     }
@@ -90,7 +90,10 @@ impl Router {
         let tables = self.tables();
         for &(destination, from) in &tables.udp_connections {
             if tables.udp.of(destination).any(|to| to != from) {
-                self.note_bypass(from, "uses a connected UDP socket, which cannot be partitioned");
+                self.note_uncut_udp(
+                    from,
+                    "uses a connected UDP socket, which cannot be partitioned",
+                );
             }
         }
     }
@@ -124,7 +127,7 @@ impl Router {
         }
         if named.ip().to_canonical().is_multicast() || named.ip() == Ipv4Addr::BROADCAST {
             if self.tables().udp.of(named).any(|to| to != from) {
-                self.note_bypass(
+                self.note_uncut_udp(
                     from,
                     "uses UDP multicast or broadcast, which cannot be partitioned",
                 );

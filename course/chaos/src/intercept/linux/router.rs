@@ -8,7 +8,10 @@ use std::{
     fs, io,
     net::SocketAddr,
     path::PathBuf,
-    sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError},
+    sync::{
+        Arc, Mutex, MutexGuard, OnceLock, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Duration,
 };
 
@@ -50,6 +53,7 @@ pub(crate) struct Router {
     network_namespace: Option<PathBuf>,
     tables: Mutex<Tables>,
     bypass: OnceLock<String>,
+    has_uncut_udp: AtomicBool,
 }
 
 impl Router {
@@ -60,6 +64,7 @@ impl Router {
             network_namespace: fs::read_link("/proc/self/ns/net").ok(),
             tables: Mutex::default(),
             bypass: OnceLock::new(),
+            has_uncut_udp: AtomicBool::new(false),
         })
     }
 
@@ -69,7 +74,17 @@ impl Router {
         self.bypass.get().map(String::as_str)
     }
 
-    pub(super) fn note_bypass(&self, node: usize, what: &str) {
+    pub(crate) fn has_uncut_udp(&self) -> bool {
+        self.find_udp_connection();
+        self.has_uncut_udp.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn note_uncut_udp(&self, node: usize, what: &str) {
+        self.has_uncut_udp.store(true, Ordering::Relaxed);
+        self.note_bypass(node, what);
+    }
+
+    fn note_bypass(&self, node: usize, what: &str) {
         self.bypass.get_or_init(|| format!("{} {what}", node_name(node)));
     }
 

@@ -1,0 +1,95 @@
+//! Runs one scenario, and runs it again if its first trial shows that the cluster needs other ports or proxies.
+
+use std::path::Path;
+
+use kernel::Rng;
+
+use crate::{
+    Config, FaultKind, Scenario, ScenarioReport, ScenarioVerdict,
+    config::Proxy,
+    trial::{Schedule, Trial, TrialError},
+};
+
+const SECOND_PORT_NOTE: &str = "The nodes have tried to listen twice on their {port}, so they were started again with \
+                                a second port for their peers. Add ports = [\"peer\"] to give it to them at once.";
+const PROXIES_NOTE: &str = "Interception did not work for these nodes, so they were started again with the addresses \
+                            of proxies. Add intercept = false to give them these addresses at once.";
+/// What `sudo` prints under a seccomp filter.
+const SUDO_REFUSAL: &str = "no new privileges";
+
+pub(crate) struct Attempts<'a> {
+    pub(crate) scenario: Scenario,
+    pub(crate) rng: &'a mut Rng,
+    pub(crate) schedule: &'a mut Schedule,
+    pub(crate) on_step: &'a mut dyn FnMut(&str),
+}
+
+impl Attempts<'_> {
+    /// A change that has helped stays in `config`, for the next scenarios.
+    pub(crate) fn run(
+        &mut self,
+        config: &mut Config,
+        folder: &Path,
+    ) -> Result<ScenarioReport, String> {
+        let first = self.run_with_enough_ports(config, folder);
+        // Interception misses 32-bit programs and io_uring, and breaks `sudo`. Proxies' addresses work for all three,
+        // but carry no UDP.
+        let may_need_proxies = match &first {
+            Ok(report) => has_cut_nothing(report) && !report.has_uncut_udp,
+            Err(message) => message.contains(SUDO_REFUSAL),
+        };
+        if !may_need_proxies || config.cluster.layout() != Proxy::Redirected {
+            return first;
+        }
+        let mut with_proxies = config.clone();
+        with_proxies.cluster.intercepts = false;
+        // The logs of the first trial must survive, in case its report stands.
+        match self.run_with_enough_ports(&mut with_proxies, &folder.join("with-proxies")) {
+            Ok(mut report)
+                if matches!(
+                    report.verdict,
+                    ScenarioVerdict::Passed | ScenarioVerdict::Violated(_)
+                ) =>
+            {
+                report.notes.push(PROXIES_NOTE.to_owned());
+                *config = with_proxies;
+                Ok(report)
+            }
+            _ => first,
+        }
+    }
+
+    fn run_with_enough_ports(
+        &mut self,
+        config: &mut Config,
+        folder: &Path,
+    ) -> Result<ScenarioReport, String> {
+        let mut note = None;
+        loop {
+            match Trial::run(
+                config,
+                (self.scenario, self.rng.fork()),
+                self.schedule,
+                folder,
+                self.on_step,
+            ) {
+                Ok(mut report) => {
+                    report.notes.extend(note);
+                    return Ok(report);
+                }
+                Err(TrialError::Misconfigured(message)) => return Err(message),
+                Err(TrialError::PortBoundTwice) => {
+                    config.cluster.has_peer_port = true;
+                    note = Some(SECOND_PORT_NOTE.to_owned());
+                }
+            }
+        }
+    }
+}
+
+/// True if a scenario is undecided, and none of its partitions has stopped a message.
+fn has_cut_nothing(report: &ScenarioReport) -> bool {
+    let partitions = report.faults.iter().filter(|fault| fault.kind == FaultKind::Partition);
+    matches!(report.verdict, ScenarioVerdict::Undecided(_))
+        && partitions.map(|fault| fault.has_effect).max() == Some(false)
+}
