@@ -322,6 +322,15 @@ class OtherCommands(Learner):
             self.assertIn("echo", fetch(f"{site}/learn/progress", {}, token), line)
             fetch(f"{site}/learn/stop", {"id": "1"}, token)
 
+    def test_a_class_remembers_its_learners_after_a_kill(self) -> None:
+        command = f"class --no-open --port {free_port()}"
+        with self.started(command) as process:
+            address = self.read_until(process, r"join with (\S+)")[1]
+            self.archipel(f"lab join {address} --name Zoé")
+        with self.started(command) as process:
+            self.assertEqual(self.read_until(process, r"join with (\S+)")[1], address)
+            self.assertIn("main.py", self.archipel(f"lab hand-in {self.solution('echo', 'python')}"))
+
     def test_the_player_is_served(self) -> None:
         with self.started("play --no-open --native --port 0") as process:
             self.assertIn("<html", fetch(self.read_until(process, r"http://\S+")[0]))
