@@ -89,7 +89,12 @@ pub(crate) struct UpOptions {
     port: Option<u16>,
 
     /// The number of nodes, if all of them run the same program. Default: that of the lab or the project, usually 3.
-    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u16).range(1..=i64::from(NODES_MAX)))]
+    #[arg(
+        long,
+        alias = "node-count",
+        value_name = "COUNT",
+        value_parser = value_parser!(u16).range(1..=i64::from(NODES_MAX))
+    )]
     nodes: Option<u16>,
 
     /// Only print the address of the page.
