@@ -75,6 +75,8 @@ pub(crate) struct Router {
     start: u64,
     client_count: AtomicU64,
     message_count: AtomicU64,
+    /// Identifies the next message to the tracer. The program sees only `message_count`.
+    next_id: AtomicU64,
     /// The `state` of the last `show` message.
     shown: Mutex<Value>,
     warnings: Mutex<BTreeSet<String>>,
@@ -135,6 +137,7 @@ impl Router {
             start: host_io::random_u64(),
             client_count: AtomicU64::new(0),
             message_count: AtomicU64::new(0),
+            next_id: first_message_id().into(),
             shown: Mutex::default(),
             warnings: Mutex::default(),
             failure: OnceLock::new(),
@@ -143,7 +146,6 @@ impl Router {
 
     /// Reports all messages from now on. If that is impossible, the node runs all the same.
     pub(crate) fn start_tracing(&mut self, config: &TraceConfig) {
-        self.message_count = first_message_id().into();
         match Tracer::connect(config, &self.name, self.index_of(&self.name)) {
             Ok(tracer) => self.tracer = Some(tracer),
             Err(error) => self.warn(translate!(
@@ -186,7 +188,7 @@ impl Router {
 
     /// A message as a numbered line, with its line break.
     pub(crate) fn line_of(&self, message: &Message) -> Vec<u8> {
-        numbered_line(message, self.next_id())
+        numbered_line(message, self.message_count.fetch_add(1, Ordering::Relaxed))
     }
 
     /// Queues a line of the disk for the program; false if the program has long stopped reading.
@@ -290,7 +292,7 @@ impl Router {
     }
 
     fn next_id(&self) -> MessageId {
-        self.message_count.fetch_add(1, Ordering::Relaxed)
+        self.next_id.fetch_add(1, Ordering::Relaxed)
     }
 
     fn trace(&self, event: impl FnOnce() -> Event) {
