@@ -5,7 +5,7 @@ use std::path::Path;
 use kernel::Rng;
 
 use crate::{
-    Config, FaultKind, Scenario, ScenarioReport, ScenarioVerdict,
+    Config, Scenario, ScenarioReport, ScenarioVerdict,
     config::Proxy,
     trial::{Schedule, Trial, TrialError},
 };
@@ -35,7 +35,10 @@ impl Attempts<'_> {
         // Interception misses 32-bit programs and io_uring, and breaks `sudo`. Proxies' addresses work for all three,
         // but carry no UDP.
         let may_need_proxies = match &first {
-            Ok(report) => has_cut_nothing(report) && !report.has_uncut_udp,
+            Ok(report) => {
+                report.has_missed_connections
+                    && matches!(report.verdict, ScenarioVerdict::Undecided(_))
+            }
             Err(message) => message.contains(SUDO_REFUSAL),
         };
         if !may_need_proxies || config.cluster.layout() != Proxy::Redirected {
@@ -85,11 +88,4 @@ impl Attempts<'_> {
             }
         }
     }
-}
-
-/// True if a scenario is undecided, and none of its partitions has stopped a message.
-fn has_cut_nothing(report: &ScenarioReport) -> bool {
-    let partitions = report.faults.iter().filter(|fault| fault.kind == FaultKind::Partition);
-    matches!(report.verdict, ScenarioVerdict::Undecided(_))
-        && partitions.map(|fault| fault.has_effect).max() == Some(false)
 }

@@ -122,8 +122,8 @@ pub struct ScenarioReport {
     pub leader_faults: Vec<LeaderFault>,
     /// False if the file says that no node ever takes over.
     pub expects_failover: bool,
-    /// True if the nodes exchange UDP in a way that no partition stops.
-    pub has_uncut_udp: bool,
+    /// True if partitions found no message to stop, and UDP is not the reason.
+    pub has_missed_connections: bool,
     /// What is worth knowing whatever the verdict is, such as a fault that cannot be injected.
     pub notes: Vec<String>,
     /// For registers, the operations as the checker has got them.

@@ -122,6 +122,8 @@ pub(crate) struct Trial<'a> {
     load: load::Load,
     /// False until all nodes have started once.
     is_warm: bool,
+    /// True if a partition was due, but no traffic between the nodes had been seen.
+    lacks_traffic: bool,
 }
 
 impl<'a> Trial<'a> {
@@ -171,6 +173,7 @@ impl<'a> Trial<'a> {
             unplayed: Vec::new(),
             load: load::Load::new(began),
             is_warm: false,
+            lacks_traffic: false,
         };
         let played = trial.play().and_then(|()| trial.require_effects());
         let may_be_bound_twice =
@@ -187,7 +190,10 @@ impl<'a> Trial<'a> {
         self.notes.extend(self.describe_doubts());
         self.notes.extend(self.excess_note.take());
         self.note_effects();
-        let has_uncut_udp = self.cluster.has_uncut_udp();
+        let partitions = self.faults.iter().filter(|fault| fault.kind == FaultKind::Partition);
+        let has_cut_nothing = partitions.map(|fault| fault.has_effect).max() == Some(false);
+        let has_missed_connections =
+            (self.lacks_traffic || has_cut_nothing) && !self.cluster.has_uncut_udp();
         drop(self.cluster);
         ScenarioReport {
             scenario: self.scenario,
@@ -198,7 +204,7 @@ impl<'a> Trial<'a> {
             operations: self.recorder.operations,
             faults: self.faults,
             leader_faults: self.leader_faults,
-            has_uncut_udp,
+            has_missed_connections,
             expects_failover: self.config.failover.is_some(),
             notes: self.notes.into_iter().collect(),
             folder: self.folder.to_owned(),
@@ -357,6 +363,7 @@ impl<'a> Trial<'a> {
                 None => possible.push(episode),
                 // Most likely the nodes talk in a way that the faults do not reach.
                 Some((FaultKind::Partition, NO_TRAFFIC)) => {
+                    self.lacks_traffic = true;
                     return Err(Stop::Undecided(self.describe_bypass().unwrap_or_else(|| {
                         format!(
                             "No link can be cut, because {NO_TRAFFIC}. {}",
