@@ -15,7 +15,7 @@ use command::{
     invocation::adapt,
     table::escape_lines,
 };
-use tester::{language::Language, translate};
+use node_tester::{language::Language, translate};
 
 use crate::learn;
 

@@ -8,8 +8,8 @@ use command::{
     table::{Table, print_json},
 };
 use labs::{Lab, labs};
+use node_tester::translate;
 use serde_json::json;
-use tester::translate;
 
 use crate::{lab::progress_file, learn};
 

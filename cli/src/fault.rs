@@ -14,7 +14,7 @@ use command::{
     table::{Table, escape_line, print_json},
 };
 use controls::{Access, AccessFile, Action, ActionKind, DEFAULT_FOLDER};
-use runner::OWN_FOLDER;
+use process_runner::OWN_FOLDER;
 use serde_json::Value;
 
 /// How long `archipel up` may take to accept a connection.

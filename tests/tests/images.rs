@@ -124,7 +124,7 @@ impl SimulatedSystem for RestoredFromImage {
         &self,
         call: &RegisterCall,
         response: Bytes,
-    ) -> Result<checker::OpOutput, String> {
+    ) -> Result<history_checker::OpOutput, String> {
         self.plain.decode_response(call, response)
     }
 

@@ -13,7 +13,7 @@ use crate::{
 const PYTHONS: [&str; 3] = ["python=3.7", "python=3.9", "python=3.15"];
 const NODES: [&str; 3] = ["nodejs=14.18", "nodejs=22.6", "nodejs=26"];
 
-const TESTS: &str = "(package(archipel-runner) & test(/^(runtimes|virtual_time)::|node_programs_misbehave/)) \
+const TESTS: &str = "(package(archipel-process-runner) & test(/^(runtimes|virtual_time)::|node_programs_misbehave/)) \
                      | test(/::lab_(slips|debug)::/) \
                      | (package(archipel-book) & test(/^programs::programs_in_(python|typescript)/))";
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use checker::{Event, EventKind, OpInput, OpOutput, Process};
 use data_encoding::HEXLOWER_PERMISSIVE as HEX;
+use history_checker::{Event, EventKind, OpInput, OpOutput, Process};
 use serde_json::{Map, Value, json};
 
 use super::exact::{self, Numbers};
@@ -338,7 +338,7 @@ fn describe_json_error(error: &serde_json::Error) -> String {
 
 #[cfg(test)]
 mod tests {
-    use checker::{Event, EventKind, OpInput, OpOutput, Process};
+    use history_checker::{Event, EventKind, OpInput, OpOutput, Process};
 
     use super::{Lines, ParsedEvent, text};
 

@@ -6,7 +6,7 @@ use std::ffi::OsString;
 
 use command::{invocation::adapt, shell::quote, table::escape_line};
 use folder::LearnerFolder;
-use tester::translate;
+use node_tester::translate;
 
 use crate::learn;
 

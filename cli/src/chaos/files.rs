@@ -7,7 +7,7 @@ use std::{
 };
 
 use ::chaos::{BrokenRule, Scenario, ScenarioReport, ScenarioVerdict};
-use ::checker::History;
+use ::history_checker::History;
 
 use super::{json, page};
 use crate::check::{self, history_file};

@@ -72,7 +72,7 @@ fn outcomes_table(report: &ScenarioReport) -> String {
 
 fn story_table(report: &ScenarioReport, violation: &Violation) -> String {
     let mut rows = String::new();
-    for line in report.story(violation, tester::language::Language::English) {
+    for line in report.story(violation, node_tester::language::Language::English) {
         let (time, text) = (line.time.as_secs_f64(), escape(&line.text));
         let Some(index) = line.operation else {
             let _ = writeln!(

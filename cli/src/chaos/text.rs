@@ -88,7 +88,7 @@ pub(super) fn logs(report: &ScenarioReport, factor: usize) -> Vec<(&str, Vec<Str
 
 fn story(report: &ScenarioReport, violation: &Violation) -> String {
     let mut text = String::new();
-    for line in report.story(violation, tester::language::Language::English) {
+    for line in report.story(violation, node_tester::language::Language::English) {
         let time = format!("{:7.3}", line.time.as_secs_f64());
         let Some(operation) = line.operation.map(|index| &report.operations[index]) else {
             let _ = writeln!(text, "  {time}  {}", line.text);

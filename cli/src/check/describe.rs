@@ -1,6 +1,6 @@
 //! Describes operations in words.
 
-use ::checker::{Evidence, OpEnd, OpInput, OpOutput, Operation};
+use ::history_checker::{Evidence, OpEnd, OpInput, OpOutput, Operation};
 use command::table;
 
 use super::history_file::RecordedHistory;

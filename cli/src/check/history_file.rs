@@ -7,7 +7,7 @@ use std::{
     path::Path,
 };
 
-use ::checker::{Event, EventKind, History, OpInput, Process};
+use ::history_checker::{Event, EventKind, History, OpInput, Process};
 use command::exit::{CommandError, CommandResult, Exit};
 use framework::text_encoding;
 

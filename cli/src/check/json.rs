@@ -1,6 +1,6 @@
 //! The results as JSON.
 
-use ::checker::{Consistency, ConsistencyReport, ModelResult, Operation, Outcomes};
+use ::history_checker::{Consistency, ConsistencyReport, ModelResult, Operation, Outcomes};
 use serde_json::{Value, json};
 
 use super::{describe, history_file::RecordedHistory, report};

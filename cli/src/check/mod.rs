@@ -13,7 +13,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use ::checker::{Consistency, ConsistencyReport, EventKind, History, Limits, ModelResult};
+use ::history_checker::{Consistency, ConsistencyReport, EventKind, History, Limits, ModelResult};
 use clap::Args;
 use command::exit::{CommandError, CommandResult, Exit};
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ::checker::{
+use ::history_checker::{
     Consistency, ConsistencyReport, Evidence, ModelResult, OpEnd, OpInput, Outcomes,
     UndecidedReason,
 };

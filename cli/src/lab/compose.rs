@@ -9,7 +9,7 @@ use command::{
 };
 use folder::{CourseResult, LearnerFolder, compose::Cluster};
 use labs::System;
-use tester::{language::Language, translate};
+use node_tester::{language::Language, translate};
 
 use super::{course::LanguageOption, terminal::command_error};
 

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use checking::{Runner, Setup};
 use clap::Args;
 use command::{exit::CommandResult, invocation::adapt, progress::Progress};
-use player::address_hash;
-use responder_thread::Responder;
-use tester::{
+use lab_check::{Runner, Setup};
+use node_tester::{
     language::Language, options::Options, playback::LabResponder, report::Report, translate,
 };
+use player::address_hash;
+use responder_thread::Responder;
 
 use super::{run_options::RunOptions, terminal::command_error};
 use crate::play::{Runs, Site, file_without_modules, serve_and_open};

@@ -9,7 +9,7 @@ use command::{
     shell::quote,
     table::escape_line,
 };
-use runner::{Program, TimeWish};
+use process_runner::{Program, TimeWish};
 
 /// The program under test.
 #[derive(Args, Clone, Debug)]
@@ -50,7 +50,7 @@ impl ProgramOptions {
 
 /// True if the programs run in virtual time. If they cannot, a notice on standard error says why.
 pub(crate) fn choose_time(programs: &[Program], wish: TimeWish) -> bool {
-    let time = runner::choose_time(programs, wish);
+    let time = process_runner::choose_time(programs, wish);
     if let Some(notice) = &time.notice {
         eprintln!("{}", escape_line(notice));
     }

@@ -3,21 +3,21 @@
 
 use std::collections::BTreeSet;
 
-use checking::Setup;
 use clap::Args;
 use command::{
     duration::{MILLISECOND, SECOND, parse_ns},
     exit::{CommandError, CommandResult},
 };
+use lab_check::Setup;
 use labs::{parse_availability, parse_concurrency, parse_nemeses, workload_named, workloads};
-use runner::{Program, TimeWish};
-use tester::{
+use node_tester::{
     MILLISECOND_NS, SECOND_NS,
     action::Action,
     options::{ConsistencyModel, LatencyDistribution, Nemesis, Options, Selection, Topology},
     run::Run,
     workloads::WorkloadKind,
 };
+use process_runner::{Program, TimeWish};
 
 use super::program_options::{ProgramOptions, choose_time, split_words};
 
@@ -131,7 +131,7 @@ impl RunOptions {
             _ => TimeWish::Automatic,
         };
         if self.takes_turns {
-            runner::let_take_turns(&mut programs);
+            process_runner::let_take_turns(&mut programs);
         }
         options.is_real_time = !choose_time(&programs, wish);
         if options.is_real_time && options.nemeses.remove(&Nemesis::Clock) {

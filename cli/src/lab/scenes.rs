@@ -6,14 +6,14 @@ use command::{
     table::{Table, escape_line, escape_lines, print_json},
 };
 use labs::{SUITES, Suite};
-use runner::{Lockstep, Paced, TimeWish};
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     explain::format_time,
     language::Language,
     scenes::{Event, Outcome, Scene, Stop},
     turn::Nodes,
 };
+use process_runner::{Lockstep, Paced, TimeWish};
+use serde_json::{Value, json};
 
 use super::{
     program_options::{ProgramOptions, choose_time},
@@ -86,7 +86,7 @@ pub(super) fn run(options: &ScenesOptions) -> CommandResult {
     for scene in &scenes {
         let outcome = scene.play(nodes.as_mut(), options.seed, Language::English);
         let mut outcome =
-            checking::check_scene(outcome, Language::English).map_err(command_error)?;
+            lab_check::check_scene(outcome, Language::English).map_err(command_error)?;
         if !options.json {
             print_scene(scene, &outcome, options.verbose);
         }

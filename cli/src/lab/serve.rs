@@ -21,9 +21,9 @@ use controls::Access;
 use folder::LearnerFolder;
 use framework::origin::Origins;
 use labs::{Lab, Witness};
-use runner::Program;
+use node_tester::{language::Language, translate};
+use process_runner::Program;
 use serve::{Config, Page, Secret, ServeError};
-use tester::{language::Language, translate};
 
 use super::{course::LanguageOption, terminal::command_error};
 use crate::play::SYSTEM_PAGE;

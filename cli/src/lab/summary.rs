@@ -1,14 +1,14 @@
 //! [`Summary`]: the result of `archipel lab test`, for people and as JSON. Its caller escapes the text.
 
-use checking::{Outcome, Repetition};
-use serde_json::{Map, Value, json};
-use tester::{
+use lab_check::{Outcome, Repetition};
+use node_tester::{
     MILLISECOND_NS,
     history::Outcome as RequestOutcome,
     report::{Failure, Report},
     trace::Event,
     verdict::Figure,
 };
+use serde_json::{Map, Value, json};
 
 use super::run_options::RunOptions;
 

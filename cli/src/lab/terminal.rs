@@ -2,7 +2,6 @@
 
 use std::io;
 
-use checking::{ProgressFile, Status};
 use command::{
     desktop,
     exit::{CommandError, Exit},
@@ -11,6 +10,7 @@ use command::{
     table::{escape_line, escape_lines},
 };
 use folder::{Cause, CourseError};
+use lab_check::{ProgressFile, Status};
 
 /// Chooses the exit code of an error, and escapes its message.
 pub(super) fn command_error(error: impl Into<CourseError>) -> CommandError {

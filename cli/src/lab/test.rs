@@ -2,13 +2,13 @@
 
 use std::{num::NonZero, thread};
 
-use checking::Search;
 use clap::Args;
 use command::{
     exit::{CommandResult, Exit},
     table::{escape_line, escape_lines, print_json},
 };
-use tester::{explain::format_time, report::Report, trace::Event};
+use lab_check::Search;
+use node_tester::{explain::format_time, report::Report, trace::Event};
 
 use super::{
     run_options::RunOptions,

@@ -16,7 +16,7 @@ use command::{
     table::escape_line,
 };
 use editor_server::Machine;
-use tester::translate;
+use node_tester::translate;
 
 use super::{
     LearnOptions,

@@ -10,13 +10,13 @@ use std::{
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use harness::{Folder, Process, command, foreign};
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     advice,
     language::Language,
     traceback::{Activity, Frame, Traceback},
     turn::Misbehaviour,
 };
+use serde_json::{Value, json};
 
 use crate::play::{browser::Browser, driver::Driver, firefox::Firefox, learn_site::Site};
 

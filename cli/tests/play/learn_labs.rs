@@ -4,8 +4,8 @@ use std::{fs, path::Path};
 
 use harness::wait_until;
 use labs::{CodeLanguage, Lab, Version};
+use node_tester::language::Language;
 use serde_json::{Value, json};
-use tester::language::Language;
 
 use crate::play::{
     browser::Browser,

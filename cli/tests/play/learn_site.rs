@@ -8,8 +8,8 @@ use std::{
 
 use harness::{Folder, Process, TIMEOUT, archipel, command, run_within};
 use labs::{CodeLanguage, Lab, LabFolder, Version, labs};
+use node_tester::language::Language;
 use serde_json::{Value, json};
-use tester::language::Language;
 
 use crate::play::{
     browser::Browser,

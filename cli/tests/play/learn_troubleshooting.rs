@@ -4,7 +4,7 @@ use std::fs;
 
 use harness::{command, program, run};
 use labs::{CodeLanguage::Python, Lab, Version};
-use tester::language::Language;
+use node_tester::language::Language;
 
 use crate::play::{learn_labs::code, learn_machine::Learn, learn_start::second_start};
 

@@ -8,8 +8,8 @@ use std::{
 
 use harness::{foreign, run, run_within};
 use labs::{CodeLanguage, Version};
+use node_tester::language::Language;
 use serde_json::Value;
-use tester::language::Language;
 
 use super::lab_course::{CHECK_TIMEOUT, Learner};
 
@@ -344,7 +344,7 @@ fn an_outline_comes_with_the_starter_that_its_page_assumes_and_is_carried_over()
 
 #[test]
 fn an_error_without_a_code_is_a_timeout() {
-    let code_of = |body| tester::message::code::of(&serde_json::from_str(body).unwrap());
+    let code_of = |body| node_tester::message::code::of(&serde_json::from_str(body).unwrap());
     let bodies =
         [r#"{"type": "error"}"#, r#"{"type": "error", "code": "0"}"#, r#"{"type": "read_ok"}"#];
     assert_eq!(bodies.map(code_of), [Some(0), None, None]);

@@ -9,14 +9,14 @@ use std::{
 };
 
 use harness::{CommandResult, Folder, archipel, command, foreign, run, run_within};
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     SECOND_NS,
     message::Message,
     options::{ConsistencyModel, Options},
     run::Run,
     turn::{Clock, Misbehaviour, Nodes, Output},
 };
+use serde_json::{Value, json};
 
 const LONG_TIMEOUT: Duration = Duration::from_secs(600);
 
@@ -212,7 +212,8 @@ fn run_with_node(command: &mut Command) -> CommandResult {
 #[ignore = "needs Go and Node: `cargo xtask ci --only course` runs it"]
 fn a_program_in_go_runs_in_virtual_time_as_webassembly() {
     let folder = Folder::new("lab-wasi");
-    let module = build_module(&folder, &source("course/runner/tests/programs/samples/gossip.go"));
+    let module =
+        build_module(&folder, &source("black-box/process-runner/tests/programs/samples/gossip.go"));
     let options = "-w broadcast --node-count 3 --time-limit 10 --rate 10 --nemesis partition";
     let [first, second] = [(); 2].map(|()| json(&run_with_node(&mut lab_test(options, &module))));
     assert_eq!((&first["valid"], &first["time"]), (&true.into(), &"virtual".into()), "{first}");

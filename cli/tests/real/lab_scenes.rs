@@ -1,4 +1,4 @@
-//! `archipel lab scenes`: output and exit codes. The scenes themselves are tested in `course/runner`.
+//! `archipel lab scenes`: output and exit codes. The scenes themselves are tested in `black-box/process-runner`.
 
 use std::{fs, path::Path};
 

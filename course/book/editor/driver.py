@@ -1,7 +1,7 @@
 """Runs unchanged Python programs in turns, in one interpreter that cannot block.
 
 `course/labs/src/page_nodes.rs` lists the requests. Clocks and random numbers are those of the shim in
-`course/runner/shims/python`, so a run is the same as in a terminal.
+`black-box/process-runner/shims/python`, so a run is the same as in a terminal.
 
 A program that must wait is unwound by `Suspended`. Three places keep no state on the stack, so the next turn continues
 there: the library's `Node.run`, a loop over `sys.stdin` at the top level, and asyncio's loop in `event_loop.py`. A

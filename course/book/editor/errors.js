@@ -1,4 +1,4 @@
-// Each JavaScript engine words its errors differently, and the advice in `course/tester/src/advice` looks for Node's
+// Each JavaScript engine words its errors differently, and the advice in `black-box/node-tester/src/advice` looks for Node's
 // words. The text of the function is sent to the worker, so it uses nothing outside itself.
 
 /**

@@ -1,6 +1,6 @@
 //! The inserts that show code. `page/code.js` turns the languages into tabs, and opens that of the reader.
 
-use tester::translate;
+use node_tester::translate;
 
 use crate::{Language, file, files};
 

@@ -1,8 +1,8 @@
 //! The inserts of a lab's page: how to begin, and our solution.
 
 use labs::{CodeLanguage, Lab, SolutionLine, Version};
+use node_tester::translate;
 use notation::html::escape;
-use tester::translate;
 
 use crate::{CourseSession, Language, Translated, code::tabs, starter_lines::indent};
 

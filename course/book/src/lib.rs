@@ -59,6 +59,7 @@ pub use exercises::{Exercise, Grade, Task, exercises};
 pub use glossary::{Term, terms};
 pub use inserts::expand;
 pub use load::Load;
+pub use node_tester::language::{Language, Translated};
 pub use other_languages::project_for_command;
 pub use pages::labs_of_chapter;
 pub use project_inserts::{project_as_markdown, project_page, projects_of_chapter, stage_tick};
@@ -67,7 +68,6 @@ pub use run::{Leader, RunReading, SimulatedRun};
 pub use sessions::{CourseSession, SessionPart, sessions};
 pub use site::{SiteFile, site_file, site_files};
 pub use slides::{CommonMistake, Slide, common_mistakes};
-pub use tester::language::{Language, Translated};
 pub use windows::NATIVE as WINDOWS_COMMANDS;
 
 /// The text of a file in the folder `course/book/`, or of a page at its address, such as `en/queue-labs/echo.md`.

@@ -3,7 +3,7 @@
 //! The rates are assumptions, not measurements. `{{#loads}}` prints them beside the result.
 
 use labs::{CodeLanguage, Lab, Version, choice::choose};
-use tester::translate;
+use node_tester::translate;
 
 use crate::{
     Answers, CourseSession, Language, SessionPart, Task, Translated, code,

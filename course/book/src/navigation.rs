@@ -8,8 +8,8 @@ use std::{
     sync::LazyLock,
 };
 
+use node_tester::translate;
 use notation::html::escape;
-use tester::translate;
 
 use crate::{
     Chapter, Contents, CourseSession, Language, Part, SessionPart, markdown::insert_of,

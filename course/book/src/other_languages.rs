@@ -1,8 +1,8 @@
 //! Adapts the page of a project for a learner whose language the book does not show. Its examples stay in Python.
 
 use labs::{CodeLanguage, choice::choose};
+use node_tester::translate;
 use projects::Project;
-use tester::translate;
 
 use crate::{
     Language,

@@ -14,8 +14,8 @@
 use std::{collections::BTreeMap, sync::LazyLock};
 
 use labs::{Lab, Listing, fill_numbers, labs};
+use node_tester::translate;
 use projects::Project;
-use tester::translate;
 
 use crate::{Language, excerpts, files, project_inserts, projects_of_chapter, slides};
 

@@ -1,8 +1,8 @@
 //! The page of a project: its address, and the inserts that begin it, show its files and fold our solution.
 
 use labs::{CodeLanguage, Page, choice::choose};
+use node_tester::translate;
 use projects::{Project, ProjectStage, projects};
-use tester::translate;
 
 use crate::{
     Language,

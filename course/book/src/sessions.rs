@@ -6,9 +6,9 @@
 use std::sync::LazyLock;
 
 use labs::{Lab, Page, Version};
+use node_tester::translate;
 use notation::html::escape;
 use serde_json::json;
-use tester::translate;
 
 use crate::{Contents, Language, Part, file, files, markdown::insert_of, project_inserts};
 

@@ -7,7 +7,7 @@ use labs::{
     choice::{END, mark},
     fill_numbers,
 };
-use tester::translate;
+use node_tester::translate;
 use toml::{Table, Value};
 
 use crate::{Language, files, sessions::lab_and_version, starter_lines};

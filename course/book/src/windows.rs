@@ -8,7 +8,7 @@
 //! | has only simple commands | their form in PowerShell, if that differs |
 //! | any other | the Compose command that opens bash |
 
-use tester::translate;
+use node_tester::translate;
 
 use crate::Language;
 

@@ -3,8 +3,8 @@
 use std::{cmp::Reverse, collections::BTreeMap};
 
 use folder::Assignment;
+use node_tester::language::Language;
 use serde_json::{Value, json};
-use tester::language::Language;
 
 use crate::{Status, roster::Roster};
 

@@ -1,8 +1,8 @@
 //! [`ClassError`]: why a request to the class has failed. It travels as a code, and is explained by its receiver.
 
 use hyper::StatusCode;
+use node_tester::language::Language;
 use serde::{Deserialize, Serialize};
-use tester::language::Language;
 
 /// Why a request to the class has failed.
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq, Serialize)]

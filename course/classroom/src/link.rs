@@ -3,9 +3,9 @@
 use std::{path::PathBuf, time::Duration};
 
 use client::{ConnectOptions, Connection, Request, Response};
+use node_tester::language::Language;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use tester::language::Language;
 use tokio::time::timeout;
 
 use crate::{

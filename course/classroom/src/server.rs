@@ -19,8 +19,8 @@ use hyper::{
     header::{AUTHORIZATION, CACHE_CONTROL, CONTENT_SECURITY_POLICY, HeaderValue},
     http::request::Parts,
 };
+use node_tester::language::Language;
 use serde_json::json;
-use tester::language::Language;
 use tokio::{
     net::TcpListener,
     sync::{mpsc, oneshot, watch},

@@ -3,8 +3,8 @@
 //! The candidates are the folders that the learner's progress lists. A request names only a lab, so a page cannot lead
 //! the server to any other folder.
 
-use checking::CourseProgress;
 use folder::LearnerFolder;
+use lab_check::CourseProgress;
 use serde_json::Value;
 
 use crate::folders::Workspace;

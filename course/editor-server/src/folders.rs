@@ -11,8 +11,8 @@ use std::{
 
 use folder::{LearnerFolder, Reader, Sources, all_folder_names, folder_names, second_folder_names};
 use labs::{Lab, PageLab, Version, labs};
+use node_tester::{language::Language, translate};
 use serde_json::{Value, json};
-use tester::{language::Language, translate};
 
 use crate::modules;
 

@@ -33,8 +33,8 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use checking::ProgressFile;
 use folder::definition::progress_key;
+use lab_check::ProgressFile;
 use labs::{Lab, PageLab, labs};
 use serde_json::{Value, json};
 use tokio::{

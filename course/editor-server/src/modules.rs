@@ -4,9 +4,9 @@ use std::{fs, path::Path};
 
 use folder::{LearnerFolder, NamedFile, text::decode};
 use labs::{CodeLanguage, PageLab};
-use runner::Toolchain;
+use node_tester::{language::Language, translate};
+use process_runner::Toolchain;
 use serde_json::{Map, Value};
-use tester::{language::Language, translate};
 
 /// The paths and texts of a program's modules together. `course/book/editor/folder.js` has the same limit.
 const BYTES_MAX: usize = 512 << 10;

@@ -7,7 +7,7 @@ use std::{
     process::Stdio,
 };
 
-use tester::language::Language;
+use node_tester::language::Language;
 use tokio::{
     io::{AsyncBufReadExt, BufReader},
     process::{Child, Command},

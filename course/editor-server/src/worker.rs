@@ -12,12 +12,12 @@ use std::{
     time::Duration,
 };
 
-use checking::{Check, ProgressFile, Runner};
 use folder::{LearnerFolder, Sources};
+use lab_check::{Check, ProgressFile, Runner};
 use labs::{CodeLanguage, Grade, PageLab, Plan};
-use runner::{Pipes, Process, TimeWish};
+use node_tester::{language::Language, options::Options, playback::LabResponder};
+use process_runner::{Pipes, Process, TimeWish};
 use serde_json::{Value, json};
-use tester::{language::Language, options::Options, playback::LabResponder};
 
 /// The memory that a lesson's program may use.
 const MEMORY_BYTES_MAX: u64 = 256 << 20;

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use labs::{CodeLanguage, Lab, Version};
+use node_tester::language::Language;
 use projects::Project;
-use tester::language::Language;
 
 use crate::{CourseResult, LearnerFolder, all_folder_names, definition};
 

@@ -6,8 +6,8 @@ use std::{
 };
 
 use labs::{CarriedOver, CodeLanguage, Lab, Version};
-use runner::go;
-use tester::{language::Language, translate};
+use node_tester::{language::Language, translate};
+use process_runner::go;
 
 use crate::{CourseError, CourseResult, LearnerFolder, Reader, Sources, text::decode};
 

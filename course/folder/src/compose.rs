@@ -21,9 +21,9 @@ use std::{
 };
 
 use labs::{Lab, System, SystemNode, Version};
-use runner::{OWN_FOLDER, Toolchain, go};
+use node_tester::{language::Language, translate};
+use process_runner::{OWN_FOLDER, Toolchain, go};
 use serde_json::json;
-use tester::{language::Language, translate};
 
 use crate::{CourseError, CourseResult, LearnerFolder, queue_clients, staging::Staging};
 

@@ -7,8 +7,8 @@ use std::{
 };
 
 use labs::{Lab, LabFolder, MANIFEST};
+use node_tester::{language::Language, translate};
 use projects::Project;
-use tester::{language::Language, translate};
 
 use crate::{CourseError, CourseResult};
 

@@ -2,7 +2,7 @@
 //! may have the `command` that starts the server.
 
 use labs::Version;
-use tester::{language::Language, translate};
+use node_tester::{language::Language, translate};
 
 use crate::text::decode;
 

@@ -7,8 +7,8 @@ use std::{
 };
 
 use labs::{CodeLanguage, Lab, Version};
-use runner::{Program, Toolchain, go};
-use tester::{language::Language, translate};
+use node_tester::{language::Language, translate};
+use process_runner::{Program, Toolchain, go};
 
 use crate::{
     CourseError, CourseResult, LAB_FILE, Reader, Sources,

@@ -6,8 +6,8 @@ use std::{
 };
 
 use labs::Version;
-use runner::{Toolchain, go};
-use tester::language::Language;
+use node_tester::language::Language;
+use process_runner::{Toolchain, go};
 
 use crate::{LearnerFolder, definition, text::decode};
 

@@ -6,8 +6,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use runner::{Toolchain, go};
-use tester::language::Language;
+use node_tester::language::Language;
+use process_runner::{Toolchain, go};
 
 use crate::{CourseError, CourseResult, LAB_FILE, LearnerFolder, sources::NamedFile, text};
 

@@ -6,9 +6,9 @@ use std::{
 };
 
 use labs::{CodeLanguage, Lab, Version};
+use node_tester::{language::Language, translate};
+use process_runner::{Program, Toolchain};
 use projects::{Project, Server};
-use runner::{Program, Toolchain};
-use tester::{language::Language, translate};
 
 use crate::{
     CourseResult, LAB_FILE, LearnerFolder, NamedFile, Reader, definition, lab_file, readme,

@@ -2,8 +2,8 @@
 //! `course/folder/clients/`, and with Compose the learner gets a copy to read and change.
 
 use labs::System;
-use runner::Toolchain;
-use tester::language::CodeLanguage;
+use node_tester::language::CodeLanguage;
+use process_runner::Toolchain;
 
 macro_rules! programs {
     ($($name:literal),*) => {

@@ -3,8 +3,8 @@
 use std::fs;
 
 use labs::{CodeLanguage, Lab, Page, Version, choice::choose};
+use node_tester::{language::Language, translate};
 use projects::Project;
-use tester::{language::Language, translate};
 
 /// For whom a README is written.
 #[derive(Clone, Copy, Debug)]

@@ -1,8 +1,8 @@
 //! [`Sources`]: a program with its modules and the library, in memory.
 
 use labs::{CodeLanguage, Lab, Version};
-use runner::{Program, Toolchain, installation_advice};
-use tester::{language::Language, translate};
+use node_tester::{language::Language, translate};
+use process_runner::{Program, Toolchain, installation_advice};
 
 use crate::CourseResult;
 
@@ -116,7 +116,7 @@ pub(crate) fn require_interpreter(
             return Ok(program.explained_in(language));
         }
         Ok(_) => advice(),
-        Err(error) if error.contains(runner::NO_TYPESCRIPT) => runner::typescript_advice(toolchain, language),
+        Err(error) if error.contains(process_runner::NO_TYPESCRIPT) => process_runner::typescript_advice(toolchain, language),
         Err(error) if error.contains(" does not start: ") => format!("{error} {}", advice()),
         Err(error) if error.contains("which is not installed") => advice(),
         Err(error) if error.contains(&format!("cannot run {}", toolchain.language.name())) => {

@@ -4,8 +4,8 @@
 use std::{collections::BTreeMap, fs, path::Path};
 
 use labs::{CodeLanguage, Lab, System, Version};
+use node_tester::language::Language;
 use projects::Server;
-use tester::language::Language;
 
 use crate::{CourseResult, LearnerFolder, Sources, compose::choose_comments, queue_clients};
 
@@ -55,7 +55,7 @@ impl LearnerFolder {
             let path = self.file(file);
             // Any other file in Go is a part of the learner's own program.
             let is_apart = || fs::read_to_string(&path).is_ok_and(|it| it.contains("func main("));
-            path.is_file() && (!runner::go::is_source(Path::new(file)) || is_apart())
+            path.is_file() && (!process_runner::go::is_source(Path::new(file)) || is_apart())
         };
         if let Some(command) = commands.find(|command| is_program(&command[0])) {
             return Ok(Server::new(&command, self.path())?);

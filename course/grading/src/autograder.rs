@@ -3,7 +3,7 @@
 use std::io;
 
 use folder::Assignment;
-use tester::language::Language;
+use node_tester::language::Language;
 
 use crate::{ZipWriter, files::read_definition};
 

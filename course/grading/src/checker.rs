@@ -10,10 +10,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use checking::CheckResult;
 use folder::{LAB_FILE, LearnerFolder};
-use runner::{FILE_TOO_LARGE, Process, ScratchFolder};
-use tester::{language::Language, translate};
+use lab_check::CheckResult;
+use node_tester::{language::Language, translate};
+use process_runner::{FILE_TOO_LARGE, Process, ScratchFolder};
 
 use crate::{Rubric, class::Submission, files::Files, program::Choice};
 

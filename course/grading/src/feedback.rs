@@ -1,7 +1,7 @@
 //! What a student reads in Moodle's feedback column: the first failure, and the command that repeats it.
 
-use checking::FirstFailure;
-use tester::{language::Language, translate};
+use lab_check::FirstFailure;
+use node_tester::{language::Language, translate};
 
 use crate::{Row, TextRules, reports::escape_xml};
 

@@ -11,8 +11,8 @@ use std::{
 
 use bytes::Bytes;
 use folder::Assignment;
+use node_tester::{language::Language, translate};
 use rawzip::{CompressionMethod, ZipArchive};
-use tester::{language::Language, translate};
 
 use crate::program::is_program_ending;
 

@@ -11,7 +11,7 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-use checking::CheckResult;
+use lab_check::CheckResult;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 

@@ -40,18 +40,18 @@ use std::{
 
 pub use autograder::{LinuxPackage, github_workflow, gradescope_autograder};
 pub use checker::Checker;
-use checking::{CheckResult, OnStatus, Status};
 pub use class::{Class, HAND_INS_INDEX, Layout};
 pub use files::is_clutter;
 use folder::{LearnerFolder, text::decode};
 pub use gradescope::gradescope_results;
 pub use journal::Journal;
+use lab_check::{CheckResult, OnStatus, Status};
 pub use names::name_key;
+use node_tester::translate;
 pub use reports::{gradebook, junit};
 pub use row::Row;
 pub use rubric::Rubric;
 pub use term::{GradedAssignment, Term};
-use tester::translate;
 pub use worksheet::{Filled, Worksheet};
 pub use zip::ZipWriter;
 

@@ -3,7 +3,7 @@
 //! Anybody can write any name there, so the comment never changes the score of somebody's own program.
 
 use folder::text::decode;
-use tester::{language::Language, translate};
+use node_tester::{language::Language, translate};
 
 use crate::{
     Layout, Row,

@@ -11,8 +11,8 @@ use folder::{
     text::{decode, decode_utf16, imported_words},
 };
 use labs::{CodeLanguage, Version};
-use runner::{Toolchain, go};
-use tester::{language::Language, translate};
+use node_tester::{language::Language, translate};
+use process_runner::{Toolchain, go};
 
 use crate::{
     files::{Files, extension},

@@ -2,7 +2,7 @@
 
 use folder::Assignment;
 use labs::{CodeLanguage, Lab, Version};
-use tester::language::Language;
+use node_tester::language::Language;
 
 use crate::score::Origin;
 

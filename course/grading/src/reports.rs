@@ -1,6 +1,6 @@
 //! Writes the results of checks as a gradebook (`--csv`) and as a JUnit report (`--junit`).
 
-use checking::CheckResult;
+use lab_check::CheckResult;
 use projects::{Project, StageVerdict};
 
 use crate::{Row, Rubric, TextRules, csv, row::Outcome};
@@ -204,9 +204,9 @@ pub(crate) fn escape_xml(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use checking::{CheckResult, FirstFailure, SceneCounts};
+    use lab_check::{CheckResult, FirstFailure, SceneCounts};
     use labs::Plan;
-    use tester::language::Language;
+    use node_tester::language::Language;
 
     use super::{Row, TextRules, test_cases, text_cell};
 

@@ -1,7 +1,7 @@
 //! [`Row`]: the result for one submission. The JSON, the gradebook and the JUnit report are all made from it.
 
-use checking::{CheckResult, FirstFailure};
 use folder::Assignment;
+use lab_check::{CheckResult, FirstFailure};
 use serde::Serialize;
 
 use crate::{Layout, names::without_lab};

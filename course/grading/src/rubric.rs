@@ -2,8 +2,8 @@
 
 use folder::Assignment;
 use labs::Plan;
+use node_tester::language::Language;
 use projects::Project;
-use tester::language::Language;
 
 /// What gives points.
 #[derive(Clone, Debug)]

@@ -2,10 +2,10 @@
 
 use std::sync::{Mutex, PoisonError};
 
-use checking::{Check, CheckResult};
 use folder::{Assignment, Sources};
+use lab_check::{Check, CheckResult};
 use labs::{CodeLanguage, Plan, Version};
-use tester::{language::Language, scenes::Scene, translate};
+use node_tester::{language::Language, scenes::Scene, translate};
 
 use crate::{Row, Rubric};
 
@@ -147,7 +147,7 @@ fn points(result: &CheckResult, plan: &Plan, passed_by_starter: &[&str]) -> Opti
 
 #[cfg(test)]
 mod tests {
-    use checking::{FirstFailure, SceneCounts};
+    use lab_check::{FirstFailure, SceneCounts};
     use labs::Lab;
 
     use super::{

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tester::{language::Language, translate};
+use node_tester::{language::Language, translate};
 
 use crate::{
     Layout, Row, TextRules,

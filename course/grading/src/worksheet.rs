@@ -7,7 +7,7 @@
 //! Both find the header in the first line, and a student by the number that is also in the name of the submission.
 
 use folder::{Assignment, text::decode};
-use tester::{language::Language, translate};
+use node_tester::{language::Language, translate};
 
 use crate::{
     Class, Layout, Row, TextRules,
@@ -421,7 +421,7 @@ fn hundredths(text: &str) -> Option<(usize, char)> {
 
 #[cfg(test)]
 mod tests {
-    use checking::{CheckResult, FirstFailure};
+    use lab_check::{CheckResult, FirstFailure};
 
     use super::{Assignment, Author, Filled, Language, Layout, Row, TextRules, Worksheet, csv};
 

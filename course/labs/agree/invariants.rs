@@ -3,8 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
-use tester::{
+use node_tester::{
     SECOND_NS,
     explain::format_body,
     message::Message,
@@ -12,6 +11,7 @@ use tester::{
     translate, violation,
     workloads::replies::show,
 };
+use serde_json::Value;
 
 use super::{DURABLE_DECISION, NOT_ALONE, ONE_DECISION, PROPOSED_VALUE};
 use crate::shared::requests::{Request, Requests, explain_loss, is_from_client};

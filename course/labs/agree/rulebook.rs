@@ -4,7 +4,7 @@ mod invariants;
 mod scenes;
 mod workload;
 
-use tester::{rulebook::Rulebook, rules};
+use node_tester::{rulebook::Rulebook, rules};
 
 pub(crate) const RULEBOOK: Rulebook = Rulebook {
     lab: "agree",

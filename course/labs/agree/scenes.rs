@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::json;
-use tester::{
+use node_tester::{
     scenes::{Stage, Stop},
     tell,
 };
+use serde_json::json;
 
 /// A client waits a little longer than a node may take.
 const TIMEOUT_MS: u64 = 3050;

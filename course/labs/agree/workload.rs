@@ -6,8 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kernel::Rng;
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     SECOND_NS,
     action::{ActionKind, Links},
     history::Operation,
@@ -20,6 +19,7 @@ use tester::{
         shared_rules::violation,
     },
 };
+use serde_json::{Value, json};
 
 use super::{MAJORITY_DECIDES, invariants::Decisions};
 

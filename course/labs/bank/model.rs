@@ -3,8 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Map, Value, json};
-use tester::{
+use node_tester::{
     message::Message,
     rulebook::{Model, Moment, RuleViolation, Setting},
     translate, violation,
@@ -13,6 +12,7 @@ use tester::{
         shared_rules::REPLY,
     },
 };
+use serde_json::{Map, Value, json};
 
 use crate::{
     registry::shop::invariants::parse_decision,

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     message::Message,
     scenes::{Move, Peers, Play, SceneFault, Stop},
     tell,
 };
+use serde_json::{Value, json};
 
 use super::model::Bank;
 use crate::shared::{

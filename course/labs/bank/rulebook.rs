@@ -4,7 +4,7 @@ pub(crate) mod model;
 pub(crate) mod peers;
 pub(crate) mod scenes;
 
-use tester::{rulebook::Rulebook, scenes::Generator};
+use node_tester::{rulebook::Rulebook, scenes::Generator};
 
 use crate::{registry::shop, shared::workshop};
 

@@ -1,10 +1,10 @@
 //! The scenes of the lab `bank`.
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     scenes::{Stage, Stop},
     tell, translate,
 };
+use serde_json::{Value, json};
 
 use crate::shared::workshop::{PEER, REPLY_MS};
 

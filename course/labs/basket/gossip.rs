@@ -10,7 +10,7 @@ use std::{
     hash::{DefaultHasher, Hash, Hasher},
 };
 
-use tester::{
+use node_tester::{
     MILLISECOND_NS,
     message::Message,
     rulebook::{Moment, RuleViolation},

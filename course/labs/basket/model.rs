@@ -5,12 +5,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
-use tester::{
+use node_tester::{
     message::{Message, code},
     rulebook::{Model, Moment, RuleViolation, Setting},
     translate, violation,
 };
+use serde_json::Value;
 
 use super::{
     INVENTED, LOST, OWN_CHANGES, RETURNED,

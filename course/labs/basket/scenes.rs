@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
+use node_tester::{MILLISECOND_NS, message::Message, scenes::Stop, tell, translate};
 use serde_json::json;
-use tester::{MILLISECOND_NS, message::Message, scenes::Stop, tell, translate};
 
 use super::{
     gossip::{PERIOD_MS, fingerprint},

@@ -6,8 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kernel::Rng;
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     action::ActionKind,
     history::Operation,
     options::Options,
@@ -19,6 +18,7 @@ use tester::{
         replies::{FieldType, ReplyFields, items, reply, show},
     },
 };
+use serde_json::{Value, json};
 
 use super::{ALWAYS_ANSWERS, DISAGREE, model::Baskets};
 use crate::shared::store::{broken, check_final_requests, timeout_ns};

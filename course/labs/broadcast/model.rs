@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
-use tester::{
+use node_tester::{
     MILLISECOND_NS, SECOND_NS,
     explain::format_body,
     message::Message,
@@ -11,6 +10,7 @@ use tester::{
     translate, violation,
     workloads::replies::items,
 };
+use serde_json::Value;
 
 use super::{CONFIRM, GOSSIP_ENDS, INVENTED_VALUE, LOST_VALUE};
 use crate::shared::{

@@ -1,10 +1,10 @@
 //! Generated scenes of `broadcast`: the lab plays the clients, and from one to four neighbours.
 
-use serde_json::{Map, Value, json};
-use tester::{
+use node_tester::{
     message::Message,
     scenes::{Link, Move, Peers, Play, SceneFault, Stop},
 };
+use serde_json::{Map, Value, json};
 
 use crate::shared::clients::{Clients, WithClients, pick_recent};
 

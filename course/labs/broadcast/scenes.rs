@@ -1,7 +1,7 @@
 //! The scenes of the lab `broadcast`. The node is the only link between its two neighbours.
 
+use node_tester::{message::Message, scenes::Stop, tell, translate, workloads::replies::items};
 use serde_json::json;
-use tester::{message::Message, scenes::Stop, tell, translate, workloads::replies::items};
 
 use crate::shared::chat::cluster::Cluster;
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tester::{
+use node_tester::{
     message::Message,
     rulebook::{Model, Moment, RuleViolation},
     violation,

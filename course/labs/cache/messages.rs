@@ -1,13 +1,13 @@
 //! The messages of the lab, and the length of a lease.
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     MILLISECOND_NS,
     explain::format_body,
     message::Message,
     rulebook::{Moment, RuleViolation},
     violation,
 };
+use serde_json::{Value, json};
 
 use crate::shared::{requests::text, store::FORMAT};
 

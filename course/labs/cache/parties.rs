@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     explain::format_body,
     fail,
     message::Message,
     scenes::{Link, Stage, Stop},
     tell, translate,
 };
+use serde_json::{Value, json};
 
 use super::{
     SERVE,

@@ -1,12 +1,12 @@
 //! The random steps of generated scenes, in which the node is the store or a cache.
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     MILLISECOND_NS,
     message::Message,
     scenes::{Link, Move, Peers, Play, SceneFault, Stop},
     tell,
 };
+use serde_json::{Value, json};
 
 use super::{
     messages::{KEYS, LEASE_MS, STORE, elapsed_ms, request},

@@ -8,7 +8,7 @@ mod scenes;
 mod store_model;
 mod workload;
 
-use tester::{rulebook::Rulebook, rules, scenes::Generator};
+use node_tester::{rulebook::Rulebook, rules, scenes::Generator};
 
 pub(crate) const RULEBOOK: Rulebook = Rulebook {
     lab: "cache",

@@ -1,11 +1,11 @@
 //! The node under test is first the cache n1, and in the last scenes the store n0.
 
-use serde_json::json;
-use tester::{
+use node_tester::{
     fail,
     scenes::{Link, Stage, Stop},
     tell,
 };
+use serde_json::json;
 
 use super::{
     RETRY,

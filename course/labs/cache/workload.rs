@@ -1,8 +1,7 @@
 //! `cache`: clients write at the store, and read at every node. No read may miss a write that was confirmed before it.
 
 use kernel::Rng;
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     history::Operation,
     options::Options,
     scenes::request::show,
@@ -13,6 +12,7 @@ use tester::{
         replies::{ReplyFields, reply},
     },
 };
+use serde_json::{Value, json};
 
 use super::{
     FRESH,

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
-use tester::{
+use node_tester::{
     message::{Message, abbreviate},
     rulebook::{Model, Moment, RuleViolation},
     violation,
     workloads::replies::items,
 };
+use serde_json::Value;
 
 use super::{CAUSAL, INVENTED_VALUE, REPEATED};
 use crate::shared::{

@@ -2,7 +2,7 @@
 
 use std::mem;
 
-use tester::{
+use node_tester::{
     message::Message,
     scenes::{Move, Peers, Play, SceneFault, Stop},
     tell,

@@ -6,7 +6,7 @@ pub(crate) mod scenes;
 pub(crate) mod thread;
 pub(crate) mod workload;
 
-use tester::{rulebook::Rulebook, rules, scenes::Generator};
+use node_tester::{rulebook::Rulebook, rules, scenes::Generator};
 
 use crate::shared::chat;
 

@@ -1,6 +1,6 @@
 //! The scenes of the lab `causal-order`.
 
-use tester::scenes::{Stage, Stop};
+use node_tester::scenes::{Stage, Stop};
 
 use super::thread::Thread;
 

@@ -5,8 +5,7 @@
 
 use std::{collections::BTreeSet, mem};
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     explain::format_body,
     fail,
     message::{Message, abbreviate},
@@ -14,6 +13,7 @@ use tester::{
     tell, translate,
     workloads::replies::items,
 };
+use serde_json::{Value, json};
 
 use super::MISSING;
 use crate::shared::chat::cluster::REPLY_MS;

@@ -3,8 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kernel::Rng;
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     history::Operation,
     options::Options,
     translate,
@@ -15,6 +14,7 @@ use tester::{
         shared_rules::violation,
     },
 };
+use serde_json::{Value, json};
 
 use super::{MISSING, invariants::Reads};
 use crate::shared::store::check_final_requests;

@@ -9,13 +9,13 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::json;
-use tester::{
+use node_tester::{
     fail,
     message::node_name,
     scenes::{Link, Stop},
     tell,
 };
+use serde_json::json;
 
 use super::{
     FEW_CONTACTS, FEW_HOPS,

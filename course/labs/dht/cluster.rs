@@ -5,14 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     explain::format_body,
     fail,
     message::{Message, code},
     scenes::{Stage, Stop},
     tell, translate,
 };
+use serde_json::{Value, json};
 
 use super::{
     JOIN, OWNER,

@@ -1,11 +1,11 @@
 //! [`Place`]: the arc of a node, and the rules of the handovers that shorten it. A handover counts from its reply on.
 
-use serde_json::Value;
-use tester::{
+use node_tester::{
     message::code,
     rulebook::{Moment, Rule, RuleViolation},
     translate, violation,
 };
+use serde_json::Value;
 
 use super::{
     FEW_MOVES, HANDOVER, OWNER,

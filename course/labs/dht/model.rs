@@ -7,13 +7,13 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
-use tester::{
+use node_tester::{
     SECOND_NS,
     message::{Message, code},
     rulebook::{Model, Moment, Rule, RuleViolation},
     violation,
 };
+use serde_json::Value;
 
 use super::{
     FORWARD, JOIN, LATEST_VALUE, OWNER, STRANGER,

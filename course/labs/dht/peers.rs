@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     message::Message,
     scenes::{Link, Move, Peers, Play, SceneFault, Stop},
 };
+use serde_json::{Value, json};
 
 use super::{
     cluster::{CLIENT, JOIN_MS, Mishap, REPLY_MS, Ring},

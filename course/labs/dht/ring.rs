@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     language::Language,
     translate,
     workloads::replies::{integer, items},
 };
+use serde_json::{Value, json};
 
 pub(super) const RING_SIZE: u64 = 1024;
 

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
-use tester::{
+use node_tester::{
     message::{Message, code},
     rulebook::{Moment, RuleViolation},
     violation,
 };
+use serde_json::Value;
 
 use super::{FORWARD, ring::Contact};
 use crate::shared::requests::{PROMPT_NS, Request, error_code, text};

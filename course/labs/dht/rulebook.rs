@@ -11,7 +11,7 @@ mod scenes;
 mod values;
 mod workload;
 
-use tester::{rulebook::Rulebook, rules, scenes::Generator};
+use node_tester::{rulebook::Rulebook, rules, scenes::Generator};
 
 use crate::shared::store;
 

@@ -1,10 +1,10 @@
 //! The written scenes of the lab `dht`, in the order of the starter's tasks.
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     scenes::{Link, Stage, Stop},
     tell,
 };
+use serde_json::{Value, json};
 
 use super::{
     budgets::{growing_ring, late_growth, sixteen_nodes},

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
-use tester::{
+use node_tester::{
     rulebook::{Moment, Rule, RuleViolation},
     violation,
     workloads::replies::show,
 };
+use serde_json::Value;
 
 use super::ring::Items;
 

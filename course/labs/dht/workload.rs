@@ -6,8 +6,7 @@
 use std::collections::BTreeMap;
 
 use kernel::Rng;
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     history::Operation,
     message::{Message, node_name},
     options::Options,
@@ -17,6 +16,7 @@ use tester::{
         replies::{FieldType, ReplyFields},
     },
 };
+use serde_json::{Value, json};
 
 use super::ring::{Contact, RING_SIZE};
 use crate::shared::store::{check_final_requests, is_answered, timeout_ns};

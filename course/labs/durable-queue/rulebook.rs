@@ -2,7 +2,7 @@
 
 mod scenes;
 
-use tester::{rulebook::Rulebook, scenes::Generator};
+use node_tester::{rulebook::Rulebook, scenes::Generator};
 
 use crate::registry::work_queue::{self, peers::Users};
 

@@ -1,6 +1,6 @@
 //! Scenes in which the power fails at the moment when the queue has replied.
 
-use tester::scenes::{Stage, Stop};
+use node_tester::scenes::{Stage, Stop};
 
 use crate::registry::work_queue::workers::Workers;
 

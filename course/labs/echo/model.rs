@@ -1,7 +1,6 @@
 //! The rules of the lab `echo`, and clients that send every kind of JSON value.
 
-use serde_json::json;
-use tester::{
+use node_tester::{
     message::Message,
     rulebook::{Model, Moment, RuleViolation},
     scenes::{Move, Peers, Play, Stop},
@@ -11,6 +10,7 @@ use tester::{
         shared_rules::REPLY,
     },
 };
+use serde_json::json;
 
 use super::WRONG_ECHO;
 use crate::shared::{

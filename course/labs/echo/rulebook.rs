@@ -3,7 +3,7 @@
 mod model;
 mod scenes;
 
-use tester::{rulebook::Rulebook, rules, scenes::Generator};
+use node_tester::{rulebook::Rulebook, rules, scenes::Generator};
 
 pub(crate) const RULEBOOK: Rulebook = Rulebook {
     lab: "echo",

@@ -1,10 +1,10 @@
 //! Scenes in which a node returns what it was sent.
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     scenes::{Stage, Stop, request::Request},
     tell,
 };
+use serde_json::{Value, json};
 
 scenes! {
     on Stage;

@@ -10,14 +10,14 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
-use tester::{
+use node_tester::{
     SECOND_NS,
     message::{Message, code},
     rulebook::{Model, Moment, RuleViolation},
     translate, violation,
     workloads::replies::{integer, show},
 };
+use serde_json::Value;
 
 use super::{
     FOLLOW, HEARTBEAT, KEEP, NEXT_EPOCH, WRITE,

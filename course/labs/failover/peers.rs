@@ -1,11 +1,11 @@
 //! Generated scenes of `failover`: the peers take over, write and step down, on a network that loses and delays.
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     message::{Message, code},
     scenes::{Link, Move, Peers, Play, SceneFault, Stop},
     tell,
 };
+use serde_json::{Value, json};
 
 use super::{
     model::Replica,

@@ -7,7 +7,7 @@ pub(crate) mod state;
 pub(crate) mod timers;
 pub(crate) mod workload;
 
-use tester::{rulebook::Rulebook, rules, scenes::Generator};
+use node_tester::{rulebook::Rulebook, rules, scenes::Generator};
 
 use crate::shared::store;
 

@@ -1,12 +1,12 @@
 //! Heartbeats and elections. The node under test is the first leader n0, or its follower n1.
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     explain::format_body,
     message::Message,
     scenes::{Stage, Stop},
     tell,
 };
+use serde_json::{Value, json};
 
 use super::state::State;
 use crate::shared::store::cluster::{Peers, TIMEOUT_MS, read, write};

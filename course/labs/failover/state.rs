@@ -1,7 +1,7 @@
 //! [`State`]: all that a node of the lab `failover` stores, and that a heartbeat carries.
 
+use node_tester::{language::Language, translate, workloads::replies::integer};
 use serde_json::{Map, Value, json};
-use tester::{language::Language, translate, workloads::replies::integer};
 
 #[derive(Clone, PartialEq, Eq)]
 pub(super) struct State {

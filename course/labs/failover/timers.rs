@@ -1,6 +1,6 @@
 //! [`Timers`]: when a node of the lab `failover` must send heartbeats, and when it may and must take over.
 
-use tester::{
+use node_tester::{
     MILLISECOND_NS, SECOND_NS,
     rulebook::{Moment, RuleViolation},
     violation,

@@ -3,8 +3,7 @@
 //! A failover may lose confirmed writes, so only a write after the last fault must be found again.
 
 use kernel::Rng;
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     action::{ActionKind, NodeAction},
     explain::format_body,
     history::Operation,
@@ -17,6 +16,7 @@ use tester::{
         replies::{ReplyFields, reply},
     },
 };
+use serde_json::{Value, json};
 
 use super::{DISAGREE, scenes::who_leads};
 use crate::shared::store::{

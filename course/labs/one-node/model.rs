@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     explain::format_body,
     message::{Message, code},
     rulebook::{Model, Moment, RuleViolation},
     violation,
 };
+use serde_json::{Value, json};
 
 use super::{ATOMIC, CAS, DURABLE_READ, DURABLE_WRITE, LATEST};
 use crate::shared::{

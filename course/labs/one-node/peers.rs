@@ -1,12 +1,12 @@
 //! The clients of a store in generated scenes. Many requests arrive during the flush of a change of their key.
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     message::Message,
     scenes::{Move, Peers, Play, SceneFault, Stop},
     tell,
     workloads::replies::items,
 };
+use serde_json::{Value, json};
 
 use crate::shared::clients::{Clients, WithClients, pick_recent};
 

@@ -4,7 +4,7 @@ pub(crate) mod model;
 pub(crate) mod peers;
 pub(crate) mod scenes;
 
-use tester::{rulebook::Rulebook, rules, scenes::Generator};
+use node_tester::{rulebook::Rulebook, rules, scenes::Generator};
 
 use crate::shared::store;
 

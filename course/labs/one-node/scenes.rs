@@ -1,7 +1,7 @@
 //! A store on one node: compare-and-set, and replies that a power cut cannot make untrue.
 
+use node_tester::{message::Message, scenes::Stop};
 use serde_json::{Value, json};
-use tester::{message::Message, scenes::Stop};
 
 use crate::shared::store::cluster::{read, write};
 

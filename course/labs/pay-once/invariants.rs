@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use tester::{
+use node_tester::{
     message::Message,
     rulebook::{Model, Moment, RuleViolation},
     violation,

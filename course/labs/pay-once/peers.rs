@@ -1,11 +1,11 @@
 //! The clients of an account in generated scenes: new payments, and copies at once, much later, or after very many.
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     message::Message,
     scenes::{Move, Peers, Play, SceneFault, Stop},
     tell,
 };
+use serde_json::{Value, json};
 
 use super::INITIAL_BALANCE;
 use crate::shared::clients::{Clients, WithClients, new_name};

@@ -5,7 +5,7 @@ mod peers;
 mod scenes;
 mod workload;
 
-use tester::{rulebook::Rulebook, rules, scenes::Generator};
+use node_tester::{rulebook::Rulebook, rules, scenes::Generator};
 
 /// The balance before the first payment. It may become negative.
 const INITIAL_BALANCE: i64 = 1000;

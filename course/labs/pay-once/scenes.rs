@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     scenes::{
         Stage, Stop,
         request::{Request, wait_until},
     },
     tell,
 };
+use serde_json::{Value, json};
 
 use super::INITIAL_BALANCE;
 

@@ -1,8 +1,7 @@
 //! `pay-once`: clients repeat their payments, and an account must charge each of them once.
 
 use kernel::Rng;
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     history::Operation,
     options::Options,
     verdict::Verdict,
@@ -11,6 +10,7 @@ use tester::{
         shared_rules::check_all_answered,
     },
 };
+use serde_json::{Value, json};
 
 use super::invariants::Account;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tester::{
+use node_tester::{
     message::{Message, code},
     rulebook::{Model, Moment, RuleViolation},
     violation,

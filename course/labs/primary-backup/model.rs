@@ -6,14 +6,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
-use tester::{
+use node_tester::{
     MILLISECOND_NS, SECOND_NS,
     explain::format_body,
     message::{Message, code},
     rulebook::{Model, Moment, RuleViolation},
     violation,
 };
+use serde_json::Value;
 
 use super::{ACKNOWLEDGE, APPLIED, CONFIRM, COPY, LOST_WRITE, ORDER, RESEND};
 use crate::shared::{

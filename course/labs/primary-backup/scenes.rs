@@ -5,12 +5,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     message::Message,
     scenes::{Stage, Stop},
     tell, translate,
 };
+use serde_json::{Value, json};
 
 use crate::shared::store::cluster::{Peers, TIMEOUT_MS, read, tell_reply, write};
 

@@ -5,12 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use checker::{
+use history_checker::{
     Consistency, ConsistencyReport, Event, EventKind, History, Limits, OpInput, OpOutput, Process,
 };
 use kernel::Rng;
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     action::{ActionKind, NodeAction},
     history::Operation,
     options::Options,
@@ -21,6 +20,7 @@ use tester::{
         replies::{ReplyFields, Status, reply, show, status},
     },
 };
+use serde_json::{Value, json};
 
 use super::{DISAGREE, LOST_WRITE, invariants::Writes};
 use crate::shared::store::{broken, check_final_requests, is_answered, timeout_ns};

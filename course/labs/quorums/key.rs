@@ -5,12 +5,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
-use tester::{
+use node_tester::{
     message::code,
     rulebook::{Moment, RuleViolation},
     translate, violation,
 };
+use serde_json::Value;
 
 use super::{
     DURABLE_SET, HIGHER_VERSION, KEEP_NEWEST, READ_QUORUM, SAME_VERSION, UNIQUE_VERSION,

@@ -4,12 +4,12 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
-use tester::{
+use node_tester::{
     message::Message,
     rulebook::{Model, Moment, RuleViolation},
     workloads::replies::integer,
 };
+use serde_json::Value;
 
 use super::{
     REPLICA_ANSWERS,

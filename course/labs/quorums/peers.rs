@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     message::Message,
     scenes::{Link, Move, Peers, Play, SceneFault, Stop},
     tell,
     workloads::replies::items,
 };
+use serde_json::{Value, json};
 
 use super::replicas::{Item, require_result};
 use crate::shared::clients::{Clients, WithClients, pick_recent};

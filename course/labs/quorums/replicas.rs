@@ -5,13 +5,13 @@ use std::{
     fmt,
 };
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     explain::format_body,
     fail,
     message::{Message, abbreviate, code},
     scenes::{Stage, Stop},
 };
+use serde_json::{Value, json};
 
 use crate::shared::{
     requests::error_code,

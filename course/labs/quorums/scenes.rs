@@ -1,7 +1,7 @@
 //! A store without a leader, on three nodes. The node under test is a replica, and coordinates its clients' requests.
 
+use node_tester::{scenes::Stop, tell};
 use serde_json::{Value, json};
-use tester::{scenes::Stop, tell};
 
 use super::replicas::{Item, Link, Replicas, require_result};
 use crate::shared::store::cluster::{TIMEOUT_MS, read, write};

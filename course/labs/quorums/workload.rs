@@ -5,14 +5,14 @@
 use std::collections::BTreeMap;
 
 use kernel::Rng;
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     history::Operation,
     options::Options,
     translate,
     verdict::{Verdict, Violation},
     workloads::{CustomWorkload, Workload, WorkloadKind, lin_kv, replies::ReplyFields},
 };
+use serde_json::{Value, json};
 
 use super::MAJORITY_ANSWERS;
 use crate::shared::store::{broken, check_final_requests, is_answered, stopped_nodes, timeout_ns};

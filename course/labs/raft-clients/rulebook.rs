@@ -2,7 +2,7 @@
 
 pub(crate) mod scenes;
 
-use tester::{rulebook::Rulebook, scenes::Generator};
+use node_tester::{rulebook::Rulebook, scenes::Generator};
 
 use crate::shared::raft::{
     model::{Level, Raft},

@@ -1,7 +1,7 @@
 //! Scenes about clients: forwarding, reads and copies of requests (§8).
 
+use node_tester::{fail, scenes::Stop, tell};
 use serde_json::json;
-use tester::{fail, scenes::Stop, tell};
 
 use crate::shared::raft::{
     cluster::{

@@ -1,6 +1,6 @@
 //! Scenes in which the power fails at the moment when the node has made a promise.
 
-use tester::{scenes::Stop, tell};
+use node_tester::{scenes::Stop, tell};
 
 use crate::{
     registry::raft_log::scenes::diverge,

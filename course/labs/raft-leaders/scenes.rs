@@ -1,6 +1,6 @@
 //! Scenes about what a change of leaders must preserve (§5.4).
 
-use tester::{scenes::Stop, tell, translate};
+use node_tester::{scenes::Stop, tell, translate};
 
 use crate::shared::raft::{
     cluster::{Cluster, HEARTBEAT_MS, LONG_WAIT_MS, write},

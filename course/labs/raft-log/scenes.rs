@@ -1,6 +1,6 @@
 //! Scenes about replication (§5.3).
 
-use tester::{fail, scenes::Stop, tell};
+use node_tester::{fail, scenes::Stop, tell};
 
 use crate::shared::raft::{
     cluster::{Cluster, HEARTBEAT_MS, Leader, MANY_ENTRIES, cas, read, write},

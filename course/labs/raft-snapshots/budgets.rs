@@ -2,8 +2,8 @@
 //!
 //! The state then takes about 1,000 bytes, and each entry about 320.
 
+use node_tester::{fail, scenes::Stop};
 use serde_json::json;
-use tester::{fail, scenes::Stop};
 
 use super::{CATCH_UP_BUDGET, DISK_BUDGET};
 use crate::shared::raft::{

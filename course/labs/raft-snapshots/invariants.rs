@@ -2,12 +2,12 @@
 
 use std::cell::RefCell;
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     message::{Message, abbreviate},
     rulebook::{Model, Moment, RuleViolation},
     violation,
 };
+use serde_json::{Value, json};
 
 use super::{
     SNAPSHOT,

@@ -1,6 +1,6 @@
 //! [`CompactingRaft`]: the model of one node. It sees each snapshot as an `append`, and says so in its violations.
 
-use tester::{
+use node_tester::{
     message::Message,
     rulebook::{Model, Moment, RuleViolation},
 };

@@ -2,13 +2,13 @@
 //!
 //! Under the rulebook of an earlier lab, peers send no snapshots, and ignore those of the node.
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     language::Language,
     message::Message,
     scenes::{Play, Stage},
     translate,
 };
+use serde_json::{Value, json};
 
 use super::{invariants::SnapshotInvariants, model::CompactingRaft, store::Store};
 use crate::shared::raft::{

@@ -2,8 +2,8 @@
 //!
 //! The rounds differ in where that snapshot comes from, in what the node has applied since, and in their faults.
 
+use node_tester::{scenes::Stop, tell};
 use serde_json::{Value, json};
-use tester::{scenes::Stop, tell};
 
 use super::{
     budgets::{long_write, require_length},

@@ -23,7 +23,7 @@ mod rounds;
 mod scenes;
 mod store;
 
-use tester::{
+use node_tester::{
     rulebook::Rulebook,
     scenes::Generator,
     workloads::{CustomWorkload, WorkloadKind},
@@ -31,7 +31,7 @@ use tester::{
 
 use crate::shared::raft::{self, peers::WithDisk};
 
-tester::rules! {
+node_tester::rules! {
     SNAPSHOT = "snapshot":
         "A snapshot has the values that result from applying the log up to its `last_index`, and no further.",
         "Un instantané contient les valeurs obtenues en appliquant le journal jusqu'à son `last_index`, pas plus loin.";

@@ -1,7 +1,7 @@
 //! Scenes about log compaction and snapshots (§7).
 
+use node_tester::{disk::Disk, fail, scenes::Stop, tell, translate};
 use serde_json::json;
-use tester::{disk::Disk, fail, scenes::Stop, tell, translate};
 
 use super::{
     budgets::{await_catch_up, await_small_disk, long_write},

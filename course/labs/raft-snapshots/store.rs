@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Map, Value, json};
-use tester::{
+use node_tester::{
     message::{abbreviate, code},
     rulebook::{Moment, RuleViolation},
     violation,
 };
+use serde_json::{Map, Value, json};
 
 use super::{SESSIONS, SNAPSHOT};
 

@@ -1,6 +1,6 @@
 //! The rulebook of the lab `raft-together`. It has no rules or scenes of its own.
 
-use tester::rulebook::Rulebook;
+use node_tester::rulebook::Rulebook;
 
 use crate::registry::raft_clients;
 

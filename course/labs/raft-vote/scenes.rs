@@ -1,6 +1,6 @@
 //! Scenes about elections (§5.2). All logs are empty.
 
-use tester::{MILLISECOND_NS, fail, scenes::Stop, tell};
+use node_tester::{MILLISECOND_NS, fail, scenes::Stop, tell};
 
 use crate::shared::raft::{
     cluster::{Cluster, HEARTBEAT_MS, LONG_WAIT_MS, Leader},

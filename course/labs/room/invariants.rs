@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
-use tester::{
+use node_tester::{
     SECOND_NS,
     explain::format_body,
     message::Message,
@@ -11,6 +10,7 @@ use tester::{
     violation,
     workloads::replies::{items, show},
 };
+use serde_json::Value;
 
 use super::{IN_ORDER, INVENTED_VALUE, ONE_NUMBER, PRESENCE, WITHHELD};
 use crate::shared::requests::{Request, Requests};

@@ -3,14 +3,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
-use tester::{
+use node_tester::{
     MILLISECOND_NS, SECOND_NS,
     message::Message,
     rulebook::{Model, Moment, RuleViolation},
     violation,
     workloads::replies::items,
 };
+use serde_json::Value;
 
 use super::{ONE_NUMBER, PRESENCE, REPORT, invariants::SEQUENCER};
 use crate::shared::{

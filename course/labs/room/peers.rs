@@ -3,13 +3,13 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     SECOND_NS, fail,
     message::Message,
     scenes::{Link, Move, Peers, Play, SceneFault, Stage, Stop},
     tell,
 };
+use serde_json::{Value, json};
 
 use super::{
     WITHHELD,

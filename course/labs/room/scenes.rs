@@ -1,7 +1,7 @@
 //! The lab `room`. The program is the sequencer n0 in the first scene, and n1 in the others.
 
+use node_tester::{message::Message, scenes::Stop, tell, translate};
 use serde_json::{Value, json};
-use tester::{message::Message, scenes::Stop, tell, translate};
 
 use super::peers::expect_delivery;
 use crate::shared::chat::cluster::Cluster;

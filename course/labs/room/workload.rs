@@ -5,8 +5,7 @@
 //! and the pushes.
 
 use kernel::Rng;
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     SECOND_NS,
     history::Operation,
     options::Options,
@@ -16,6 +15,7 @@ use tester::{
         replies::{FieldType, ReplyFields, reply},
     },
 };
+use serde_json::{Value, json};
 
 use super::invariants::Room;
 use crate::shared::store::check_final_requests;

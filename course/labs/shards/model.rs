@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     explain::format_body,
     message::{Message, code},
     rulebook::{Model, Moment, RuleViolation},
     violation,
     workloads::replies::items,
 };
+use serde_json::{Value, json};
 
 use super::FORWARD;
 use crate::{

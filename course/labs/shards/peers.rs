@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     message::Message,
     scenes::{Move, Peers, Play, SceneFault, Stop},
     tell,
     workloads::replies::items,
 };
+use serde_json::{Value, json};
 
 use super::{model::Shard, placement::SAMPLE_COUNT};
 use crate::{

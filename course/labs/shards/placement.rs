@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     message::Message,
     rulebook::{Model, Moment, RuleViolation},
     violation,
     workloads::replies::{items, show},
 };
+use serde_json::{Value, json};
 
 use super::{BALANCE, FEW_MOVES, SAME_OWNER};
 use crate::shared::requests::{Request, Requests};

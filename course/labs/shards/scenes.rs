@@ -1,11 +1,11 @@
 //! A store whose keys are divided among the nodes: where keys are placed, and that requests go there.
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     message::{Message, node_name},
     scenes::Stop,
     tell,
 };
+use serde_json::{Value, json};
 
 use super::placement::KEY_COUNT;
 use crate::shared::store::cluster::{TIMEOUT_MS, read, write};

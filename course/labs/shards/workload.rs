@@ -5,8 +5,7 @@
 use std::collections::BTreeMap;
 
 use kernel::Rng;
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     history::Operation,
     message::node_name,
     options::Options,
@@ -18,6 +17,7 @@ use tester::{
         replies::{FieldType, ReplyFields, reply},
     },
 };
+use serde_json::{Value, json};
 
 use super::{UNAVAILABLE, placement::Placement};
 use crate::shared::store::{broken, check_final_requests, is_answered, stopped_nodes, timeout_ns};

@@ -3,8 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     explain::format_body,
     message::Message,
     rulebook::{Model, Moment, RuleViolation, Setting},
@@ -14,6 +13,7 @@ use tester::{
         shared_rules::REPLY,
     },
 };
+use serde_json::{Value, json};
 
 use super::model::Shop;
 use crate::{

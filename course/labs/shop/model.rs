@@ -3,8 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
-use tester::{
+use node_tester::{
     MILLISECOND_NS, SECOND_NS,
     explain::format_body,
     message::{Message, code},
@@ -12,6 +11,7 @@ use tester::{
     translate, violation,
     workloads::{replies::items, shared_rules::REPLY},
 };
+use serde_json::Value;
 
 use crate::shared::{
     requests::{PROMPT_NS, Request, Requests, SLACK_NS, error_code, explain_loss, text},

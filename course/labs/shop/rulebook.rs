@@ -6,7 +6,7 @@ pub(crate) mod peers;
 pub(crate) mod scenes;
 pub(crate) mod workload;
 
-use tester::{rulebook::Rulebook, scenes::Generator};
+use node_tester::{rulebook::Rulebook, scenes::Generator};
 
 use crate::shared::workshop;
 

@@ -1,11 +1,11 @@
 //! The scenes of the lab `shop`. A shop may ask the bank as often as it likes, and may cancel a payment by itself.
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     message::Message,
     scenes::{Stage, Stop},
     tell, translate,
 };
+use serde_json::{Value, json};
 
 use super::model::SETTLE_MS;
 use crate::shared::workshop::{PEER, REPLY_MS};

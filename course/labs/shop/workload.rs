@@ -7,8 +7,7 @@
 use std::collections::BTreeSet;
 
 use kernel::Rng;
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     SECOND_NS,
     history::Operation,
     language::Language,
@@ -21,6 +20,7 @@ use tester::{
         shared_rules::violation,
     },
 };
+use serde_json::{Value, json};
 
 use super::invariants::{PRICE, Payments};
 use crate::shared::workshop::{CARDS, FINAL_AUDIT, ORDER_STAYS_OPEN, RECORDS_DISAGREE};
@@ -149,8 +149,8 @@ impl Workload for Shop {
 
 #[cfg(test)]
 mod tests {
+    use node_tester::history::{Moment, Operation, Outcome};
     use serde_json::{Value, json};
-    use tester::history::{Moment, Operation, Outcome};
 
     use super::{BANK, KIND, Options, SHOP, Shop, Workload};
 

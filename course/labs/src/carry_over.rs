@@ -12,7 +12,7 @@
 
 use std::ops::Range;
 
-use tester::{language::Language, translate};
+use node_tester::{language::Language, translate};
 
 use crate::{CodeLanguage, Lab, Version, outline::task};
 

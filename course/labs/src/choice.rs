@@ -5,7 +5,7 @@
 //!   main.{{py|ts}}                            the short form, on one line
 //! ```
 
-use tester::language::CodeLanguage;
+use node_tester::language::CodeLanguage;
 
 /// The mark after which the text is for all readers again.
 pub const END: &str = "{{end}}";

@@ -3,7 +3,7 @@
 //! They are translated line by line. So a program has the same line numbers in both languages, and one entry serves
 //! Python and TypeScript.
 
-use tester::language::{CodeLanguage, Language, Translated};
+use node_tester::language::{CodeLanguage, Language, Translated};
 
 use crate::{FolderError, LabFolder, document::Field, fill_numbers};
 

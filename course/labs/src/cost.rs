@@ -4,8 +4,8 @@
 //! to date, so that a check does not have to run our solution. A short starter has the code of later labs too, so it is
 //! compared with its own solution.
 
+use node_tester::{MILLISECOND_NS, SECOND_NS, cost::Cost, language::Language, translate};
 use serde_json::{Value, json};
-use tester::{MILLISECOND_NS, SECOND_NS, cost::Cost, language::Language, translate};
 
 use crate::{FolderError, Grade, LabFolder, document::Table};
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tester::{blame::shorten, translate};
+use node_tester::{blame::shorten, translate};
 
 use crate::{Grade, Version};
 

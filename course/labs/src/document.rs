@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use tester::language::Translated;
+use node_tester::language::Translated;
 use toml::{
     Spanned,
     de::{DeTable, DeValue},

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tester::language::{CodeLanguage, Language};
+use node_tester::language::{CodeLanguage, Language};
 
 use crate::{Lab, Version};
 

@@ -15,7 +15,7 @@ use std::{
     ops::RangeInclusive,
 };
 
-use tester::{
+use node_tester::{
     cost::Cost,
     language::Language,
     options::Options,
@@ -474,7 +474,7 @@ impl Place {
 
 #[cfg(test)]
 mod tests {
-    use tester::{
+    use node_tester::{
         language::Language,
         rulebook::Rule,
         scenes::{Outcome, Stop},

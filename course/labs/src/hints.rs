@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use tester::language::Translated;
+use node_tester::language::Translated;
 
 use crate::{
     FolderError, Lab,

@@ -1,6 +1,6 @@
 //! [`Lab`]: one step of the course, or a teacher's own.
 
-use tester::{
+use node_tester::{
     language::{Language, Translated},
     options::Options,
     scenes::Scene,

@@ -1,6 +1,6 @@
 //! Reads a [`Lab`] from its folder. `README.md` describes the keys of the manifest.
 
-use tester::{
+use node_tester::{
     language::{Language, Translated},
     scenes::Scene,
 };

@@ -21,7 +21,7 @@
 //!   # </optional raft-snapshots>
 //! ```
 
-use tester::language::Language;
+use node_tester::language::Language;
 
 /// The beginning of a mark that only the short starter of a lab heeds.
 pub(crate) const SHORT: &str = "short ";
@@ -167,7 +167,7 @@ pub(crate) fn render(
 
 #[cfg(test)]
 mod tests {
-    use tester::language::Language;
+    use node_tester::language::Language;
 
     use super::Region;
 

@@ -3,7 +3,7 @@
 //! A teacher's lab may borrow a few scenes for another task. So a model judges only what its own lab has too: the same
 //! scenes, and runs of the same kind.
 
-use tester::{options::Options, scenes::Scene};
+use node_tester::{options::Options, scenes::Scene};
 
 use crate::{
     Lab,

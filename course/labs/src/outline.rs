@@ -1,7 +1,7 @@
 //! The starter in Go of a lab that has no solution in Go: an empty handler for each type of message that its starter in
 //! another language handles. `course/library/outline.go` is the template.
 
-use tester::{
+use node_tester::{
     language::{CodeLanguage, Language},
     translate,
 };

@@ -13,8 +13,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     MILLISECOND_NS, advice, blame,
     language::Language,
     message::{LAB, Message},
@@ -22,6 +21,7 @@ use tester::{
     translate,
     turn::{Clock, Misbehaviour, Nodes, Output},
 };
+use serde_json::{Value, json};
 
 use crate::CodeLanguage;
 
@@ -31,7 +31,8 @@ const LOG_END_LINES: usize = 10;
 const TURN_LINES_MAX: usize = 30;
 const ERROR_LINES_MAX: usize = 5;
 const FRAMES_MAX: usize = 4;
-const PYTHON_COVERAGE: &str = include_str!("../../runner/shims/python/archipel_shim/coverage.py");
+const PYTHON_COVERAGE: &str =
+    include_str!("../../../black-box/process-runner/shims/python/archipel_shim/coverage.py");
 
 /// Sends a request to the page, and waits for its response.
 pub type CallPage = fn(&str) -> String;

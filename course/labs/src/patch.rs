@@ -1,7 +1,7 @@
 //! Programs that differ from a lab's solution in Python by a few edits: the wrong ones of `mistakes.toml`, and the
 //! correct ones of `alternatives.toml`.
 
-use tester::language::Language;
+use node_tester::language::Language;
 
 use crate::{
     CodeLanguage, Failure, FolderError, Lab, LabFolder, Version,

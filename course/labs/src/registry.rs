@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeSet, sync::LazyLock};
 
-use tester::{rulebook::Rulebook, scenes::Scene, workloads::WorkloadKind};
+use node_tester::{rulebook::Rulebook, scenes::Scene, workloads::WorkloadKind};
 
 use crate::{Lab, labs};
 
@@ -103,7 +103,7 @@ impl Suite {
 mod tests {
     use std::collections::BTreeMap;
 
-    use tester::{
+    use node_tester::{
         options::Options,
         verdict::Verdict,
         workloads::{self, shared_rules::REPLY},

@@ -9,8 +9,7 @@
 
 use std::sync::Arc;
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     language::Language,
     options::Options,
     playback::LabResponder,
@@ -18,6 +17,7 @@ use tester::{
     run::Run,
     shrink::{attempt_work_max, shrink},
 };
+use serde_json::{Value, json};
 
 use crate::{
     CodeLanguage, Grade, Lab, Plan, Seeds, Step, Version,

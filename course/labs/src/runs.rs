@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, str::FromStr, time::Duration};
 
-use tester::{
+use node_tester::{
     MILLISECOND_NS, SECOND_NS,
     action::Action,
     options::{Nemesis, Options},

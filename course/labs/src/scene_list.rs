@@ -10,7 +10,7 @@ macro_rules! scenes {
         @each $stage:ident => $argument:expr;
         $($name:literal, $node_count:literal, $script:ident: $english:literal, $french:literal;)*
     ) => {
-        pub(crate) const SCENES: &[tester::scenes::Scene] = &[$(tester::scenes::Scene {
+        pub(crate) const SCENES: &[node_tester::scenes::Scene] = &[$(node_tester::scenes::Scene {
             name: $name,
             summary: [$english, $french],
             node_count: $node_count,

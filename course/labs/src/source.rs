@@ -1,6 +1,6 @@
 //! Derives starters and solutions from a lab's `solution.py`, `.ts` and `.go`. `marks` explains how.
 
-use tester::{
+use node_tester::{
     language::{CodeLanguage, Language, Translated},
     translate,
 };

@@ -1,6 +1,6 @@
 //! The result of a check in words, for the terminal and the book's page. The caller escapes the text.
 
-use tester::{translate, turn::Misbehaviour};
+use node_tester::{translate, turn::Misbehaviour};
 
 use crate::{Failure, Grade, Place};
 

@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use tester::{
+use node_tester::{
     language::Language,
     message::Message,
     rulebook::{Model, Moment, RuleViolation, Setting},

@@ -5,8 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
-use tester::{
+use node_tester::{
     MILLISECOND_NS, SECOND_NS,
     language::Language,
     message::{Message, abbreviate, code},
@@ -14,6 +13,7 @@ use tester::{
     translate, violation,
     workloads::shared_rules::REPLY,
 };
+use serde_json::Value;
 
 use super::{
     ATTEMPTS, ATTEMPTS_MAX, DELIVER, DONE, EXPIRY, KEEP, LEASE, LEASE_MS, NEW_TOKEN, TOKEN,

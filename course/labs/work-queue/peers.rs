@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     MILLISECOND_NS, SECOND_NS,
     message::Message,
     scenes::{Move, Peers, Play, SceneFault, Stop},
     tell,
     workloads::replies::integer,
 };
+use serde_json::{Value, json};
 
 use super::{ATTEMPTS_MAX, LEASE_MS, invariants::NOTICED_NS};
 use crate::shared::clients::{Clients, WithClients, new_name, pick_recent};

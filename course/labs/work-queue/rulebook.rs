@@ -6,7 +6,7 @@ mod scenes;
 pub(crate) mod workers;
 mod workload;
 
-use tester::{rulebook::Rulebook, rules, scenes::Generator};
+use node_tester::{rulebook::Rulebook, rules, scenes::Generator};
 
 const LEASE_MS: u64 = 5000;
 const ATTEMPTS_MAX: usize = 3;

@@ -1,6 +1,6 @@
 //! Scenes in which workers die or stall.
 
-use tester::scenes::{Stage, Stop};
+use node_tester::scenes::{Stage, Stop};
 
 use super::workers::Workers;
 

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     MILLISECOND_NS,
     scenes::{
         Stage, Stop,
@@ -11,6 +10,7 @@ use tester::{
     },
     tell,
 };
+use serde_json::{Value, json};
 
 use super::{LEASE_MS, invariants::describe_reply};
 

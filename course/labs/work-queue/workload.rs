@@ -3,8 +3,7 @@
 //! In the final phase, one worker completes all that is left, and then asks for the dead letters.
 
 use kernel::Rng;
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     SECOND_NS,
     history::Operation,
     options::Options,
@@ -15,6 +14,7 @@ use tester::{
         shared_rules::check_all_answered,
     },
 };
+use serde_json::{Value, json};
 
 use super::invariants::Queue;
 

@@ -5,7 +5,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use tester::blame::shorten;
+use node_tester::blame::shorten;
 
 use crate::stage::{Node, StageRun, Step};
 

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use chaos::node_name;
+use node_tester::language::Translated;
 use serde_json::{Value, json};
-use tester::language::Translated;
 
 use super::history::{Chat, Message, beginning};
 use crate::stage::{Step, WebSocket};

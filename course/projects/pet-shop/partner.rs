@@ -2,8 +2,8 @@
 
 use std::hash::{BuildHasher, RandomState};
 
+use node_tester::{blame::shorten, language::Translated};
 use serde_json::Value;
-use tester::{blame::shorten, language::Translated};
 
 use super::{
     BANK, PAYMENT, SHOP, clients::Client, protocol::check_bank, start_pair, without_store,

@@ -6,7 +6,7 @@ mod replay;
 use std::time::{Duration, Instant};
 
 use chaos::Scenario;
-use tester::language::Translated;
+use node_tester::language::Translated;
 
 use crate::stage::{Node, StageFn, StageRun, Step, Tcp, quote};
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tester::language::Translated;
+use node_tester::language::Translated;
 
 use super::{expect_value, retry, retry_with_certainty, start_cluster};
 use crate::{

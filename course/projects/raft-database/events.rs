@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use node_tester::blame::quote;
 use serde_json::{Value, json};
-use tester::blame::quote;
 
 use super::{RESPONSE_TIMEOUT, STABLE_TIME, expect_value, terms, write};
 use crate::{

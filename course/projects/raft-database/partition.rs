@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use chaos::{Scenario, node_name};
-use tester::language::Translated;
+use node_tester::language::Translated;
 
 use super::{
     CLIENTS, LAB_TIMEOUT, RESPONSE_TIMEOUT, STABLE_TIME, expect_no_result, expect_value, retry,

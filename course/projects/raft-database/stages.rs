@@ -9,7 +9,7 @@ mod votes;
 use std::time::{Duration, Instant};
 
 use chaos::{Scenario, node_name};
-use tester::language::Translated;
+use node_tester::language::Translated;
 
 use crate::{
     key_value::{

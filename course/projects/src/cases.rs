@@ -6,9 +6,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use runner::Toolchain;
+use node_tester::language::{CodeLanguage, Language};
+use process_runner::Toolchain;
 use serde::Deserialize;
-use tester::language::{CodeLanguage, Language};
 
 use crate::{Check, Project, Server, StageResult, StageVerdict, manifest::join_lines};
 

@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use node_tester::language::Language;
 use serde::{Deserialize, Serialize};
-use tester::language::Language;
 
 use crate::{Partner, Project, Server, stage::StageRun};
 

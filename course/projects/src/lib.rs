@@ -11,7 +11,7 @@
 /// Formats a text in English and in French: `text!("{n} tasks", "{n} tâches")`.
 macro_rules! text {
     ($english:literal, $french:literal $(,)?) => {
-        ::tester::language::Translated { english: format!($english), french: format!($french) }
+        ::node_tester::language::Translated { english: format!($english), french: format!($french) }
     };
 }
 

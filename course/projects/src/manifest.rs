@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use labs::{Comments, Lab, LabFolder, MANIFEST, System};
+use node_tester::language::{CodeLanguage, Translated};
 use serde::{Deserialize, de::IgnoredAny};
-use tester::language::{CodeLanguage, Translated};
 
 use crate::{Hint, Project, ProjectStage, cases::Edit, project::Needs, stage::StageFn};
 

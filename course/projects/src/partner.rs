@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use tester::{language::Language, translate};
+use node_tester::{language::Language, translate};
 
 use crate::Server;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use labs::{Comments, Lab, System, Version};
-use tester::language::{CodeLanguage, Language, Translated};
+use node_tester::language::{CodeLanguage, Language, Translated};
 
 use crate::{cases::Edit, stage::StageFn};
 

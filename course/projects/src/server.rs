@@ -8,8 +8,8 @@ use std::{
 };
 
 use chaos::NodeConfig;
-use runner::{Program, ScratchFolder, Toolchain, stacks::Reporter};
-use tester::language::CodeLanguage;
+use node_tester::language::CodeLanguage;
+use process_runner::{Program, ScratchFolder, Toolchain, stacks::Reporter};
 
 use crate::stacks::DUMP_EXTENSION;
 

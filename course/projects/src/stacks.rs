@@ -6,12 +6,12 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use runner::stacks::request_dump;
-use tester::{
+use node_tester::{
     blame::shorten,
     language::{Language, Translated},
     translate,
 };
+use process_runner::stacks::request_dump;
 
 use crate::Server;
 

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use chaos::node_name;
-use tester::language::Translated;
+use node_tester::language::Translated;
 
 use super::{read, wait_for_value, write};
 use crate::{

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use chaos::node_name;
-use tester::blame::quote;
+use node_tester::blame::quote;
 
 use super::{
     ATTEMPTS,

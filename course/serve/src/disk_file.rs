@@ -16,7 +16,7 @@ use std::{
 
 use host_io::FileExt;
 use kernel::checksum::crc32c_of;
-use tester::{language::Language, translate};
+use node_tester::{language::Language, translate};
 
 use crate::ServeError;
 

@@ -2,11 +2,11 @@
 
 use std::io;
 
-use serde_json::json;
-use tester::{
+use node_tester::{
     disk::{self, Disk, DiskReply},
     message::Message,
 };
+use serde_json::json;
 use tokio::sync::mpsc;
 
 use crate::{ServeError, disk_file::DiskFile, router::Router};

@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use tester::{language::Language, translate, turn::Misbehaviour};
+use node_tester::{language::Language, translate, turn::Misbehaviour};
 
 /// Why a node could not start, or has stopped. It is displayed as sentences, which are not escaped.
 #[derive(Debug)]

@@ -13,12 +13,12 @@
 use std::{fmt, io};
 
 use hmac::{Hmac, KeyInit, Mac};
-use serde_json::{Value, json};
-use sha2::Sha256;
-use tester::{
+use node_tester::{
     message::{Message, abbreviate, code},
     translate,
 };
+use serde_json::{Value, json};
+use sha2::Sha256;
 use tokio::{
     io::{AsyncWriteExt, BufReader},
     net::TcpStream,

@@ -17,9 +17,9 @@ use framework::{
     ClientInfo, body::NAME_BYTES_MAX, error::ApiError, memory::MemoryPool, response::ApiResponse,
 };
 use hyper::{Method, StatusCode, header::HOST, http::request::Parts};
+use node_tester::{language::Language, message::abbreviate, translate};
 use notation::percent;
 use serde_json::{Value, json};
-use tester::{language::Language, message::abbreviate, translate};
 use tokio::{task::spawn_blocking, time::timeout};
 
 use crate::{
@@ -269,7 +269,7 @@ fn unknown_outcome(router: &Router) -> ApiError {
 
 /// The response for an error reply, by Maelstrom's code.
 fn error_of(reply: &Value, language: Language) -> ApiError {
-    let (status, code, meaning) = match tester::message::code::of(reply) {
+    let (status, code, meaning) = match node_tester::message::code::of(reply) {
         Some(0) => (
             StatusCode::GATEWAY_TIMEOUT,
             "unknown",
@@ -331,6 +331,6 @@ fn error_of(reply: &Value, language: Language) -> ApiError {
         None => format!("{meaning}."),
     };
     let error = ApiError::new(status, code, message)
-        .with(|body| body.program_code = Some(tester::message::code::of(reply).into()));
+        .with(|body| body.program_code = Some(node_tester::message::code::of(reply).into()));
     if status == StatusCode::SERVICE_UNAVAILABLE { error.retry_after(1) } else { error }
 }

@@ -41,9 +41,9 @@ use framework::{
 };
 pub use greeting::Secret;
 use labs::{Lab, Witness};
+use node_tester::{disk, language::Language, message::LAB, translate};
 pub use page::Page;
-use runner::Program;
-use tester::{disk, language::Language, message::LAB, translate};
+use process_runner::Program;
 use tokio::{
     net::TcpListener,
     sync::{mpsc, oneshot, watch},

@@ -9,8 +9,8 @@ use std::{
 };
 
 use labs::Witness;
+use node_tester::{language::Language, message::Message, rulebook::RuleViolation, translate};
 use serde_json::{Map, Value, json};
-use tester::{language::Language, message::Message, rulebook::RuleViolation, translate};
 
 pub(crate) const REPORT_INTERVAL: Duration = Duration::from_millis(500);
 /// A peer whose last report is older counts as silent.

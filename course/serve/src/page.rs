@@ -8,8 +8,8 @@ use hyper::{
     http::{HeaderValue, request::Parts},
 };
 use labs::{ProposedRequest, System};
+use node_tester::language::Language;
 use serde_json::{Value, json};
-use tester::language::Language;
 
 const PATH: &str = "/page/";
 /// No other page may embed this one, because a visitor could then be led to click on something that sends a request.

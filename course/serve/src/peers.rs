@@ -9,7 +9,7 @@ use std::{
 };
 
 use framework::{connection::set_idle_timeouts, server::next_connection};
-use tester::{message::Message, translate};
+use node_tester::{message::Message, translate};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt, BufReader, BufWriter},
     net::{TcpListener, TcpStream},

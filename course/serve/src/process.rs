@@ -8,8 +8,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use runner::{Limits, Pipes, Process, RecentLog, describe_exit};
-use tester::{
+use node_tester::{
     disk,
     language::Language,
     message::{Message, init_body},
@@ -17,6 +16,7 @@ use tester::{
     translate,
     turn::Misbehaviour,
 };
+use process_runner::{Limits, Pipes, Process, RecentLog, describe_exit};
 use tokio::{
     io::{AsyncWrite, AsyncWriteExt, BufReader},
     process::{ChildStderr, ChildStdin, ChildStdout},
@@ -244,7 +244,7 @@ async fn watch(process: &mut Process, limits: &Limits, language: Language) -> Fa
         sleep(CHECK_INTERVAL).await;
         if let Some(status) = process.exit_status() {
             let how = describe_exit(status, language);
-            return ("exit", tester::blame::ended(&how, language));
+            return ("exit", node_tester::blame::ended(&how, language));
         }
         if let Some(fault) = process.excess(limits) {
             return fault;

@@ -2,8 +2,8 @@
 
 use framework::{body::VALUE_BYTES_MAX, error::ApiError};
 use hyper::StatusCode;
+use node_tester::{language::Language, translate};
 use serde_json::Value;
-use tester::{language::Language, translate};
 
 /// A program wraps a client's value in its messages and records, and these may be only 128 levels deep.
 const DEPTH_MAX: usize = 64;

@@ -14,12 +14,12 @@ use std::{
 use bytes::Bytes;
 use framework::memory::MemoryPool;
 use message_history::{Event, MessageId, abridge};
-use serde_json::{Map, Value, json};
-use tester::{
+use node_tester::{
     language::Language,
     message::{LAB, Message, abbreviate},
     translate,
 };
+use serde_json::{Map, Value, json};
 
 use crate::{
     Secret,

@@ -19,8 +19,8 @@ use std::{
 };
 
 use message_history::{Event, MessageId, Observation, abridge};
+use node_tester::message::{LAB, Message};
 use serde_json::json;
-use tester::message::{LAB, Message};
 
 use crate::router::lock;
 

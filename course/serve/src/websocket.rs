@@ -12,8 +12,8 @@ use framework::{
 };
 use futures_util::{SinkExt, StreamExt};
 use hyper::{HeaderMap, StatusCode};
+use node_tester::message::code;
 use serde_json::{Value, json};
-use tester::message::code;
 use tokio::{
     sync::watch,
     time::{MissedTickBehavior, interval, timeout},

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-use checker::{History, chat::ChatHistory, queue::QueueHistory};
 use engine::{Counters, Finding, Observer, Simulation, Tally, Workload};
+use history_checker::{History, chat::ChatHistory, queue::QueueHistory};
 
 use crate::{
     RaftCluster, Scenario, System, SystemKind,

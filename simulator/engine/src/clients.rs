@@ -6,7 +6,7 @@ use alloc::{
     vec::Vec,
 };
 
-use checker::{HistoryError, Process};
+use history_checker::{HistoryError, Process};
 use kernel::{Bytes, ClientId, NodeId, Rng, Session};
 
 use crate::{

@@ -7,7 +7,7 @@ use alloc::{
     vec::Vec,
 };
 
-use checker::{
+use history_checker::{
     Event, EventKind, History, HistoryError, Limits, OpEnd, OpInput, OpOutput, Verdict,
     check_linearizability,
 };

@@ -3,7 +3,7 @@
 use alloc::{boxed::Box, string::String, vec::Vec};
 use core::fmt;
 
-use checker::{Counterexample, chat, queue};
+use history_checker::{Counterexample, chat, queue};
 use kernel::{EntryId, Index, NodeId, Origin, PeerId, Refusal, Term};
 
 /// A broken guarantee, with what shows it. The first line of its text is a summary.

@@ -11,7 +11,7 @@
 use alloc::{string::String, vec::Vec};
 use core::fmt::{Debug, Display};
 
-use checker::{HistoryError, Process};
+use history_checker::{HistoryError, Process};
 use kernel::{ClusterTime, NodeId, Rng};
 
 use crate::{settings::ClientSettings, violation::Violation};

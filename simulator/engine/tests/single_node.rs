@@ -285,8 +285,8 @@ impl SimulatedSystem for SingleNodeSystem {
         let mut writer = Writer::default();
         writer.put_bytes(&key);
         match &call.call {
-            checker::OpInput::Write(value) => writer.put_raw(value),
-            checker::OpInput::Read => {
+            history_checker::OpInput::Write(value) => writer.put_raw(value),
+            history_checker::OpInput::Read => {
                 let query = Some(Bytes::from(key));
                 return ClientRequest { request: Request::Read, query };
             }
@@ -299,12 +299,12 @@ impl SimulatedSystem for SingleNodeSystem {
         &self,
         call: &RegisterCall,
         response: Bytes,
-    ) -> Result<checker::OpOutput, String> {
+    ) -> Result<history_checker::OpOutput, String> {
         Ok(match call.call {
-            checker::OpInput::Read => {
-                checker::OpOutput::Found((!response.is_empty()).then(|| response.to_vec()))
+            history_checker::OpInput::Read => {
+                history_checker::OpOutput::Found((!response.is_empty()).then(|| response.to_vec()))
             }
-            _ => checker::OpOutput::Written,
+            _ => history_checker::OpOutput::Written,
         })
     }
 

@@ -9,11 +9,11 @@ use std::{
     time::{Duration, Instant},
 };
 
-use checker::{EventKind, OpInput, OpOutput, Process};
 use harness::{
     http::{self, Client, RequestError},
     wait_for, wait_until,
 };
+use history_checker::{EventKind, OpInput, OpOutput, Process};
 use kernel::Rng;
 use serde_json::{Value, json};
 

@@ -11,7 +11,7 @@ use std::{
     time::Instant,
 };
 
-use checker::{Event, EventKind, History, Limits, OpInput, Outcomes, Process, Verdict};
+use history_checker::{Event, EventKind, History, Limits, OpInput, Outcomes, Process, Verdict};
 
 /// The history so far, shared by all clients of a test.
 #[derive(Debug)]
@@ -76,7 +76,7 @@ impl Recorder {
     /// written to `folder`.
     pub(crate) fn judge(&self, folder: &Path) -> Outcomes {
         let history = self.history();
-        match checker::check_linearizability(&history, Limits::default()) {
+        match history_checker::check_linearizability(&history, Limits::default()) {
             Verdict::Linearizable => {}
             Verdict::NotLinearizable(witness) => {
                 let file = folder.join("history.txt");
@@ -99,8 +99,8 @@ impl Recorder {
 mod tests {
     use std::panic::catch_unwind;
 
-    use checker::{EventKind, OpInput, OpOutput};
     use harness::Folder;
+    use history_checker::{EventKind, OpInput, OpOutput};
 
     use super::Recorder;
 

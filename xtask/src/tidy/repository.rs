@@ -10,7 +10,8 @@ use crate::files::source_files;
 
 /// Crates that are `no_std`, in addition to all of `core/` and `systems/`. The compiler ensures that they use no
 /// operating system.
-const CORE_CRATES: &[&str] = &["servers/etcd/bbolt", "simulator/checker", "simulator/engine"];
+const CORE_CRATES: &[&str] =
+    &["servers/etcd/bbolt", "simulator/history-checker", "simulator/engine"];
 
 /// The folders and files inside a crate. The path before the first of them is the crate's folder.
 const INSIDE_A_CRATE: &[&str] = &["src", "build", "tests", "benches", "targets", "corpus", "proto"];

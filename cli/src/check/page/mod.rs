@@ -2,7 +2,7 @@
 
 mod timeline;
 
-use ::checker::{
+use ::history_checker::{
     Consistency, ConsistencyReport, Counterexample, Evidence, ModelResult, OpEnd, OpInput,
     Operation,
 };
@@ -114,7 +114,7 @@ fn prefix_table(recorded: &RecordedHistory, witness: &Counterexample) -> String 
 
 /// The value of the key after an operation that took effect.
 fn value_after(state: Option<Vec<u8>>, operation: &Operation) -> Option<Vec<u8>> {
-    let is_mismatch = matches!(operation.end, OpEnd::Ok(_, ::checker::OpOutput::Mismatch));
+    let is_mismatch = matches!(operation.end, OpEnd::Ok(_, ::history_checker::OpOutput::Mismatch));
     match &operation.input.op {
         OpInput::Write(value) => Some(value.clone()),
         OpInput::CompareAndSet { expected, new } if !is_mismatch && *expected == state => {
@@ -168,7 +168,7 @@ fn evidence_cell(recorded: &RecordedHistory, finding: &ModelResult) -> String {
 
 #[cfg(test)]
 mod tests {
-    use ::checker::{
+    use ::history_checker::{
         ConsistencyReport, Event, EventKind, History, Limits, OpInput, OpOutput, Process,
     };
 

@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ::checker::{Counterexample, Evidence, OpEnd, Operation, Process};
+use ::history_checker::{Counterexample, Evidence, OpEnd, Operation, Process};
 
 use notation::html::escape;
 

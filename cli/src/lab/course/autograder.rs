@@ -10,7 +10,7 @@ use clap::{Args, Subcommand};
 use command::exit::{CommandResult, Exit};
 use folder::{Assignment, CourseError, CourseResult, compose::linux_program};
 use grading::LinuxPackage;
-use tester::{language::Language, translate};
+use node_tester::{language::Language, translate};
 
 use super::{LanguageOption, grade::cannot_write};
 use crate::lab::terminal::{command_error, say};

@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use checking::StageOrder;
 use clap::Args;
 use command::{
     exit::{CommandResult, Exit},
@@ -11,9 +10,10 @@ use command::{
 };
 use folder::Assignment;
 use grading::{Class, Rubric};
+use lab_check::StageOrder;
 use labs::LabVerdict;
+use node_tester::{language::Language, translate};
 use projects::Project;
-use tester::{language::Language, translate};
 
 use super::{
     grade::{ClassOptions, Grading},

@@ -8,15 +8,15 @@ use std::{
     thread,
 };
 
-use checking::CheckResult;
 use clap::Args;
 use classroom::{ClassError, ProgramFiles, Status};
 use command::exit::{CommandError, CommandResult, Exit};
 use folder::{Assignment, CourseError, CourseResult, LAB_FILE, LearnerFolder, text::decode};
+use lab_check::CheckResult;
 use labs::{CodeLanguage, Grade};
+use node_tester::{language::Language, translate};
+use process_runner::Toolchain;
 use projects::Project;
-use runner::Toolchain;
-use tester::{language::Language, translate};
 
 use super::LanguageOption;
 use crate::{

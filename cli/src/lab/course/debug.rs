@@ -3,7 +3,6 @@
 
 use std::{io, num::NonZero, path::PathBuf};
 
-use checking::Check;
 use clap::Args;
 use command::{
     exit::{CommandError, CommandResult, Exit},
@@ -12,9 +11,10 @@ use command::{
     table::{escape_line, escape_lines},
 };
 use folder::{CourseResult, LearnerFolder};
+use lab_check::Check;
 use labs::Plan;
-use runner::{Replay, TimeWish};
-use tester::{language::Language, recording::Recording, shrink::Part, translate};
+use node_tester::{language::Language, recording::Recording, shrink::Part, translate};
+use process_runner::{Replay, TimeWish};
 
 use super::{LanguageOption, part::node_index};
 use crate::lab::terminal::{command_error, status_line, warn};
@@ -130,7 +130,7 @@ impl DebugOptions {
     fn prepare(&self, language: Language) -> CourseResult<Check> {
         let folder = LearnerFolder::at(&self.path);
         let lab = folder.lab(self.lab.as_deref(), language)?;
-        let plan = checking::choose_part(lab, self.scene.as_deref(), self.seed, language)?;
+        let plan = lab_check::choose_part(lab, self.scene.as_deref(), self.seed, language)?;
         let plan = Plan { stops_at_first_failure: true, part: self.part.clone(), ..plan };
         Check::of_folder(plan, &folder, &[], TimeWish::Automatic)
     }

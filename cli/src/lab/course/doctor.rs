@@ -10,9 +10,9 @@ use command::{
 };
 use folder::{LearnerFolder, Sources, compose::linux_program};
 use labs::CodeLanguage;
-use runner::Toolchain;
+use node_tester::{language::Language, translate};
+use process_runner::Toolchain;
 use serde_json::{Value, json};
-use tester::{language::Language, translate};
 
 use super::LanguageOption;
 
@@ -106,7 +106,7 @@ fn interpreter(code_language: CodeLanguage, language: Language) -> Finding {
     let program = Sources::new(code_language, String::new()).load(language).map_err(String::from);
     let found = program.and_then(|program| match program.interpreter_version() {
         Some((major, minor)) => Ok(format!("{} {major}.{minor}", toolchain.interpreter_name)),
-        None => Err(runner::installation_advice(toolchain, language)),
+        None => Err(process_runner::installation_advice(toolchain, language)),
     });
     (code_language.name(), found)
 }
@@ -117,7 +117,7 @@ async fn packages(language: Language) -> Vec<Finding> {
     for toolchain in Toolchain::all() {
         let interpreter = LearnerFolder::new(".").local_interpreter(toolchain);
         let interpreter = interpreter
-            .or_else(|| runner::find_on_path(Path::new(toolchain.command)))
+            .or_else(|| process_runner::find_on_path(Path::new(toolchain.command)))
             .unwrap_or_default();
         let used =
             projects::projects().iter().flat_map(|project| project.packages(toolchain.language));
@@ -130,7 +130,7 @@ async fn packages(language: Language) -> Vec<Finding> {
             .await
             {
                 Ok(_) => Ok(toolchain.language.name().to_owned()),
-                Err(_) => Err(checking::package_advice(package, toolchain.language, language)),
+                Err(_) => Err(lab_check::package_advice(package, toolchain.language, language)),
             };
             findings.push((package.as_str(), result));
         }

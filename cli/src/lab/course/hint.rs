@@ -2,13 +2,13 @@
 
 use std::num::NonZero;
 
-use checking::{Hints, stage_hint};
 use clap::Args;
 use command::{
     exit::{CommandResult, Exit},
     shell::quote,
 };
 use folder::LearnerFolder;
+use lab_check::{Hints, stage_hint};
 
 use super::LanguageOption;
 use crate::lab::terminal::{command_error, progress_file, say};

@@ -1,16 +1,16 @@
 //! `archipel lab list`: the labs and projects of the course, and how far the learner is with each.
 
-use checking::CourseProgress;
 use clap::Args;
 use command::{
     exit::{CommandResult, Exit},
     invocation::adapt,
     table::{Table, print_json},
 };
+use lab_check::CourseProgress;
 use labs::{Lab, labs};
+use node_tester::{language::Language, translate};
 use projects::{Project, projects};
 use serde_json::json;
-use tester::{language::Language, translate};
 
 use super::LanguageOption;
 use crate::lab::progress_file;

@@ -32,7 +32,7 @@ pub(super) mod verify;
 mod watch;
 
 use clap::Args;
-use tester::language::Language;
+use node_tester::language::Language;
 
 use crate::learn;
 

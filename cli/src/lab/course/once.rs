@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use checking::{Check, CheckResult};
 use clap::Args;
 use command::{
     exit::CommandResult,
@@ -10,9 +9,10 @@ use command::{
     table::{escape_line, print_json},
 };
 use folder::{LearnerFolder, definition};
+use lab_check::{Check, CheckResult};
 use labs::{Grade, Lab, Plan};
+use node_tester::translate;
 use serde_json::json;
-use tester::translate;
 
 use super::{
     LanguageOption,

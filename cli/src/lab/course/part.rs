@@ -2,12 +2,12 @@
 
 use std::{num::NonZero, path::Path};
 
-use checking::Check;
 use clap::Args;
 use folder::{CourseResult, LearnerFolder};
+use lab_check::Check;
 use labs::{Grade, Lab, Place, Plan};
-use runner::TimeWish;
-use tester::{language::Language, shrink::Part, translate};
+use node_tester::{language::Language, shrink::Part, translate};
+use process_runner::TimeWish;
 
 const HEADING: &str = "Part of the check";
 /// It leaves room for the following seeds, each of which must fit `--seed`.
@@ -51,7 +51,7 @@ pub(super) struct FirstSeed {
 impl PartOptions {
     /// The scenes and seeds that the options choose.
     pub(super) fn plan(&self, lab: &'static Lab, language: Language) -> CourseResult<Plan> {
-        let mut plan = checking::choose_part(lab, self.scene.as_deref(), self.seed, language)?;
+        let mut plan = lab_check::choose_part(lab, self.scene.as_deref(), self.seed, language)?;
         if let Some(count) = self.seeds {
             plan = plan.with_seeds(count.get().into());
         }

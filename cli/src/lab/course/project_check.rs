@@ -2,7 +2,6 @@
 
 use std::{cmp::Ordering, path::PathBuf};
 
-use checking::{CheckResult, ProjectCheck, ProjectOutcome, Regression, StageOrder};
 use clap::Args;
 use command::{
     exit::CommandResult,
@@ -10,9 +9,10 @@ use command::{
     table::{escape_line, print_json},
 };
 use folder::LearnerFolder;
+use lab_check::{CheckResult, ProjectCheck, ProjectOutcome, Regression, StageOrder};
+use node_tester::{language::Language, translate};
 use projects::{Project, StageResult, StageVerdict};
 use serde_json::json;
-use tester::{language::Language, translate};
 
 use super::{once::CheckOnce, text};
 use crate::lab::terminal::{command_error, progress_file, say, status_line};

@@ -7,8 +7,8 @@ use folder::{
     CourseResult, LearnerFolder, ProjectStart, Reader, Sources, definition::progress_key,
 };
 use labs::{CodeLanguage, Lab};
+use node_tester::{language::Language, translate};
 use projects::Project;
-use tester::{language::Language, translate};
 
 use super::project_check::heading;
 use crate::lab::terminal::{progress_file, say, warn};
@@ -107,11 +107,11 @@ fn describe_main(
 
 fn say_what_to_install(project: &Project, code_language: CodeLanguage, language: Language) {
     for package in project.packages(code_language) {
-        say(&format!("\n{}", checking::package_advice(package, code_language, language)));
+        say(&format!("\n{}", lab_check::package_advice(package, code_language, language)));
     }
     // Unlike a lab, a project in Go needs no Node.js.
-    let has_compiler =
-        runner::Toolchain::of(code_language).is_compiled && runner::go::compiler().is_some();
+    let has_compiler = process_runner::Toolchain::of(code_language).is_compiled
+        && process_runner::go::compiler().is_some();
     if !has_compiler && let Err(problem) = Sources::new(code_language, String::new()).load(language)
     {
         eprintln!();

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use checking::{Check, Setup};
 use clap::Args;
 use command::{
     exit::CommandResult,
     table::{escape_line, terminal_width},
 };
+use lab_check::{Check, Setup};
 use labs::{Grade, Lab, Place, Plan, SCENE_SEED};
-use tester::{language::Language, listing::Listing, options::Options, translate};
+use node_tester::{language::Language, listing::Listing, options::Options, translate};
 
 use super::part::{node_index, place_options};
 use crate::lab::play::{PageOptions, Watched, serve_run};

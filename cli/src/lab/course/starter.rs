@@ -15,8 +15,8 @@ use command::{
 };
 use folder::{CourseResult, Earlier, LearnerFolder, Reader, Sources, definition, folder_names};
 use labs::{Addition, CarriedOver, CodeLanguage, Lab, Version};
-use runner::Toolchain;
-use tester::{language::Language, translate};
+use node_tester::{language::Language, translate};
+use process_runner::Toolchain;
 
 use super::{
     LanguageOption,

@@ -6,12 +6,12 @@ use book::CourseSession;
 use command::shell::quote;
 use folder::LearnerFolder;
 use labs::{CodeLanguage, Grade, Lab, Page, Version};
-use runner::Toolchain;
-use tester::{
+use node_tester::{
     language::Language,
     scenes::{Outcome, Scene},
     translate,
 };
+use process_runner::Toolchain;
 
 use super::part::place_options;
 

@@ -5,14 +5,14 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use checking::{Finding, ProjectVerification, Verification};
 use clap::Args;
 use command::{
     exit::{CommandResult, Exit},
     table::{escape_line, escape_lines},
 };
 use folder::{CourseResult, LearnerFolder, definition};
-use tester::{language::Language, translate};
+use lab_check::{Finding, ProjectVerification, Verification};
+use node_tester::{language::Language, translate};
 
 use super::{LanguageOption, project_check, text};
 use crate::lab::terminal::{command_error, status_line, warn};

@@ -13,7 +13,6 @@ use std::{
     time::Duration,
 };
 
-use checking::{Check, Hints, StageOrder, stage_hint};
 use command::{
     exit::{CommandResult, Exit},
     shell::quote,
@@ -21,8 +20,9 @@ use command::{
 };
 use console::{Key, Term};
 use folder::{Assignment, CourseResult, Earlier, LearnerFolder, Stamp};
+use lab_check::{Check, Hints, StageOrder, stage_hint};
 use labs::{CodeLanguage, Grade, Lab, Version};
-use tester::{language::Language, translate};
+use node_tester::{language::Language, translate};
 
 use super::{once::CheckOnce, part::place_options, project_check, show, starter};
 use crate::lab::{

@@ -37,9 +37,9 @@ use command::{
 use controls::{Access, AccessFile};
 use folder::{CourseError, LearnerFolder};
 use framework::server::{listen, wait_for_stop};
-use runner::OWN_FOLDER;
+use node_tester::translate;
+use process_runner::OWN_FOLDER;
 use serde_json::json;
-use tester::translate;
 use tokio::{sync::watch, task::JoinSet, time::sleep};
 
 use self::{

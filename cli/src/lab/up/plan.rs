@@ -9,9 +9,9 @@ use chaos::{NodeConfig, node_name};
 use controls::Access;
 use folder::{CourseError, CourseResult, LearnerFolder};
 use labs::{System, SystemNode};
+use node_tester::{language::Language, translate};
+use process_runner::{ScratchFolder, Toolchain};
 use projects::Server;
-use runner::{ScratchFolder, Toolchain};
-use tester::{language::Language, translate};
 
 /// A cluster on one machine has ports for so many nodes.
 pub(super) const NODES_MAX: u16 = 9;

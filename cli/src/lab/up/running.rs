@@ -20,10 +20,10 @@ use controls::{Access, Action, ActionKind};
 use folder::Stamp;
 use labs::SystemPage;
 use message_history::{Event, ProcessState};
+use node_tester::{traceback::Activity, translate};
+use process_runner::{Process, RecentLog, describe_exit};
 use projects::Server;
-use runner::{Process, RecentLog, describe_exit};
 use serde_json::{Value, json};
-use tester::{traceback::Activity, translate};
 
 use super::{
     cannot_start,

@@ -7,8 +7,8 @@ use std::{path::Path, time::Duration};
 use client::{ConnectOptions, Connection, Request, Response};
 use command::exit::{CommandError, CommandResult};
 use controls::{Access, AccessFile};
+use node_tester::{language::Language, translate};
 use serde_json::Value;
-use tester::{language::Language, translate};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 

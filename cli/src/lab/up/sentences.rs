@@ -1,7 +1,7 @@
 //! The longer sentences of `archipel lab up`.
 
 use controls::{Action, ActionKind};
-use tester::{language::Language, translate};
+use node_tester::{language::Language, translate};
 
 use super::{plan::Plan, running::RunningSystem};
 

@@ -36,9 +36,9 @@ use hyper::{
     http::request::Parts,
 };
 use labs::{CodeLanguage, SystemPage};
+use node_tester::{language::Language, translate};
 use serde_json::{Value, json};
 use serve::Page;
-use tester::{language::Language, translate};
 use tokio::{sync::watch, task::spawn_blocking};
 
 use super::{

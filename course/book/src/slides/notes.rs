@@ -1,6 +1,6 @@
 //! The speaker's notes: for each slide, its answer and its prose. `page/teaching/notes.js` follows the slides.
 
-use tester::translate;
+use node_tester::translate;
 
 use super::{
     Slide,

@@ -1,7 +1,7 @@
 //! The lesson plan: one sheet with the preparation, timing, answers, common mistakes and demo of a session.
 
 use labs::{Lab, Version};
-use tester::translate;
+use node_tester::translate;
 
 use super::{CommonMistake, Slide, View, body::commands, common_mistakes};
 use crate::{

@@ -7,9 +7,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use node_tester::{language::Language, translate};
 use serde_json::{Value, json};
 use serve::{DiskFile, ServeError};
-use tester::{language::Language, translate};
 
 use crate::{
     ClassError, ProgramFiles, Status, board,

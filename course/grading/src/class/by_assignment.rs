@@ -8,7 +8,7 @@
 use std::path::Path;
 
 use folder::Assignment;
-use tester::{language::Language, translate};
+use node_tester::{language::Language, translate};
 
 use super::{Class, Entries, Layout, group, has_main, is_export, only_entry, possible_submissions};
 use crate::{files, names::without_lab, program::is_program_ending, row::Author};

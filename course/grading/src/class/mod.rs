@@ -6,9 +6,9 @@ use std::{collections::BTreeMap, path::Path};
 
 use folder::{Assignment, LAB_FILE, LearnerFolder, text::decode};
 use labs::CodeLanguage;
-use runner::go;
+use node_tester::{language::Language, translate};
+use process_runner::go;
 use serde::Serialize;
-use tester::{language::Language, translate};
 
 pub use self::by_assignment::HAND_INS_INDEX;
 use crate::{

@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     MILLISECOND_NS,
     explain::format_body,
     message::Message,
     scenes::{Peers, Play, Stop},
     tell,
 };
+use serde_json::{Value, json};
 
 use super::requests::answers;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tester::rulebook::{Moment, Setting};
+use node_tester::rulebook::{Moment, Setting};
 
 /// A served node runs for ever, so it keeps only so many facts of each kind.
 const SERVED_FACTS_MAX: usize = 4096;

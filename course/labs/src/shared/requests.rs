@@ -1,7 +1,6 @@
 //! [`Requests`]: what a node has been asked and has not answered yet, for the models of the labs.
 
-use serde_json::Value;
-use tester::{
+use node_tester::{
     MILLISECOND_NS, SECOND_NS,
     explain::format_body,
     message::{Message, abbreviate},
@@ -10,6 +9,7 @@ use tester::{
     translate, violation,
     workloads::replies::integer,
 };
+use serde_json::Value;
 
 /// A reply that takes longer may find that its sender has stopped waiting, so it obliges the node to nothing.
 pub(crate) const PROMPT_NS: u64 = 10 * MILLISECOND_NS;
@@ -40,7 +40,7 @@ pub(crate) fn is_from_client(message: &Message) -> bool {
 
 /// The code, if this body is an error.
 pub(crate) fn error_code(body: &Value) -> Option<i64> {
-    tester::message::code::of(body)
+    node_tester::message::code::of(body)
         .or_else(|| integer(&body["code"]).filter(|_| body["type"] == "error"))
 }
 

@@ -1,6 +1,6 @@
 //! What the labs `bank` and `shop` share. Their programs run together, so both have all rules.
 
-use tester::rules;
+use node_tester::rules;
 
 /// The other service in a scene, and the bank in a run.
 pub(crate) const PEER: &str = "n1";

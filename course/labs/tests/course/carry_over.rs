@@ -1,7 +1,7 @@
 //! A learner's program continues in the next lab.
 
 use archipel_labs::{CarriedOver, CodeLanguage, Lab, Version, labs};
-use tester::language::Language;
+use node_tester::language::Language;
 
 fn program(lab: &Lab, code_language: CodeLanguage, version: Version) -> String {
     lab.program(code_language, version, Language::English).unwrap()

@@ -1,7 +1,7 @@
 //! French starters and solutions have French comments, and the same code as the English ones.
 
 use archipel_labs::{CodeLanguage, Comments, Lab, LabFolder, Version, fill_numbers, labs};
-use tester::language::Language;
+use node_tester::language::Language;
 
 use crate::judge::folder;
 

@@ -4,7 +4,7 @@
 use std::fs;
 
 use archipel_labs::{CodeLanguage, Lab, LabFolder, Version};
-use tester::language::Language;
+use node_tester::language::Language;
 
 use crate::judge::{assert_alternative_passes, assert_passes, has_other_short_solution, root};
 

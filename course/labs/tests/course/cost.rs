@@ -5,8 +5,8 @@ use std::fs;
 use archipel_labs::{
     CodeLanguage, CostFigures, Grade, Lab, LabFolder, Plan, SolutionCosts, Version,
 };
+use node_tester::language::Language;
 use serde_json::json;
-use tester::language::Language;
 
 use crate::judge;
 

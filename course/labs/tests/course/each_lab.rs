@@ -2,7 +2,7 @@
 
 use archipel_labs::{CodeLanguage, Plan, Version};
 use harness::sweep;
-use tester::language::Language;
+use node_tester::language::Language;
 
 use crate::judge::{self, assert_fails, assert_passes_a_sample};
 

@@ -3,7 +3,7 @@
 use std::{env, fs, path::Path};
 
 use archipel_labs::{CodeLanguage, Lab, labs};
-use tester::language::Language;
+use node_tester::language::Language;
 
 use crate::judge::{folder, root};
 

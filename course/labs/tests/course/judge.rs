@@ -12,8 +12,8 @@ use archipel_labs::{
     Version, labs, rulebook_of,
 };
 use harness::{Folder, sweep};
-use runner::{Lockstep, Program};
-use tester::{language::Language, run::Run, turn::Misbehaviour};
+use node_tester::{language::Language, run::Run, turn::Misbehaviour};
+use process_runner::{Lockstep, Program};
 
 /// While a program exists, the runner keeps its compiled shims, and probes no interpreter again.
 static FIRST_PROGRAM: OnceLock<Program> = OnceLock::new();

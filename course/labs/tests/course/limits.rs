@@ -1,7 +1,7 @@
 //! A check ends after a limited amount of work, whatever the program does.
 
 use archipel_labs::{CodeLanguage, Lab, Place, Plan};
-use tester::language::Language;
+use node_tester::language::Language;
 
 use crate::judge;
 

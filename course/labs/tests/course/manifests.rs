@@ -1,7 +1,7 @@
 //! A teacher's folder, as people type it.
 
 use archipel_labs::{CodeLanguage, Lab, LabFolder, Page, Version};
-use tester::{MILLISECOND_NS, SECOND_NS, language::Language, options::Nemesis};
+use node_tester::{MILLISECOND_NS, SECOND_NS, language::Language, options::Nemesis};
 
 const MANIFEST: &str = "title = 'Mine'\nscenes = ['echo']\n";
 const SOLUTION: &str = "import json\n\n# <mine>\n#en: Reply.\nreply()\n# </mine>\n";

@@ -1,7 +1,7 @@
 //! A lab that is read from a folder is judged by the models of the labs that it builds on.
 
 use archipel_labs::{CodeLanguage, Lab, LabFolder, LabVerdict, Plan, labs};
-use tester::{language::Language, rulebook::Rulebook};
+use node_tester::{language::Language, rulebook::Rulebook};
 
 use crate::judge;
 

@@ -10,7 +10,7 @@ use std::{
 
 use archipel_labs::{CodeLanguage, Lab, Place, Plan, Version};
 use harness::{Folder, sweep};
-use tester::language::Language;
+use node_tester::language::Language;
 use toml::de::{DeTable, DeValue};
 
 use crate::judge::{self, root};

@@ -2,7 +2,7 @@
 //! failure that they cause, and so for every listed mistake and every mutant. They read the English sentences.
 
 use archipel_labs::{CodeLanguage, Place, Plan};
-use tester::{
+use node_tester::{
     explain::format_body,
     language::Language,
     report::Report,

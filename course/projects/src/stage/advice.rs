@@ -1,7 +1,7 @@
 //! Advice: a failure that is told, although the stage passes.
 
 use chaos::Scenario;
-use tester::language::Translated;
+use node_tester::language::Translated;
 
 use super::{Node, StageRun, Step, Stop, crash::join};
 use crate::StageVerdict;

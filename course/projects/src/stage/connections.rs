@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use chaos::node_name;
 use fault_proxy::ExcessConnections;
-use tester::language::CodeLanguage;
+use node_tester::language::CodeLanguage;
 
 use super::{State, Stop};
 

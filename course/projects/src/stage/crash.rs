@@ -3,8 +3,8 @@
 use std::process::ExitStatus;
 
 use chaos::node_name;
-use runner::{describe_exit, is_symptom, outside_signal};
-use tester::language::{Language, Translated};
+use node_tester::language::{Language, Translated};
+use process_runner::{describe_exit, is_symptom, outside_signal};
 
 use super::{State, Stop, nodes::Author, race::DataRace};
 use crate::StageVerdict;

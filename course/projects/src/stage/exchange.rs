@@ -3,7 +3,7 @@
 use std::{cmp::Reverse, collections::BTreeMap, time::Duration};
 
 use chaos::node_name;
-use tester::{blame::shorten, language::Language, translate};
+use node_tester::{blame::shorten, language::Language, translate};
 
 use super::Fault;
 

@@ -1,7 +1,7 @@
 //! [`Hang`]: a node that has stopped responding, with the stacks of its threads.
 
 use chaos::node_name;
-use tester::language::Translated;
+use node_tester::language::Translated;
 
 use super::{StageRun, Stop, crash::join};
 use crate::Stacks;

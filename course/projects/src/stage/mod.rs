@@ -49,8 +49,8 @@ use std::{
 pub(crate) use self::story::quote;
 use chaos::Cluster;
 pub use chaos::http::{Request, Response};
-use runner::ScratchFolder;
-use tester::language::Translated;
+use node_tester::language::Translated;
+use process_runner::ScratchFolder;
 
 use self::{
     connections::Overload, crash::Crash, hang::Hang, nodes::Member, story::Line, traffic::Traffic,

@@ -10,8 +10,8 @@ use std::{
 
 use chaos::{Cluster, ClusterConfig, FaultKind, node_name, sentences};
 use fault_proxy::Link;
-use runner::{Toolchain, go};
-use tester::language::{CodeLanguage, Language, Translated};
+use node_tester::language::{CodeLanguage, Language, Translated};
+use process_runner::{Toolchain, go};
 
 use super::{StageRun, State, Step, broken};
 use crate::{Partner, Server};

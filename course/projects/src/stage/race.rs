@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use tester::{
+use node_tester::{
     language::{Language, Translated},
     translate,
 };

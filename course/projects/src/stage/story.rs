@@ -8,7 +8,7 @@ use std::{
 };
 
 use chaos::{log_excerpt, node_name};
-use tester::{
+use node_tester::{
     blame::{self, shorten},
     language::{Language, Translated},
     translate,

@@ -8,8 +8,8 @@ use std::{
 };
 
 use chaos::node_name;
+use node_tester::language::Translated;
 use socket2::{Domain, SockRef, Socket, Type};
-use tester::language::Translated;
 
 use super::{StageRun, Step, Stop, broken, waiting::Timeout};
 

@@ -6,7 +6,7 @@ use std::{
 };
 
 use chaos::node_name;
-use tester::language::Translated;
+use node_tester::language::Translated;
 
 use super::{
     StageRun, Step, quote,

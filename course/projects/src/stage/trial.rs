@@ -6,7 +6,7 @@ use chaos::{
     BrokenRule, Config, Consistency, Observer, Operation, Options, Outcome, Scenario,
     ScenarioReport, ScenarioVerdict, Violation, node_name,
 };
-use tester::{blame::quote, language::Translated};
+use node_tester::{blame::quote, language::Translated};
 
 use super::{Node, StageRun, Step, broken, crash::Crash};
 

@@ -1,4 +1,4 @@
-//! Timeouts. They count on the nodes' [`runner::FairClock`], so a program that never answers fails, and one that the
+//! Timeouts. They count on the nodes' [`process_runner::FairClock`], so a program that never answers fails, and one that the
 //! machine does not let run gets more time. If that clock hardly advances, the stage is undecided.
 
 use std::{
@@ -6,7 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use tester::language::Translated;
+use node_tester::language::Translated;
 
 use super::{StageRun, Step, Stop, crash::Crash};
 

@@ -6,8 +6,8 @@ use std::{
 };
 
 use chaos::node_name;
+use node_tester::language::Translated;
 use serde_json::Value;
-use tester::language::Translated;
 use tokio_tungstenite::tungstenite::{
     self, Error, HandshakeError, Message,
     protocol::{CloseFrame, WebSocketConfig, frame::coding::CloseCode},

@@ -1,7 +1,7 @@
 //! Failures whose story must name a cause that the messages do not show.
 
 use archipel_projects::{Check, Project, Server, StageVerdict};
-use tester::language::{
+use node_tester::language::{
     CodeLanguage::{self, Python, TypeScript},
     Language::English,
 };

@@ -4,7 +4,7 @@
 use std::{env, fs, path::Path};
 
 use archipel_projects::Project;
-use tester::language::{CodeLanguage, Language};
+use node_tester::language::{CodeLanguage, Language};
 
 /// Each example's folder, with the project that it comes from.
 const EXAMPLES: [(&str, &str); 4] = [

@@ -13,8 +13,8 @@ use std::{
 };
 
 use archipel_projects::{Case, Expectation, Project};
-use runner::Toolchain;
-use tester::language::{CodeLanguage, Language};
+use node_tester::language::{CodeLanguage, Language};
+use process_runner::Toolchain;
 
 /// Cargo starts a test in its crate, and a person in the root of the repository.
 fn read(name: &str) -> Project {

@@ -4,7 +4,7 @@ use std::{fs, thread};
 
 use archipel_projects::{Check, Project, Server, StageResult, StageVerdict};
 use harness::Folder;
-use tester::language::{
+use node_tester::language::{
     CodeLanguage::{self, Python, TypeScript},
     Language::{self, English, French},
 };

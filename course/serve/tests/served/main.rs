@@ -20,7 +20,7 @@ use harness::{
     http::{Response, text_of},
     wait_for,
 };
-use runner::Program;
+use process_runner::Program;
 use serde_json::Value;
 use tokio::sync::oneshot;
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use harness::{is_running, wait_until};
-use runner::Program;
+use process_runner::Program;
 use serde_json::json;
 
 use crate::Served;

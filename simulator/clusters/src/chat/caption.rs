@@ -1,6 +1,6 @@
 //! Captions for the operations of the clients.
 
-use checker::chat::{ChatInput, ChatOutput};
+use history_checker::chat::{ChatInput, ChatOutput};
 
 use crate::caption::{Caption, REFUSED, join_names, value_text};
 

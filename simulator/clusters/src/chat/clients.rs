@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 
 use chat::PAGE_MAX;
-use checker::{
+use engine::{
+    CallCategory, CallResult, ClientAction, ClientSettings, FinalPhase, HistoryVerdict, Invoker,
+    Settings, Tally, Violation, Workload,
+};
+use history_checker::{
     HistoryError,
     chat::{
         ChatHistory, ChatInput, ChatOutput, DisplayError, Event, Guarantees, OpEnd, check_chat,
     },
-};
-use engine::{
-    CallCategory, CallResult, ClientAction, ClientSettings, FinalPhase, HistoryVerdict, Invoker,
-    Settings, Tally, Violation, Workload,
 };
 use kernel::{ClusterTime, NodeId, Rng};
 

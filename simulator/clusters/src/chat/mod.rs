@@ -13,11 +13,11 @@ use chat::{
     PresenceChange, PresenceReport, PresenceStatus, Query, Response, RoomChange,
     query::{HistoryRange, secret},
 };
-use checker::{
+use engine::{ClientRequest, Settings};
+use history_checker::{
     OperationInput,
     chat::{ChatInput, ChatOutput, ShownMessage},
 };
-use engine::{ClientRequest, Settings};
 use kernel::{Bytes, ClientId, Incarnation, NodeId, ReadView, Rng, Session, Wire};
 use raft::{Request, print::Printer};
 

@@ -1,7 +1,7 @@
 //! [`RoomReader`]: displays the messages of a room as protocol servers do, by a [`ReadCursor`] alone.
 
 use chat::{MessageStep, PageStep, ReadCursor};
-use checker::chat::{DisplayError, DisplayedMessages};
+use history_checker::chat::{DisplayError, DisplayedMessages};
 
 /// A reader in a room.
 #[derive(Clone, Debug)]

@@ -1,7 +1,7 @@
 //! Captions for operations on one key. The Redis-compatible store uses them too.
 
-use checker::{OpInput, OpOutput};
 use engine::RegisterCall;
+use history_checker::{OpInput, OpOutput};
 
 use crate::caption::{Caption, value_text};
 

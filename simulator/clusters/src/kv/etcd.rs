@@ -1,8 +1,8 @@
 //! Clients that use the API of etcd. Operations become transactions and ranges. Unrecorded requests use leases, keys
 //! with leases, and compactions.
 
-use checker::OpInput;
 use engine::ClientRequest;
+use history_checker::OpInput;
 use kernel::{Bytes, Rng, Session, Wire};
 use kv::{
     Command, Comparison, Delete, KeyRange, LeaseId, OpResultKind, Operation, Put, Query, Range,
@@ -64,21 +64,25 @@ pub(super) fn request_for(
 pub(super) fn decode_response(
     call: &OpInput,
     response: Response,
-) -> Result<checker::OpOutput, String> {
+) -> Result<history_checker::OpOutput, String> {
     let replies = match response {
         Response::Range { found, .. } => {
             let value = found.items.into_iter().next().map(|item| item.value.to_vec());
-            return Ok(checker::OpOutput::Found(value));
+            return Ok(history_checker::OpOutput::Found(value));
         }
         Response::Txn { result, .. } => result,
         other => return Err(format!("{other:?}")),
     };
     Ok(match (call, replies.results.first().map(|reply| &reply.kind)) {
-        (OpInput::Write(_), Some(OpResultKind::Put(_))) => checker::OpOutput::Written,
-        (OpInput::CompareAndSet { .. }, _) if !replies.succeeded => checker::OpOutput::Mismatch,
-        (OpInput::CompareAndSet { .. }, Some(OpResultKind::Put(_))) => checker::OpOutput::Written,
+        (OpInput::Write(_), Some(OpResultKind::Put(_))) => history_checker::OpOutput::Written,
+        (OpInput::CompareAndSet { .. }, _) if !replies.succeeded => {
+            history_checker::OpOutput::Mismatch
+        }
+        (OpInput::CompareAndSet { .. }, Some(OpResultKind::Put(_))) => {
+            history_checker::OpOutput::Written
+        }
         (OpInput::Delete, Some(OpResultKind::Deleted { count, .. })) => {
-            checker::OpOutput::Deleted(*count > 0)
+            history_checker::OpOutput::Deleted(*count > 0)
         }
         _ => return Err(format!("{replies:?}")),
     })

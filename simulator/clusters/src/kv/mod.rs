@@ -74,19 +74,19 @@ impl System for Kv {
         }
         let bytes = |value: &Vec<u8>| Bytes::copy_from_slice(value);
         let command = match &call.call {
-            checker::OpInput::Read => {
+            history_checker::OpInput::Read => {
                 let query = Some(Query::Get { key }.to_bytes());
                 return ClientRequest { request: Request::Read, query };
             }
-            checker::OpInput::Write(value) => {
+            history_checker::OpInput::Write(value) => {
                 Command::Put { key, value: bytes(value), expect: Expect::Any }
             }
-            checker::OpInput::CompareAndSet { expected, new } => {
+            history_checker::OpInput::CompareAndSet { expected, new } => {
                 let expect =
                     expected.as_ref().map_or(Expect::Absent, |value| Expect::Value(bytes(value)));
                 Command::Put { key, value: bytes(new), expect }
             }
-            checker::OpInput::Delete => Command::Delete { key, expect: Expect::Any },
+            history_checker::OpInput::Delete => Command::Delete { key, expect: Expect::Any },
         };
         ClientRequest {
             request: Request::Command { data: command.to_bytes(), session },
@@ -98,16 +98,16 @@ impl System for Kv {
         &self,
         call: &RegisterCall,
         response: Bytes,
-    ) -> Result<checker::OpOutput, String> {
+    ) -> Result<history_checker::OpOutput, String> {
         let call = &call.call;
         let response = Response::from_bytes(response).map_err(|malformed| malformed.to_string())?;
         let output = match response {
             Response::Txn { .. } | Response::Range { .. } => etcd::decode_response(call, response)?,
-            Response::Found(item) => checker::OpOutput::Found(Some(item.value.to_vec())),
-            Response::Missing => checker::OpOutput::Found(None),
-            Response::Put { .. } => checker::OpOutput::Written,
-            Response::Mismatch { .. } => checker::OpOutput::Mismatch,
-            Response::Deleted { was_there, .. } => checker::OpOutput::Deleted(was_there),
+            Response::Found(item) => history_checker::OpOutput::Found(Some(item.value.to_vec())),
+            Response::Missing => history_checker::OpOutput::Found(None),
+            Response::Put { .. } => history_checker::OpOutput::Written,
+            Response::Mismatch { .. } => history_checker::OpOutput::Mismatch,
+            Response::Deleted { was_there, .. } => history_checker::OpOutput::Deleted(was_there),
             other => return Err(format!("{other:?}")),
         };
         if call.fits(&output) { Ok(output) } else { Err(format!("{output:?}")) }
@@ -117,7 +117,7 @@ impl System for Kv {
         caption_call(call)
     }
 
-    fn caption_response(call: &RegisterCall, response: &checker::OpOutput) -> Caption {
+    fn caption_response(call: &RegisterCall, response: &history_checker::OpOutput) -> Caption {
         caption_response(call, response)
     }
 

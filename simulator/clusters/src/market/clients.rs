@@ -2,11 +2,11 @@
 //! deliver the outbox messages.
 
 use bank::CardToken;
-use checker::{HistoryError, accounting::OrderStatus};
 use engine::{
     CallCategory, CallResult, ClientSettings, FinalPhase, HistoryVerdict, Invoker, Settings, Tally,
     Violation, Workload,
 };
+use history_checker::{HistoryError, accounting::OrderStatus};
 use kernel::{Bytes, ClusterTime, NodeId, Rng};
 use shop::{
     Animal, AnimalId, Card, Checkout, Command, ExpectedBasket, OrderId, OrderState, OutboxMessage,
@@ -174,7 +174,7 @@ impl ShopClients {
 }
 
 /// A number that only grows while orders progress.
-fn progress(books: &checker::accounting::AccountRecords) -> usize {
+fn progress(books: &history_checker::accounting::AccountRecords) -> usize {
     let result = books.orders.iter().filter(|order| order.status != OrderStatus::Open).count();
     books.payments.len() + books.orders.len() + result
 }
@@ -302,9 +302,9 @@ impl Workload for ShopClients {
 
     fn check_history(&self, _: &[ClusterTime], is_drained: bool) -> HistoryVerdict {
         let MarketHistory { reported_ends, books, contradiction, .. } = &self.history;
-        let violation = contradiction
-            .clone()
-            .or_else(|| checker::accounting::check_accounts(books, reported_ends, is_drained));
+        let violation = contradiction.clone().or_else(|| {
+            history_checker::accounting::check_accounts(books, reported_ends, is_drained)
+        });
         violation.map_or(HistoryVerdict::Valid, |description| HistoryVerdict::Violated {
             violation: Violation::Other(description),
             at_ns: None,

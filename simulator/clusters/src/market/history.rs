@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use checker::accounting::{self, OrderStatus};
+use history_checker::accounting::{self, OrderStatus};
 use market::MarketState;
 use shop::{OrderState, PaymentResult};
 

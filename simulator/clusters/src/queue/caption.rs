@@ -1,6 +1,6 @@
 //! Captions for the operations of the clients.
 
-use checker::queue::{QueueInput, QueueOutput, TakenTask};
+use history_checker::queue::{QueueInput, QueueOutput, TakenTask};
 
 use super::{request::MILLISECOND, workers::QueueCall};
 use crate::caption::{Caption, REFUSED, join_names, value_text};

@@ -1,6 +1,6 @@
 //! Longer captions for the operations of the clients, with the tokens, attempts and times that show a bug.
 
-use checker::queue::{QueueInput, QueueOutput, TakenTask};
+use history_checker::queue::{QueueInput, QueueOutput, TakenTask};
 
 use super::{WorkQueue, request::MILLISECOND};
 use crate::caption::{Caption, join_names, value_text};

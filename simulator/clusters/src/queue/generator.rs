@@ -1,7 +1,7 @@
 //! Draws the next operation of a client, which is both a producer and a worker.
 
-use checker::queue::{QueueInput, Retry, Task};
 use engine::ClientSettings;
+use history_checker::queue::{QueueInput, Retry, Task};
 use kernel::Rng;
 use queue::{PRIORITY_HIGH, PRIORITY_LOW, PRIORITY_NORMAL, Settings};
 

@@ -69,7 +69,7 @@ impl System for WorkQueue {
         &self,
         call: &QueueCall,
         response: Bytes,
-    ) -> Result<checker::queue::QueueOutput, String> {
+    ) -> Result<history_checker::queue::QueueOutput, String> {
         response::decode_response(&call.input, response)
     }
 
@@ -77,13 +77,16 @@ impl System for WorkQueue {
         caption::caption_call(call)
     }
 
-    fn caption_response(call: &QueueCall, response: &checker::queue::QueueOutput) -> Caption {
+    fn caption_response(
+        call: &QueueCall,
+        response: &history_checker::queue::QueueOutput,
+    ) -> Caption {
         caption::caption_response(call, response)
     }
 
     fn caption_details(
         call: &QueueCall,
-        response: &checker::queue::QueueOutput,
+        response: &history_checker::queue::QueueOutput,
     ) -> Option<[Caption; 2]> {
         Some([Self::detail_call(&call.input), Self::detail_response(response)])
     }

@@ -1,7 +1,7 @@
 //! Builds the command or the query of a call.
 
-use checker::queue::{ConnectionId, QueueInput, Task};
 use engine::ClientRequest;
+use history_checker::queue::{ConnectionId, QueueInput, Task};
 use kernel::{Bytes, Incarnation, NodeId, Session, Wire};
 use queue::{
     Command, KickSource, LeaseOwner, PAGE_TASKS_MAX, Put, Query, Schedule, Take, TaskAttributes,

@@ -1,6 +1,6 @@
 //! Decodes responses of the queue for the history.
 
-use checker::{
+use history_checker::{
     OperationInput,
     queue::{Delivery, QueueInput, QueueOutput, TakenTask},
 };

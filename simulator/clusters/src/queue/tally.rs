@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use checker::queue::{OpEnd, Operation, QueueHistory, QueueInput, QueueOutput};
 use engine::Tally;
+use history_checker::queue::{OpEnd, Operation, QueueHistory, QueueInput, QueueOutput};
 
 /// The names of all counters.
 const NAMES: [&str; 24] = [

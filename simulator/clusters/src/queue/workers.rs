@@ -1,15 +1,15 @@
 //! [`Workers`]: the workload of the queue. Each client is a producer and a worker.
 
-use checker::{
+use engine::{
+    CallCategory, CallResult, ClientAction, ClientSettings, FinalPhase, HistoryVerdict, Invoker,
+    Settings, Tally, Violation, Workload,
+};
+use history_checker::{
     HistoryError,
     queue::{
         ConnectionId, Delivery, Event, Guarantees, QueueHistory, QueueInput, QueueOutput,
         RuleViolation, check_queue,
     },
-};
-use engine::{
-    CallCategory, CallResult, ClientAction, ClientSettings, FinalPhase, HistoryVerdict, Invoker,
-    Settings, Tally, Violation, Workload,
 };
 use kernel::{ClusterTime, NodeId, Rng};
 use queue::{TERM_GRACE_MS, TaskId};
@@ -242,7 +242,7 @@ impl Workers {
         for index in &violation.operations {
             let operation = &operations[*index];
             shown.push((*index, operation.clone()));
-            if let checker::queue::OpEnd::Ok(at, _) = operation.end {
+            if let history_checker::queue::OpEnd::Ok(at, _) = operation.end {
                 last_end = last_end.max(Some(at));
             }
         }

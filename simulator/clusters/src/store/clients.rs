@@ -3,13 +3,13 @@
 
 use std::{collections::BTreeMap, fmt, time::Duration};
 
-use checker::{
-    History, HistoryError, OpInput, OpOutput,
-    freshness::{Change, FreshnessBound, FreshnessCheck, ObservedRead},
-};
 use engine::{
     CallCategory, CallResult, ClientAction, ClientSettings, FinalPhase, FinalRegisterCall,
     HistoryVerdict, Invoker, RegisterCall, Registers, Settings, Tally, Violation, Workload,
+};
+use history_checker::{
+    History, HistoryError, OpInput, OpOutput,
+    freshness::{Change, FreshnessBound, FreshnessCheck, ObservedRead},
 };
 use kernel::{ClusterTime, Index, NodeId, Rng};
 use replica::Freshness;

@@ -43,17 +43,17 @@ fn batch(call: CommandArgs) -> Batch {
 }
 
 impl Store {
-    fn command(&self, key: &[u8], call: &checker::OpInput) -> CommandArgs {
+    fn command(&self, key: &[u8], call: &history_checker::OpInput) -> CommandArgs {
         match (call, self.uses_hash_fields) {
-            (checker::OpInput::Read, false) => command_args(&[b"get", key]),
-            (checker::OpInput::Read, true) => command_args(&[b"hget", b"registers", key]),
-            (checker::OpInput::Write(value), false) => command_args(&[b"set", key, value]),
-            (checker::OpInput::Write(value), true) => {
+            (history_checker::OpInput::Read, false) => command_args(&[b"get", key]),
+            (history_checker::OpInput::Read, true) => command_args(&[b"hget", b"registers", key]),
+            (history_checker::OpInput::Write(value), false) => command_args(&[b"set", key, value]),
+            (history_checker::OpInput::Write(value), true) => {
                 command_args(&[b"hset", b"registers", key, value])
             }
-            (checker::OpInput::Delete, false) => command_args(&[b"del", key]),
-            (checker::OpInput::Delete, true) => command_args(&[b"hdel", b"registers", key]),
-            (checker::OpInput::CompareAndSet { expected, new }, _) => {
+            (history_checker::OpInput::Delete, false) => command_args(&[b"del", key]),
+            (history_checker::OpInput::Delete, true) => command_args(&[b"hdel", b"registers", key]),
+            (history_checker::OpInput::CompareAndSet { expected, new }, _) => {
                 let script = if self.uses_hash_fields { SWAP_FIELD } else { SWAP_STRING };
                 let mut call = command_args(&[b"eval", script.as_bytes(), b"1", key, new]);
                 call.0.extend(expected.as_ref().map(|value| Bytes::copy_from_slice(value)));
@@ -87,7 +87,7 @@ impl System for Store {
 
     fn request_for(&self, call: &StoreCall, session: Option<Session>) -> ClientRequest<Request> {
         let key = call.register.key_name();
-        if let (checker::OpInput::CompareAndSet { new, .. }, Some(revision)) =
+        if let (history_checker::OpInput::CompareAndSet { new, .. }, Some(revision)) =
             (&call.register.call, call.watched)
         {
             let watched =
@@ -97,7 +97,7 @@ impl System for Store {
             return ClientRequest { request: Request::Command { data, session }, query: None };
         }
         let mut calls = vec![self.command(&key, &call.register.call)];
-        if call.register.call == checker::OpInput::Read {
+        if call.register.call == history_checker::OpInput::Read {
             calls.extend([command_args(&[b"revision", &key]), command_args(&[b"revision"])]);
             let query = Some(Batch { commands: calls, ..Batch::default() }.to_bytes());
             return ClientRequest { request: Request::Read, query };
@@ -115,20 +115,26 @@ impl System for Store {
         let mut rest = &response[..];
         let first = RespItem::next(&mut rest);
         let output = match (&call.register.call, first) {
-            (checker::OpInput::Read, RespItem::Nothing) => checker::OpOutput::Found(None),
-            (checker::OpInput::Read, RespItem::Bytes(value)) => {
-                checker::OpOutput::Found(Some(value.to_vec()))
+            (history_checker::OpInput::Read, RespItem::Nothing) => {
+                history_checker::OpOutput::Found(None)
             }
-            (checker::OpInput::Write(_), RespItem::Status(_) | RespItem::Integer(0 | 1))
+            (history_checker::OpInput::Read, RespItem::Bytes(value)) => {
+                history_checker::OpOutput::Found(Some(value.to_vec()))
+            }
+            (
+                history_checker::OpInput::Write(_),
+                RespItem::Status(_) | RespItem::Integer(0 | 1),
+            )
             | (
-                checker::OpInput::CompareAndSet { .. },
+                history_checker::OpInput::CompareAndSet { .. },
                 RespItem::Integer(1) | RespItem::Status(_),
-            ) => checker::OpOutput::Written,
-            (checker::OpInput::CompareAndSet { .. }, RespItem::Integer(0) | RespItem::Nothing) => {
-                checker::OpOutput::Mismatch
-            }
-            (checker::OpInput::Delete, RespItem::Integer(count @ (0 | 1))) => {
-                checker::OpOutput::Deleted(count == 1)
+            ) => history_checker::OpOutput::Written,
+            (
+                history_checker::OpInput::CompareAndSet { .. },
+                RespItem::Integer(0) | RespItem::Nothing,
+            ) => history_checker::OpOutput::Mismatch,
+            (history_checker::OpInput::Delete, RespItem::Integer(count @ (0 | 1))) => {
+                history_checker::OpOutput::Deleted(count == 1)
             }
             _ => return Err(String::from_utf8_lossy(&response).into_owned()),
         };
@@ -137,7 +143,8 @@ impl System for Store {
             Some(RespItem::Integer(number)) => number.unsigned_abs(),
             _ => 0,
         };
-        let written = if call.register.call == checker::OpInput::Read { next_integer() } else { 0 };
+        let written =
+            if call.register.call == history_checker::OpInput::Read { next_integer() } else { 0 };
         Ok(StoreResponse { response: output, written, last: next_integer() })
     }
 

@@ -196,11 +196,11 @@ pub(crate) fn caption_refusal(refusal: &Refusal) -> Caption {
 
 #[cfg(test)]
 mod tests {
-    use checker::{
+    use engine::Violation;
+    use history_checker::{
         Counterexample, KeyedInput, OpEnd, OpInput, OpOutput, Operation, Process,
         queue::{self, Delivery, QueueInput, QueueOutput, TakenTask},
     };
-    use engine::Violation;
     use kernel::{EntryId, Incarnation, Index, NodeId, PeerId, Term};
 
     use super::{describe_violation, summarize_finding};

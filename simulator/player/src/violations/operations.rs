@@ -1,7 +1,7 @@
 //! What clients saw, as the lines below the summary of a violation.
 
-use checker::{Counterexample, OpEnd, OpInput, OpOutput, Operation, queue};
 use clusters::{Caption, WorkQueue};
+use history_checker::{Counterexample, OpEnd, OpInput, OpOutput, Operation, queue};
 
 use super::{Texts, fill, rules};
 use crate::{explanation::Language, timeline::clean_text};

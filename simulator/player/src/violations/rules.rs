@@ -1,7 +1,7 @@
 //! The sentences for broken rules that have no values.
 
-use checker::{chat, queue};
 use engine::Stall;
+use history_checker::{chat, queue};
 
 use super::Texts;
 

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use checker::{
+use history_checker::{
     Process,
     queue::{
         Delivery, Event, Guarantees, QueueHistory, QueueInput, QueueOutput, Retry as BackoffNs,

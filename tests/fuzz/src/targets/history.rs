@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use checker::{Event, EventKind, History};
+use history_checker::{Event, EventKind, History};
 use parsers::history_line::{self, Lines};
 
 /// The history before the first line that is not valid.

@@ -8,14 +8,14 @@ use std::{
     time::Instant,
 };
 
-use checker::{
+use harness::http::{Outcome, RequestError};
+use history_checker::{
     Process,
     queue::{
         Delivery, Event, Guarantees, OpEnd, QueueHistory, QueueInput, QueueOutput, Retry,
         TakenTask, Task, check_queue,
     },
 };
-use harness::http::{Outcome, RequestError};
 use serde_json::{Value, json};
 
 use crate::real::load::HttpClient;

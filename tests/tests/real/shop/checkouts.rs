@@ -7,8 +7,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use checker::accounting::{OrderStatus, check_accounts};
 use harness::{holds_for, wait_for, wait_until};
+use history_checker::accounting::{OrderStatus, check_accounts};
 use serde_json::{Value, json};
 
 use super::{

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use checker::accounting::check_accounts;
 use harness::{wait_for, wait_until};
+use history_checker::accounting::check_accounts;
 use serde_json::{Value, json};
 
 use super::{

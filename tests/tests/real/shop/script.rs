@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeMap, error::Error, thread};
 
-use checker::accounting::{self, OrderStatus};
 use harness::wait_for;
+use history_checker::accounting::{self, OrderStatus};
 use serde_json::{Value, json};
 
 use super::services::ShopAndBank;

@@ -2,12 +2,12 @@
 
 use std::{fs, path::Path};
 
-use checker::accounting::{AccountRecords, Card, Order, OrderStatus, Payment};
 use harness::{
     Folder, Process, free_ports,
     http::{Client, Outcome, Response},
     wait_for,
 };
+use history_checker::accounting::{AccountRecords, Card, Order, OrderStatus, Payment};
 use serde_json::{Value, json};
 
 use super::script::CARD_PREFIX;

@@ -15,7 +15,7 @@ use crate::tidy::{
 
 const MAP: &str = "ARCHITECTURE.md";
 /// The top folders. A crate may build on those before its own.
-const GROUPS: [&str; 12] = [
+const GROUPS: [&str; 13] = [
     "core",
     "systems",
     "services",
@@ -23,6 +23,7 @@ const GROUPS: [&str; 12] = [
     "client",
     "servers",
     "simulator",
+    "black-box",
     "course",
     "bench",
     "cli",
@@ -70,19 +71,23 @@ fn layer(folder: &str) -> u8 {
         "services/service" | "host/tls" | "host/storage" | "client/api" | "client/resp" => 0,
         "host/folder-listing" | "host/notation" | "host/process-table" => 0,
         "servers/etcd/bbolt" | "servers/etcd/messages" | "simulator/player/excerpt" => 0,
-        "simulator/checker"
-        | "course/tester"
+        "simulator/history-checker"
+        | "black-box/node-tester"
         | "course/message-history"
         | "bench/load"
         | "cli/command"
         | "simulator/fault-proxy" => 0,
-        "core/log" | "host/io" | "servers/framework" | "course/runner" | "tests/harness" => 1,
+        "core/log"
+        | "host/io"
+        | "servers/framework"
+        | "black-box/process-runner"
+        | "tests/harness" => 1,
         "servers/system-access" | "host/event-loop" | "simulator/engine" | "simulator/mutants" => 2,
-        "course/labs" | "course/chaos" | "cli/responder-thread" => 2,
+        "course/labs" | "black-box/chaos" | "cli/responder-thread" => 2,
         "simulator/player" | "course/book" | "cli/supervisor" => 4,
         "course/folder" | "cli/shop-demo" => 5,
         "course/browser-module" | "tests/fuzz/libfuzzer" => 5,
-        "course/checking" => 6,
+        "course/lab-check" => 6,
         "course/grading" | "course/editor-server" | "cli" => 7,
         "course/classroom" => 8,
         _ => 3,
@@ -120,7 +125,7 @@ fn downward(member: &Crate) -> Vec<Finding> {
 /// The simulator's use of `host/storage` does no harm: that crate opens no file itself. Nor do
 /// `host/folder-listing`, `host/notation` and `host/process-table`, which build on all systems.
 fn portable_course(member: &Crate, workspace: &Workspace) -> Vec<Finding> {
-    if group(&member.folder) != "course"
+    if !matches!(group(&member.folder), "black-box" | "course")
         || matches!(&*member.folder, "course/serve" | "course/classroom")
     {
         return Vec::new();
@@ -228,7 +233,7 @@ mod tests {
     const MAP: &str = "\
 # Map
 
-core < systems < services < host < client < servers < simulator < course < bench < cli < tests < xtask
+core < systems < services < host < client < servers < simulator < black-box < course < bench < cli < tests < xtask
 
 | package | what for | why this one | drop it when |
 |---|---|---|---|
@@ -267,7 +272,10 @@ core < systems < services < host < client < servers < simulator < course < bench
     }
 
     fn raft() -> Crate {
-        member("core/raft", &[("core/kernel", true, false), ("simulator/checker", true, true)])
+        member(
+            "core/raft",
+            &[("core/kernel", true, false), ("simulator/history-checker", true, true)],
+        )
     }
 
     #[test]
@@ -285,7 +293,7 @@ core < systems < services < host < client < servers < simulator < course < bench
     fn a_crate_builds_only_on_earlier_groups_and_lower_layers() {
         for (user, used) in [
             ("core/raft", "host/io"),
-            ("servers/redis", "simulator/checker"),
+            ("servers/redis", "simulator/history-checker"),
             ("servers/redis", "servers/irc"),
             ("systems/kv", "core/raft"),
         ] {

@@ -8,7 +8,7 @@ use std::{
 };
 
 use command::exit::CommandResult;
-use tester::{language::Language, translate};
+use node_tester::{language::Language, translate};
 
 use super::write;
 use crate::lab::terminal::{command_error, warn};

@@ -8,7 +8,7 @@ use std::{
 };
 
 use command::{exit::Exit, stop_signals::StopSignals};
-use tester::language::Language;
+use node_tester::language::Language;
 
 /// From now on, a signal to stop ends the process with a message.
 pub(super) fn explain_on_signal(can_resume: bool, language: Language) {

@@ -14,7 +14,6 @@ use std::{
     time::Duration,
 };
 
-use checking::{CheckResult, Status};
 use clap::{
     Args,
     builder::{PossibleValuesParser, TypedValueParser},
@@ -28,7 +27,8 @@ use command::{
 };
 use folder::{Assignment, CourseError, LearnerFolder};
 use grading::{Checker, Class, Filled, Grader, Journal, Layout, Row, Rubric, TextRules, Worksheet};
-use tester::{language::Language, translate};
+use lab_check::{CheckResult, Status};
+use node_tester::{language::Language, translate};
 
 use self::backup::write_sheet;
 use super::{LanguageOption, part::PartOptions, text};

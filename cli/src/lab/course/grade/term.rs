@@ -6,7 +6,7 @@ use command::{
 };
 use folder::{Assignment, CourseResult};
 use grading::{Class, GradedAssignment, Row, Term};
-use tester::{language::Language, translate};
+use node_tester::{language::Language, translate};
 
 use super::{GradeOptions, PartOptions, TEXT_RULES, backup::write_sheet};
 use crate::lab::terminal::{command_error, say};

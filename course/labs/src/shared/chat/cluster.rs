@@ -2,13 +2,13 @@
 
 use std::ops::{Deref, DerefMut};
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     message::Message,
     rules,
     scenes::{Stage, Stop},
     tell,
 };
+use serde_json::{Value, json};
 
 rules! {
     FORMAT = "format":

@@ -2,13 +2,13 @@
 
 pub(crate) mod cluster;
 
-use serde_json::Value;
-use tester::{
+use node_tester::{
     message::Message,
     rulebook::{Moment, RuleViolation},
     violation,
     workloads::replies::items,
 };
+use serde_json::Value;
 
 use self::cluster::FORMAT;
 use super::requests::{Request, Requests};

@@ -7,8 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     fail,
     language::Language,
     message::{abbreviate, code},
@@ -16,6 +15,7 @@ use tester::{
     scenes::{Stage, Stop},
     tell,
 };
+use serde_json::{Value, json};
 
 use super::{
     messages::{Append, Entry, LogEnd, Op, Sent, appended, request_vote, vote},

@@ -9,13 +9,13 @@ use std::{
     hash::{DefaultHasher, Hash, Hasher},
 };
 
-use serde_json::Value;
-use tester::{
+use node_tester::{
     explain::format_body,
     message::{Message, abbreviate},
     rulebook::{Model, Moment, RuleViolation, Setting},
     translate, violation,
 };
+use serde_json::Value;
 
 use super::{
     messages::{Append, LogEnd, Op, Sent},

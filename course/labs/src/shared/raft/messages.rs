@@ -9,8 +9,8 @@
 //! | `appended` | `term`, `success`, `index`: the last match, or a hint for the next `prev_index` |
 //! | `forward` | `op`, which has `request`, `client` and `node` |
 
+use node_tester::{language::Language, message::Message, translate};
 use serde_json::{Value, json};
-use tester::{language::Language, message::Message, translate};
 
 /// Terms and indexes are below this bound, so that a script can add to them.
 const NUMBER_MAX: u64 = 1 << 30;

@@ -1,6 +1,6 @@
 //! [`Promise`]: a message that must still hold after a power cut, and what [`PowerCuts`] have done to its records.
 
-use tester::{
+use node_tester::{
     language::Language,
     rulebook::{Moment, Rule, RuleViolation},
     translate,

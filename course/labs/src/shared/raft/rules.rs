@@ -1,6 +1,6 @@
 //! The rules of the labs that build Raft.
 
-use tester::rules;
+use node_tester::rules;
 
 rules! {
     FORMAT = "format":

@@ -5,13 +5,13 @@ use std::{
     ops::{Deref, DerefMut},
 };
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     explain::format_body,
     message::{Message, abbreviate},
     scenes::{Stage, Stop},
     tell, translate,
 };
+use serde_json::{Value, json};
 
 /// A client waits a little longer than the second in which a reply is due, so that a model can say what is missing.
 pub(crate) const TIMEOUT_MS: u64 = 1010;

@@ -5,7 +5,7 @@ pub(crate) mod promise;
 
 use std::collections::BTreeSet;
 
-use tester::{
+use node_tester::{
     SECOND_NS,
     action::ActionKind,
     history::Operation,

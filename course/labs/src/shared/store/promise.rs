@@ -1,11 +1,11 @@
 //! [`Promise`]: a reply that must stay true after a power cut, and what the disk shows about why it has not.
 
-use serde_json::Value;
-use tester::{
+use node_tester::{
     explain::format_body,
     rulebook::{Moment, RuleViolation},
     translate,
 };
+use serde_json::Value;
 
 use crate::shared::requests::Request;
 

@@ -2,14 +2,14 @@
 
 use archipel_labs::{CodeLanguage, workload_named};
 use harness::Folder;
-use runner::Lockstep;
-use tester::{
+use node_tester::{
     MILLISECOND_NS, SECOND_NS,
     language::Language,
     options::{LatencyDistribution, Nemesis, Options},
     run::Run,
     scenes::{Outcome, Scene, Stop},
 };
+use process_runner::Lockstep;
 
 use crate::judge::{edited, program, solution};
 

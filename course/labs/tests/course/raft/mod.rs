@@ -7,12 +7,12 @@ use std::{collections::BTreeSet, fs};
 
 use archipel_labs::{CodeLanguage, Lab, LabFolder, Mistake, Patch, Place, Plan, Suite};
 use harness::{Folder, sweep};
-use runner::{Lockstep, Paced, Program};
-use tester::{
+use node_tester::{
     language::Language,
     scenes::{Scene, Stop},
     turn::Nodes,
 };
+use process_runner::{Lockstep, Paced, Program};
 
 use self::alternatives::Combination;
 use crate::judge;

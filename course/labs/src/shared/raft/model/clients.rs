@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use node_tester::message::{Message, code};
 use serde_json::{Value, json};
-use tester::message::{Message, code};
 
 use super::log::Log;
 use crate::shared::raft::messages::{Append, LogEnd, Op};

@@ -1,6 +1,6 @@
 //! Whether a message that a [`State`] makes due is overdue.
 
-use tester::{MILLISECOND_NS, explain::format_body, rulebook::RuleViolation, violation};
+use node_tester::{MILLISECOND_NS, explain::format_body, rulebook::RuleViolation, violation};
 
 use super::{
     facts::Facts,

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use tester::rulebook::Moment;
+use node_tester::rulebook::Moment;
 
 use super::{
     log::Ballot,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tester::{
+use node_tester::{
     MILLISECOND_NS,
     language::Language,
     rulebook::{Moment, RuleViolation},

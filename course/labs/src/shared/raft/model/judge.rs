@@ -1,6 +1,6 @@
 //! Whether a [`State`] justifies a message of the node to a peer.
 
-use tester::{
+use node_tester::{
     MILLISECOND_NS,
     rulebook::{Rule, RuleViolation},
     translate, violation,

@@ -30,7 +30,7 @@ mod log;
 mod replies;
 mod state;
 
-use tester::{
+use node_tester::{
     MILLISECOND_NS,
     explain::format_body,
     message::{Message, abbreviate, code},

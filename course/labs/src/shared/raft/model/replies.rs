@@ -1,7 +1,9 @@
 //! Whether a [`State`] justifies a reply of the node to a client.
 
+use node_tester::{
+    explain::format_body, message::code, rulebook::RuleViolation, translate, violation,
+};
 use serde_json::Value;
-use tester::{explain::format_body, message::code, rulebook::RuleViolation, translate, violation};
 
 use super::{
     Level,

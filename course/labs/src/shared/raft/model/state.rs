@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tester::{
+use node_tester::{
     MILLISECOND_NS, SECOND_NS,
     rulebook::{Rule, RuleViolation},
 };

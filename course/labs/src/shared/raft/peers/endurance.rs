@@ -1,11 +1,11 @@
 //! The steps that show what a node forgets or gives up: outages of minutes, long logs, and copies of old requests.
 
-use serde_json::json;
-use tester::{
+use node_tester::{
     SECOND_NS,
     scenes::{Peers, Play, SceneFault, Stop},
     tell,
 };
+use serde_json::json;
 
 use super::{
     Link, NAMES, World,

@@ -10,11 +10,11 @@ mod story;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     message::Message,
     scenes::{Link, Move, Peers, Play, SceneFault, Stop},
 };
+use serde_json::{Value, json};
 
 pub(super) use self::story::describe_received;
 use super::{

@@ -1,11 +1,11 @@
 //! The steps of a generated scene.
 
-use serde_json::json;
-use tester::{
+use node_tester::{
     fail,
     scenes::{Peers, Play, Stop},
     tell, translate,
 };
+use serde_json::json;
 
 use super::{Link, NAMES, Reign, World, below, pick_late, view};
 use crate::shared::raft::{

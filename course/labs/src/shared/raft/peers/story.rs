@@ -1,14 +1,14 @@
 //! The sentences of a generated scene. Heartbeats and their answers repeat, and are told once. A message to the node is
 //! told when it arrives.
 
-use serde_json::Value;
-use tester::{
+use node_tester::{
     explain::format_body,
     language::Language,
     message::Message,
     scenes::{Play, Stage},
     tell, translate,
 };
+use serde_json::Value;
 
 use super::World;
 use crate::shared::raft::messages::{Append, Entry, LogEnd, Op, Sent};

@@ -9,8 +9,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use kernel::Rng;
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     SECOND_NS,
     explain::format_time,
     history::Operation,
@@ -26,6 +25,7 @@ use tester::{
         replies::{ReplyFields, reply},
     },
 };
+use serde_json::{Value, json};
 
 use super::{invariants::Invariants, rules};
 

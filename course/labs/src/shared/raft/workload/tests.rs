@@ -1,7 +1,6 @@
 //! Exchanges of messages, written by hand, among three nodes. The faults end after one second.
 
-use serde_json::{Value, json};
-use tester::{
+use node_tester::{
     MILLISECOND_NS, SECOND_NS,
     language::Language,
     message::{Message, node_name},
@@ -9,6 +8,7 @@ use tester::{
     rulebook::{Moment, Setting},
     workloads::Workload,
 };
+use serde_json::{Value, json};
 
 use super::{KIND, Raft};
 

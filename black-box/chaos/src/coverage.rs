@@ -1,0 +1,251 @@
+//! What a scenario has tested: the effects of its faults, and what each node did with its requests.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use node_tester::language::Language;
+
+use crate::{
+    FaultKind, Operation, Outcome, Scenario, ScenarioReport, config::node_name,
+    sentences::list_nodes,
+};
+
+/// What has followed from a fault on the leader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Effect {
+    /// The other nodes have acknowledged writes in its place.
+    Takeover {
+        /// The new leader. It is unknown if every node accepts writes, and none can be asked.
+        successor: Option<usize>,
+        /// The time from the fault to the first such write.
+        after: Duration,
+    },
+    /// The other nodes have gone on without a pause, so that node did not lead, or none does.
+    Unaffected,
+    /// No node has taken over for as long as the fault lasted.
+    NoTakeover,
+    /// The node was to be cut off, but data has passed.
+    Bypassed,
+    /// The scenario has ended before the effect was seen.
+    Interrupted,
+}
+
+/// A fault on the node that was taken for the leader.
+#[derive(Clone, Debug)]
+pub struct LeaderFault {
+    /// Its kind.
+    pub kind: FaultKind,
+    /// The index of that node.
+    pub node: usize,
+    /// True if the node has not said that it leads, and others have accepted the same writes.
+    pub is_guess: bool,
+    /// When it began, from the start of the scenario.
+    pub began: Duration,
+    /// When it was repaired.
+    pub ended: Option<Duration>,
+    /// What has followed.
+    pub effect: Effect,
+}
+
+/// How the requests at one node have ended.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct NodeOutcomes {
+    /// It has served so many.
+    pub done: usize,
+    /// It has refused so many, or was not reached.
+    pub not_done: usize,
+    /// The outcome of so many is unknown.
+    pub unknown: usize,
+    /// It has sent so many to another node, where they count too.
+    pub redirected: usize,
+}
+
+fn seconds(time: Duration) -> String {
+    format!("{:.*} s", usize::from(time.as_secs() < 10), time.as_secs_f64())
+}
+
+fn names(nodes: &[usize]) -> String {
+    list_nodes(nodes, Language::English)
+}
+
+impl ScenarioReport {
+    /// The outcomes at the node with this index.
+    #[must_use]
+    pub fn outcomes_at(&self, node: usize) -> NodeOutcomes {
+        let mut counts = NodeOutcomes::default();
+        for operation in &self.operations {
+            match operation.outcome {
+                _ if operation.node != node => {
+                    counts.redirected += usize::from(operation.asked == node);
+                }
+                Outcome::Done(_) => counts.done += 1,
+                Outcome::NotDone => counts.not_done += 1,
+                Outcome::Unknown => counts.unknown += 1,
+            }
+        }
+        counts
+    }
+
+    /// One line on the situation that has arisen, such as "n2 led, and was cut off for 14 s; n3 took over after 11 s".
+    #[must_use]
+    pub fn tested(&self) -> Option<String> {
+        match self.scenario {
+            _ if self.operations.is_empty() => None,
+            Scenario::NoFault => Some(self.describe_nodes()),
+            _ if self.faults.is_empty() => None,
+            Scenario::Random => Some(self.describe_random_faults()),
+            Scenario::PowerCut => Some(self.describe_power_cuts()),
+            _ => self.describe_leader_faults().or_else(|| self.describe_restart()),
+        }
+    }
+
+    /// What a pass of this scenario does not show, as a sentence.
+    #[must_use]
+    pub fn caveat(&self) -> Option<String> {
+        let fault = self.leader_faults.last().filter(|it| it.effect == Effect::NoTakeover)?;
+        let is_alone =
+            self.leader_faults.iter().all(|it| !matches!(it.effect, Effect::Takeover { .. }));
+        let idle: Vec<usize> =
+            (0..self.nodes.len()).filter(|it| self.outcomes_at(*it).done == 0).collect();
+        let idle = if idle.is_empty() {
+            String::new()
+        } else {
+            format!(", and {} served no request", names(&idle))
+        };
+        let longest =
+            self.leader_faults.iter().max_by_key(|it| self.duration_of(it)).unwrap_or(fault);
+        (self.expects_failover && is_alone).then(|| {
+            format!(
+                "No node took over while {} {}{idle}.",
+                node_name(longest.node),
+                self.describe_fault(longest)
+            )
+        })
+    }
+
+    fn duration_of(&self, fault: &LeaderFault) -> Duration {
+        fault.ended.unwrap_or(self.time).saturating_sub(fault.began)
+    }
+
+    fn describe_fault(&self, fault: &LeaderFault) -> String {
+        let state = match fault.kind {
+            FaultKind::Partition => "cut off",
+            FaultKind::Pause => "paused",
+            _ => "down",
+        };
+        format!("was {state} for {}", seconds(self.duration_of(fault)))
+    }
+
+    fn describe_nodes(&self) -> String {
+        let describe = |node| {
+            let NodeOutcomes { done, not_done, unknown, redirected } = self.outcomes_at(node);
+            let (count, verb) = match done {
+                0 => [(not_done, "refused"), (redirected, "redirected"), (unknown, "failed")]
+                    .into_iter()
+                    .max(),
+                _ => None,
+            }
+            .unwrap_or((done, "served"));
+            format!(
+                "{} {verb} {count}{}",
+                node_name(node),
+                if node == 0 { " requests" } else { "" }
+            )
+        };
+        (0..self.nodes.len()).map(describe).collect::<Vec<_>>().join(", ")
+    }
+
+    fn describe_leader_faults(&self) -> Option<String> {
+        let last = self.leader_faults.last()?;
+        let (name, fault) = (node_name(last.node), self.describe_fault(last));
+        let led = if last.is_guess { "seemed to lead" } else { "led" };
+        Some(match last.effect {
+            Effect::Bypassed => {
+                format!("the links of {name} were cut, but its data went around them")
+            }
+            Effect::Takeover { successor, after } => {
+                let others: Vec<usize> =
+                    (0..self.nodes.len()).filter(|it| *it != last.node).collect();
+                let successor = successor.map_or_else(
+                    || format!("{} served again", names(&others)),
+                    |node| format!("{} took over", node_name(node)),
+                );
+                format!("{name} {led}, and {fault}; {successor} after {}", seconds(after))
+            }
+            Effect::Unaffected => {
+                let nodes: Vec<usize> = self.leader_faults.iter().map(|it| it.node).collect();
+                let state = if last.kind == FaultKind::Partition { "cut off" } else { "down" };
+                let were = if nodes.len() == 1 {
+                    format!("was {state}")
+                } else {
+                    format!("were {state} in turn")
+                };
+                format!(
+                    "{} {were}; the others served without a pause, so no leader was found",
+                    names(&nodes)
+                )
+            }
+            Effect::NoTakeover if self.expects_failover => {
+                format!("{name} {led}, and {fault}; no node took over")
+            }
+            Effect::NoTakeover => {
+                format!("{name} {led}, and {fault}; the file expects no failover")
+            }
+            Effect::Interrupted => format!("{name} {fault}; no node had taken over yet"),
+        })
+    }
+
+    fn describe_restart(&self) -> Option<String> {
+        let kill = self.faults.last()?;
+        let later =
+            self.operations.iter().filter(|it| it.began > kill.began && it.result().is_some());
+        let service = later.filter_map(|it: &Operation| it.ended).min().map_or_else(
+            || "no request was served afterwards".to_owned(),
+            |time| format!("requests were served again after {}", seconds(time - kill.began)),
+        );
+        Some(format!(
+            "{} {} killed; {service}",
+            names(&kill.nodes),
+            if kill.nodes.len() == 1 { "was" } else { "were" }
+        ))
+    }
+
+    fn describe_power_cuts(&self) -> String {
+        let count = self.faults.len();
+        let bytes: u64 =
+            self.faults.iter().flat_map(|it| &it.losses).map(|(_, loss)| loss.bytes).sum();
+        let mut stretches = vec![0_usize; count + 1];
+        for write in self.operations.iter().filter(|operation| operation.is_acknowledged_write()) {
+            stretches[self.faults.partition_point(|cut| cut.began < write.began)] += 1;
+        }
+        let writes = stretches[..count].iter().max().unwrap_or(&0);
+        format!(
+            "power cuts: {count}, after up to {writes} writes in a row; unflushed bytes that were dropped: {bytes}"
+        )
+    }
+
+    fn describe_random_faults(&self) -> String {
+        let count = |kind: &FaultKind| {
+            let times = self
+                .faults
+                .iter()
+                .filter(|fault| fault.kind == *kind && fault.has_effect)
+                .map(|fault| fault.began);
+            let count = times.collect::<BTreeSet<_>>().len();
+            (count > 0).then(|| format!("{count} {}", kind.name()))
+        };
+        let faults = FaultKind::ALL.iter().filter_map(count).collect::<Vec<_>>().join(", ");
+        let faults = if faults.is_empty() { "none with an effect" } else { &faults };
+        let time = |it: &LeaderFault| {
+            if let Effect::Takeover { after, .. } = it.effect { Some(after) } else { None }
+        };
+        let times: Vec<Duration> = self.leader_faults.iter().filter_map(time).collect();
+        match (times.len(), times.iter().max()) {
+            _ if self.nodes.len() == 1 => format!("faults: {faults}"),
+            (1, Some(time)) => format!("faults: {faults}; 1 takeover, after {}", seconds(*time)),
+            (count, Some(time)) => {
+                format!("faults: {faults}; {count} takeovers, each within {}", seconds(*time))
+            }
+            (_, None) => format!("faults: {faults}; no takeover"),
+        }
+    }
+}

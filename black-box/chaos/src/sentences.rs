@@ -1,0 +1,279 @@
+//! What the stories say about faults and requests, in English and in French.
+
+use std::collections::BTreeSet;
+
+use node_tester::{
+    language::{Language, Translated},
+    translate,
+};
+use serde_json::Value;
+
+use crate::{FaultKind, Loss, LossKind, Operation, Outcome, config::node_name, disk::Moment};
+
+/// How many files of one node a story names.
+const LOSSES_MAX: usize = 3;
+
+fn in_both(say: impl Fn(Language) -> String) -> Translated {
+    Translated { english: say(Language::English), french: say(Language::French) }
+}
+
+/// Such as "n1, n2 and n3".
+pub(crate) fn list_nodes(nodes: &[usize], language: Language) -> String {
+    let names: Vec<String> =
+        nodes.iter().copied().collect::<BTreeSet<_>>().into_iter().map(node_name).collect();
+    match names.split_last() {
+        Some((last, others)) if !others.is_empty() => {
+            format!("{} {} {last}", others.join(", "), language.choose(["and", "et"]))
+        }
+        _ => names.concat(),
+    }
+}
+
+/// The nodes, and what is said of one or of several.
+fn about(nodes: &[usize], one: [&'static str; 2], several: [&'static str; 2]) -> Translated {
+    let verb = if nodes.len() == 1 { one } else { several };
+    in_both(|language| format!("{} {}", list_nodes(nodes, language), language.choose(verb)))
+}
+
+/// Such as "n1 is killed".
+#[must_use]
+pub fn killed(nodes: &[usize]) -> Translated {
+    about(nodes, ["is killed", "est tué"], ["are killed", "sont tués"])
+}
+
+/// These nodes lose power.
+#[must_use]
+pub fn power_cut(nodes: &[usize]) -> Translated {
+    about(
+        nodes,
+        ["loses power", "subit une coupure de courant"],
+        ["lose power", "subissent une coupure de courant"],
+    )
+}
+
+/// Such as "n1 loses power just before a rename".
+pub(crate) fn power_cut_at(nodes: &[usize], moment: Option<Moment>) -> Translated {
+    let when = match moment {
+        None => ["", ""],
+        Some(Moment::SlowFlush) => [" just after a slow flush", " juste après un fsync lent"],
+        Some(Moment::NewFile) => [
+            " just after the first write to a file",
+            " juste après la première écriture d'un fichier",
+        ],
+        Some(Moment::BeforeRename) => [" just before a rename", " juste avant un renommage"],
+        Some(Moment::AfterRename) => [" just after a rename", " juste après un renommage"],
+    };
+    in_both(|language| format!("{}{}", power_cut(nodes).get(language), language.choose(when)))
+}
+
+/// A line for each of the largest losses of a power cut.
+#[must_use]
+pub fn losses(all: &[(usize, Loss)], language: Language) -> Vec<String> {
+    let mut lines = Vec::new();
+    for losses in all.chunk_by(|one, other| one.0 == other.0) {
+        let (name, count) = (node_name(losses[0].0), losses.len());
+        lines.extend(
+            losses.iter().take(LOSSES_MAX).map(|(_, loss)| describe_loss(&name, loss, language)),
+        );
+        if count > LOSSES_MAX {
+            lines.push(translate!(
+                language,
+                "{name} loses bytes of {count} files in all",
+                "{name} perd des octets de {count} fichiers en tout"
+            ));
+        }
+    }
+    lines
+}
+
+fn describe_loss(name: &str, loss: &Loss, language: Language) -> String {
+    let (file, bytes, s) = (&loss.file, loss.bytes, if loss.bytes == 1 { "" } else { "s" });
+    if loss.kind == LossKind::Name {
+        return translate!(
+            language,
+            "{name} loses the new {file:?}, because its folder was not flushed",
+            "{name} perd le nouveau {file:?}, faute de fsync sur son dossier"
+        );
+    }
+    let mut text = translate!(
+        language,
+        "{name} loses {bytes} byte{s} of {file:?}, ",
+        "{name} perd {bytes} octet{s} de {file:?}, "
+    );
+    text += &match loss.flushed.map(|time| time.as_secs_f64()) {
+        Some(time) => translate!(
+            language,
+            "last flushed at {time:.3}",
+            "dont le dernier fsync date de {time:.3}"
+        ),
+        None => translate!(language, "which was never flushed", "qui n'a jamais eu de fsync"),
+    };
+    if loss.kind == LossKind::TornWrite {
+        text +=
+            language.choose(["; its last write is torn", " ; sa dernière écriture est incomplète"]);
+    }
+    if let Some(time) = loss.unfinished_flush.map(|time| time.as_secs_f64()) {
+        text += &translate!(
+            language,
+            "; the flush that began at {time:.3} had not returned",
+            " ; le fsync commencé à {time:.3} n'était pas terminé"
+        );
+    }
+    text
+}
+
+pub(crate) fn paused(nodes: &[usize]) -> Translated {
+    about(nodes, ["is paused", "est suspendu"], ["are paused", "sont suspendus"])
+}
+
+/// Such as "n1 is cut off from n2 and n3". The partition may replace another one.
+#[must_use]
+pub fn cut_off(nodes: &[usize], others: &[usize], is_replacement: bool) -> Translated {
+    let start =
+        about(nodes, ["is cut off from", "est isolé de"], ["are cut off from", "sont isolés de"]);
+    in_both(|language| {
+        let instead =
+            if is_replacement { language.choose(["instead, ", "à la place, "]) } else { "" };
+        format!("{instead}{} {}", start.get(language), list_nodes(others, language))
+    })
+}
+
+/// Such as "the link between n1 and n2 is cut".
+#[must_use]
+pub fn link_cut(one: usize, other: usize) -> Translated {
+    in_both(|language| {
+        let names = list_nodes(&[one, other], language);
+        translate!(language, "the link between {names} is cut", "le lien entre {names} est coupé")
+    })
+}
+
+/// Such as "the links of n1 take 50 ms each way".
+#[must_use]
+pub fn slowed_down(node: usize, ms: u128) -> Translated {
+    let name = node_name(node);
+    Translated {
+        english: format!("the links of {name} take {ms} ms each way"),
+        french: format!("les messages de {name} mettent {ms} ms dans chaque sens"),
+    }
+}
+
+pub(crate) fn responses_lost() -> Translated {
+    in_both(|language| translate!(language, "some responses are lost", "des réponses se perdent"))
+}
+
+/// The end of a fault, such as "n1 is started again".
+#[must_use]
+pub fn repaired(kind: FaultKind, nodes: &[usize]) -> Translated {
+    match kind {
+        FaultKind::Kill | FaultKind::KillAll | FaultKind::PowerCut => about(
+            nodes,
+            ["is started again", "est relancé"],
+            ["are started again", "sont relancés"],
+        ),
+        FaultKind::Pause => about(nodes, ["continues", "reprend"], ["continue", "reprennent"]),
+        _ => in_both(|language| {
+            translate!(language, "the network is repaired", "le réseau est réparé")
+        }),
+    }
+}
+
+fn show(value: &Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}
+
+impl Operation {
+    /// The request and its result in a few English words, such as "read a: got 7". It is not escaped.
+    #[must_use]
+    pub fn describe(&self) -> String {
+        self.describe_in(Language::English)
+    }
+
+    /// The same in any language.
+    #[must_use]
+    pub fn describe_in(&self, language: Language) -> String {
+        let (request, result) = (self.describe_request(language), self.describe_result(language));
+        translate!(language, "{request}: {result}", "{request} : {result}")
+    }
+
+    fn describe_request(&self, language: Language) -> String {
+        let [key, value, from, to, after, task, text, amount, payment] =
+            ["key", "value", "from", "to", "after", "task", "text", "amount", "payment"]
+                .map(|name| show(&self.request[name]));
+        match self.kind() {
+            "read" if self.request["key"].is_string() => {
+                translate!(language, "read {key}", "lire {key}")
+            }
+            "read" if self.request["after"].is_number() => {
+                translate!(
+                    language,
+                    "read the messages after {after}",
+                    "lire les messages après le numéro {after}"
+                )
+            }
+            "read" => translate!(language, "read the balance", "lire le solde"),
+            "write" => translate!(language, "write {key} = {value}", "écrire {key} = {value}"),
+            "cas" => translate!(
+                language,
+                "set {key} from {from} to {to}",
+                "faire passer {key} de {from} à {to}"
+            ),
+            "put" => translate!(language, "put {task}", "déposer {task}"),
+            "take" => translate!(language, "take", "prendre une tâche"),
+            "complete" => translate!(language, "complete {task}", "terminer {task}"),
+            "post" => translate!(language, "post {text}", "publier {text}"),
+            "pay" => translate!(
+                language,
+                "pay {amount} as {payment}",
+                "payer {amount} (paiement {payment})"
+            ),
+            other => other.to_owned(),
+        }
+    }
+
+    fn describe_result(&self, language: Language) -> String {
+        let result = match &self.outcome {
+            Outcome::NotDone => return translate!(language, "not done", "non effectué"),
+            Outcome::Unknown => return translate!(language, "outcome unknown", "résultat inconnu"),
+            Outcome::Done(result) => result,
+        };
+        let is_refused = result["refused"] == true;
+        match result.as_object().and_then(|fields| fields.iter().next()) {
+            _ if is_refused && self.kind() == "pay" => translate!(language, "declined", "refusé"),
+            _ if is_refused => {
+                translate!(language, "found another value", "a trouvé une autre valeur")
+            }
+            None => translate!(language, "acknowledged", "confirmé"),
+            Some((_, Value::Null)) => translate!(language, "got nothing", "n'a rien obtenu"),
+            Some((_, Value::Array(messages))) => describe_messages(messages, language),
+            Some((name, number)) if name == "number" => {
+                translate!(
+                    language,
+                    "acknowledged as number {number}",
+                    "confirmé sous le numéro {number}"
+                )
+            }
+            Some((_, value)) => got(&show(value), language),
+        }
+    }
+}
+
+fn got(what: &str, language: Language) -> String {
+    translate!(language, "got {what}", "a obtenu {what}")
+}
+
+fn describe_messages(messages: &[Value], language: Language) -> String {
+    let show =
+        |it: &Value| format!("{} ({})", it["number"], it["text"].as_str().unwrap_or_default());
+    match messages {
+        [] => translate!(language, "got none", "n'en a obtenu aucun"),
+        [first, _, _, .., last] => {
+            let (count, first, last) = (messages.len(), show(first), show(last));
+            translate!(
+                language,
+                "got {count} messages, from {first} to {last}",
+                "a obtenu {count} messages, de {first} à {last}"
+            )
+        }
+        _ => got(&messages.iter().map(show).collect::<Vec<_>>().join(", "), language),
+    }
+}

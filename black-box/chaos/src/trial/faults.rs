@@ -1,0 +1,181 @@
+//! What an episode can do to the cluster of a trial. Each fault is recorded, and so is its repair.
+
+use std::time::Duration;
+
+use fault_proxy::Impact;
+use node_tester::language::Translated;
+
+use super::{Step, Stop, Trial};
+use crate::{
+    Fault,
+    FaultKind::{self, Delay, Kill, KillAll, LoseResponse, Partition, Pause, PowerCut},
+    config::node_name,
+    sentences,
+};
+
+/// Of so many responses between nodes, one is lost.
+const LOSS_INTERVAL: u64 = 5;
+
+impl Trial<'_> {
+    pub(crate) fn all_but(&self, excluded: &[usize]) -> Vec<usize> {
+        (0..self.config.node_count()).filter(|node| !excluded.contains(node)).collect()
+    }
+
+    /// As many random nodes as a majority can do without, but at least one if there is any.
+    pub(crate) fn minority_without(&mut self, excluded: &[usize]) -> Vec<usize> {
+        let mut nodes = self.all_but(excluded);
+        while nodes.len() > ((self.config.node_count() - 1) / 2).max(1) {
+            nodes.swap_remove(self.rng.below(nodes.len() as u64) as usize);
+        }
+        nodes
+    }
+
+    pub(super) fn record(&mut self, kind: FaultKind, nodes: &[usize], text: Translated) {
+        (self.on_step)(&text.english);
+        self.faults.push(Fault {
+            kind,
+            nodes: nodes.to_vec(),
+            text,
+            began: self.began.elapsed(),
+            ended: None,
+            // If a node survives its kill, the trial ends as undecided.
+            has_effect: matches!(kind, Kill | KillAll | PowerCut),
+            earlier_impact: self.impact_of(kind),
+            losses: Vec::new(),
+        });
+    }
+
+    /// How often the faults of this kind have affected any data so far.
+    pub(super) fn impact_of(&self, kind: FaultKind) -> u64 {
+        let network = &self.cluster.network;
+        match kind {
+            Partition => network.impact_count(Impact::Stopped),
+            Delay => network.impact_count(Impact::Delayed),
+            LoseResponse => network.impact_count(Impact::Lost) + self.recorder.lost_count(),
+            Kill | KillAll | Pause | PowerCut => 0,
+        }
+    }
+
+    /// Looks for evidence that the open faults have taken effect.
+    pub(super) fn note_effects(&mut self) {
+        for index in 0..self.faults.len() {
+            let fault = &self.faults[index];
+            if fault.ended.is_some() {
+                continue;
+            }
+            let has_effect = if fault.kind == Pause {
+                let mut during = self
+                    .recorder
+                    .operations
+                    .iter()
+                    .rev()
+                    .take_while(|request| request.began > fault.began);
+                during.any(|request| {
+                    fault.nodes.contains(&request.node) && request.result().is_none()
+                })
+            } else {
+                self.impact_of(fault.kind) > fault.earlier_impact
+            };
+            self.faults[index].has_effect |= has_effect;
+        }
+    }
+
+    /// Ends the open faults that are chosen, and returns their nodes.
+    fn end(&mut self, is_chosen: impl Fn(&Fault) -> bool) -> Vec<usize> {
+        self.note_effects();
+        let (now, mut nodes) = (self.began.elapsed(), Vec::new());
+        for fault in self.faults.iter_mut().filter(|it| it.ended.is_none() && is_chosen(it)) {
+            fault.ended = Some(now);
+            nodes.extend(&fault.nodes);
+            let aimed = self.leader_faults.iter_mut().filter(|it| it.began == fault.began);
+            aimed.filter(|it| fault.nodes.contains(&it.node)).for_each(|it| it.ended = Some(now));
+        }
+        nodes
+    }
+
+    pub(crate) fn kill(&mut self, nodes: &[usize]) {
+        let kind = if nodes.len() == 1 { Kill } else { KillAll };
+        self.record(kind, nodes, sentences::killed(nodes));
+        self.cluster.kill(nodes);
+        self.recorder.interrupt(nodes);
+    }
+
+    pub(super) fn require_killed(&self, node: usize) -> Step {
+        if self.is_warm && !self.config.is_trusted && self.cluster.has_survivor(node) {
+            return Err(Stop::Undecided(format!(
+                "{} was killed, but its port still accepts connections, so the kill shows nothing. Its server must be \
+                 the process of its `command`, or a descendant of that.",
+                node_name(node)
+            )));
+        }
+        Ok(())
+    }
+
+    /// Starts those of the nodes that are down.
+    pub(crate) fn restart(&mut self, nodes: &[usize]) -> Step {
+        let is_started = |node: &usize| nodes.contains(node);
+        let is_kill = |fault: &Fault| {
+            matches!(fault.kind, Kill | KillAll | PowerCut) && fault.ended.is_none()
+        };
+        // The nodes of a kill that stay down get a record of their own.
+        if let Some(at) =
+            self.faults.iter().position(|it| is_kill(it) && !it.nodes.iter().all(is_started))
+        {
+            let (started, down): (Vec<usize>, Vec<usize>) =
+                self.faults[at].nodes.iter().partition(|it| is_started(it));
+            let fault = Fault { nodes: down, losses: Vec::new(), ..self.faults[at].clone() };
+            self.faults[at].nodes = started;
+            self.faults.insert(at + 1, fault);
+        }
+        self.end(|fault| is_kill(fault) && fault.nodes.iter().all(is_started));
+        for &node in nodes {
+            if self.cluster.is_up(node) {
+                continue;
+            }
+            self.require_killed(node)?;
+            self.cluster.start(node).map_err(Stop::Misconfigured)?;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn pause(&mut self, node: usize) {
+        self.record(Pause, &[node], sentences::paused(&[node]));
+        self.cluster.set_paused(node, true);
+    }
+
+    pub(crate) fn resume(&mut self) {
+        for node in self.end(|fault| fault.kind == Pause) {
+            self.cluster.set_paused(node, false);
+        }
+    }
+
+    /// Separates these nodes from the others, in place of any earlier partition.
+    pub(crate) fn cut_off(&mut self, nodes: &[usize]) {
+        let is_replacement = !self.end(|fault| fault.kind == Partition).is_empty();
+        let text = sentences::cut_off(nodes, &self.all_but(nodes), is_replacement);
+        self.record(Partition, nodes, text);
+        self.cluster.network.partition(nodes);
+    }
+
+    pub(crate) fn cut_link(&mut self, one: usize, other: usize) {
+        self.record(Partition, &[one, other], sentences::link_cut(one, other));
+        self.cluster.network.cut(one, other);
+        self.cluster.network.cut(other, one);
+    }
+
+    pub(crate) fn slow_down(&mut self, node: usize) {
+        let ms = self.rng.between(40, 100);
+        self.record(Delay, &[node], sentences::slowed_down(node, ms.into()));
+        self.cluster.network.slow_down(node, Duration::from_millis(ms));
+    }
+
+    pub(crate) fn lose_responses(&mut self) {
+        self.record(LoseResponse, &self.all_but(&[]), sentences::responses_lost());
+        self.cluster.network.lose_responses(LOSS_INTERVAL);
+    }
+
+    pub(crate) fn heal(&mut self) {
+        self.end(|fault| matches!(fault.kind, Partition | Delay | LoseResponse));
+        self.cluster.network.heal();
+    }
+}

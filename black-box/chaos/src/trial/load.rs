@@ -1,0 +1,347 @@
+//! The requests of a trial. They are sent in an open loop: at their own pace, whether or not earlier ones have ended.
+//! So a node that lets requests hang still gets new ones.
+
+use std::{
+    collections::{BTreeSet, VecDeque},
+    time::{Duration, Instant},
+};
+
+use node_tester::language::Language;
+use process_runner::describe_exit;
+use serde_json::Value;
+
+use super::{Step, Stop, Trial};
+use crate::{
+    BrokenRule, FaultKind, Operation, Outcome, Violation,
+    config::{Proxy, node_name},
+    log_excerpt,
+    workloads::FollowUp,
+};
+
+/// The most open requests at one node.
+const OPEN_MAX: usize = 80;
+/// The same during a review. Some servers have room for only five connections that they have not accepted yet.
+const OPEN_IN_REVIEW_MAX: usize = 3;
+/// How often the processes are looked at, and the traffic between them is measured.
+const TICK: Duration = Duration::from_millis(50);
+/// How far back the signs of a leader count.
+const RECENT_TICKS: usize = 40;
+/// If this thread wakes later than that, the machine is too busy for a verdict that rests on waiting.
+const LATENESS_MAX: Duration = Duration::from_millis(500);
+/// How glibc and macOS, musl, Node and Windows say that a port is in use.
+const PORT_IN_USE: [&str; 4] =
+    ["address already in use", "address in use", "eaddrinuse", "one usage of each socket address"];
+/// How many times the usual rate a stretch has, with bulk writes and with the workload's usual requests.
+const BULK_SPEEDUP: u32 = 20;
+const USUAL_SPEEDUP: u32 = 3;
+/// The most open requests at one node during a stretch. So a slow server sets the pace.
+const OPEN_IN_BULK_MAX: usize = 4;
+/// A correct node may fill the proxies for a moment, with a burst of requests.
+const EXCESS_TIME_MAX: Duration = Duration::from_secs(3);
+
+/// Which requests are sent.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Mix {
+    Usual,
+    ReadsOnly,
+    /// Many writes, for a stretch before a power cut.
+    Bulk,
+}
+
+pub(super) struct Load {
+    pub(super) is_on: bool,
+    pub(super) mix: Mix,
+    /// Since when a node has had more connections than the proxies carry.
+    excess_since: Option<Instant>,
+    next_request: Instant,
+    next_tick: Instant,
+    /// What each node had sent and received at the latest ticks.
+    pub(super) traffic: VecDeque<Vec<u64>>,
+    /// When this thread last woke too late.
+    late_at: Option<Instant>,
+}
+
+impl Load {
+    pub(super) const fn new(now: Instant) -> Self {
+        Self {
+            is_on: false,
+            mix: Mix::Usual,
+            excess_since: None,
+            next_request: now,
+            next_tick: now,
+            traffic: VecDeque::new(),
+            late_at: None,
+        }
+    }
+}
+
+impl Trial<'_> {
+    pub(crate) fn wait(&mut self, ms: u64) -> Step {
+        self.wait_until(Instant::now() + Duration::from_millis(ms), |_| false).map(drop)
+    }
+
+    pub(crate) fn wait_between(&mut self, ms_min: u64, ms_max: u64) -> Step {
+        let ms = self.rng.between(ms_min, ms_max);
+        self.wait(ms)
+    }
+
+    /// Sends only reads, until some have succeeded. A write would bring a new leader up to date, and so hide that it
+    /// serves reads too early.
+    pub(crate) fn read_without_writing(&mut self) -> Step {
+        if self.workload.recent_read(&mut self.rng).is_none() {
+            return Ok(());
+        }
+        let first = self.recorder.operations.len();
+        let has_read = |trial: &Self| {
+            trial.recorder.operations[first..].iter().filter(|it| it.result().is_some()).count()
+                >= 8
+        };
+        self.load.mix = Mix::ReadsOnly;
+        self.wait_until(self.election_deadline(), has_read)?;
+        self.load.mix = Mix::Usual;
+        Ok(())
+    }
+
+    /// Returns right after the next acknowledgement, which is the worst moment for a crash.
+    pub(crate) fn wait_for_write(&mut self) -> Step {
+        let first = self.recorder.operations.len();
+        self.wait_until(self.election_deadline(), |trial| trial.has_write_since(first)).map(drop)
+    }
+
+    /// When to stop waiting for a response that may need an election, and may never come.
+    fn election_deadline(&self) -> Instant {
+        Instant::now() + Duration::from_secs(3) + 2 * self.pace.takeover()
+    }
+
+    /// Sends requests and records responses until a condition holds. Returns false if it does not by then.
+    pub(super) fn wait_until(
+        &mut self,
+        until: Instant,
+        holds: impl Fn(&Self) -> bool,
+    ) -> Step<bool> {
+        while !holds(self) {
+            let now = Instant::now();
+            if now >= self.deadline {
+                return Err(Stop::OutOfTime);
+            }
+            if now >= until {
+                return Ok(false);
+            }
+            if now >= self.load.next_tick {
+                self.tick(now)?;
+            }
+            let mut wake = until.min(self.load.next_tick);
+            if self.load.is_on {
+                self.send_due_requests(now);
+                wake = wake.min(self.load.next_request);
+            }
+            if let Some(index) = self.recorder.receive(wake) {
+                self.follow_up(index);
+            }
+            if wake.elapsed() > LATENESS_MAX {
+                self.load.late_at = Some(Instant::now());
+            }
+        }
+        Ok(true)
+    }
+
+    fn send_due_requests(&mut self, now: Instant) {
+        if now < self.load.next_request {
+            return;
+        }
+        let count = self.config.node_count() as u64;
+        // Nodes that are starting need the processors.
+        let rate = if self.is_warm { self.config.rate } else { self.config.rate.div_ceil(4) };
+        let gap_us = 1_000_000 / (u64::from(rate) * count);
+        let mut gap = Duration::from_micros(self.rng.below(2 * gap_us));
+        let node = self.rng.below(count) as usize;
+        let requests = match self.load.mix {
+            Mix::Bulk if !self.can_send(node, OPEN_IN_BULK_MAX) => {
+                gap /= BULK_SPEEDUP;
+                Vec::new()
+            }
+            Mix::Bulk => {
+                let write = self.workload.bulk_write();
+                gap /= if write.is_some() { BULK_SPEEDUP } else { USUAL_SPEEDUP };
+                write.map_or_else(
+                    || self.workload.requests(node, &mut self.rng),
+                    |write| vec![write],
+                )
+            }
+            _ if !self.can_send(node, OPEN_MAX) => Vec::new(),
+            Mix::ReadsOnly => self.workload.recent_read(&mut self.rng).into_iter().collect(),
+            Mix::Usual => self.workload.requests(node, &mut self.rng),
+        };
+        self.load.next_request = now + gap;
+        for request in requests {
+            self.send(node, request);
+        }
+    }
+
+    /// The port of a node that is down may be anybody's.
+    fn can_send(&self, node: usize, open_max: usize) -> bool {
+        self.cluster.is_up(node)
+            && self.recorder.open.iter().filter(|(_, at)| *at == node).count() < open_max
+    }
+
+    fn send(&mut self, node: usize, request: Value) {
+        let loses = self
+            .faults
+            .last()
+            .is_some_and(|it| it.kind == FaultKind::LoseResponse && it.ended.is_none());
+        let is_lost = loses && self.workload.may_lose(&request) && self.rng.ratio(1, 4);
+        self.recorder.send(node, request, is_lost);
+    }
+
+    fn follow_up(&mut self, index: usize) {
+        let operation = &self.recorder.operations[index];
+        let Some(FollowUp { request, is_elsewhere }) =
+            self.workload.observe(index, operation, &mut self.rng)
+        else {
+            return;
+        };
+        let (own, others) = (operation.node, self.all_but(&[operation.node]));
+        let node = self.rng.pick(&others).copied().filter(|_| is_elsewhere).unwrap_or(own);
+        self.try_send(node, request);
+    }
+
+    /// Sends a request, unless the node is down or has too many.
+    pub(super) fn try_send(&mut self, node: usize, request: Value) {
+        if self.can_send(node, OPEN_MAX) {
+            self.send(node, request);
+        }
+    }
+
+    /// Sends these requests, a few at a time, and waits for their ends and those of what follows from them.
+    pub(super) fn send_all(&mut self, requests: Vec<(usize, Value)>) -> Step {
+        let first = self.recorder.operations.len();
+        let open_at = |trial: &Self, node: Option<usize>| {
+            let own = trial.recorder.open.iter().filter(|(index, _)| *index >= first);
+            own.filter(|(_, at)| node.is_none_or(|node| node == *at)).count()
+        };
+        // A node that lets one of them hang would otherwise hold up all the rest.
+        let mut hung = BTreeSet::new();
+        let mut oldest_open = first;
+        for (node, request) in requests {
+            self.wait_until(self.deadline, |trial| {
+                open_at(trial, Some(node)) < OPEN_IN_REVIEW_MAX
+            })?;
+            let recent = &self.recorder.operations[oldest_open..];
+            let has_hung = |sent: &&Operation| {
+                sent.ended.is_some_and(|end| end - sent.began >= self.config.timeout)
+            };
+            hung.extend(recent.iter().filter(has_hung).map(|sent| sent.node));
+            oldest_open += recent.iter().take_while(|sent| sent.ended.is_some()).count();
+            if !hung.contains(&node) {
+                self.send(node, request);
+            }
+        }
+        self.wait_until(self.deadline, |trial| open_at(trial, None) == 0).map(drop)
+    }
+
+    /// True if a write was acknowledged, from the operation `first` on.
+    pub(super) fn has_write_since(&self, first: usize) -> bool {
+        self.recorder.operations[first..].iter().any(Operation::is_acknowledged_write)
+    }
+
+    /// True if requests have succeeded since then, none had an unknown outcome, and this thread was never late.
+    pub(super) fn was_responsive_since(&self, since: Instant) -> bool {
+        let recent = || self.recorder.operations.iter().filter(|it| self.began + it.began >= since);
+        recent().filter(|it| it.result().is_some()).count() >= 10
+            && recent().all(|it| it.outcome != Outcome::Unknown)
+            && self.load.late_at.is_none_or(|late_at| late_at < since)
+    }
+
+    pub(super) fn has_logged_port_in_use(&self, node: usize) -> bool {
+        let log =
+            log_excerpt(self.folder, &node_name(node), Duration::MAX, 100).concat().to_lowercase();
+        PORT_IN_USE.iter().any(|text| log.contains(text))
+    }
+
+    /// Full proxies hold back new connections, which is a fault that nobody has asked for. During a real fault, even a
+    /// correct node may pile up connections, so that only leaves a note.
+    fn watch_connections(&mut self, now: Instant) -> Step {
+        let Some(excess) = self.cluster.network.excess_connections() else {
+            self.load.excess_since = None;
+            return Ok(());
+        };
+        let text = format!(
+            "{} has opened {} connections to other nodes, and the proxies carry no more. Close or reuse them.",
+            node_name(excess.node),
+            excess.count
+        );
+        self.excess_note.get_or_insert_with(|| text.clone());
+        if self.faults.iter().any(|fault| fault.ended.is_none()) {
+            self.load.excess_since = None;
+        } else if now - *self.load.excess_since.get_or_insert(now) > EXCESS_TIME_MAX {
+            self.excess_note = None;
+            return Err(Stop::Undecided(text));
+        }
+        Ok(())
+    }
+
+    fn tick(&mut self, now: Instant) -> Step {
+        self.load.next_tick = now + TICK;
+        if self.config.is_trusted {
+            self.cluster.advance_clock();
+        } else {
+            self.watch_connections(now)?;
+        }
+        let traffic =
+            (0..self.config.node_count()).map(|node| self.cluster.network.passed_bytes(node));
+        self.load.traffic.push_back(traffic.collect());
+        if self.load.traffic.len() > RECENT_TICKS {
+            self.load.traffic.pop_front();
+        }
+        if let Some(problem) = self.recorder.client.problem() {
+            return Err(Stop::Misconfigured(problem));
+        }
+        let Some((node, status)) = self.cluster.find_ended() else { return Ok(()) };
+        let (name, ended) = (node_name(node), describe_exit(status, Language::English));
+        let lines = log_excerpt(self.folder, &name, Duration::MAX, 25);
+        let advice = match status.success() {
+            true => " A node must stay in the foreground.",
+            false if !self.has_logged_port_in_use(node) => "",
+            false if self.is_warm => {
+                " To listen on its port again right after a restart, a node must set SO_REUSEADDR."
+            }
+            false if self.config.cluster.layout() == Proxy::PerNode => {
+                " With proxy = \"node\", its {address} and its entry in {cluster} are those of its proxy. It must \
+                 listen on {port}, {peer_port} or one of its `ports` instead."
+            }
+            false => {
+                " Each port on which it listens must come from a placeholder of its own; `ports` adds more."
+            }
+        };
+        if !self.is_warm && !self.config.is_trusted {
+            let lines = lines.join("\n");
+            return Err(Stop::Misconfigured(format!(
+                "{name} has not started: it {ended}.{advice} Its log:\n{lines}"
+            )));
+        }
+        // The system kills a process when memory runs out, and so may a person.
+        if is_killed(status) {
+            return Err(Stop::Undecided(format!(
+                "Something else has killed {name}, perhaps for lack of memory."
+            )));
+        }
+        let (summary, crash) =
+            (format!("{name} {ended}.{advice}"), Some((node, self.began.elapsed())));
+        Err(Stop::Violated(Violation {
+            rule: BrokenRule::Crash,
+            summary,
+            evidence: Vec::new(),
+            crash,
+        }))
+    }
+}
+
+#[cfg(unix)]
+fn is_killed(status: std::process::ExitStatus) -> bool {
+    std::os::unix::process::ExitStatusExt::signal(&status) == Some(9)
+}
+
+#[cfg(not(unix))]
+const fn is_killed(_: std::process::ExitStatus) -> bool {
+    false
+}

@@ -1,0 +1,468 @@
+//! [`Trial`]: one scenario on one cluster, from the start of its nodes to the verdict.
+//!
+//! ```text
+//!   start ─▶ warm up ─▶ episode of faults ─▶ repair ─▶ review ─▶ check ─▶ … ─▶ last review ─▶ check
+//! ```
+//! `load` sends requests whenever a step waits. `faults` has what an episode can do, `takeover` holds a fault until its
+//! effect is seen, and `misses` finds the faults that had none. `power` has the power cuts.
+
+mod faults;
+mod load;
+mod misses;
+mod power;
+mod questions;
+mod service;
+mod start;
+mod takeover;
+
+use std::{
+    collections::BTreeSet,
+    hash::{BuildHasher, RandomState},
+    path::Path,
+    time::{Duration, Instant},
+};
+
+use history_checker::Consistency;
+use kernel::Rng;
+use process_runner::Process;
+
+pub(crate) use self::takeover::Pace;
+use crate::{
+    Config, Effect, Fault, FaultKind, LeaderFault, Operation, Scenario, ScenarioReport,
+    ScenarioVerdict, Violation, clients,
+    cluster::Cluster,
+    config::{Proxy, node_name},
+    disk::Reach,
+    power_cut_obstacle,
+    recorder::Recorder,
+    scenarios::{DISTINCT_EPISODES, Episode},
+    socket_table,
+    workloads::{self, Workload, WorkloadKind},
+};
+
+/// The time before the planned end at which no episode begins any more: for one episode, its repair and its review.
+/// An episode has up to three takeovers, which come on top.
+const RESERVE: Duration = Duration::from_secs(12);
+/// The same for waiting at all.
+pub(crate) const FINAL_RESERVE: Duration = Duration::from_secs(2);
+/// If the named scenarios leave less, the cluster or the machine is too slow for the planned time.
+const RANDOM_TIME_MIN: Duration = Duration::from_secs(20);
+/// How often a review must have asked in vain, before what it misses counts as lost.
+const IDLE_ROUNDS_MIN: usize = 20;
+/// The memory of the check for sequential consistency grows with the square of this number.
+const SEQUENTIAL_REQUESTS_MAX: usize = 5_000;
+
+const NO_TRAFFIC: &str = "no traffic between the nodes was seen";
+
+/// What the trials of a run share.
+pub(crate) struct Schedule {
+    /// When the run should end. Unless there is a deadline, a cluster that elects slowly gets longer.
+    pub(crate) planned_end: Instant,
+    /// When all waiting ends.
+    pub(crate) deadline: Option<Instant>,
+    pub(crate) pace: Pace,
+}
+
+/// Why a trial has no report.
+#[derive(Debug)]
+pub(crate) enum TrialError {
+    /// What is wrong with the configuration.
+    Misconfigured(String),
+    /// The nodes seem to listen for their peers on a second port, which they were not given.
+    PortBoundTwice,
+}
+
+/// Why a trial does not go on.
+#[derive(Debug)]
+pub(crate) enum Stop {
+    Violated(Violation),
+    Undecided(String),
+    /// The configuration is wrong, or a node does not start.
+    Misconfigured(String),
+    Skipped(String),
+    /// The time for the whole run is up.
+    OutOfTime,
+}
+
+pub(crate) type Step<T = ()> = Result<T, Stop>;
+
+pub(crate) struct Trial<'a> {
+    config: &'a Config,
+    cluster: Cluster,
+    recorder: Recorder,
+    workload: Box<dyn Workload>,
+    rng: Rng,
+    began: Instant,
+    scenario: Scenario,
+    planned_end: Instant,
+    /// When all waiting ends. Without a time limit it is never reached.
+    deadline: Instant,
+    has_time_limit: bool,
+    pace: &'a mut Pace,
+    folder: &'a Path,
+    on_step: &'a mut dyn FnMut(&str),
+    faults: Vec<Fault>,
+    leader_faults: Vec<LeaderFault>,
+    /// The nodes that said that they led, when they were last asked before a fault.
+    leaders: Vec<usize>,
+    /// The first operation that shows the cluster as it is since the last takeover or repair.
+    period_first: usize,
+    /// True if the proxies can tell which node has opened a connection.
+    can_tell_senders: bool,
+    notes: BTreeSet<String>,
+    /// Says that a node has filled the proxies with its connections.
+    excess_note: Option<String>,
+    /// The letters that all keys, tasks and messages of this trial contain.
+    tag: String,
+    reach: Reach,
+    /// When the cluster was last ready after a repair.
+    recovered_at: Duration,
+    /// The kinds of faults that the scenario still has to play.
+    unplayed: Vec<FaultKind>,
+    load: load::Load,
+    /// False until all nodes have started once.
+    is_warm: bool,
+    /// True if a partition was due, but no traffic between the nodes had been seen.
+    lacks_traffic: bool,
+}
+
+impl<'a> Trial<'a> {
+    pub(crate) fn run(
+        config: &'a Config,
+        (scenario, rng): (Scenario, Rng),
+        schedule: &'a mut Schedule,
+        folder: &'a Path,
+        on_step: &'a mut dyn FnMut(&str),
+    ) -> Result<ScenarioReport, TrialError> {
+        let began = Instant::now();
+        let cluster = Cluster::new(config.cluster.clone(), folder, began).map_err(|error| {
+            let folder = folder.display();
+            TrialError::Misconfigured(format!(
+                "The cluster cannot be prepared, with logs in {folder}: {error}."
+            ))
+        })?;
+        let client = clients::create(config, cluster.addresses(), (folder, began))
+            .map_err(TrialError::Misconfigured)?;
+        let mut unseeded = Rng::new(RandomState::new().hash_one(began));
+        let tag = workloads::draw_tag(&mut unseeded);
+        let mut trial = Self {
+            config,
+            cluster,
+            recorder: Recorder::new(client, began, config, unseeded.below(1 << 30) as usize),
+            workload: workloads::create(config, tag.clone()),
+            rng,
+            began,
+            scenario,
+            planned_end: schedule.planned_end,
+            deadline: schedule.deadline.unwrap_or(began + Duration::from_hours(24)),
+            has_time_limit: schedule.deadline.is_some(),
+            pace: &mut schedule.pace,
+            folder,
+            on_step,
+            faults: Vec::new(),
+            leader_faults: Vec::new(),
+            leaders: Vec::new(),
+            period_first: 0,
+            can_tell_senders: config.cluster.layout() != Proxy::PerNode
+                || socket_table::is_available(),
+            notes: BTreeSet::new(),
+            excess_note: None,
+            tag,
+            reach: Reach::default(),
+            recovered_at: Duration::ZERO,
+            unplayed: Vec::new(),
+            load: load::Load::new(began),
+            is_warm: false,
+            lacks_traffic: false,
+        };
+        let played = trial.play().and_then(|()| trial.require_effects());
+        let may_be_bound_twice =
+            !trial.is_warm && !config.is_trusted && config.cluster.may_bind_port_twice();
+        if may_be_bound_twice && (0..config.node_count()).any(|it| trial.has_logged_port_in_use(it))
+        {
+            return Err(TrialError::PortBoundTwice);
+        }
+        let verdict = trial.judge(played).map_err(TrialError::Misconfigured)?;
+        Ok(trial.into_report(verdict))
+    }
+
+    fn into_report(mut self, verdict: ScenarioVerdict) -> ScenarioReport {
+        self.notes.extend(self.describe_doubts());
+        self.notes.extend(self.excess_note.take());
+        self.note_effects();
+        let partitions = self.faults.iter().filter(|fault| fault.kind == FaultKind::Partition);
+        let has_cut_nothing = partitions.map(|fault| fault.has_effect).max() == Some(false);
+        let has_missed_connections =
+            (self.lacks_traffic || has_cut_nothing) && !self.cluster.has_uncut_udp();
+        drop(self.cluster);
+        ScenarioReport {
+            scenario: self.scenario,
+            verdict,
+            time: self.began.elapsed(),
+            nodes: (0..self.config.node_count()).map(node_name).collect(),
+            history: self.workload.history(&self.recorder.operations),
+            operations: self.recorder.operations,
+            faults: self.faults,
+            leader_faults: self.leader_faults,
+            has_missed_connections,
+            expects_failover: self.config.failover.is_some(),
+            notes: self.notes.into_iter().collect(),
+            folder: self.folder.to_owned(),
+        }
+    }
+
+    /// Shows one of the responses that were not understood, for each type of request.
+    fn describe_doubts(&self) -> Vec<String> {
+        let doubtful = || self.recorder.operations.iter().filter(|it| it.doubt.is_some());
+        let describe = |kind| {
+            let example = doubtful().rfind(|it| it.kind() == kind)?;
+            Some(format!(
+                "A response to `{kind}` was not understood ({} in all), so its outcome is unknown: {}\n{}",
+                doubtful().filter(|it| it.kind() == kind).count(),
+                example.response.split_whitespace().collect::<Vec<_>>().join(" "),
+                example.doubt?.advice()
+            ))
+        };
+        doubtful()
+            .map(Operation::kind)
+            .collect::<BTreeSet<_>>()
+            .into_iter()
+            .filter_map(describe)
+            .collect()
+    }
+
+    fn judge(&mut self, played: Step) -> Result<ScenarioVerdict, String> {
+        // A contradiction counts even if the cluster has stopped serving afterwards.
+        let checked = match played {
+            Err(Stop::Undecided(_) | Stop::OutOfTime) => match self.check(false) {
+                Err(stop @ (Stop::Violated(_) | Stop::Misconfigured(_))) => Err(stop),
+                _ => played,
+            },
+            _ => played,
+        };
+        let restarts: String = (0..self.config.node_count())
+            .filter_map(|node| self.describe_failed_restart(node))
+            .collect();
+        Ok(match checked {
+            Ok(()) => ScenarioVerdict::Passed,
+            Err(Stop::Violated(mut violation)) => {
+                let restart = violation.crash.and_then(|(node, _)| self.describe_failed_restart(node));
+                violation.summary.extend(restart);
+                ScenarioVerdict::Violated(self.with_doubt(violation))
+            }
+            Err(Stop::Undecided(reason)) => ScenarioVerdict::Undecided(reason + &restarts),
+            Err(Stop::Skipped(reason)) => ScenarioVerdict::Skipped(reason),
+            Err(Stop::OutOfTime) if self.leader_faults.last().is_some_and(|it| it.effect == Effect::Interrupted) => {
+                ScenarioVerdict::Undecided(
+                    "The time was up before another node had taken over. Give more with --time, or leave it out. If \
+                     this cluster never fails over, add failover = false."
+                        .to_owned(),
+                )
+            }
+            Err(Stop::OutOfTime) => {
+                let names: Vec<&str> = self.unplayed.iter().map(|kind| kind.name()).collect();
+                let rest = match names.is_empty() {
+                    true => String::new(),
+                    false => format!(" before these faults were tested: {}", names.join(", ")),
+                };
+                ScenarioVerdict::Undecided(format!("The time was up{rest}. Give more with --time.{restarts}"))
+            }
+            Err(Stop::Misconfigured(message)) => return Err(message),
+        })
+    }
+
+    /// Adds advice if a write that counts as acknowledged looks like a refusal.
+    fn with_doubt(&self, mut violation: Violation) -> Violation {
+        let is_doubtful = |operation: &Operation| {
+            let response = operation.response.to_lowercase();
+            operation.is_acknowledged_write()
+                && ["error", "false", "fail", "not "].iter().any(|it| response.contains(it))
+        };
+        if violation.evidence.iter().any(|index| is_doubtful(&self.recorder.operations[*index])) {
+            violation.summary +=
+                " If an acknowledgement below is really a refusal, add its text to `not-done`.";
+        }
+        violation
+    }
+
+    fn play(&mut self) -> Step {
+        if self.possible_episodes()?.iter().any(|it| it.needs.contains(&FaultKind::PowerCut)) {
+            let observed = self.cluster.observe_disks(self.began);
+            observed.map_err(|error| {
+                Stop::Undecided(format!("The nodes' flushes cannot be observed: {error}."))
+            })?;
+        }
+        self.warm_up()?;
+        self.wait_for_traffic()?;
+        let mut episodes = self.possible_episodes()?;
+        let is_needed =
+            |kind: &FaultKind| episodes.iter().any(|episode| episode.needs.contains(kind));
+        if self.scenario == Scenario::Random && !self.config.is_trusted {
+            self.unplayed = FaultKind::ALL.into_iter().filter(is_needed).collect();
+        }
+        let mut count = 0;
+        loop {
+            if episodes.is_empty() {
+                episodes = self.possible_episodes()?;
+            }
+            let episode = episodes.remove(self.choose_episode(&episodes, count));
+            (episode.play)(self)?;
+            self.recover()?;
+            self.unplayed.retain(|kind| !episode.needs.contains(kind));
+            count += 1;
+            let is_last = self.is_history_full()
+                || (self.unplayed.is_empty() && !self.has_time_for_episode(count));
+            self.review(is_last)?;
+            if is_last {
+                for kind in &self.unplayed {
+                    self.notes.insert(format!(
+                        "The fault `{}` was not injected: the history was full.",
+                        kind.name()
+                    ));
+                }
+                return Ok(());
+            }
+        }
+    }
+
+    /// A pass needs every kind of fault. So the missing kinds come first if time may run out.
+    fn choose_episode(&self, episodes: &[Episode], count: usize) -> usize {
+        if !self.has_time_limit && self.has_time_for_episode(count) {
+            return 0;
+        }
+        let is_new =
+            |episode: &Episode| episode.needs.iter().any(|kind| self.unplayed.contains(kind));
+        episodes.iter().position(is_new).unwrap_or(0)
+    }
+
+    fn is_history_full(&self) -> bool {
+        self.config.model == Consistency::Sequential
+            && self.recorder.operations.len() > SEQUENTIAL_REQUESTS_MAX
+    }
+
+    /// True if another episode follows after so many.
+    fn has_time_for_episode(&self, count: usize) -> bool {
+        let reserve =
+            RESERVE + 3 * self.pace.takeover().max(Duration::from_secs(1)) + self.config.lease;
+        let is_slow = self.pace.is_slow() || self.began + RANDOM_TIME_MIN > self.planned_end;
+        let is_owed = !self.has_time_limit && is_slow && count < DISTINCT_EPISODES;
+        self.scenario == Scenario::Random
+            && (is_owed || Instant::now() + reserve < self.planned_end)
+    }
+
+    /// The episodes whose faults can be injected. The others leave a note.
+    fn possible_episodes(&mut self) -> Step<Vec<Episode>> {
+        let scenario = self.scenario;
+        let (mut possible, mut reason) = (Vec::new(), "it needs more nodes".to_owned());
+        for episode in scenario
+            .episodes(self.config.cuts_power(), &mut self.rng)
+            .into_iter()
+            .filter(|it| it.nodes_min <= self.config.node_count())
+        {
+            match episode.needs.iter().find_map(|kind| Some((kind, self.obstacle(*kind)?))) {
+                None => possible.push(episode),
+                // Most likely the nodes talk in a way that the faults do not reach.
+                Some((FaultKind::Partition, NO_TRAFFIC)) => {
+                    self.lacks_traffic = true;
+                    return Err(Stop::Undecided(self.describe_bypass().unwrap_or_else(|| {
+                        format!(
+                            "No link can be cut, because {NO_TRAFFIC}. {}",
+                            self.advice_on_links()
+                        )
+                    })));
+                }
+                Some((_, obstacle)) if scenario == Scenario::PowerCut => {
+                    reason = format!("the fault was not injected: {obstacle}");
+                }
+                Some((kind, obstacle)) => {
+                    reason = format!("no {}: {obstacle}", kind.name());
+                    if scenario == Scenario::Random && self.config.faults.contains(kind) {
+                        self.notes.insert(format!(
+                            "The fault `{}` was not injected: {obstacle}.",
+                            kind.name()
+                        ));
+                    }
+                }
+            }
+        }
+        if possible.is_empty() { Err(Stop::Skipped(reason)) } else { Ok(possible) }
+    }
+
+    /// Why a fault cannot be injected.
+    fn obstacle(&self, kind: FaultKind) -> Option<&'static str> {
+        // Only the clients of these workloads gain anything from a lost response of their own.
+        let loses_own =
+            matches!(self.config.workload, WorkloadKind::Queue | WorkloadKind::Payments);
+        let needs_proxy = matches!(kind, FaultKind::Partition | FaultKind::Delay)
+            || (kind == FaultKind::LoseResponse && !loses_own);
+        if !self.config.faults.contains(&kind) {
+            Some("`faults` does not list it")
+        } else if kind == FaultKind::PowerCut {
+            power_cut_obstacle()
+        } else if kind == FaultKind::Pause && !Process::CAN_PAUSE {
+            Some("Windows cannot pause a process")
+        } else if needs_proxy && !self.can_tell_senders {
+            Some(
+                "with proxy = \"node\", this system does not tell which node has opened a connection",
+            )
+        } else if needs_proxy && self.is_warm && !self.has_traffic() {
+            Some(NO_TRAFFIC)
+        } else {
+            None
+        }
+    }
+
+    /// Reads back what was written, and checks the history.
+    fn review(&mut self, is_last: bool) -> Step {
+        (self.on_step)("reading back what was written");
+        self.load.is_on = false;
+        if is_last {
+            self.wait_until(self.deadline, |trial| trial.recorder.open.is_empty())?;
+        }
+        self.workload.begin_review(self.recorder.operations.len(), is_last);
+        let first = self.recorder.operations.len();
+        // Copies converge and tasks return only after the nodes have reconnected, which is part of their recovery.
+        let recovery =
+            if self.config.is_trusted { self.config.recovery } else { self.service_limit() };
+        let limit = recovery.max(2 * self.pace.takeover()) + self.config.lease;
+        let (began, mut requests) = (Instant::now(), self.workload.review());
+        // The time counts from the last progress, so a review that is merely slow misses nothing.
+        let (mut progress, mut progress_at, mut idle_rounds) = (self.workload.progress(), began, 0);
+        while !requests.is_empty() && progress_at.elapsed() < limit && began.elapsed() < 3 * limit {
+            self.send_all(requests)?;
+            (requests, idle_rounds) = (self.workload.review(), idle_rounds + 1);
+            if self.workload.progress() != progress {
+                (progress, progress_at, idle_rounds) =
+                    (self.workload.progress(), Instant::now(), 0);
+            }
+            self.wait(if requests.is_empty() { 0 } else { 40 })?;
+        }
+        let is_overdue = !requests.is_empty()
+            && progress_at.elapsed() >= limit
+            && idle_rounds >= IDLE_ROUNDS_MIN
+            && self.was_responsive_since(progress_at + limit / 2);
+        let mut checked = self.check(is_overdue);
+        if is_overdue && let Err(Stop::Violated(violation)) = &mut checked {
+            violation.summary += &format!(
+                " The test has waited {} s; if your server needs longer, raise `recovery`.",
+                limit.as_secs()
+            );
+        }
+        checked?;
+        if !requests.is_empty() {
+            return Err(self.undecided(
+                "What was written could not all be read back",
+                limit,
+                first,
+            ));
+        }
+        self.load.is_on = true;
+        Ok(())
+    }
+
+    fn check(&self, is_overdue: bool) -> Step {
+        let first_fault = self.faults.first().map_or(Duration::MAX, |fault| fault.began);
+        self.workload
+            .check(&self.recorder.operations, workloads::Circumstances { is_overdue, first_fault })
+    }
+}

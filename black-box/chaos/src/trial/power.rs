@@ -1,0 +1,196 @@
+//! Power cuts, and the long stretches of writes that bring a server to rotate its log or to write a snapshot.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::{Duration, Instant},
+};
+
+use node_tester::language::Language;
+
+use super::{FINAL_RESERVE, Step, Stop, Trial, load::Mix};
+use crate::{
+    BrokenRule, FaultKind,
+    disk::{Disk, Moment},
+    node_name, sentences,
+    workloads::WorkloadKind,
+};
+
+/// How long the flushes stall before a power cut: time for a few writes, but too little for most election timeouts.
+const STALL_MS: u64 = 300;
+/// The first stretch is at least so long, unless the time is limited.
+const FIRST_STRETCH_MIN: Duration = Duration::from_secs(8);
+/// What a node does this early in a stretch may still belong to its start.
+const RUN_UP: Duration = Duration::from_millis(200);
+/// These bound the memory, and the time for reading everything back.
+const STRETCH_REQUESTS_MAX: usize = 20_000;
+const REQUESTS_MAX: usize = 100_000;
+/// How often each moment gets a cut, before the rest of the time goes to plain stretches.
+const CUTS_PER_MOMENT: usize = 2;
+
+/// The time that the scenario needs besides its stretches.
+#[derive(Default)]
+struct Costs {
+    /// The slowest recovery from a cut.
+    recovery: Duration,
+    /// All reviews so far. The last review repeats their reads.
+    reviews: Duration,
+}
+
+impl Costs {
+    /// The writes of a stretch are read back twice, so it gets a third of the time that is left.
+    fn longest_stretch(&self, end: Instant) -> Duration {
+        end.saturating_duration_since(Instant::now() + 2 * self.recovery + self.reviews) / 3
+    }
+}
+
+impl Trial<'_> {
+    /// The last flushes before the cut never return. Otherwise, a node that responds just before it flushes would lose
+    /// that write only if the cut came within the same millisecond.
+    pub(crate) fn cut_power(&mut self, nodes: &[usize]) -> Step {
+        self.cut_power_at(nodes, None)
+    }
+
+    fn cut_power_at(&mut self, nodes: &[usize], moment: Option<Moment>) -> Step {
+        nodes.iter().for_each(|node| self.cluster.stall_flushes(*node));
+        self.wait(STALL_MS)?;
+        self.record(FaultKind::PowerCut, nodes, sentences::power_cut_at(nodes, moment));
+        self.cluster.kill(nodes);
+        self.recorder.interrupt(nodes);
+        nodes.iter().try_for_each(|node| self.require_killed(*node))?;
+        for &node in nodes {
+            let cut = self.cluster.cut_power(node).map_err(Stop::Undecided)?;
+            if !self.config.is_trusted {
+                self.reach.inspect(&cut, &self.tag);
+            }
+            let fault = self.faults.last_mut().expect("it is recorded");
+            fault.losses.extend(cut.losses.into_iter().map(|loss| (node, loss)));
+            self.notes.extend(cut.notes);
+        }
+        Ok(())
+    }
+
+    /// A lost task shows only when the queue is drained, and a damaged queue may not serve after its next power cut.
+    pub(crate) fn look_for_lost_tasks(&mut self) -> Step {
+        if self.config.workload == WorkloadKind::Queue && !self.config.is_trusted {
+            self.review(true)?;
+        }
+        Ok(())
+    }
+
+    /// Alternates stretches of writes with cuts of all nodes, until the time is up. The first stretch shows which
+    /// moments the server has, and the following ones end at these.
+    pub(crate) fn cut_power_after_stretches(&mut self) -> Step {
+        // A project's check must stay short.
+        if self.config.is_trusted {
+            return Ok(());
+        }
+        let mut costs = Costs::default();
+        self.recover_and_review(&mut costs)?;
+        let planned_end = self.planned_end - FINAL_RESERVE;
+        let mut first_length = costs.longest_stretch(planned_end);
+        if !self.has_time_limit {
+            first_length = first_length.max(FIRST_STRETCH_MIN);
+        }
+        let mut length = first_length;
+        let mut aim = None;
+        let mut cut_counts: BTreeMap<Moment, usize> = BTreeMap::new();
+        while length >= 2 * RUN_UP && self.can_write_more() {
+            for moment in self.write_and_cut_power(length, aim)? {
+                cut_counts.entry(moment).or_default();
+            }
+            if let Some(moment) = aim {
+                *cut_counts.entry(moment).or_default() += 1;
+            }
+            self.recover_and_review(&mut costs)?;
+            let open = cut_counts.iter().filter(|(_, count)| **count < CUTS_PER_MOMENT);
+            let rarest = open.min_by_key(|(_, count)| **count);
+            aim = rarest.map(|(moment, _)| *moment);
+            length = match rarest {
+                // Each moment gets one cut, even after the planned end.
+                Some((_, 0)) => first_length.min(costs.longest_stretch(self.deadline)),
+                _ => costs.longest_stretch(planned_end),
+            };
+        }
+        let is_incomplete =
+            first_length < 2 * RUN_UP || cut_counts.values().any(|count| *count == 0);
+        if is_incomplete && self.can_write_more() {
+            self.notes.insert("Some cuts were left out. A longer --time finds more.".to_owned());
+        }
+        Ok(())
+    }
+
+    fn can_write_more(&self) -> bool {
+        !self.reach.is_hopeless()
+            && !self.is_history_full()
+            && self.recorder.operations.len() < REQUESTS_MAX
+    }
+
+    fn recover_and_review(&mut self, costs: &mut Costs) -> Step {
+        let restarted = self.faults.last().map_or(Duration::ZERO, |cut| cut.began);
+        self.recover()?;
+        costs.recovery = costs.recovery.max(self.began.elapsed() - restarted);
+        let began = Instant::now();
+        let reviewed = self.review(false);
+        costs.reviews += began.elapsed();
+        // Only a review of all keys tells whether an older write is lost for good.
+        if matches!(&reviewed, Err(Stop::Violated(found)) if found.rule == BrokenRule::StaleRead) {
+            self.review(true)?;
+        }
+        reviewed
+    }
+
+    /// Writes until a node reaches the moment `aim`, and at most for `length`. Returns all moments that were reached.
+    fn write_and_cut_power(
+        &mut self,
+        length: Duration,
+        aim: Option<Moment>,
+    ) -> Step<BTreeSet<Moment>> {
+        (self.on_step)("sending a long stretch of writes");
+        let until = Instant::now() + length;
+        let requests_max = self.recorder.operations.len() + STRETCH_REQUESTS_MAX;
+        self.load.mix = Mix::Bulk;
+        self.wait_until(Instant::now() + RUN_UP, |_| false)?;
+        for disk in self.cluster.disks() {
+            disk.take_moments();
+            if let Some(moment) = aim {
+                disk.stall_at(moment);
+            }
+        }
+        let is_hit = |trial: &Self| trial.cluster.disks().any(Disk::is_stalled);
+        self.wait_until(until, |trial| {
+            is_hit(trial)
+                || trial.is_history_full()
+                || trial.recorder.operations.len() >= requests_max
+        })?;
+        let hit = if is_hit(self) { aim } else { None };
+        self.cut_power_at(&self.all_but(&[]), hit)?;
+        self.load.mix = Mix::Usual;
+        let moments = self.cluster.disks().flat_map(Disk::take_moments).collect();
+        self.restart(&self.all_but(&[]))?;
+        self.read_without_writing()?;
+        Ok(moments)
+    }
+
+    /// Names the power cut from which the cluster has not recovered yet, and this node's files that it has changed.
+    pub(super) fn describe_failed_restart(&self, node: usize) -> Option<String> {
+        let cuts = || self.faults.iter().filter(|fault| fault.kind == FaultKind::PowerCut);
+        let time = cuts().rfind(|cut| cut.nodes.contains(&node))?.began;
+        if self.recovered_at > time {
+            return None;
+        }
+        // If the nodes of a cut restart at different times, it has several records.
+        let losses = cuts().filter(|cut| cut.began == time).flat_map(|cut| &cut.losses);
+        let losses: Vec<_> = losses.filter(|(owner, _)| *owner == node).cloned().collect();
+        let damage = match losses.is_empty() {
+            true => ", which changed none of its files.".to_owned(),
+            false => {
+                format!(":\n  {}", sentences::losses(&losses, Language::English).join("\n  "))
+            }
+        };
+        let name = node_name(node);
+        Some(format!(
+            "\n{name} was restarting after the power cut at {:.3}{damage}",
+            time.as_secs_f64()
+        ))
+    }
+}

@@ -1,0 +1,161 @@
+//! Waits until a cluster serves: it acknowledges a write, and each node shows that it takes part.
+
+use std::time::{Duration, Instant};
+
+use node_tester::language::Language;
+
+use super::{Step, Stop, Trial};
+use crate::{
+    BrokenRule, Operation, Outcome, Violation,
+    config::{Protocol, node_name},
+    sentences::list_nodes,
+};
+
+/// How long a cluster may take to serve, unless the file says so. Its failover may not have been seen yet.
+const SERVICE_TIME: Duration = Duration::from_secs(30);
+/// How many of a node's latest responses show its state.
+const RECENT_RESPONSES: usize = 5;
+
+/// What a node does with requests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Health {
+    Serves,
+    /// It refuses or redirects them, as a follower may.
+    Refuses,
+    /// Their outcomes are all unknown. These may be refusals that the file does not list.
+    Fails,
+    Silent,
+}
+
+impl Trial<'_> {
+    /// How long the cluster may take to serve again after a repair.
+    pub(super) fn service_limit(&self) -> Duration {
+        let default =
+            if self.config.is_recovery_written { self.config.recovery } else { SERVICE_TIME };
+        default.max(3 * self.pace.takeover())
+    }
+
+    /// Repairs everything, and waits until the cluster serves again.
+    pub(crate) fn recover(&mut self) -> Step {
+        self.heal();
+        self.resume();
+        self.restart(&self.all_but(&[]))?;
+        (self.on_step)("waiting until the cluster serves again");
+        let limit = self.service_limit();
+        self.wait_for_service("After the repair", self.recorder.operations.len(), limit)?;
+        self.wait_until_ready(limit)?;
+        self.recovered_at = self.began.elapsed();
+        self.begin_period();
+        self.wait(300)
+    }
+
+    /// Judges by the operations from `first` on.
+    pub(super) fn wait_for_service(&mut self, since: &str, first: usize, limit: Duration) -> Step {
+        let (until, fair_end) = (Instant::now() + limit, self.cluster.fair_time() + limit);
+        while let Some(problem) = self.find_problem(first) {
+            if self.config.is_trusted && self.cluster.fair_time() >= fair_end {
+                return Err(self.unavailable(first));
+            }
+            if !self.config.is_trusted && Instant::now() >= until {
+                return Err(self.undecided(&format!("{since}, {problem}"), limit, first));
+            }
+            self.wait(30)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn health(&self, node: usize, first: usize) -> Health {
+        let responses = self.recorder.operations[first..].iter().rev();
+        let responses =
+            responses.filter(|it| it.asked == node && it.is_answered).take(RECENT_RESPONSES);
+        let responses: Vec<&Operation> = responses.collect();
+        if responses.iter().any(|it| it.node == node && it.result().is_some()) {
+            return Health::Serves;
+        }
+        // An adapter responds even if its node does not.
+        let is_adapter = self.config.client.protocol == Protocol::Adapter;
+        if responses.is_empty() || (is_adapter && !self.cluster.is_listening(node)) {
+            return Health::Silent;
+        }
+        let is_refused = |it: &&Operation| it.node != node || it.outcome == Outcome::NotDone;
+        if responses.iter().any(is_refused) { Health::Refuses } else { Health::Fails }
+    }
+
+    /// What is missing before the cluster counts as serving.
+    fn find_problem(&self, first: usize) -> Option<String> {
+        let health: Vec<Health> =
+            self.all_but(&[]).into_iter().map(|it| self.health(it, first)).collect();
+        let names = |is_chosen: &dyn Fn(usize) -> bool| {
+            let nodes: Vec<usize> = (0..health.len()).filter(|node| is_chosen(*node)).collect();
+            (!nodes.is_empty()).then(|| list_nodes(&nodes, Language::English))
+        };
+        if let Some(silent) = names(&|node| health[node] == Health::Silent) {
+            return Some(format!("no response has come from {silent}"));
+        }
+        if !self.has_write_since(first) {
+            return Some("no write was acknowledged".to_owned());
+        }
+        // If all followers fail, that is most likely how they refuse. If only some do, these are broken.
+        let has_working_follower = health.iter().filter(|it| **it != Health::Fails).count() > 1;
+        if let Some(failing) = names(&|node| health[node] == Health::Fails && has_working_follower)
+        {
+            return Some(format!(
+                "no request was served at {failing}, or refused in a way that `not-done` lists,"
+            ));
+        }
+        let has_traffic = |node| self.cluster.network.passed_bytes(node) > 0;
+        let is_traffic_known = (0..health.len()).any(has_traffic) && self.can_tell_senders;
+        let absent = names(&|node| {
+            health[node] != Health::Serves && is_traffic_known && !has_traffic(node)
+        })?;
+        Some(format!(
+            "no request was served at {absent}, and nothing was exchanged with the other nodes,"
+        ))
+    }
+
+    /// The cluster does not serve. The evidence is each node's latest failure, from the operation `first` on.
+    fn unavailable(&self, first: usize) -> Stop {
+        let operations = &self.recorder.operations;
+        let latest = |node: usize| {
+            let has_failed =
+                |it: &Operation| it.asked == node && it.ended.is_some() && it.result().is_none();
+            (first..operations.len()).rfind(|index| has_failed(&operations[*index]))
+        };
+        // With the last success, the story also has the faults since then.
+        let success = operations[..first].iter().rposition(Operation::is_acknowledged_write);
+        let evidence = (0..self.config.node_count()).filter_map(latest).chain(success).collect();
+        let summary = "The cluster does not serve, although nothing is broken.".to_owned();
+        Stop::Violated(Violation { rule: BrokenRule::Unavailable, summary, evidence, crash: None })
+    }
+
+    /// Says what has not happened in time, with the latest response of each node from the operation `first` on.
+    pub(super) fn undecided(&self, what: &str, limit: Duration, first: usize) -> Stop {
+        let ended =
+            || self.recorder.operations[first..].iter().rev().filter(|it| it.ended.is_some());
+        let latest = |node: usize| {
+            let failed = ended()
+                .filter(|it| it.node == node)
+                .take(10)
+                .find(|it| !matches!(it.outcome, Outcome::Done(_)));
+            let operation = failed.or_else(|| ended().find(|it| it.node == node))?;
+            let advice =
+                operation.doubt.map(|it| format!("\n      {}", it.advice())).unwrap_or_default();
+            Some(format!(
+                "\n  {}: {} ({}){advice}",
+                node_name(node),
+                operation.describe(),
+                operation.response
+            ))
+        };
+        let mut responses: String = (0..self.config.node_count()).filter_map(latest).collect();
+        if !self.is_warm && self.config.node_count() > 1 && !self.is_redirected() {
+            responses += "\nIf the nodes talk over UDP, waiting will not help: without interception, the addresses \
+                          that they are given carry only TCP.";
+        }
+        Stop::Undecided(format!(
+            "{what} within {:.0} s. If the cluster or this machine is just slow, raise `recovery` and `timeout`. The \
+             latest responses:{responses}",
+            limit.as_secs_f64()
+        ))
+    }
+}

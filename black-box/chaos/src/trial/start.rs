@@ -1,0 +1,184 @@
+//! The first start of a cluster: its files, the commands that run once, and the first requests.
+
+use std::time::{Duration, Instant};
+
+use node_tester::language::Language;
+use process_runner::describe_exit;
+use serde_json::{Value, json};
+
+use super::{Step, Stop, Trial};
+use crate::{
+    Operation,
+    clients::{Doubt, wording},
+    cluster::Task,
+    config::node_name,
+};
+
+/// How long the nodes may take to start, besides the time to recover.
+const START_TIME: Duration = Duration::from_secs(10);
+/// How long a node may take to return what it has acknowledged, before the reads count as not understood.
+const READ_BACK_TIME: Duration = Duration::from_secs(5);
+/// How many lines of a failed command are shown.
+const OUTPUT_LINES: usize = 15;
+
+impl Trial<'_> {
+    /// Starts the nodes, and waits until they serve.
+    pub(super) fn warm_up(&mut self) -> Step {
+        let (config, limit) = (self.config, START_TIME + self.service_limit());
+        for (node, own) in config.cluster.nodes.iter().enumerate() {
+            (self.on_step)("starting the nodes");
+            self.cluster.write_files(node).map_err(Stop::Misconfigured)?;
+            // A later node may have to copy from an earlier one, which is still starting.
+            own.prepare
+                .iter()
+                .try_for_each(|words| self.run_step("prepare", node, words, node > 0, limit))?;
+            self.restart(&[node])?;
+        }
+        if !config.cluster.init.is_empty() {
+            self.wait_for_ports(limit)?;
+        }
+        config
+            .cluster
+            .init
+            .iter()
+            .try_for_each(|words| self.run_step("init", 0, words, true, limit))?;
+        self.wait_until_ready(limit)?;
+        self.send_first_requests(limit)?;
+        self.load.is_on = true;
+        self.wait_for_service("Since the start", 0, limit)?;
+        self.wait_for_leader(limit)?;
+        self.learn_missing_response()?;
+        self.is_warm = true;
+        self.begin_period();
+        self.wait(500)
+    }
+
+    /// Runs a command of `prepare` or `init`. If it `may_repeat`, it runs until it succeeds.
+    fn run_step(
+        &mut self,
+        key: &str,
+        node: usize,
+        words: &[String],
+        may_repeat: bool,
+        limit: Duration,
+    ) -> Step {
+        (self.on_step)(&format!("running `{key}`"));
+        let until = Instant::now() + limit;
+        loop {
+            let (command, line) = self.cluster.command(node, words).map_err(Stop::Misconfigured)?;
+            self.cluster.note(node, &format!("{key}: {line}"));
+            let task = Task::start(command);
+            let mut task = task.map_err(|error| {
+                Stop::Misconfigured(format!("{line} cannot be started: {error}."))
+            })?;
+            // An attempt that begins late still gets its time, so that its own error is the one that is shown.
+            let attempt_end = Instant::now() + limit;
+            while task.exit_status().is_none() && Instant::now() < attempt_end {
+                self.wait(10)?;
+            }
+            let (status, output) = (task.exit_status(), task.output());
+            let repeats =
+                may_repeat && status.is_some_and(|it| !it.success()) && Instant::now() < until;
+            // The errors of attempts that came too early would crowd out the node's own lines.
+            let skipped = if repeats { output.lines().count().saturating_sub(1) } else { 0 };
+            output.lines().skip(skipped).for_each(|it| self.cluster.note(node, it));
+            let ended = match status {
+                Some(status) if status.success() => return Ok(()),
+                Some(_) if repeats => {
+                    self.wait(300)?;
+                    continue;
+                }
+                Some(status) => describe_exit(status, Language::English),
+                None => format!(
+                    "has not ended within {} s; if it is just slow, raise `recovery`",
+                    limit.as_secs()
+                ),
+            };
+            let lines: Vec<&str> = output.lines().collect();
+            let lines = lines[lines.len().saturating_sub(OUTPUT_LINES)..].join("\n  ");
+            let owner =
+                if key == "init" { String::new() } else { format!(" for {}", node_name(node)) };
+            return Err(Stop::Misconfigured(format!(
+                "A command of `{key}`{owner} {ended}:\n  {line}\n  {lines}\nThe nodes' logs are in {}.",
+                self.folder.display()
+            )));
+        }
+    }
+
+    /// Some servers open their port for clients only after `init`, so it runs in the end even if they do not.
+    fn wait_for_ports(&mut self, limit: Duration) -> Step {
+        let until = Instant::now() + limit.min(START_TIME);
+        for node in self.all_but(&[]) {
+            while !self.cluster.is_listening(node) && Instant::now() < until {
+                self.wait(50)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn send_first_requests(&mut self, limit: Duration) -> Step {
+        let (until, mut node) = (Instant::now() + limit, 0);
+        let setup =
+            self.config.client.requests.contains_key("setup").then(|| json!({ "type": "setup" }));
+        for request in setup.into_iter().chain(self.workload.first_request()) {
+            while self.send_one(node, &request)?.result().is_none() {
+                if Instant::now() > until {
+                    return Err(self.undecided("No first request has succeeded", limit, 0));
+                }
+                node = (node + 1) % self.config.node_count();
+                self.wait(100)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// A server may report a missing key and a refusal in the same way, as in `200 {"error": …}`. What a node says
+    /// about a key that nobody has written, between two reads that it serves, is no refusal.
+    fn learn_missing_response(&mut self) -> Step {
+        let has_fixed_meanings =
+            self.config.is_trusted || self.config.client.protocol.has_fixed_meanings();
+        let Some(unwritten) = self.workload.unwritten_read().filter(|_| !has_fixed_meanings) else {
+            return Ok(());
+        };
+        let until = Instant::now() + READ_BACK_TIME;
+        let has_value = |read: &Operation| read.result().is_some_and(|it| !it["value"].is_null());
+        loop {
+            let operations = &self.recorder.operations;
+            let write = operations
+                .iter()
+                .rfind(|it| it.is_acknowledged_write())
+                .expect("the cluster serves");
+            let node = operations.iter().rfind(|it| has_value(it)).unwrap_or(write).node;
+            let written = self.workload.read_back(write).expect("it has keys");
+            let before = self.send_one(node, &written)?;
+            let missing = self.send_one(node, &unwritten)?;
+            if before.doubt.is_none() && missing.doubt.is_none() && missing.result().is_some() {
+                return Ok(());
+            }
+            if has_value(&before) && has_value(&self.send_one(node, &written)?) {
+                if missing.doubt.is_some() {
+                    self.recorder.learn_missing(wording(&missing.response));
+                }
+                return Ok(());
+            }
+            if Instant::now() > until {
+                let is_any_understood = self.recorder.operations.iter().any(has_value);
+                return before.doubt.map(Doubt::advice).filter(|_| !is_any_understood).map_or(Ok(()), |advice| {
+                    Err(Stop::Undecided(format!(
+                        "No `read` has returned anything that was written. One response:\n  {}\n{advice}",
+                        before.response
+                    )))
+                });
+            }
+            self.wait(100)?;
+        }
+    }
+
+    /// Sends a request, and returns it when it has ended.
+    fn send_one(&mut self, node: usize, request: &Value) -> Step<Operation> {
+        let index = self.recorder.operations.len();
+        self.recorder.send(node, request.clone(), false);
+        self.wait_until(self.deadline, |trial| trial.recorder.operations[index].ended.is_some())?;
+        Ok(self.recorder.operations[index].clone())
+    }
+}

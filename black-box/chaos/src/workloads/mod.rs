@@ -1,0 +1,324 @@
+//! [`Workload`]: which requests are sent, and which checker judges them.
+
+mod payments;
+mod queue;
+mod registers;
+mod room;
+
+use std::time::Duration;
+
+use history_checker::{
+    History, Limits, OperationHistory, OperationInput, Process, operation::Event,
+};
+use kernel::Rng;
+use serde_json::Value;
+
+use crate::{
+    BrokenRule, Config, Operation, Outcome, Violation,
+    recorder::events,
+    trial::{Step, Stop},
+};
+
+/// How the name of each task begins.
+pub(crate) const TASK_PREFIX: &str = "task-";
+const TAG_LETTERS: usize = 5;
+/// What a search for an order of the operations may take.
+pub const CHECKER_LIMITS: Limits = Limits { steps_max: 2_000_000, memory_bytes_max: 32 << 20 };
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum WorkloadKind {
+    Registers,
+    Queue,
+    Room,
+    Payments,
+}
+
+impl WorkloadKind {
+    pub(crate) const ALL: [(&str, Self); 4] = [
+        ("registers", Self::Registers),
+        ("queue", Self::Queue),
+        ("room", Self::Room),
+        ("payments", Self::Payments),
+    ];
+}
+
+/// A request that is sent as soon as another one has ended.
+pub(crate) struct FollowUp {
+    pub(crate) request: Value,
+    /// True if it goes to another node.
+    pub(crate) is_elsewhere: bool,
+}
+
+/// What a check must know besides the operations.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Circumstances {
+    /// True if the cluster has had all its time, and has kept responding. What the review still misses is then lost.
+    pub(crate) is_overdue: bool,
+    pub(crate) first_fault: Duration,
+}
+
+pub(crate) trait Workload {
+    /// A request that must succeed before all others.
+    fn first_request(&self) -> Option<Value> {
+        None
+    }
+
+    /// The next requests for a node, which are sent at the same moment.
+    fn requests(&mut self, node: usize, rng: &mut Rng) -> Vec<Value>;
+
+    /// A write that fills the server's files, if the checker can afford many thousands of them.
+    fn bulk_write(&mut self) -> Option<Value> {
+        None
+    }
+
+    /// A write that shows whether a node accepts any. If the workload has keys, it is for this one.
+    fn probe(&mut self, key: Option<&str>) -> Value;
+
+    /// A read of the key of this write, if the workload has keys.
+    fn read_back(&self, _write: &Operation) -> Option<Value> {
+        None
+    }
+
+    /// A read of a key that nobody writes.
+    fn unwritten_read(&self) -> Option<Value> {
+        None
+    }
+
+    /// A read of something that was written lately, if reads must be up to date.
+    fn recent_read(&self, _rng: &mut Rng) -> Option<Value> {
+        None
+    }
+
+    /// True if losing the response to this request tests something.
+    fn may_lose(&self, _request: &Value) -> bool {
+        false
+    }
+
+    /// Notes how the operation with this index has ended.
+    fn observe(&mut self, index: usize, operation: &Operation, rng: &mut Rng) -> Option<FollowUp>;
+
+    /// Begins to read back what was written, with the operation `first`. Before the last review, all others have ended.
+    fn begin_review(&mut self, first: usize, is_last: bool);
+
+    /// The next requests of the review, with their nodes. There are none when it is complete.
+    fn review(&mut self) -> Vec<(usize, Value)>;
+
+    /// A number that changes for as long as the review gets anywhere.
+    fn progress(&self) -> u64;
+
+    fn check(&self, operations: &[Operation], circumstances: Circumstances) -> Step;
+
+    /// The operations as `archipel check` reads them.
+    fn history(&self, _operations: &[Operation]) -> Option<History> {
+        None
+    }
+}
+
+/// Letters for the names of a trial's keys, tasks, messages and payments. A server may keep data outside its folder,
+/// where a later trial finds it, so they must not follow from the seed.
+pub(crate) fn draw_tag(rng: &mut Rng) -> String {
+    (0..TAG_LETTERS).map(|_| char::from(b'a' + rng.below(26) as u8)).collect()
+}
+
+/// True if a name has a prefix, the tag of another trial, and a number.
+fn is_of_other_trial(name: &str, prefix: &str, tag: &str) -> bool {
+    let parts = name.strip_prefix(prefix).and_then(|rest| rest.split_at_checked(TAG_LETTERS));
+    parts.is_some_and(|(letters, number)| {
+        letters != tag
+            && letters.bytes().all(|it| it.is_ascii_lowercase())
+            && number.parse::<u64>().is_ok()
+    })
+}
+
+pub(crate) fn create(config: &Config, tag: String) -> Box<dyn Workload> {
+    let node_count = config.node_count();
+    match config.workload {
+        WorkloadKind::Registers => Box::new(registers::Registers::new(config, tag)),
+        WorkloadKind::Queue => Box::new(queue::Queue::new(node_count, config.lease, tag)),
+        WorkloadKind::Room => Box::new(room::Room::new(node_count, tag)),
+        WorkloadKind::Payments => Box::new(payments::Payments::new(node_count, &tag)),
+    }
+}
+
+fn violation(rule: BrokenRule, summary: impl Into<String>, mut evidence: Vec<usize>) -> Step {
+    evidence.sort_unstable();
+    evidence.dedup();
+    Err(Stop::Violated(Violation { rule, summary: summary.into(), evidence, crash: None }))
+}
+
+/// Stops if nothing that was written has ever been read back. That is far more often a mistake in the configuration
+/// than in the server, so it is no violation.
+fn require_read_back(
+    has_read_back: bool,
+    operations: &[Operation],
+    (kind, field): (&str, &str),
+) -> Step {
+    let Some(last) = operations.iter().rev().find(|it| it.kind() == kind && it.result().is_some())
+    else {
+        return Ok(());
+    };
+    if has_read_back {
+        return Ok(());
+    }
+    let reads = operations.iter().filter(|it| it.kind() == kind && it.result().is_some());
+    let example =
+        reads.max_by_key(|it| (it.response.starts_with('2'), it.response.len())).unwrap_or(last);
+    Err(Stop::Undecided(format!(
+        "No `{kind}` has returned anything that was written. Check the requests in [client], and `fields.{field}` if \
+         the response is JSON. One response:\n  {} ({})",
+        example.describe(),
+        example.response
+    )))
+}
+
+/// A history for a checker, and the index of the operation behind each of its own. `convert` makes any number of them
+/// from one, each with its output if that one was done.
+fn convert_history<Input: OperationInput>(
+    operations: &[Operation],
+    convert: impl Fn(&Operation) -> Vec<(Input, Option<Input::Output>)>,
+) -> (OperationHistory<Input>, Vec<usize>) {
+    let (mut history, mut origins) = (OperationHistory::default(), Vec::new());
+    let mut open = std::collections::BTreeMap::new();
+    for (index, is_end) in events(operations, 0..operations.len()) {
+        let operation = &operations[index];
+        let mut push =
+            |process, event| history.push(process, event).expect("each process has one operation");
+        if is_end {
+            for (process, output) in open.remove(&index).unwrap_or_else(Vec::new) {
+                let failure =
+                    if operation.outcome == Outcome::NotDone { Event::Fail } else { Event::Info };
+                push(process, Option::map_or(output, failure, Event::Ok));
+            }
+            continue;
+        }
+        for (input, output) in convert(operation) {
+            let process = Process(origins.len() as u64);
+            push(process, Event::Invoke(input));
+            origins.push(index);
+            open.entry(index).or_insert_with(Vec::new).push((process, output));
+        }
+    }
+    (history, origins)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use serde_json::json;
+
+    use super::{Circumstances, Config, Duration, Operation, Outcome, Rng, Stop, Value, create};
+
+    /// The rules that these requests break, one after the other and all done: at once, and when the review is overdue.
+    fn broken_rules(workload: &str, steps: &[(Value, Value)]) -> [Option<&'static str>; 2] {
+        let text = format!(
+            "command = 'a {{port}}'\nnodes = 1\n{workload}\n[client]\nprotocol = 'adapter'\ncommand = 'b'"
+        );
+        let mut rng = Rng::new(1);
+        let mut workload = create(&Config::parse(&text, Path::new(".")).unwrap(), String::new());
+        (0..20).for_each(|_| drop(workload.requests(0, &mut rng)));
+        let mut operations = Vec::new();
+        for (index, (request, result)) in steps.iter().cloned().enumerate() {
+            let (began, positions) =
+                (Duration::from_secs(index as u64), (2 * index, Some(2 * index + 1)));
+            let (outcome, response, ended) = (Outcome::Done(result), String::new(), Some(began));
+            operations.push(Operation {
+                client: 1,
+                node: 0,
+                asked: 0,
+                is_answered: true,
+                request,
+                outcome,
+                response,
+                doubt: None,
+                began,
+                ended,
+                positions,
+            });
+            if index == 2 {
+                workload.begin_review(index, true);
+            }
+            workload.observe(index, &operations[index], &mut rng);
+        }
+        [false, true].map(|is_overdue| {
+            match workload
+                .check(&operations, Circumstances { is_overdue, first_fault: Duration::MAX })
+            {
+                Ok(()) => None,
+                Err(Stop::Violated(violation)) => Some(violation.rule.name()),
+                Err(stop) => panic!("{stop:?}"),
+            }
+        })
+    }
+
+    #[test]
+    fn a_write_is_lost_only_if_no_read_of_the_review_finds_it() {
+        let write = |value| (json!({ "type": "write", "key": "k", "value": value }), json!({}));
+        let read = |value| (json!({ "type": "read", "key": "k" }), json!({ "value": value }));
+        let rules =
+            |first, second| broken_rules("", &[write("a"), write("b"), read(first), read(second)]);
+        assert_eq!(rules("a", "a"), [Some("lost-write"); 2]);
+        assert_eq!(rules("a", "b"), [Some("stale-read"); 2]);
+        assert_eq!(rules("b", "a"), [Some("stale-read"); 2]);
+    }
+
+    #[test]
+    fn a_task_is_lost_only_when_it_is_overdue_and_must_not_come_twice() {
+        let put = |task| (json!({ "type": "put", "task": task }), json!({}));
+        let take = (json!({ "type": "take" }), json!({ "task": "task-a" }));
+        let complete = (json!({ "type": "complete", "task": "task-a" }), json!({}));
+        let rules = |lease, steps: &[_]| {
+            broken_rules(&format!("workload = 'queue'\nlease = '{lease}'"), steps)
+        };
+        let of_other_trial = (json!({ "type": "take" }), json!({ "task": "task-abcde7" }));
+        assert_eq!(
+            rules("5s", &[put("task-a"), of_other_trial, take.clone(), complete.clone()]),
+            [None; 2]
+        );
+        let done = [put("task-a"), take.clone(), take.clone(), complete];
+        assert_eq!(rules("1s", &done), [None; 2]);
+        assert_eq!(rules("5s", &done), [Some("two-holders"); 2]);
+        assert_eq!(rules("1s", &done[..2]), [None, Some("lost-task")]);
+        assert_eq!(rules("1s", &[&done[..], &[put("task-b")]].concat()), [None, Some("lost-task")]);
+        assert_eq!(rules("1s", &[&done[..], &[take]].concat()), [Some("delivered-after-end"); 2]);
+    }
+
+    #[test]
+    fn a_reader_may_be_behind_but_gets_each_message_once_and_in_order() {
+        let post =
+            |text, number| (json!({ "type": "post", "text": text }), json!({ "number": number }));
+        let read = |after, messages: &[(u64, &str)]| {
+            let messages: Value = messages
+                .iter()
+                .map(|(number, text)| json!({ "number": number, "text": text }))
+                .collect();
+            (
+                json!({ "type": "read", "after": after, "reader": 1 }),
+                json!({ "messages": messages }),
+            )
+        };
+        let rules = |last| {
+            broken_rules(
+                "workload = 'room'",
+                &[post("a", 1), post("b", 2), read(0, &[(1, "a")]), last],
+            )
+        };
+        assert_eq!(rules(read(1, &[(2, "b")])), [None; 2]);
+        assert_eq!(rules(read(1, &[])), [None, Some("lost-message")]);
+        assert_eq!(rules(read(1, &[(1, "a")])), [Some("gap"); 2]);
+        assert_eq!(rules(read(0, &[(2, "b")])), [Some("gap"); 2]);
+        assert_eq!(rules(post("c", 2)), [Some("duplicate-number"); 2]);
+    }
+
+    #[test]
+    fn a_balance_may_lag_but_never_counts_a_payment_twice() {
+        let read = |balance| (json!({ "type": "read" }), json!({ "balance": balance }));
+        let pay = (json!({ "type": "pay", "payment": "p2", "amount": 3 }), json!({}));
+        let rules = |last| {
+            broken_rules("workload = 'payments'", &[read(1), pay.clone(), pay.clone(), read(last)])
+        };
+        assert_eq!(rules(-2), [None; 2]);
+        assert_eq!(rules(1), [None, Some("lost-payment")]);
+        assert_eq!(rules(-5), [Some("charged-twice"); 2]);
+    }
+}

@@ -1,0 +1,221 @@
+//! Payments: clients pay from one account, and repeat a payment until they know its result. Each must count once.
+
+use std::collections::BTreeMap;
+
+use history_checker::accounting::{
+    AccountRecords, Card, Order, OrderStatus, Payment as Charge, check_accounts,
+};
+use kernel::Rng;
+use serde_json::{Value, json};
+
+use super::{Circumstances, FollowUp, Workload, violation};
+use crate::{BrokenRule, Operation, Outcome, trial::Step};
+
+/// The amounts are 1 to this number in turn, so that a wrong balance points to few payments.
+const AMOUNT_MAX: u64 = 97;
+/// The checker's balances cannot be negative, so it is given the difference from this one.
+const START: u64 = 1 << 60;
+
+#[derive(Default)]
+struct Payment {
+    /// The indexes of its requests that have ended.
+    attempts: Vec<usize>,
+    /// True if it was paid, and false if it was declined, by its first response.
+    is_paid: Option<bool>,
+    /// True if a request for it may have arrived.
+    may_be_paid: bool,
+}
+
+pub(super) struct Payments {
+    node_count: usize,
+    /// How each id begins.
+    prefix: String,
+    payments: Vec<Payment>,
+    /// The first balance, and the final one at each node, with the indexes of their reads.
+    first: Option<(usize, i64)>,
+    last: BTreeMap<usize, (usize, i64)>,
+    is_in_last_review: bool,
+}
+
+const fn amount(number: usize) -> u64 {
+    number as u64 % AMOUNT_MAX + 1
+}
+
+impl Payments {
+    pub(super) fn new(node_count: usize, tag: &str) -> Self {
+        Self {
+            node_count,
+            prefix: format!("p{tag}"),
+            payments: Vec::new(),
+            first: None,
+            last: BTreeMap::new(),
+            is_in_last_review: false,
+        }
+    }
+
+    fn pay(&self, number: usize) -> Value {
+        json!({ "type": "pay", "payment": format!("{}{number}", self.prefix), "amount": amount(number) })
+    }
+
+    fn unresolved(&self) -> impl Iterator<Item = usize> {
+        let numbered = self.payments.iter().enumerate();
+        numbered.filter(|(_, it)| it.may_be_paid && it.is_paid.is_none()).map(|(number, _)| number)
+    }
+
+    fn paid(&self) -> u64 {
+        let paid = self.payments.iter().enumerate().filter(|(_, it)| it.is_paid == Some(true));
+        paid.map(|(number, _)| amount(number)).sum()
+    }
+
+    /// By how much the balance has changed at each node, in either direction, with the indexes of the two reads.
+    fn changes(&self) -> impl Iterator<Item = (u64, [usize; 2])> {
+        self.last.values().filter_map(|(read, last)| {
+            self.first.map(|(first_read, first)| (first.abs_diff(*last), [first_read, *read]))
+        })
+    }
+
+    fn records(&self, change: u64) -> AccountRecords {
+        let mut records = AccountRecords::default();
+        records.cards.push(Card { id: 0, initial_balance: START, balance: START - change });
+        for (number, payment) in self.payments.iter().enumerate() {
+            let (amount, number, is_paid) =
+                (amount(number), number as u64, payment.is_paid == Some(true));
+            let status = if is_paid { OrderStatus::Paid } else { OrderStatus::Unpaid };
+            records.payments.push(Charge { order: number, card: 0, amount, is_paid });
+            records.orders.push(Order { number, animals: Vec::new(), amount, status });
+        }
+        records
+    }
+}
+
+impl Workload for Payments {
+    fn first_request(&self) -> Option<Value> {
+        Some(json!({ "type": "read" }))
+    }
+
+    fn requests(&mut self, _: usize, rng: &mut Rng) -> Vec<Value> {
+        if let Some(number) = self.unresolved().next().filter(|_| rng.ratio(1, 2)) {
+            return vec![self.pay(number)];
+        }
+        if rng.ratio(1, 2) {
+            return Vec::new();
+        }
+        // A customer who clicks twice.
+        vec![self.probe(None); if rng.ratio(1, 10) { 2 } else { 1 }]
+    }
+
+    fn probe(&mut self, _: Option<&str>) -> Value {
+        self.payments.push(Payment::default());
+        self.pay(self.payments.len() - 1)
+    }
+
+    fn may_lose(&self, _: &Value) -> bool {
+        true
+    }
+
+    fn observe(&mut self, index: usize, operation: &Operation, rng: &mut Rng) -> Option<FollowUp> {
+        if let Some(balance) = operation.result().and_then(|result| result["balance"].as_i64()) {
+            match self.first {
+                None => self.first = Some((index, balance)),
+                Some(_) => drop(self.last.insert(operation.node, (index, balance))),
+            }
+        }
+        let number: usize = operation.text("payment").strip_prefix(&self.prefix)?.parse().ok()?;
+        let payment = &mut self.payments[number];
+        payment.attempts.push(index);
+        payment.may_be_paid |= operation.outcome != Outcome::NotDone;
+        payment.is_paid = payment
+            .is_paid
+            .or_else(|| operation.result().map(|_| operation.is_acknowledged_write()));
+        let repeats = payment.attempts.len() == 1
+            && (operation.outcome == Outcome::Unknown || rng.ratio(1, 10));
+        repeats.then(|| FollowUp { request: self.pay(number), is_elsewhere: rng.ratio(1, 2) })
+    }
+
+    fn begin_review(&mut self, _: usize, is_last: bool) {
+        self.is_in_last_review = is_last;
+    }
+
+    fn review(&mut self) -> Vec<(usize, Value)> {
+        let mut requests: Vec<Value> = self.unresolved().map(|number| self.pay(number)).collect();
+        // A balance may lag behind the payments, but is never ahead of them.
+        if requests.is_empty()
+            && self.changes().min().is_none_or(|(change, _)| change < self.paid())
+        {
+            requests.push(json!({ "type": "read" }));
+        }
+        let to_all = requests
+            .into_iter()
+            .flat_map(|it| (0..self.node_count).map(move |node| (node, it.clone())));
+        to_all.filter(|_| self.is_in_last_review).collect()
+    }
+
+    fn progress(&self) -> u64 {
+        self.changes()
+            .fold(self.unresolved().count() as u64, |sum, (change, _)| sum.wrapping_add(change))
+    }
+
+    fn check(
+        &self,
+        operations: &[Operation],
+        Circumstances { is_overdue, .. }: Circumstances,
+    ) -> Step {
+        for Payment { attempts, is_paid, .. } in &self.payments {
+            let answered =
+                || attempts.iter().copied().filter(|it| operations[*it].result().is_some());
+            if let Some(other) =
+                answered().find(|it| Some(operations[*it].is_acknowledged_write()) != *is_paid)
+            {
+                let evidence = answered().take(1).chain([other]).collect();
+                return violation(
+                    BrokenRule::ChangedResult,
+                    "One payment was both paid and declined.",
+                    evidence,
+                );
+            }
+        }
+        let paid = self.paid();
+        let too_large = self.changes().max().filter(|(change, _)| *change > paid);
+        let Some((change, balances)) =
+            too_large.or_else(|| self.changes().min().filter(|_| is_overdue))
+        else {
+            return Ok(());
+        };
+        if check_accounts(&self.records(change), &[], true).is_none() {
+            return Ok(());
+        }
+        let balances = balances.into_iter();
+        let totals = format!(
+            "the balance has changed by {change}, but the acknowledged payments add up to {paid}"
+        );
+        if change < paid {
+            return violation(
+                BrokenRule::LostPayment,
+                format!("Payments are lost: {totals}."),
+                balances.collect(),
+            );
+        }
+        let arrived = |payment: &Payment| -> Vec<usize> {
+            payment
+                .attempts
+                .iter()
+                .copied()
+                .filter(|it| operations[*it].outcome != Outcome::NotDone)
+                .collect()
+        };
+        let repeated =
+            self.payments.iter().enumerate().filter(|(_, payment)| arrived(payment).len() > 1);
+        let summary = format!(
+            "Too much was charged: {totals}. {} payments were sent more than once, each with its first id; the one \
+             below is an example.",
+            repeated.clone().count()
+        );
+        let example = repeated.min_by_key(|(number, _)| amount(*number) != change - paid);
+        let attempts = example.map(|(_, payment)| arrived(payment)).unwrap_or_default();
+        violation(
+            BrokenRule::ChargedTwice,
+            summary,
+            balances.chain(attempts.into_iter().take(3)).collect(),
+        )
+    }
+}

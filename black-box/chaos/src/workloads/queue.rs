@@ -1,0 +1,214 @@
+//! A work queue: producers put tasks, and workers take and complete them. Some workers die with their task.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use history_checker::queue::{
+    Delivery, QueueInput, QueueOutput, Rule, TakenTask, Task, check_deliveries,
+};
+use kernel::Rng;
+use serde_json::{Value, json};
+
+use super::{
+    Circumstances, FollowUp, TASK_PREFIX, Workload, convert_history, is_of_other_trial,
+    require_read_back, violation,
+};
+use crate::{
+    BrokenRule, Operation, Outcome,
+    trial::{Step, Stop},
+};
+
+pub(super) struct Queue {
+    node_count: usize,
+    lease: Duration,
+    tag: String,
+    task_count: u64,
+    delivery_count: u64,
+    accepted: BTreeSet<String>,
+    /// The tasks that were completed, or may have been.
+    completed: BTreeSet<String>,
+    is_draining: bool,
+}
+
+impl Queue {
+    pub(super) fn new(node_count: usize, lease: Duration, tag: String) -> Self {
+        let (accepted, completed) = (BTreeSet::new(), BTreeSet::new());
+        Self {
+            node_count,
+            lease,
+            tag,
+            task_count: 0,
+            delivery_count: 0,
+            accepted,
+            completed,
+            is_draining: false,
+        }
+    }
+
+    /// Two deliveries of a task within one lease. After a fault that is allowed, since leases need not be durable.
+    fn find_two_holders(&self, operations: &[Operation], until: Duration) -> Option<Vec<usize>> {
+        let mut latest = BTreeMap::new();
+        operations.iter().enumerate().find_map(|(index, second)| {
+            let first = latest.insert(taken(second)?, index)?;
+            let ended = second.ended.max(operations[first].ended)?;
+            // The server may round the end of a lease.
+            let is_early = ended < until && ended < operations[first].began + self.lease / 2;
+            is_early.then(|| vec![first, index])
+        })
+    }
+}
+
+fn taken(operation: &Operation) -> Option<&str> {
+    operation.result()?["task"].as_str()
+}
+
+/// Stops if an empty queue is taken for a task, or if no task can be completed.
+fn check_configuration(operations: &[Operation]) -> Step {
+    if let Some(take) =
+        operations.iter().find(|it| taken(it).is_some_and(|task| !task.starts_with(TASK_PREFIX)))
+    {
+        return Err(Stop::Misconfigured(format!(
+            "A `take` got this response:\n  {}\nIf it means that there is no task, add its status or a part of its \
+             text to `missing` in [client].",
+            take.response
+        )));
+    }
+    let completions = || operations.iter().filter(|it| it.kind() == "complete" && it.is_answered);
+    let Some(last) = completions().nth(9).filter(|_| completions().all(|it| it.result().is_none()))
+    else {
+        return Ok(());
+    };
+    Err(Stop::Undecided(format!(
+        "No `complete` has succeeded. Check that request. One response:\n  {}",
+        last.response
+    )))
+}
+
+impl Workload for Queue {
+    fn requests(&mut self, _: usize, rng: &mut Rng) -> Vec<Value> {
+        if rng.ratio(2, 5) {
+            return vec![self.probe(None)];
+        }
+        vec![json!({ "type": "take" }); if rng.ratio(1, 8) { 2 } else { 1 }]
+    }
+
+    fn probe(&mut self, _: Option<&str>) -> Value {
+        self.task_count += 1;
+        json!({ "type": "put", "task": format!("{TASK_PREFIX}{}{}", self.tag, self.task_count) })
+    }
+
+    fn may_lose(&self, request: &Value) -> bool {
+        request["type"] == "take"
+    }
+
+    fn observe(&mut self, _: usize, operation: &Operation, rng: &mut Rng) -> Option<FollowUp> {
+        let task = operation.text("task").to_owned();
+        match (operation.kind(), &operation.outcome) {
+            ("put", Outcome::Done(_)) => drop(self.accepted.insert(task)),
+            ("complete", Outcome::Done(_) | Outcome::Unknown) => drop(self.completed.insert(task)),
+            _ => {}
+        }
+        self.delivery_count += u64::from(taken(operation).is_some());
+        let task = taken(operation).filter(|_| self.is_draining || rng.ratio(9, 10))?;
+        let request =
+            json!({ "type": "complete", "task": task, "taken": operation.result()?["taken"] });
+        Some(FollowUp { request, is_elsewhere: false })
+    }
+
+    fn begin_review(&mut self, _: usize, is_last: bool) {
+        self.is_draining = is_last;
+    }
+
+    fn review(&mut self) -> Vec<(usize, Value)> {
+        let open =
+            if self.is_draining { self.accepted.difference(&self.completed).count() } else { 0 };
+        let takes = |node| vec![(node, json!({ "type": "take" })); open.min(4)];
+        (0..self.node_count).flat_map(takes).collect()
+    }
+
+    fn progress(&self) -> u64 {
+        self.delivery_count
+    }
+
+    fn check(
+        &self,
+        operations: &[Operation],
+        Circumstances { is_overdue, first_fault }: Circumstances,
+    ) -> Step {
+        let has_read_back =
+            operations.iter().filter_map(taken).any(|task| self.accepted.contains(task));
+        require_read_back(has_read_back, operations, ("take", "task"))?;
+        check_configuration(operations)?;
+        if let Some(evidence) = self.find_two_holders(operations, first_fault) {
+            return violation(
+                BrokenRule::TwoHolders,
+                "A task was delivered again while a worker had its lease.",
+                evidence,
+            );
+        }
+        let (history, origins) = convert_history(operations, |operation| {
+            let task = taken(operation).unwrap_or_else(|| operation.text("task"));
+            convert(operation)
+                .filter(|_| !is_of_other_trial(task, TASK_PREFIX, &self.tag))
+                .into_iter()
+                .collect()
+        });
+        let Some(found) = check_deliveries(&history, is_overdue) else { return Ok(()) };
+        let (rule, summary) = match found.rule {
+            Rule::NeverPut => (
+                BrokenRule::NeverPut,
+                "A task was delivered that nobody had put, or whose put was refused.",
+            ),
+            Rule::DeliveredAfterEnd => {
+                (BrokenRule::DeliveredAfterEnd, "A task was delivered after it was completed.")
+            }
+            Rule::Lost => (BrokenRule::LostTask, "A task was accepted, and never delivered."),
+            _ => (
+                BrokenRule::LostTask,
+                "A task was not completed, and did not come again after its lease.",
+            ),
+        };
+        let is_of_task =
+            |it: &Operation| it.kind() == "put" && it.text("task").as_bytes() == found.task;
+        let last_take =
+            operations.iter().rposition(|it| it.kind() == "take" && it.result().is_some());
+        let context = operations
+            .iter()
+            .position(is_of_task)
+            .into_iter()
+            .chain(last_take.filter(|_| rule == BrokenRule::LostTask));
+        violation(
+            rule,
+            summary,
+            found.operations.iter().map(|at| origins[*at]).chain(context).collect(),
+        )
+    }
+}
+
+/// The checker compares neither tokens nor times here, so all are 0.
+fn convert(operation: &Operation) -> Option<(QueueInput, Option<QueueOutput>)> {
+    let delivery = |task: &str| Delivery { task: task.into(), token: 0 };
+    let (input, output) = match operation.kind() {
+        "put" => (
+            QueueInput::Put(Task { name: operation.text("task").into(), ..Task::default() }),
+            QueueOutput::Accepted { number: 0, is_duplicate: false },
+        ),
+        "take" => {
+            let delivery = delivery(taken(operation)?);
+            let tasks =
+                vec![TakenTask { delivery, number: 0, priority: 0, failures: 0, lease_end_ns: 0 }];
+            (
+                QueueInput::Take { queues: Vec::new(), count: 1, holder: None },
+                QueueOutput::Taken { cluster_time_ns: 0, tasks },
+            )
+        }
+        "complete" => (
+            QueueInput::Complete(delivery(operation.text("task"))),
+            QueueOutput::Completed { cluster_time_ns: 0 },
+        ),
+        _ => return None,
+    };
+    Some((input, operation.result().map(|_| output)))
+}

@@ -1,0 +1,414 @@
+//! Registers: clients write, read and perhaps compare-and-set keys. Each value is written once.
+//!
+//! Most keys are in use only briefly, so that a lost write is not overwritten before a read can miss it. One key stays
+//! in use from review to review, so that its writes race.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use history_checker::{
+    Consistency, ConsistencyReport, Event, EventKind, History, ModelResult, OpInput, OpOutput,
+    Process,
+};
+use kernel::Rng;
+use serde_json::{Value, json};
+
+use super::{CHECKER_LIMITS, Circumstances, FollowUp, Workload, require_read_back, violation};
+use crate::{
+    BrokenRule, Config, Operation, Outcome,
+    recorder::events,
+    trial::{Step, Stop},
+};
+
+/// How many of the latest keys get most requests.
+const RECENT_KEYS: u64 = 3;
+/// The number of the key that nobody writes.
+const UNWRITTEN: usize = 0;
+
+#[derive(Default)]
+struct Key {
+    /// The latest value that a client has seen.
+    value: Option<String>,
+    is_acknowledged: bool,
+    /// True if it was written since the last review.
+    is_changed: bool,
+    /// True if it is one of so many that a review asks only one node for it.
+    is_bulk: bool,
+    /// The latest read of each node in this review: its index, and what it has found.
+    reviewed: BTreeMap<usize, (usize, Option<String>)>,
+}
+
+pub(super) struct Registers {
+    model: Consistency,
+    has_cas: bool,
+    node_count: usize,
+    prefix: String,
+    keys: Vec<Key>,
+    hot: usize,
+    /// The nodes that have served a read.
+    readable: BTreeSet<usize>,
+    last_value: u64,
+    review_first: usize,
+    review_rounds: usize,
+    /// The keys that the review still has to read.
+    unreviewed: BTreeSet<usize>,
+}
+
+impl Registers {
+    pub(super) fn new(config: &Config, prefix: String) -> Self {
+        Self {
+            model: config.model,
+            has_cas: config.client.requests.contains_key("cas"),
+            node_count: config.node_count(),
+            prefix,
+            keys: vec![Key::default(), Key::default()],
+            hot: 1,
+            readable: BTreeSet::new(),
+            last_value: 1000,
+            review_first: usize::MAX,
+            review_rounds: 0,
+            unreviewed: BTreeSet::new(),
+        }
+    }
+
+    fn read(&self, key: usize) -> Value {
+        json!({ "type": "read", "key": format!("{}{key}", self.prefix) })
+    }
+
+    fn write(&mut self, key: usize, may_compare: bool) -> Value {
+        self.last_value += 1;
+        self.keys[key].is_changed = true;
+        let (name, value) = (format!("{}{key}", self.prefix), self.last_value.to_string());
+        match self.keys[key].value.as_ref().filter(|_| self.has_cas && may_compare) {
+            Some(from) => json!({ "type": "cas", "key": name, "from": from, "to": value }),
+            None => json!({ "type": "write", "key": name, "value": value }),
+        }
+    }
+
+    fn number_of(&self, key: &str) -> Option<usize> {
+        key.strip_prefix(&self.prefix)?.parse().ok()
+    }
+
+    fn add_key(&mut self) -> usize {
+        self.keys.push(Key::default());
+        self.keys.len() - 1
+    }
+
+    /// With eventual consistency, the nodes must come to agree. Otherwise, any response will do.
+    fn is_reviewed(&self, key: &Key) -> bool {
+        let values: BTreeSet<_> = key.reviewed.values().map(|(_, value)| value).collect();
+        match self.model {
+            Consistency::Eventual => {
+                values.len() == 1
+                    && key.reviewed.len() == self.readable.len()
+                    && !(key.is_acknowledged && values.contains(&None))
+            }
+            _ => !values.is_empty(),
+        }
+    }
+
+    /// The operations that the model judges. Eventual consistency says nothing about reads before the nodes agree.
+    fn judged(&self, operations: &[Operation], is_overdue: bool) -> Vec<usize> {
+        let last_reads = self.keys.iter().filter(|key| is_overdue || self.is_reviewed(key));
+        let last_reads: BTreeSet<usize> =
+            last_reads.flat_map(|key| key.reviewed.values().map(|it| it.0)).collect();
+        let is_judged = |index: &usize| {
+            self.model != Consistency::Eventual
+                || operations[*index].kind() != "read"
+                || last_reads.contains(index)
+        };
+        (0..operations.len())
+            .filter(|index| operations[*index].kind() != "setup")
+            .filter(is_judged)
+            .collect()
+    }
+
+    /// Stops if the configuration does not say how the server responds for a key without a value.
+    fn check_missing(&self, operations: &[Operation], written: &BTreeSet<&str>) -> Step {
+        let name = self.read(UNWRITTEN)["key"].take();
+        let reads =
+            || operations.iter().filter(|it| it.request["key"] == name && it.ended.is_some());
+        let is_odd = |it: &&Operation| found(it).is_some_and(|value| !written.contains(value));
+        let is_failing = self.unreviewed == BTreeSet::from([UNWRITTEN]) && self.review_rounds > 20;
+        let failed = reads()
+            .filter(|it| is_failing && it.response.starts_with(|it: char| it.is_ascii_digit()));
+        let Some(read) =
+            reads().find(is_odd).or_else(|| failed.min_by_key(|it| it.outcome == Outcome::NotDone))
+        else {
+            return Ok(());
+        };
+        Err(Stop::Misconfigured(format!(
+            "A read of a key that nobody has written got this response:\n  {}\nIf it means that the key has no value, \
+             add its status or a part of its text to `missing` in [client]. If it is a refusal, add it to `not-done`.",
+            read.response
+        )))
+    }
+
+    /// The operations that violate the model on their own.
+    fn find_evidence(
+        &self,
+        operations: &[Operation],
+        indexes: &[usize],
+    ) -> Step<Option<Vec<usize>>> {
+        match ConsistencyReport::check(&to_history(operations, indexes), CHECKER_LIMITS)
+            .result(self.model)
+        {
+            ModelResult::Holds => Ok(None),
+            ModelResult::Violated(evidence) => {
+                Ok(Some(evidence.operations.iter().map(|at| indexes[*at]).collect()))
+            }
+            ModelResult::Unknown(reason) => {
+                Err(Stop::Undecided(format!("The checker cannot decide: {reason}.")))
+            }
+        }
+    }
+}
+
+impl Workload for Registers {
+    fn requests(&mut self, _: usize, rng: &mut Rng) -> Vec<Value> {
+        let count = self.keys.len() as u64;
+        let recent = (count - 1 - rng.below(RECENT_KEYS.min(count - 1))) as usize;
+        match rng.below(20) {
+            0..3 => {
+                let key = self.add_key();
+                vec![self.write(key, false)]
+            }
+            3..6 => vec![self.write(recent, rng.ratio(1, 3))],
+            6..8 => vec![self.write(self.hot, rng.ratio(1, 2))],
+            8 => vec![self.write(self.hot, true), self.write(self.hot, true)],
+            9..13 => vec![self.read(self.hot)],
+            13..18 => vec![self.read(recent)],
+            _ => vec![self.read(rng.below(count) as usize)],
+        }
+    }
+
+    /// Each has a new key, so that no later write hides its loss.
+    fn bulk_write(&mut self) -> Option<Value> {
+        // The other models are not checked key by key.
+        if self.model != Consistency::Linearizable {
+            return None;
+        }
+        let key = self.add_key();
+        self.keys[key].is_bulk = true;
+        Some(self.write(key, false))
+    }
+
+    fn probe(&mut self, key: Option<&str>) -> Value {
+        self.write(key.and_then(|key| self.number_of(key)).unwrap_or(self.hot), false)
+    }
+
+    fn read_back(&self, write: &Operation) -> Option<Value> {
+        Some(self.read(self.number_of(write.text("key"))?))
+    }
+
+    fn unwritten_read(&self) -> Option<Value> {
+        Some(self.read(UNWRITTEN))
+    }
+
+    fn recent_read(&self, rng: &mut Rng) -> Option<Value> {
+        let written = self.keys.iter().enumerate().rev().filter(|(_, key)| key.is_acknowledged);
+        let latest: Vec<usize> =
+            written.map(|(number, _)| number).take(RECENT_KEYS as usize).collect();
+        Some(self.read(rng.pick(&latest).copied().unwrap_or(self.hot)))
+    }
+
+    fn observe(&mut self, index: usize, operation: &Operation, rng: &mut Rng) -> Option<FollowUp> {
+        let number = self.number_of(operation.text("key"))?;
+        let key = &mut self.keys[number];
+        operation.result()?;
+        if operation.kind() == "read" {
+            self.readable.insert(operation.node);
+            let value = found(operation).map(str::to_owned);
+            if index >= self.review_first && self.unreviewed.contains(&number) {
+                key.reviewed.insert(operation.node, (index, value.clone()));
+            }
+            key.value = value.or_else(|| key.value.take());
+        }
+        if !operation.is_acknowledged_write() {
+            return None;
+        }
+        (key.value, key.is_acknowledged) = (operation.stored().map(str::to_owned), true);
+        // Replication that lags shows only to a read right after the write.
+        rng.ratio(1, 3)
+            .then(|| FollowUp { request: self.read(number), is_elsewhere: rng.ratio(3, 4) })
+    }
+
+    fn begin_review(&mut self, first: usize, is_last: bool) {
+        (self.review_first, self.review_rounds) = (first, 0);
+        let is_due = |(_, key): &(usize, &Key)| {
+            is_last || (key.is_changed && self.model != Consistency::Eventual)
+        };
+        self.unreviewed =
+            self.keys.iter().enumerate().filter(is_due).map(|(number, _)| number).collect();
+        self.keys.iter_mut().for_each(|key| key.reviewed.clear());
+        self.hot = self.add_key();
+    }
+
+    /// Every node is asked for a key that has changed, and one for each of the others.
+    fn review(&mut self) -> Vec<(usize, Value)> {
+        let unreviewed = self.unreviewed.iter().filter(|key| !self.is_reviewed(&self.keys[**key]));
+        self.unreviewed = unreviewed.copied().collect();
+        self.review_rounds += 1;
+        let mut requests = Vec::new();
+        for &key in &self.unreviewed {
+            let is_changed = std::mem::take(&mut self.keys[key].is_changed);
+            let asks_all = (is_changed && !self.keys[key].is_bulk) || self.review_rounds > 1;
+            let asks_all = asks_all || self.model == Consistency::Eventual;
+            let nodes =
+                (0..self.node_count).filter(|node| asks_all || *node == key % self.node_count);
+            requests.extend(nodes.map(|node| (node, self.read(key))));
+        }
+        requests
+    }
+
+    fn progress(&self) -> u64 {
+        self.unreviewed.len() as u64
+    }
+
+    fn check(
+        &self,
+        operations: &[Operation],
+        Circumstances { is_overdue, .. }: Circumstances,
+    ) -> Step {
+        let values: BTreeSet<&str> = operations.iter().filter_map(Operation::stored).collect();
+        let has_read_back = operations.iter().filter_map(found).any(|value| values.contains(value));
+        require_read_back(has_read_back, operations, ("read", "value"))?;
+        self.check_missing(operations, &values)?;
+        let judged = self.judged(operations, is_overdue);
+        if self.model != Consistency::Linearizable {
+            let Some(evidence) = self.find_evidence(operations, &judged)? else { return Ok(()) };
+            let summary = format!("These requests alone violate the model {}.", self.model.name());
+            return violation(BrokenRule::Model(self.model), summary, evidence);
+        }
+        let mut keys: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+        for index in judged {
+            keys.entry(operations[index].text("key")).or_default().push(index);
+        }
+        let (mut findings, mut undecided) = (Vec::new(), Ok(()));
+        for indexes in keys.values() {
+            match self.find_evidence(operations, indexes) {
+                Ok(evidence) => findings
+                    .extend(evidence.map(|it| explain(operations, indexes, it, self.review_first))),
+                Err(stop) => undecided = Err(stop),
+            }
+        }
+        let others = match findings.len() {
+            0 => return undecided,
+            1 => String::new(),
+            count => format!(" {count} of {} keys are not linearizable.", keys.len()),
+        };
+        findings.sort_by_key(|(rule, _, evidence)| {
+            (*rule != BrokenRule::LostWrite, evidence.len(), evidence.last().copied())
+        });
+        let (rule, summary, evidence) = findings.remove(0);
+        violation(rule, format!("{summary}{others}"), evidence)
+    }
+
+    fn history(&self, operations: &[Operation]) -> Option<History> {
+        Some(to_history(operations, &self.judged(operations, true)))
+    }
+}
+
+/// The value that a read has returned.
+fn found(operation: &Operation) -> Option<&str> {
+    operation.result()?["value"].as_str()
+}
+
+/// Names the kind of a violation on one key: its rule, a summary, and the operations that show it.
+fn explain(
+    all: &[Operation],
+    of_key: &[usize],
+    mut evidence: Vec<usize>,
+    review_first: usize,
+) -> (BrokenRule, &'static str, Vec<usize>) {
+    let reads = |indexes: &[usize]| -> Vec<usize> {
+        indexes
+            .iter()
+            .copied()
+            .filter(|it| all[*it].kind() == "read" && all[*it].result().is_some())
+            .collect()
+    };
+    let writer_of = |value| of_key.iter().copied().find(|it| all[*it].stored() == Some(value));
+    let unexplained = "No order of these requests explains their responses.";
+    let Some(&read) = reads(&evidence).iter().max_by_key(|it| all[**it].positions.1) else {
+        return (BrokenRule::NotLinearizable, unexplained, evidence);
+    };
+    let value = found(&all[read]);
+    let writer = value.map(writer_of);
+    if writer == Some(None) {
+        return (
+            BrokenRule::UnwrittenValue,
+            "A read has returned a value that nobody has written to this key.",
+            vec![read],
+        );
+    }
+    let is_refused = |it: &Operation| it.outcome != Outcome::Unknown && !it.is_acknowledged_write();
+    if let Some(writer) = writer.flatten().filter(|it| is_refused(&all[*it])) {
+        let summary = "A write was refused, and yet a read has returned its value. If that response makes no such \
+                       promise, take it out of `not-done`.";
+        return (BrokenRule::RefusedWrite, summary, vec![writer, read]);
+    }
+    // What the read should have seen: an operation before it that wrote or returned another value.
+    let is_newer = |it: &&usize| {
+        let (operation, seen) = (&all[**it], found(&all[**it]).or_else(|| all[**it].stored()));
+        operation.precedes(&all[read])
+            && operation.result().is_some()
+            && seen.is_some()
+            && seen != value
+    };
+    let Some(&newer) = evidence.iter().rfind(is_newer) else {
+        return (BrokenRule::NotLinearizable, unexplained, evidence);
+    };
+    // The review asks all nodes at once. If any of them still has the write, it is not lost.
+    let later: Vec<usize> = reads(of_key)
+        .into_iter()
+        .filter(|it| *it >= review_first || all[read].positions.0 <= all[*it].positions.0)
+        .collect();
+    let is_reviewed = later.last().is_some_and(|last| *last >= review_first);
+    if all[newer].is_acknowledged_write()
+        && is_reviewed
+        && later.iter().all(|it| found(&all[*it]) == value)
+    {
+        evidence.extend(later.last());
+        return (
+            BrokenRule::LostWrite,
+            "An acknowledged write is lost: from some time on, no read finds it.",
+            evidence,
+        );
+    }
+    let summary = if all[newer].kind() == "read" {
+        "A stale read: it has returned an older value than a read that had ended before it began."
+    } else {
+        "A stale read: it has missed a write that was acknowledged before it began."
+    };
+    (BrokenRule::StaleRead, summary, evidence)
+}
+
+fn to_history(operations: &[Operation], indexes: &[usize]) -> History {
+    let (mut history, mut time_ns) = (History::default(), 0);
+    for (index, is_end) in events(operations, indexes.iter().copied()) {
+        let operation = &operations[index];
+        let bytes = |field| operation.text(field).as_bytes().to_vec();
+        let kind = match (is_end, &operation.outcome, operation.kind()) {
+            (false, _, kind) => {
+                let op = match kind {
+                    "read" => OpInput::Read,
+                    "write" => OpInput::Write(bytes("value")),
+                    _ => OpInput::CompareAndSet { expected: Some(bytes("from")), new: bytes("to") },
+                };
+                EventKind::Invoke { key: bytes("key"), op }
+            }
+            (_, Outcome::NotDone, _) => EventKind::Fail,
+            (_, Outcome::Unknown, _) => EventKind::Info,
+            (_, _, "read") => EventKind::Ok(OpOutput::Found(found(operation).map(Vec::from))),
+            _ if operation.is_acknowledged_write() => EventKind::Ok(OpOutput::Written),
+            _ => EventKind::Ok(OpOutput::Mismatch),
+        };
+        let time = operation.ended.filter(|_| is_end).unwrap_or(operation.began);
+        time_ns = u64::try_from(time.as_nanos()).unwrap_or(u64::MAX).max(time_ns);
+        let event = Event { time_ns, process: Process(operation.client), kind };
+        history
+            .push(event)
+            .expect("a client has one request at a time, and none after an unknown outcome");
+    }
+    history
+}

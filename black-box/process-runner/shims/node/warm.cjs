@@ -1,0 +1,51 @@
+// Warm starts: one process runs one node after the other. `black-box/process-runner/src/warm.rs` describes the exchange.
+//
+// Each node gets new instances of the program's modules, and new timers, streams and random numbers. Only the global
+// objects stay, so the process ends with a node that has changed one. It also does if Node itself has to load the
+// program, for example because that imports a package.
+
+const channel = require("./channel.cjs");
+const { measureCoverage } = require("./coverage.cjs");
+const { watchGlobals } = require("./globals.cjs");
+const { importedBuiltins, linkModules } = require("./image.cjs");
+const loop = require("./loop.cjs");
+const { builtin, process } = require("./runtime.cjs");
+
+/** What earlier nodes have allocated must not bring a later one near the lab's limit of memory. */
+const MEMORY_BYTES_MAX = 120 << 20;
+
+/**
+ * @param {string} imageFile
+ * @param {(start: string) => void} beginNode Resets the shim for a node with this seed and these clocks.
+ */
+function runNodes(imageFile, beginNode) {
+  /** @type {import("./image.cjs").Image} */
+  const { main, source, modules } = JSON.parse(builtin("fs").readFileSync(imageFile, "utf8"));
+  /** @type {(() => boolean) | undefined} */
+  let areGlobalsUnchanged;
+  const takeMissedLines = measureCoverage(main, modules?.[main] ?? source);
+
+  /** @param {Record<string, string>} codes */
+  async function runProgram(codes) {
+    const program = await linkModules(main, (url) => codes[url]);
+    areGlobalsUnchanged ??= watchGlobals(Object.values(codes).join("\n"), importedBuiltins);
+    await program.evaluate();
+  }
+
+  channel.onEnd(() => {
+    const missed = takeMissedLines();
+    const isSmall = process.memoryUsage.rss() < MEMORY_BYTES_MAX;
+    const isSpare = isSmall && loop.isBetweenCallbacks() && areGlobalsUnchanged?.();
+    channel.writeText(`\x1e${[isSpare ? "spare" : "spent", ...missed].join(" ")}\n`);
+    // The lab kills a process that is spent while it waits here.
+    beginNode(channel.awaitStart());
+    if (modules) runProgram(modules);
+  });
+  beginNode(channel.awaitStart());
+  if (modules) {
+    channel.collectOutput();
+    builtin("module").runMain = () => runProgram(modules);
+  }
+}
+
+module.exports = { runNodes };

@@ -1,0 +1,101 @@
+"""Warm starts: each node is a fork of a process that has imported the usual modules, but never runs the program.
+
+So nothing in a node's memory reaches the next one. Windows cannot fork, and only saves compiling the program there.
+`black-box/process-runner/src/warm.rs` describes the exchange with the lab.
+"""
+
+from __future__ import annotations
+
+import builtins
+import gc
+import marshal
+import os
+import sys
+
+from . import install
+from .channel import Channel
+from .coverage import HAS_RUN
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from types import CodeType
+    from typing import Any, NoReturn
+
+IMAGE_VARIABLE = "ARCHIPEL_LAB_IMAGE"
+# These are imported before the shim is installed, so none of them may keep a reference to a clock or wait for a lock.
+LIBRARY_IMPORTS = ("heapq", "itertools", "json", "random", "typing")
+OPTIONAL_IMPORTS = ("collections.abc", "dataclasses", "hashlib")
+# The exit code with which a node asks its parent for the next one.
+NEXT_NODE = 213
+
+_signal: Any = __import__("_signal")
+
+
+def preload(code: CodeType) -> None:
+    """Imports what the labs' library needs, and the slow modules that this program names."""
+    for name in (*LIBRARY_IMPORTS, *(name for name in OPTIONAL_IMPORTS if name in code.co_names)):
+        __import__(name)
+    # Only its own imports are kept. It draws its seed when the program imports it, as it does in a replay.
+    del sys.modules["random"]
+
+
+class _ReportingChannel(Channel):
+    def __init__(self, lines: list[int]) -> None:
+        super().__init__()
+        self._lines = lines
+        self.has_run = [False] * (max(lines, default=0) + 1)
+
+    def end_node(self) -> NoReturn:
+        missed = b"".join(b" %d" % line for line in self._lines if not self.has_run[line])
+        self._write(b"\x1e%s%s\n" % (b"spare" if hasattr(os, "fork") else b"spent", missed))
+        os._exit(NEXT_NODE)
+
+
+def run_nodes() -> None:
+    """Runs the program of the image for each node that the lab starts in this process."""
+    with open(os.environ.pop(IMAGE_VARIABLE), "rb") as image:
+        code, lines = marshal.loads(image.read())
+    preload(code)
+    if hasattr(os, "fork"):
+        _fork_nodes()
+    channel = _ReportingChannel(lines)
+    setattr(builtins, HAS_RUN, channel.has_run)
+    install(*channel.await_start(), channel=channel)
+    _run_as_main(code)
+
+
+def _fork_nodes() -> None:
+    """Returns in one child after the other. If a child ends by itself, this process ends in the same way."""
+    # The lab asks the whole process group for a stack, which only the child should write.
+    _signal.signal(_signal.SIGUSR2, _signal.SIG_IGN)
+    # A collection would write to every object, and so copy all pages that a child shares with its parent.
+    gc.freeze()
+    while os.fork():
+        ending = os.wait()
+        if ending[1] != NEXT_NODE << 8:
+            _end_like(ending[1])
+        # Each child must find the same free memory, because a set of objects is ordered by their addresses.
+        del ending
+    _signal.signal(_signal.SIGUSR2, _signal.SIG_DFL)
+
+
+def _end_like(status: int) -> NoReturn:
+    if os.WIFSIGNALED(status):
+        number = os.WTERMSIG(status)
+        if number != _signal.SIGKILL:
+            _signal.signal(number, _signal.SIG_DFL)
+        os.kill(os.getpid(), number)
+    os._exit(os.WEXITSTATUS(status))
+
+
+def _run_as_main(code: CodeType) -> None:
+    del sys.argv[0]
+    sys.path[0] = os.path.dirname(os.path.realpath(code.co_filename))
+    main = sys.modules["__main__"] = type(sys)("__main__")
+    vars(main).update(__file__=code.co_filename, __builtins__=builtins)
+    try:
+        exec(code, vars(main))  # noqa: S102 (it is the program under test)
+    except Exception as error:  # noqa: BLE001 (it is reported as by the interpreter, without the shim's frames)
+        traceback = error.__traceback__.tb_next if error.__traceback__ else None
+        sys.excepthook(type(error), error.with_traceback(traceback), traceback)
+        sys.exit(1)

@@ -1,0 +1,485 @@
+//! [`Connection`]: the pipes of one node. It never blocks, cuts the output into lines, and enforces the limits.
+
+use std::{
+    collections::VecDeque,
+    io::BufRead,
+    mem,
+    process::{Command, ExitStatus},
+    time::{Duration, Instant},
+};
+
+pub(crate) use node_tester::blame::quote;
+use node_tester::{
+    advice,
+    blame::{self, LOG_LINE_CHARACTERS_MAX, shorten},
+    language::Language,
+    message::{LAB, Message},
+    traceback::Activity,
+    translate,
+    turn::{Misbehaviour, Output},
+};
+use serde_json::Value;
+
+use crate::{
+    limits::{Allowance, CHECK_INTERVAL, Limits},
+    machine,
+    os::{
+        Signal,
+        pipes::{self, Interest, Reader, Writer, wait_for_any},
+    },
+    process::{Process, describe_exit},
+    program::Program,
+    traceback::{RecentLog, read_beside},
+    usage::{Stall, Usage},
+};
+
+/// While a program writes its stack, a longer line is cut.
+const LINE_BYTES_MAX: usize = 64 << 10;
+/// How long a program gets to write its stack, in its own time.
+const STACK_TIMEOUT: Duration = Duration::from_millis(500);
+/// The log of a node that has exited is read to its end, but a child may go on writing.
+const EXIT_LINES_MAX: usize = 100_000;
+
+/// A stream that a node writes.
+#[derive(Debug)]
+struct Stream {
+    /// `None` once the node has closed it.
+    pipe: Option<Reader>,
+    name: [&'static str; 2],
+    buffer: Vec<u8>,
+    /// Where the next line begins, and how far there is no line break after that.
+    line_start: usize,
+    searched: usize,
+    allowance: Allowance,
+}
+
+impl Stream {
+    fn new(pipe: Reader, name: [&'static str; 2], limits: &Limits) -> Self {
+        let (pipe, allowance) = (Some(pipe), Allowance::new(limits.burst_bytes));
+        Self { pipe, name, buffer: Vec::new(), line_start: 0, searched: 0, allowance }
+    }
+
+    /// Reads once, and returns the number of bytes.
+    fn read(&mut self) -> usize {
+        self.buffer.drain(..self.line_start);
+        self.searched -= mem::take(&mut self.line_start);
+        let count = self.pipe.as_mut().and_then(|pipe| pipe.read(&mut self.buffer));
+        self.pipe.take_if(|_| count.is_none());
+        count.unwrap_or(0)
+    }
+
+    fn next_line(&mut self) -> Option<Vec<u8>> {
+        // This search is part of the standard library, so it is also fast in a build without optimization.
+        self.searched += (&self.buffer[self.searched..]).skip_until(b'\n').ok()?;
+        let line = self.buffer[self.line_start..self.searched].strip_suffix(b"\n")?;
+        let line = line.strip_suffix(b"\r").unwrap_or(line).to_vec();
+        self.line_start = self.searched;
+        Some(line)
+    }
+
+    /// What follows the last line that was taken.
+    fn rest(&self) -> &[u8] {
+        &self.buffer[self.line_start..]
+    }
+
+    fn take_rest(&mut self) -> Vec<u8> {
+        self.searched = self.line_start;
+        self.buffer.split_off(self.line_start)
+    }
+
+    /// Says what is wrong if the stream has written too much.
+    fn charge(&mut self, bytes: u64, limits: &Limits, language: Language) -> Option<String> {
+        let (name, length) = (language.choose(self.name), self.rest().len() as u64);
+        if length > limits.burst_bytes / 2 {
+            let size = size_text(limits.burst_bytes / 2);
+            return Some(translate!(
+                language,
+                "has written more than {size} to {name} without a line break.",
+                "a écrit plus de {size} sur {name} sans retour à la ligne."
+            ));
+        }
+        (!self.allowance.spend(bytes)).then(|| blame::floods(self.name, language))
+    }
+}
+
+/// A process with its standard streams.
+pub(crate) type Attached = (Process, (Writer, Reader, Reader));
+
+/// A running node.
+#[derive(Debug)]
+pub(crate) struct Connection {
+    pub(crate) process: Process,
+    pub(crate) limits: Limits,
+    pub(crate) language: Language,
+    program: Program,
+    node: usize,
+    stdin: Option<Writer>,
+    unsent: VecDeque<u8>,
+    sent_bytes: u64,
+    stdout: Stream,
+    stderr: Stream,
+    output: Output,
+    time_ns: u64,
+    last_input: Option<String>,
+    log: RecentLog,
+    activity: Activity,
+    has_sent_message: bool,
+}
+
+impl Connection {
+    /// Starts a node of `program` with this command.
+    pub(crate) fn open(
+        node: usize,
+        program: &Program,
+        mut command: Command,
+    ) -> Result<Self, Misbehaviour> {
+        program.require_compiled(node)?;
+        // Many images set this variable. It would hide a missing flush, which then shows on another machine.
+        command.env_remove("PYTHONUNBUFFERED");
+        let started = pipes::attach(&mut command)
+            .and_then(|pipes| Ok((Process::spawn(command, program.workspace())?, pipes)));
+        let attached = started.map_err(|error| {
+            let name = program.name();
+            let sentence = translate!(
+                program.explains_in,
+                "n{node} cannot be started with `{name}`: {error}.",
+                "n{node} ne peut pas être lancé avec `{name}` : {error}."
+            );
+            Misbehaviour {
+                node,
+                kind: Misbehaviour::MACHINE,
+                sentence,
+                last_input: None,
+                log_end: Vec::new(),
+                traceback: None,
+            }
+        })?;
+        Ok(Self::to(node, program, attached))
+    }
+
+    /// A new node in a process that is running.
+    pub(crate) fn to(node: usize, program: &Program, attached: Attached) -> Self {
+        let (process, (stdin, stdout, stderr)) = attached;
+        Self {
+            process,
+            limits: program.limits,
+            language: program.explains_in,
+            program: program.clone(),
+            node,
+            stdin: Some(stdin),
+            unsent: VecDeque::new(),
+            sent_bytes: 0,
+            stdout: Stream::new(stdout, blame::STANDARD_OUTPUT, &program.limits),
+            stderr: Stream::new(stderr, blame::STANDARD_ERROR, &program.limits),
+            output: Output::default(),
+            time_ns: 0,
+            last_input: None,
+            log: RecentLog::default(),
+            activity: Activity::Unknown,
+            has_sent_message: false,
+        }
+    }
+
+    /// Keeps the process of a node that has ended for the program's next node with this hash seed.
+    pub(crate) fn release(self, hash_seed: Option<u64>) {
+        if let (Some(stdin), Some(stdout), Some(stderr)) =
+            (self.stdin, self.stdout.pipe, self.stderr.pipe)
+            && self.unsent.is_empty()
+            && !stderr.has_unread_bytes()
+        {
+            self.program.spares.put(hash_seed, (self.process, (stdin, stdout, stderr)));
+        }
+    }
+
+    /// Tells the time of the run, which allows the node more output.
+    pub(crate) fn set_time(&mut self, now_ns: u64) {
+        let elapsed_ns = now_ns.saturating_sub(mem::replace(&mut self.time_ns, now_ns));
+        self.stdout.allowance.add_time(elapsed_ns);
+        self.stderr.allowance.add_time(elapsed_ns);
+    }
+
+    /// Notes what the node does in the turn that begins, for the case that it fails.
+    pub(crate) const fn begin_turn(&mut self, activity: Activity) {
+        self.activity = activity;
+        self.log.begin_turn();
+    }
+
+    /// Writes a line, or queues it if the pipe is full. `message` is the message that it holds.
+    pub(crate) fn send(&mut self, line: &str, message: Option<String>) {
+        if let Some(message) = message {
+            self.stdout.allowance.add_input(message.len());
+            self.stderr.allowance.add_input(message.len());
+            self.last_input = Some(message);
+        }
+        self.unsent.extend(line.as_bytes());
+        self.unsent.push_back(b'\n');
+        self.write_unsent();
+    }
+
+    pub(crate) fn write_unsent(&mut self) {
+        let Some(stdin) = self.stdin.as_mut().filter(|_| !self.unsent.is_empty()) else { return };
+        match stdin.write(self.unsent.make_contiguous()) {
+            Some(count) => {
+                self.unsent.drain(..count);
+                self.sent_bytes += count as u64;
+            }
+            None => self.stdin = None,
+        }
+    }
+
+    pub(crate) fn close_stdin(&mut self) {
+        self.stdin = None;
+    }
+
+    /// How many bytes the node has read, and whether more wait for it.
+    pub(crate) fn input_progress(&self) -> (u64, bool) {
+        let in_pipe = self.stdin.as_ref().map_or(0, Writer::unread_bytes);
+        (self.sent_bytes.saturating_sub(in_pipe), in_pipe > 0 || !self.unsent.is_empty())
+    }
+
+    /// The pipes for which it is worth waiting.
+    pub(crate) fn interests(&self) -> impl Iterator<Item = Interest<'_>> {
+        let stdin = self.stdin.as_ref().filter(|_| !self.unsent.is_empty());
+        let readable = [&self.stdout.pipe, &self.stderr.pipe].into_iter().flatten();
+        readable.map(Reader::interest).chain(stdin.map(Writer::interest))
+    }
+
+    /// Waits until a pipe is ready, or for `timeout`.
+    pub(crate) fn wait(&self, timeout: Duration) {
+        wait_for_any(&mut self.interests().collect::<Vec<_>>(), timeout);
+    }
+
+    /// Lets a node that has failed go on for `limit` of its own time, or until it exits or writes a line to standard
+    /// output. Returns that line.
+    pub(crate) fn await_line(&mut self, limit: Duration) -> Option<Vec<u8>> {
+        let (mut stall, mut checked_at) = (Stall::default(), Instant::now());
+        while !self.is_stdout_closed() && stall.beyond(limit).is_none() {
+            self.wait(CHECK_INTERVAL);
+            self.read_log().ok()?;
+            if let Some(line) = self.read_lines().ok()?.into_iter().next() {
+                return Some(line);
+            }
+            if checked_at.elapsed() >= CHECK_INTERVAL {
+                let usage = Usage::of(&self.process);
+                self.check(&usage).ok()?;
+                stall.extend(&usage);
+                checked_at = Instant::now();
+            }
+        }
+        None
+    }
+
+    /// Reads once from standard output, and returns its complete lines.
+    pub(crate) fn read_lines(&mut self) -> Result<Vec<Vec<u8>>, Misbehaviour> {
+        let bytes = self.stdout.read() as u64;
+        let lines: Vec<_> = std::iter::from_fn(|| self.stdout.next_line()).collect();
+        match self.stdout.charge(
+            bytes + Allowance::LINE_BYTES * lines.len() as u64,
+            &self.limits,
+            self.language,
+        ) {
+            Some(excess) => Err(self.blame("flood", &excess)),
+            None => Ok(lines),
+        }
+    }
+
+    /// Reads what standard error holds now.
+    pub(crate) fn read_log(&mut self) -> Result<(), Misbehaviour> {
+        let bytes = self.collect_log();
+        self.check_race()?;
+        match self.stderr.charge(bytes, &self.limits, self.language) {
+            Some(excess) => Err(self.blame("flood", &excess)),
+            None => Ok(()),
+        }
+    }
+
+    /// Go's race detector only logs what it finds, and lets the program go on.
+    fn check_race(&mut self) -> Result<(), Misbehaviour> {
+        let traceback @ Some(_) = self.log.race(&self.program) else { return Ok(()) };
+        let text = self.language.choose([
+            "has a data race: two goroutines use the same memory, and no lock or channel orders them.",
+            "a un accès concurrent (data race) : deux goroutines utilisent la même mémoire, sans verrou ni canal \
+             pour les ordonner.",
+        ]);
+        Err(Misbehaviour { traceback, ..self.blame("race", text) })
+    }
+
+    /// Returns the cost of what was read.
+    fn collect_log(&mut self) -> u64 {
+        let mut bytes = self.stderr.read() as u64;
+        while let Some(line) = self.stderr.next_line() {
+            bytes += Allowance::LINE_BYTES;
+            self.add_log_line(&line);
+        }
+        bytes
+    }
+
+    /// Takes a line of standard error that has no line break yet for a complete one.
+    pub(crate) fn finish_log_line(&mut self) {
+        if !self.stderr.rest().is_empty() {
+            let line = self.stderr.take_rest();
+            self.add_log_line(&line);
+        }
+    }
+
+    fn add_log_line(&mut self, line: &[u8]) {
+        let line = shorten(line, LOG_LINE_CHARACTERS_MAX);
+        let read = |name: &str| read_beside(&self.program, name);
+        let notes = advice::annotate(&line, read, self.last_input.as_deref(), self.language);
+        self.log.push(line.clone());
+        self.output.log.push(line);
+        self.output.log.extend(notes.into_iter().flatten());
+    }
+
+    /// Adds a line of standard output to the node's output. Returns the body if it is an `idle` message.
+    pub(crate) fn accept(&mut self, line: &[u8]) -> Result<Option<Value>, Misbehaviour> {
+        let mut message = Message::parse(line)
+            .map_err(|error| self.blame("bad-line", &error.blame(&quote(line), self.language)))?;
+        self.has_sent_message = true;
+        match (message.dest == LAB, message.kind()) {
+            (false, _) => self.output.messages.push(message),
+            (true, "show") => self.output.shown = Some(message.body["state"].take()),
+            (true, "idle") => return Ok(Some(message.body)),
+            (true, _) => {
+                let text = blame::unknown_message_to_lab(line, self.language);
+                return Err(self.blame("bad-line", &text));
+            }
+        }
+        Ok(None)
+    }
+
+    pub(crate) fn take_output(&mut self) -> Output {
+        mem::take(&mut self.output)
+    }
+
+    /// What the node has written to standard output after its last line break.
+    pub(crate) fn unfinished_line(&self) -> &[u8] {
+        self.stdout.rest()
+    }
+
+    pub(crate) const fn is_stdout_closed(&self) -> bool {
+        self.stdout.pipe.is_none()
+    }
+
+    /// Fails if the node has exited, or uses too much.
+    pub(crate) fn check(&mut self, usage: &Usage) -> Result<(), Misbehaviour> {
+        if let Some((kind, text)) = usage.excess(&self.limits) {
+            return Err(self.blame(kind, &text));
+        }
+        let has_unread_output = self.stdout.pipe.as_ref().is_some_and(Reader::has_unread_bytes);
+        match self.process.exit_status() {
+            Some(status) if !has_unread_output => Err(self.blame_exit(status)),
+            _ => Ok(()),
+        }
+    }
+
+    /// Fails if the node has exited. A process closes its pipes a moment before that.
+    pub(crate) fn check_exit(&mut self) -> Result<(), Misbehaviour> {
+        self.process.exit_status().map_or(Ok(()), |status| Err(self.blame_exit(status)))
+    }
+
+    fn blame_exit(&mut self, status: ExitStatus) -> Misbehaviour {
+        let language = self.language;
+        while self.collect_log() > 0 && self.output.log.len() < EXIT_LINES_MAX {}
+        if let Err(race) = self.check_race() {
+            return race;
+        }
+        if let Some(signal) = machine::outside_signal(status) {
+            let text = translate!(
+                language,
+                "was ended by signal {signal}, which the lab has not sent.",
+                "a été arrêté par le signal {signal}, que le TP n'a pas envoyé."
+            );
+            return self.blame(Misbehaviour::MACHINE, &text);
+        }
+        let text = blame::ended(&describe_exit(status, language), language);
+        let mut misbehaviour = self.blame("exit", &text);
+        if misbehaviour.kind == Misbehaviour::MACHINE {
+            return misbehaviour;
+        }
+        if !status.success() {
+            misbehaviour.traceback = self.log.traceback(&self.program, self.activity());
+        }
+        if misbehaviour.traceback.is_some() {
+            misbehaviour.sentence = format!("n{} {}", self.node, blame::crashed(language));
+        } else if status.success() && !self.has_sent_message {
+            let advice = language.choose(advice::RUN_IS_MISSING);
+            let renamed = self.program.toolchain().map(|it| it.language.rename(advice));
+            misbehaviour.sentence += &format!(" {}", renamed.as_deref().unwrap_or(advice));
+        }
+        misbehaviour
+    }
+
+    const fn activity(&self) -> Activity {
+        match self.activity {
+            Activity::Handling if !self.has_sent_message => Activity::Starting,
+            activity => activity,
+        }
+    }
+
+    /// Adds the place at which the node is now. `signal` makes its interpreter write the stack, and end.
+    pub(crate) fn locate(&mut self, misbehaviour: Misbehaviour, signal: Signal) -> Misbehaviour {
+        self.process.signal(signal);
+        let (mut stall, mut checked_at) = (Stall::default(), Instant::now());
+        let mut has_ended = false;
+        while !has_ended && self.stderr.pipe.is_some() && stall.beyond(STACK_TIMEOUT).is_none() {
+            has_ended = self.is_stdout_closed() && self.process.exit_status().is_some();
+            self.wait(CHECK_INTERVAL);
+            // It may be blocked in a write. What it writes now is not kept, since it has no limit.
+            self.stdout.read();
+            self.stdout.take_rest();
+            self.collect_log();
+            self.finish_long_log_line();
+            self.output.log.clear();
+            if checked_at.elapsed() >= CHECK_INTERVAL {
+                stall.extend(&Usage::of(&self.process));
+                checked_at = Instant::now();
+            }
+        }
+        let traceback = self.log.traceback(&self.program, self.activity());
+        let log_end = if traceback.is_some() { self.log.end() } else { misbehaviour.log_end };
+        Misbehaviour { log_end, traceback, ..misbehaviour }
+    }
+
+    fn finish_long_log_line(&mut self) {
+        if self.stderr.rest().len() > LINE_BYTES_MAX {
+            self.finish_log_line();
+        }
+    }
+
+    pub(crate) fn blame_missing_flush(&mut self, line: &[u8]) -> Misbehaviour {
+        self.blame("no-flush", &blame::missing_flush(line, self.language))
+    }
+
+    pub(crate) fn blame_missing_line_break(&mut self, text: &[u8]) -> Misbehaviour {
+        self.blame("bad-line", &blame::missing_line_break(text, self.language))
+    }
+
+    /// Describes a misbehaviour. The node's name is put before `predicate`. If the log shows that the machine has
+    /// failed, that is described instead.
+    pub(crate) fn blame(&mut self, kind: &'static str, predicate: &str) -> Misbehaviour {
+        self.collect_log();
+        self.finish_log_line();
+        let (node, log_end) = (self.node, self.log.end());
+        let symptom = self.output.log.iter().chain(&log_end).find(|line| machine::is_symptom(line));
+        let (kind, sentence) = match symptom.map(|line| line.trim()) {
+            Some(line) => (
+                Misbehaviour::MACHINE,
+                translate!(self.language, "n{node} reports `{line}`.", "n{node} signale `{line}`."),
+            ),
+            None => (kind, format!("n{node} {predicate}")),
+        };
+        Misbehaviour {
+            node,
+            kind,
+            sentence,
+            last_input: self.last_input.clone(),
+            log_end,
+            traceback: None,
+        }
+    }
+}
+
+pub(crate) fn size_text(bytes: u64) -> String {
+    if bytes >= 1 << 20 { format!("{} MiB", bytes >> 20) } else { format!("{} KiB", bytes >> 10) }
+}

@@ -1,0 +1,205 @@
+//! [`Toolchain`]: the one interface behind which the programming languages differ.
+//!
+//! Each language has a file here. To add one, give it a [`CodeLanguage`] and such a file; the compiler then names
+//! [`Toolchain::of`]. Go also has a build step and packages, which are in [`crate::go`].
+
+pub(crate) mod go;
+mod node;
+mod python;
+
+use std::{ffi::OsString, fmt, io, ops::RangeInclusive, path::Path, process::Command};
+
+use node_tester::language::CodeLanguage;
+use serde_json::Value;
+
+use crate::{
+    interpreter::Interpreter, os::Signal, program::Program, replay::Replay, traceback::Parsed,
+};
+
+/// How the programs of a language are written, run, debugged and deployed.
+#[derive(Debug)]
+pub struct Toolchain {
+    /// The language, with its library.
+    pub language: CodeLanguage,
+    /// The endings of the files that its interpreter runs.
+    pub extensions: &'static [&'static str],
+    /// The endings that a learner's `main` may have. The others can be compiled from the first one.
+    pub main_extensions: &'static [&'static str],
+    /// A program that uses the library contains one of these texts.
+    pub library_imports: &'static [&'static str],
+    /// The folder beside a program from which it imports installed packages.
+    pub packages_folder: Option<&'static str>,
+    /// The interpreter of a virtual environment, from the folder of the program.
+    pub local_interpreter: Option<&'static str>,
+    /// The commands that install the package `{}` for the program in the current folder.
+    pub package_installation: &'static str,
+    /// The arguments with which the interpreter fails unless it can import the package `{}`.
+    pub package_probe: [&'static str; 2],
+    /// The names and texts of the files that configure an editor.
+    pub editor_settings: &'static [(&'static str, &'static str)],
+    /// The name of its interpreter for people.
+    pub interpreter_name: &'static str,
+    /// The usual command of its interpreter.
+    pub command: &'static str,
+    /// A program that ends with an error that has one of these texts may need a package, or a newer interpreter.
+    pub environment_errors: &'static [&'static str],
+    /// A container image that has the interpreter.
+    pub image: &'static str,
+    /// A file that lists packages, and the lines of a Dockerfile that install them.
+    pub image_packages: Option<(&'static str, &'static str)>,
+    /// How to use its debugger in a terminal, in English and in French.
+    pub debugger_advice: [&'static str; 2],
+    /// The same for a replay that waits for a debugger to attach, if it can.
+    pub attach_advice: Option<[&'static str; 2]>,
+    /// True if its programs are compiled. No debugger replays those, and as servers they need no interpreter.
+    pub is_compiled: bool,
+    /// How a line that starts a concurrent task begins, and a sentence about what a check cannot see in such tasks.
+    pub concurrency_notice: Option<(&'static str, [&'static str; 2])>,
+    /// The oldest major and minor version of the interpreter that runs the labs.
+    pub(crate) version_min: (u32, u32),
+    pub(crate) installation: Installation,
+    pub(crate) runtime: &'static dyn Runtime,
+}
+
+/// Where a learner gets an interpreter.
+#[derive(Debug)]
+pub(crate) struct Installation {
+    pub(crate) site: &'static str,
+    /// Its command on Windows.
+    pub(crate) windows_command: &'static str,
+    /// A package manager and its command: for Windows, for macOS, and for other systems.
+    pub(crate) managers: [(&'static str, &'static str); 3],
+    /// How the names of its environment variables begin.
+    pub(crate) variables: &'static str,
+    /// The argument with which it prints its version.
+    pub(crate) version_argument: &'static str,
+}
+
+/// How an interpreter is recognized and started, with and without its shim.
+pub(crate) trait Runtime: fmt::Debug + Sync {
+    /// The names of its executables, without version and ending.
+    fn executables(&self) -> &'static [&'static str];
+
+    /// Its options that take a value, and those that stand in place of a script.
+    fn special_options(&self) -> [&'static [&'static str]; 2];
+
+    /// The versions with which the shim was tested, and the same in words. A shim uses private names.
+    fn shim_versions(&self) -> (RangeInclusive<(u32, u32)>, &'static str);
+
+    /// True if this version runs the labs. It is `None` if the program is started by something else.
+    fn runs_labs(&self, version: Option<(u32, u32)>) -> bool;
+
+    /// Lets `command` print the version, the path of the executable, and `ready` if the shim loads.
+    fn probe(&self, command: &mut Command, options: &[OsString], shims: &Path);
+
+    /// The options that come before `script`, if the user has given these.
+    ///
+    /// # Errors
+    /// A sentence, if this version cannot run the script.
+    fn options(
+        &self,
+        version: (u32, u32),
+        script: &Path,
+        given: &[OsString],
+    ) -> Result<Vec<OsString>, String>;
+
+    /// Sets the variables that a program with these arguments needs.
+    fn prepare(&self, _command: &mut Command, _arguments: &[OsString]) {}
+
+    /// The command that runs the interpreter with its shim. The program's arguments must follow.
+    fn command_with_shim(&self, interpreter: &Interpreter, shims: &Path, hash_seed: u64)
+    -> Command;
+
+    /// The command that compiles a script for [warm starts](crate::warm), if this version can. The script must follow.
+    fn command_to_prepare(&self, interpreter: &Interpreter, shims: &Path) -> Option<Command>;
+
+    /// The arguments that turn [`Self::command_with_shim`] into the command for warm starts.
+    fn warm_arguments(&self, shims: &Path) -> Vec<OsString>;
+
+    /// The signal at which a program under the shim writes its stack, and ends.
+    fn stack_signal(&self) -> Signal;
+
+    /// The traceback with which a log ends.
+    fn parse_traceback(&self, lines: &[&str]) -> Option<Parsed>;
+
+    /// Writes what a replay with this hash seed needs besides the recording.
+    fn save_replay(&self, _replay: &Replay, _hash_seed: u64) -> io::Result<()> {
+        Ok(())
+    }
+
+    /// Lets `command` run a replay in the terminal's debugger, or wait until another one attaches.
+    fn debug(&self, command: &mut Command, replay: &Replay, attaches: bool);
+
+    /// The configuration with which VS Code starts a replay.
+    fn launch_configuration(&self, replay: &Replay) -> Value;
+}
+
+impl Toolchain {
+    /// That of a language.
+    #[must_use]
+    pub const fn of(language: CodeLanguage) -> &'static Self {
+        match language {
+            CodeLanguage::Python => &python::TOOLCHAIN,
+            CodeLanguage::TypeScript => &node::TOOLCHAIN,
+            CodeLanguage::Go => &go::TOOLCHAIN,
+        }
+    }
+
+    /// Those of all languages.
+    pub fn all() -> impl Iterator<Item = &'static Self> {
+        CodeLanguage::ALL.into_iter().map(Self::of)
+    }
+
+    /// The one that runs a file with this ending.
+    #[must_use]
+    pub fn of_file(file: &Path) -> Option<&'static Self> {
+        let extension = file.extension()?.to_str()?;
+        Self::all().find(|toolchain| toolchain.extensions.contains(&extension))
+    }
+
+    /// That of an executable such as `/usr/bin/python3.12` or `py.exe`.
+    pub(crate) fn of_executable(path: &Path) -> Option<&'static Self> {
+        let name = path.file_name()?.to_str()?.to_ascii_lowercase();
+        let stem = [".exe", ".cmd", ".bat"].iter().find_map(|ending| name.strip_suffix(ending));
+        let is_of_version = |character: char| character.is_ascii_digit() || character == '.';
+        let stem = stem.unwrap_or(&name).trim_end_matches(is_of_version);
+        Self::all().find(|toolchain| toolchain.runtime.executables().contains(&stem))
+    }
+
+    /// The oldest interpreter that runs the labs, such as "Python 3.9".
+    #[must_use]
+    pub fn requirement(&self) -> String {
+        format!("{} {}.{}", self.interpreter_name, self.version_min.0, self.version_min.1)
+    }
+
+    /// True if the interpreter that was found for a program is recent enough for the labs.
+    #[must_use]
+    pub fn runs_labs(&self, program: &Program) -> bool {
+        self.runtime.runs_labs(program.interpreter_version())
+    }
+
+    /// True if the files of a program use the library, and do not have it. In Go, it may be in a file with any name.
+    pub fn needs_library(&self, mut texts: impl Iterator<Item = impl AsRef<str>> + Clone) -> bool {
+        texts.clone().any(|text| self.imports_library(text.as_ref()))
+            && !texts.any(|text| text.as_ref().contains("func NewNode("))
+    }
+
+    /// True if a text imports the library.
+    #[must_use]
+    pub fn imports_library(&self, text: &str) -> bool {
+        self.library_imports.iter().any(|import| text.contains(import))
+    }
+}
+
+/// The number of arguments that are options of the interpreter, and come before the script.
+pub(crate) fn count_options(runtime: &dyn Runtime, arguments: &[OsString]) -> usize {
+    let [with_value, last] = runtime.special_options();
+    let mut count = 0;
+    while let Some(option) = arguments.get(count).and_then(|argument| argument.to_str()) {
+        if !option.starts_with('-') || last.contains(&option) {
+            break;
+        }
+        count += 1 + usize::from(with_value.contains(&option));
+    }
+    count.min(arguments.len())
+}

@@ -1,0 +1,155 @@
+//! A program that misbehaves ends the run with one sentence, in virtual and in real time.
+
+use std::time::Duration;
+
+use archipel_process_runner::{Limits, Lockstep, Program, run_in_real_time};
+use node_tester::{
+    SECOND_NS, options::Options, report::Failure, run::Run, turn::Misbehaviour,
+    workloads::WorkloadKind,
+};
+
+use crate::samples::{nodes, sample};
+
+/// Low limits keep the samples small. Only the tests of hangs lower the limit on time.
+const LIMITS: Limits = Limits {
+    stall: Duration::from_secs(3600),
+    turn_average: None,
+    memory_bytes: 100 << 20,
+    processes: 4,
+    burst_bytes: 1 << 20,
+};
+
+fn misbehaviour_of(program: Program, is_real_time: bool, time_limit_s: u64) -> Misbehaviour {
+    let time_limit_ns = time_limit_s * SECOND_NS;
+    let options =
+        Options { is_real_time, time_limit_ns, rate: 20.0, ..Options::new(WorkloadKind::Echo, 1) };
+    let run = Run::new(&options, 1).unwrap();
+    let report = match is_real_time {
+        true => run_in_real_time(run, &[program]),
+        false => run.finish_with(&mut Lockstep::new(vec![program]).unwrap()),
+    };
+    match report.failure {
+        Some(Failure::Misbehaviour(misbehaviour)) => misbehaviour,
+        other => panic!("the run ends with {other:?}"),
+    }
+}
+
+/// Runs the sample in both kinds of time, and checks the kind and the beginning of the sentence.
+fn check(how: &str, limits: Limits, kind: &str, beginning: &str) -> [Misbehaviour; 2] {
+    let mut program = sample("python3", "misbehaving.py", &[how]);
+    program.limits = limits;
+    // In real time, only the end of a run shows that a reply is stuck.
+    let time_limit_s = if how.starts_with("no-") { 1 } else { 240 };
+    [false, true].map(|is_real_time| {
+        let found = misbehaviour_of(program.clone(), is_real_time, time_limit_s);
+        assert_eq!(found.kind, kind, "{found:?}");
+        assert!(found.sentence.starts_with(beginning), "{found:?}");
+        assert!(found.last_input.as_ref().unwrap().contains(r#""dest":"n0""#), "{found:?}");
+        assert!(
+            how == "never-flush" || found.log_end.contains(&"about to misbehave".to_owned()),
+            "{found:?}"
+        );
+        found
+    })
+}
+
+#[test]
+fn a_line_that_is_no_message_is_quoted() {
+    check(
+        "chatter",
+        LIMITS,
+        "bad-line",
+        "n0 has written `got a request` to standard output, but it is not JSON.",
+    );
+}
+
+#[test]
+fn a_message_without_a_line_break_is_found() {
+    let found = check("no-line-break", LIMITS, "bad-line", "n0 has written `{");
+    assert!(found.iter().all(|found| found.sentence.contains("without a line break")), "{found:?}");
+}
+
+#[test]
+fn a_missing_flush_is_found() {
+    check("no-flush", LIMITS, "no-flush", r#"n0 has written `{"src": "n0", "dest": "c1""#);
+    let limits = Limits { stall: Duration::from_secs(1), ..LIMITS };
+    check("never-flush", limits, "no-flush", r#"n0 has written `{"src": "n0", "dest": "c0""#);
+}
+
+#[test]
+fn an_exit_is_reported_with_its_code() {
+    check("exit", LIMITS, "exit", "n0 has exited with the code 3.");
+}
+
+#[test]
+fn an_endless_loop_is_a_hang_and_python_shows_where() {
+    let limits = Limits { stall: Duration::from_secs(1), ..LIMITS };
+    let [in_virtual_time, _] =
+        check("compute", limits, "hang", "n0 hangs: it has computed for 1 s without");
+    let frames = in_virtual_time.traceback.unwrap().frames;
+    assert!(["for _ in range(10**10):", "pass"].contains(&&*frames[0].source), "{frames:?}");
+    assert_eq!((&*frames[1].file, &*frames[1].source), ("misbehaving.py", "misbehave(reply)"));
+}
+
+#[test]
+fn turns_that_end_but_always_compute_for_long_are_a_hang() {
+    let mut program = sample("python3", "misbehaving.py", &["slow"]);
+    let turn_average = Some(Duration::from_millis(1));
+    program.limits = Limits { stall: Duration::from_secs(1), turn_average, ..LIMITS };
+    let found = misbehaviour_of(program, false, 3);
+    assert!(found.kind == "hang" && found.sentence.starts_with("n0 is too slow"), "{found:?}");
+}
+
+#[test]
+fn a_wait_without_an_end_is_a_hang() {
+    let limits = Limits { stall: Duration::from_secs(1), ..LIMITS };
+    check("block", limits, "hang", "n0 hangs: it has been blocked for 1 s without");
+}
+
+#[test]
+fn floods_are_stopped() {
+    check("flood-stdout", LIMITS, "flood", "n0 floods standard output");
+    check("flood-stderr", LIMITS, "flood", "n0 floods standard error");
+    check(
+        "endless-line",
+        LIMITS,
+        "flood",
+        "n0 has written more than 512 KiB to standard output without a line break.",
+    );
+}
+
+#[test]
+fn memory_is_limited() {
+    check("memory", LIMITS, "memory", "n0 uses more than 100 MiB of memory.");
+}
+
+#[test]
+fn a_fork_is_reported_also_if_the_children_leave_the_group() {
+    let [in_virtual_time, in_real_time] = check("fork", LIMITS, "fork", "n0 has ");
+    assert!(in_virtual_time.sentence.starts_with("n0 has called `os.fork`"));
+    assert!(in_real_time.sentence.starts_with("n0 has more than 4 processes."));
+}
+
+#[test]
+#[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
+fn node_programs_misbehave_in_virtual_time_as_in_real_time() {
+    let cases = [
+        ("", "n0 has exited with the code 0."),
+        ("setTimeout(() => { throw new Error('late') }, 5000)", "n0 has crashed."),
+        ("process.stdin.on('data', () => process.stdin.pause())", "n0 has exited with the code 0."),
+        (
+            "process.stdin.on('data', () => process.stdout.write('{}'))",
+            "n0 has written `{}` without a line break.",
+        ),
+        ("require('child_process').exec('true')", "n0 has called `child_process.spawn`"),
+    ];
+    for node in nodes() {
+        for (code, beginning) in cases {
+            let program =
+                Program::new(vec![node.clone().into(), "-e".into(), format!("{code};").into()])
+                    .unwrap();
+            let found = misbehaviour_of(program, false, 1);
+            assert!(found.sentence.starts_with(beginning), "{code}: {found:?}");
+        }
+    }
+}

@@ -1,0 +1,192 @@
+//! [`Hints`]: the next hint for the rule that the last check has found broken, or for the lab's task. A project has
+//! hints for each stage.
+
+use std::num::NonZero;
+
+use folder::{LearnerFolder, definition::progress_key};
+use labs::{CodeLanguage, Lab};
+use node_tester::{
+    language::{Language, Translated},
+    translate,
+};
+use projects::Project;
+
+use crate::{ProgressFile, find_stage};
+
+/// The hints of a lab. Each function notes that its hint was shown.
+#[derive(Debug)]
+pub struct Hints {
+    lab: &'static Lab,
+    of_task: &'static [Translated],
+    /// What names the lab in a command, after a space; nothing in its folder.
+    argument: String,
+    language: Language,
+    code_language: CodeLanguage,
+    progress: ProgressFile,
+}
+
+impl Hints {
+    /// The hints for the learner who has this folder.
+    #[must_use]
+    pub fn new(
+        lab: &'static Lab,
+        folder: &LearnerFolder,
+        argument: String,
+        language: Language,
+        progress: ProgressFile,
+    ) -> Self {
+        let code_language = folder.code_language().unwrap_or(CodeLanguage::ALL[0]);
+        let of_task = lab.hints_for(&folder.text());
+        Self { lab, of_task, argument, language, code_language, progress }
+    }
+
+    /// The hints for the task follow those for the broken rule, unless that is the subject of an earlier lab.
+    ///
+    /// # Errors
+    /// If the lab has no hints.
+    pub fn next(&self) -> Result<String, String> {
+        let (progress, key) = (self.progress.load(), progress_key(self.lab));
+        let has_more = |rule: &&str| {
+            let (count, seen) =
+                (self.lab.hints_about(rule).len(), progress.hints_seen(&key, Some(rule)));
+            seen < count || (count > 0 && !self.goes_on_after(rule))
+        };
+        match progress.broken_rule(&key).filter(has_more) {
+            Some(rule) => self.about_rule(rule, None),
+            None => self.about_task(None),
+        }
+    }
+
+    fn goes_on_after(&self, rule: &str) -> bool {
+        !self.lab.inherits_rule(rule) && !self.of_task.is_empty()
+    }
+
+    /// The number of the hint to show, if there is such a hint.
+    fn choose(
+        &self,
+        rule: Option<&str>,
+        number: Option<NonZero<usize>>,
+        count: usize,
+    ) -> Option<usize> {
+        self.progress.choose_hint(&progress_key(self.lab), rule, number, count)
+    }
+
+    /// The hint for a rule with this number, or the next one.
+    ///
+    /// # Errors
+    /// If there is no such hint.
+    pub fn about_rule(&self, rule: &str, number: Option<NonZero<usize>>) -> Result<String, String> {
+        let (Self { argument, language, .. }, hints) = (self, self.lab.hints_about(rule));
+        let count = hints.len();
+        let number = self.choose(Some(rule), number, count).ok_or_else(|| {
+            translate!(
+                language,
+                "This lab has {count} hints for the rule `{rule}`.",
+                "Ce TP a {count} indices pour la règle `{rule}`."
+            )
+        })?;
+        let hint = self.code_language.rename(hints[number - 1].get(*language));
+        let text = translate!(
+            language,
+            "Hint {number} of {count} for the rule `{rule}`: {hint}",
+            "Indice {number} sur {count} pour la règle `{rule}` : {hint}"
+        );
+        Ok(if number < count || self.of_task.is_empty() {
+            text
+        } else if self.goes_on_after(rule) {
+            translate!(
+                language,
+                "{text}\n\nThe next hints are about the task as a whole.",
+                "{text}\n\nLes indices suivants portent sur l'ensemble de la tâche."
+            )
+        } else {
+            translate!(
+                language,
+                "{text}\n\nThat was the last one for this rule. `archipel lab hint{argument} --number 1` is about \
+                 this lab's own task.",
+                "{text}\n\nC'était le dernier pour cette règle. `archipel lab hint{argument} --number 1` porte sur la \
+                 tâche propre à ce TP."
+            )
+        })
+    }
+
+    /// The same for the task.
+    ///
+    /// # Errors
+    /// If there is no such hint.
+    pub fn about_task(&self, number: Option<NonZero<usize>>) -> Result<String, String> {
+        let (Self { argument, language, .. }, count) = (self, self.of_task.len());
+        let number = self.choose(None, number, count).ok_or_else(|| {
+            translate!(language, "This lab has {count} hints.", "Ce TP a {count} indices.")
+        })?;
+        let hint = self.code_language.rename(self.of_task[number - 1].get(*language));
+        let text = translate!(
+            language,
+            "Hint {number} of {count}: {hint}",
+            "Indice {number} sur {count} : {hint}"
+        );
+        if number < count {
+            return Ok(text);
+        }
+        Ok(translate!(
+            language,
+            "{text}\n\nThat was the last hint. `archipel lab solution{argument}` shows our solution.",
+            "{text}\n\nC'était le dernier indice. `archipel lab solution{argument}` montre notre solution."
+        ))
+    }
+}
+
+/// The hint with this number, or the next one, for a stage of a project. By default, that is the stage at which the
+/// last check has stopped.
+///
+/// # Errors
+/// If there is no such stage or hint.
+pub fn stage_hint(
+    project: &Project,
+    stage: Option<&str>,
+    number: Option<NonZero<usize>>,
+    language: Language,
+    progress: &ProgressFile,
+) -> Result<String, String> {
+    let name = &project.name;
+    let named = stage.map(|stage| find_stage(project, stage, language)).transpose()?;
+    let Some(index) = named.or_else(|| progress.load().current_stage(project)) else {
+        return Ok(translate!(
+            language,
+            "You have passed all stages. `archipel lab hint {name} --stage 1` shows a hint for the first one.",
+            "Vous avez réussi toutes les étapes. `archipel lab hint {name} --stage 1` donne un indice pour la première."
+        ));
+    };
+    let (stage, place) = (&project.stages[index], index + 1);
+    let step = progress.load().current_step(project).filter(|_| named.is_none());
+    let step = step.filter(|_| stage.hints.iter().any(|hint| hint.step == step));
+    let hints =
+        stage.hints.iter().filter(|it| step.is_none() || it.step.is_none() || it.step == step);
+    let hints: Vec<_> = hints.map(|hint| hint.text.get(language)).collect();
+    let suffix = step.map(|step| format!(".{step}")).unwrap_or_default();
+    let (count, key, place) =
+        (hints.len(), format!("{}{suffix}", stage.name), format!("{place}{suffix}"));
+    let number = progress.choose_hint(name, Some(&key), number, count).ok_or_else(|| {
+        translate!(
+            language,
+            "Stage {place} has {count} hints.",
+            "L'étape {place} a {count} indices."
+        )
+    })?;
+    let hint = hints[number - 1];
+    let text = translate!(
+        language,
+        "Hint {number} of {count} for stage {place}: {hint}",
+        "Indice {number} sur {count} pour l'étape {place} : {hint}"
+    );
+    if number < count {
+        return Ok(text);
+    }
+    Ok(translate!(
+        language,
+        "{text}\n\nThat was the last hint for this stage. `archipel lab solution {name}` shows our solution of all \
+         stages.",
+        "{text}\n\nC'était le dernier indice de cette étape. `archipel lab solution {name}` montre notre solution de \
+         toutes les étapes."
+    ))
+}

@@ -1,0 +1,370 @@
+//! The classic anomalies: which models each of them violates, which it satisfies, and the operations that show it.
+//!
+//! A history has a line for each operation: the process, what it did and the result. `w x 1` writes, `r x 1` reads 1,
+//! `r x -` finds no value, `c x 1 2` sets 2 where 1 was, `d x` deletes a value. One operation follows the other. A line
+//! that begins with `(` begins an operation that ends at the line with `)` and its process. `?` at the end leaves the
+//! outcome unknown.
+
+use crate::support::push;
+use archipel_history_checker::{
+    Consistency, ConsistencyReport, EventKind, History, Limits, ModelResult, OpInput, OpOutput,
+};
+
+fn history(script: &str) -> History {
+    let mut history = History::default();
+    let mut open: Vec<(u64, OpOutput)> = Vec::new();
+    for line in script.lines().map(str::trim).filter(|line| !line.is_empty()) {
+        let (mark, rest) = match line.split_at(1) {
+            (mark @ ("(" | ")"), rest) => (mark, rest),
+            _ => ("", line),
+        };
+        let tokens: Vec<&str> = rest.split_whitespace().collect();
+        let process = tokens[0].parse().expect("a line begins with a process");
+        if mark == ")" {
+            let index = open.iter().position(|(other, _)| *other == process).expect("it is open");
+            push(&mut history, process, EventKind::Ok(open.swap_remove(index).1));
+            continue;
+        }
+        let (op, response) = operation(&tokens[1..]);
+        push(&mut history, process, EventKind::Invoke { key: tokens[2].into(), op });
+        match tokens.last() {
+            Some(&"?") => push(&mut history, process, EventKind::Info),
+            _ if mark == "(" => open.push((process, response)),
+            _ => push(&mut history, process, EventKind::Ok(response)),
+        }
+    }
+    history
+}
+
+fn operation(tokens: &[&str]) -> (OpInput, OpOutput) {
+    let value = |token: &str| (token != "-").then(|| token.as_bytes().to_vec());
+    let bytes = |token: &str| token.as_bytes().to_vec();
+    match tokens {
+        ["r", _, result] => (OpInput::Read, OpOutput::Found(value(result))),
+        ["w", _, new, ..] => (OpInput::Write(bytes(new)), OpOutput::Written),
+        ["d", _] => (OpInput::Delete, OpOutput::Deleted(true)),
+        ["c", _, expected, new] => {
+            let call = OpInput::CompareAndSet { expected: value(expected), new: bytes(new) };
+            (call, OpOutput::Written)
+        }
+        other => panic!("{other:?} is no operation"),
+    }
+}
+
+/// The report as text: for each model `+`, or the indexes of the operations that violate it, with `!` if they are
+/// proven to be the fewest.
+fn describe_report(script: &str) -> String {
+    let report = ConsistencyReport::check(&history(script), Limits::default());
+    let lines = Consistency::ALL.map(|model| {
+        let result = match report.result(model) {
+            ModelResult::Holds => String::from("+"),
+            ModelResult::Violated(evidence) => {
+                let mark = if evidence.is_shortest { "!" } else { "" };
+                format!("{:?}{mark}", evidence.operations)
+            }
+            ModelResult::Unknown(reason) => format!("? {reason}"),
+        };
+        format!("{} {result}", model.name())
+    });
+    let strongest: Vec<&str> = report.strongest().into_iter().map(Consistency::name).collect();
+    format!("{}\nstrongest: {}", lines.join("\n"), strongest.join(", "))
+}
+
+fn assert_report(script: &str, expected: [&str; 7]) {
+    let names = Consistency::ALL.map(Consistency::name);
+    let mut lines: Vec<String> =
+        names.iter().zip(expected).map(|(name, result)| format!("{name} {result}")).collect();
+    lines.push(format!("strongest: {}", expected[6]));
+    assert_eq!(describe_report(script), lines.join("\n"));
+}
+
+#[test]
+fn a_stale_read_is_sequential_but_not_linearizable() {
+    assert_report(
+        "1 w x 1
+         1 w x 2
+         2 r x 1
+         2 r x 2",
+        ["[0, 1, 2]!", "+", "+", "+", "+", "+", "sequential, eventual"],
+    );
+}
+
+#[test]
+fn a_read_during_a_write_may_see_either_but_not_the_new_and_then_the_old() {
+    assert_report(
+        "(1 w x 1
+         2 r x 1
+         3 r x -
+         )1",
+        ["[0, 1, 2]!", "+", "+", "+", "+", "+", "sequential, eventual"],
+    );
+}
+
+#[test]
+fn a_lost_update_two_compare_and_sets_win_against_the_same_value() {
+    assert_report(
+        "1 w x 0
+         (1 c x 0 1
+         (2 c x 0 2
+         )1
+         )2",
+        ["[0, 1, 2]!", "[0, 1, 2]!", "+", "+", "+", "+", "causal, eventual"],
+    );
+}
+
+#[test]
+fn store_buffers_each_misses_the_others_write() {
+    assert_report(
+        "1 w x 1
+         2 w y 1
+         1 r y -
+         2 r x -",
+        ["[0, 3]!", "[0, 1, 2, 3]!", "+", "+", "+", "[0, 3]!", "causal"],
+    );
+}
+
+#[test]
+fn independent_reads_see_independent_writes_in_opposite_orders() {
+    assert_report(
+        "(1 w x 1
+         (2 w y 1
+         3 r x 1
+         3 r y -
+         4 r y 1
+         4 r x -
+         )1
+         )2
+         3 r y 1
+         4 r x 1",
+        ["[0, 2, 5]!", "[0, 1, 2, 3, 4, 5]!", "+", "+", "+", "+", "causal, eventual"],
+    );
+}
+
+#[test]
+fn two_readers_of_one_key_see_two_writes_in_opposite_orders() {
+    assert_report(
+        "(1 w x 1
+         (2 w x 2
+         (3 r x 1
+         (4 r x 2
+         )3
+         )4
+         3 r x 2
+         4 r x 1
+         )1
+         )2",
+        ["[0, 1, 2, 4, 5]!", "[0, 1, 2, 3, 4, 5]!", "+", "+", "+", "+", "causal, eventual"],
+    );
+}
+
+#[test]
+fn a_message_overtakes_its_cause() {
+    assert_report(
+        "1 w x 1
+         1 w y 1
+         2 r y 1
+         2 r x -
+         2 r x 1",
+        [
+            "[0, 3]!",
+            "[0, 1, 2, 3]!",
+            "[0, 1, 2, 3]!",
+            "+",
+            "+",
+            "+",
+            "read-your-writes, monotonic-reads, eventual",
+        ],
+    );
+}
+
+#[test]
+fn an_answer_is_seen_before_the_question() {
+    assert_report(
+        "1 w question 1
+         2 r question 1
+         2 w answer 1
+         3 r answer 1
+         3 r question -
+         3 r question 1",
+        [
+            "[0, 4]!",
+            "[0, 1, 2, 3, 4]!",
+            "[0, 1, 2, 3, 4]!",
+            "+",
+            "+",
+            "+",
+            "read-your-writes, monotonic-reads, eventual",
+        ],
+    );
+}
+
+#[test]
+fn a_process_does_not_see_its_own_write() {
+    assert_report(
+        "1 w x 1
+         1 r x -
+         1 r x 1",
+        ["[0, 1]!", "[0, 1]!", "[0, 1]!", "[0, 1]!", "+", "+", "monotonic-reads, eventual"],
+    );
+}
+
+#[test]
+fn a_process_sees_its_own_older_write() {
+    assert_report(
+        "1 w x 1
+         1 w x 2
+         1 r x 1
+         1 r x 2",
+        [
+            "[0, 1, 2]!",
+            "[0, 1, 2]!",
+            "[0, 1, 2]!",
+            "[0, 1, 2]!",
+            "+",
+            "+",
+            "monotonic-reads, eventual",
+        ],
+    );
+}
+
+#[test]
+fn a_reader_goes_back_in_time() {
+    assert_report(
+        "1 w x 1
+         1 w x 2
+         2 r x 2
+         2 r x 1
+         2 r x 2",
+        [
+            "[0, 1, 3]!",
+            "[0, 1, 2, 3]!",
+            "[0, 1, 2, 3]!",
+            "+",
+            "[0, 1, 2, 3]!",
+            "+",
+            "read-your-writes, eventual",
+        ],
+    );
+}
+
+#[test]
+fn replicas_never_agree() {
+    assert_report(
+        "1 w x 1
+         2 w x 2
+         1 r x 1
+         2 r x 2",
+        ["[0, 1, 2]!", "+", "+", "+", "+", "[0, 1, 2, 3]", "sequential"],
+    );
+}
+
+#[test]
+fn a_write_that_was_acknowledged_is_lost() {
+    assert_report(
+        "1 w x 1
+         2 r x 1
+         2 r x -",
+        ["[0, 2]!", "[0, 1, 2]!", "[0, 1, 2]!", "+", "[0, 1, 2]!", "[0, 2]!", "read-your-writes"],
+    );
+}
+
+#[test]
+fn a_value_out_of_thin_air_breaks_everything() {
+    assert_report("1 r x 1", ["[0]!", "[0]!", "[0]!", "[0]!", "[0]!", "[0]!", ""]);
+}
+
+#[test]
+fn a_write_of_unknown_outcome_may_take_effect_late_but_not_twice() {
+    assert_report(
+        "1 w x 1 ?
+         2 w x 2
+         2 r x 2
+         2 r x 1",
+        ["+", "+", "+", "+", "+", "+", "linearizable"],
+    );
+    assert_report(
+        "1 w x 1 ?
+         2 r x 1
+         2 w x 2
+         2 r x 1",
+        [
+            "[0, 1, 2, 3]!",
+            "[0, 1, 2, 3]!",
+            "[0, 1, 2, 3]!",
+            "+",
+            "+",
+            "+",
+            "read-your-writes, monotonic-reads, eventual",
+        ],
+    );
+}
+
+#[test]
+fn who_deleted_is_not_told_so_causes_are_unknown_unless_there_is_an_order() {
+    let unknown = "? several operations wrote a value that was read";
+    assert_report(
+        "1 w x 1
+         1 d x
+         2 r x 1
+         2 r x -",
+        ["[0, 1, 2]!", "+", "+", "+", "+", "+", "sequential, eventual"],
+    );
+    assert_report(
+        "1 w x 1
+         1 d x
+         2 r x 1
+         2 r x -
+         2 r x 1
+         2 r x -",
+        ["[0, 1, 2]!", "[0, 1, 2, 3, 4]!", unknown, unknown, unknown, "+", "eventual"],
+    );
+}
+
+#[test]
+fn of_a_chain_of_compare_and_sets_only_the_end_is_named() {
+    assert_report(
+        "1 c x - 1
+         1 c x 1 2
+         2 c x 2 3
+         1 c x 3 4
+         1 c x 4 5
+         3 r x 4",
+        ["[3, 4, 5]!", "+", "+", "+", "+", "+", "sequential, eventual"],
+    );
+}
+
+#[test]
+fn what_a_reader_saw_replaced_comes_back_though_others_wrote_it() {
+    assert_report(
+        "(1 w x 1
+         (2 w x 2
+         3 r x 1
+         3 r x 2
+         3 r x 1
+         )1
+         )2
+         3 r x 1",
+        [
+            "[0, 1, 2, 3, 4]!",
+            "[0, 1, 2, 3, 4]!",
+            "[0, 1, 2, 3, 4]!",
+            "+",
+            "[0, 1, 2, 3, 4]!",
+            "+",
+            "read-your-writes, eventual",
+        ],
+    );
+}
+
+/// Both writes happen either way. Which one was last decides.
+#[test]
+fn two_orders_of_the_same_operations_are_not_the_same() {
+    assert_report(
+        "1 w x 1
+         2 w x 2
+         3 r x 2
+         3 c x 1 5
+         3 w x 1",
+        ["[0, 1, 3, 4]!", "+", "+", "+", "+", "+", "sequential, eventual"],
+    );
+}
