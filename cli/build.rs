@@ -35,8 +35,8 @@ fn main() {
         let Ok(module) = fs::read(Path::new(&folder).join(file)) else { continue };
         let (key, extension) = file.split_once('.').expect("each name has an extension");
         let hashed = format!("{key}-{:016x}.{extension}", fnv1a(&module));
-        let (name, copy) =
-            (if extension == "txt" { file } else { &hashed }, Path::new(&out).join(file));
+        let name = if extension == "txt" { file } else { &hashed };
+        let copy = Path::new(&out).join(file);
         fs::write(&copy, module).expect("Cargo's folder can be written to");
         let _ = writeln!(
             list,

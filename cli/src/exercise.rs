@@ -57,7 +57,9 @@ pub(crate) fn run(options: &ExerciseOptions) -> CommandResult {
         return Ok(Exit::Success);
     };
     let exercise = exercises().iter().find(|exercise| exercise.id == *name);
-    if let Some(lab) = Lab::named(name).filter(|_| exercise.is_none()) {
+    if let Some(lab) = Lab::named(name)
+        && exercise.is_none()
+    {
         describe_lab(lab, language, options.json);
         return Ok(Exit::Success);
     }
@@ -143,7 +145,9 @@ fn list(language: Language, wants_json: bool) {
 }
 
 fn describe_lab(lab: &Lab, language: Language, wants_json: bool) {
-    let (name, page, heading) = (&lab.name, lab.page(language).location(), lab.heading(language));
+    let name = &lab.name;
+    let page = lab.page(language).location();
+    let heading = lab.heading(language);
     if wants_json {
         return print_json(
             &json!({ "name": name, "title": lab.title.get(language), "page": page }),
@@ -158,7 +162,8 @@ fn describe_lab(lab: &Lab, language: Language, wants_json: bool) {
 }
 
 fn describe(exercise: &Exercise, language: Language, wants_json: bool) -> CommandResult<()> {
-    let (title, asks) = (exercise.title.get(language), exercise.asks.get(language));
+    let title = exercise.title.get(language);
+    let asks = exercise.asks.get(language);
     let choices = shown_choices(exercise);
     let texts: Vec<&str> = choices.iter().map(|(_, choice)| choice.text.get(language)).collect();
     let scenario = match &exercise.task {

@@ -69,7 +69,8 @@ pub(crate) async fn run(options: &ExportOptions) -> CommandResult {
             "An RDB file is not written to a terminal. Name a file, or add a pipe.",
         ));
     }
-    let (progress, started) = (Progress::new(options.json), Instant::now());
+    let progress = Progress::new(options.json);
+    let started = Instant::now();
     let stopped = async { Some(signals.as_mut()?.next().await) };
     let received = tokio::select! {
         received = options.receive(&nodes, &mut output, &progress) => received,
@@ -80,8 +81,9 @@ pub(crate) async fn run(options: &ExportOptions) -> CommandResult {
     progress.clear();
     let (header, bytes) = received?;
     output.commit().map_err(|error| options.write_error(Exit::OutputError, &error))?;
-    let (file, seconds, version) =
-        (options.rdb.display().to_string(), started.elapsed().as_secs_f64(), header.version);
+    let file = options.rdb.display().to_string();
+    let seconds = started.elapsed().as_secs_f64();
+    let version = header.version;
     let readers = match header {
         Header::REDIS_5 => "Redis 5 or later, and Valkey",
         Header::REDIS_7_0 => "Redis 7.0 or later, and Valkey",
@@ -120,14 +122,17 @@ impl ExportOptions {
         let broken = |error| incomplete(&client::describe_io_error(&error));
         progress.show("A node is preparing the export");
         let (mut connection, mut end) = self.request_from_any(nodes).await?;
-        let (mut start, mut bytes, mut checksum) = (Vec::new(), 0, 0);
+        let mut start = Vec::new();
+        let mut bytes = 0;
+        let mut checksum = 0;
         while let Some(part) = connection.snapshot_part(&mut end).await.map_err(broken)? {
             output
                 .sink
                 .write_all(&part)
                 .map_err(|error| self.write_error(Exit::OutputError, &error))?;
             start.extend(part.iter().take(HEADER_BYTES - start.len()));
-            (bytes, checksum) = (bytes + part.len(), rdb::crc64(checksum, &part));
+            bytes += part.len();
+            checksum = rdb::crc64(checksum, &part);
             progress.show(&format!("{} MiB are written", bytes >> 20));
         }
         // The CRC of bytes that end with their CRC is 0.
@@ -137,7 +142,8 @@ impl ExportOptions {
 
     /// Asks one node after the other, until one begins to send.
     async fn request_from_any(&self, nodes: &[Server]) -> CommandResult<(Connection, SnapshotEnd)> {
-        let (mut reasons, mut exit) = (Vec::new(), Exit::Unavailable);
+        let mut reasons = Vec::new();
+        let mut exit = Exit::Unavailable;
         let mut advice = "Give the addresses for Redis clients of a running store with --from, and --cacert for TLS.";
         for node in nodes {
             let reason = match Connection::request_snapshot(node, self.valkey).await {
@@ -151,7 +157,8 @@ impl ExportOptions {
                 advice = "Name a user with the role root with --user, and put the password into ARCHIPEL_PASSWORD.";
                 break;
             } else if reason.contains("is not supported") {
-                (exit, advice) = (Exit::Refused, "Upgrade the nodes first.");
+                exit = Exit::Refused;
+                advice = "Upgrade the nodes first.";
             }
         }
         Err(CommandError::new(

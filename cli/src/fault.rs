@@ -290,8 +290,8 @@ impl Target {
         for access in
             [&lab.join(OWN_FOLDER), &self.dir].map(|it| AccessFile::read(it)).into_iter().flatten()
         {
-            let (address, options) =
-                (format!("127.0.0.1:{}", access.port), ConnectOptions::default());
+            let address = format!("127.0.0.1:{}", access.port);
+            let options = ConnectOptions::default();
             if let Ok(connection) = Connection::open(&address, &options, CONNECT_TIMEOUT).await {
                 return Some((access, connection));
             }
@@ -314,7 +314,8 @@ impl Target {
         let (access, mut connection) = self.connect().await.ok_or_else(not_running)?;
         let address = format!("127.0.0.1:{}", access.port);
         let headers = format!("authorization: {}\r\n", access.authorization());
-        let (mut bytes, mut response) = (Vec::new(), Response::default());
+        let mut bytes = Vec::new();
+        let mut response = Response::default();
         request.write_to(&address, &headers, &mut bytes);
         let exchange = connection.exchange(&bytes, &mut response).await;
         exchange.map_err(|error: io::Error| {

@@ -219,8 +219,8 @@ impl<'a> Attempts<'a> {
         let address = &cluster.addresses()[node];
         let bytes = cluster.encode(address, self.request, self.headers);
         let timeout = remaining.min(RESPONSE_TIMEOUT) + self.wait;
-        let (is_idempotent, has_lost_copy) =
-            (self.is_idempotent(), Arc::clone(&self.has_lost_copy));
+        let is_idempotent = self.is_idempotent();
+        let has_lost_copy = Arc::clone(&self.has_lost_copy);
         let may_resend = move || {
             has_lost_copy.store(true, Ordering::Relaxed);
             is_idempotent
@@ -370,9 +370,11 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let cluster =
             Cluster::new(vec![listener.local_addr().unwrap().to_string()]).with_timeout(HOUR);
-        let (request, mut keys) = (Request::post("/kv", "{}"), Vec::new());
+        let request = Request::post("/kv", "{}");
+        let mut keys = Vec::new();
         let node = async {
-            let (mut stream, mut bytes) = (listener.accept().await.unwrap().0, [0; 4096]);
+            let mut stream = listener.accept().await.unwrap().0;
+            let mut bytes = [0; 4096];
             for response in responses.iter().chain([&OK; 2]) {
                 let length = stream.read(&mut bytes).await.unwrap();
                 keys.push(String::from_utf8_lossy(&bytes[..length]).contains("x-serial"));

@@ -148,7 +148,8 @@ impl Chat {
     pub async fn say(&mut self, content: &str) -> Result<u64, Error> {
         self.serial += 1;
         let deadline = Instant::now() + self.cluster.timeout();
-        let (room, serial) = (Some(self.room.clone().into()), Some(self.serial));
+        let room = Some(self.room.clone().into());
+        let serial = Some(self.serial);
         let message =
             frame("message", Post { room, serial, content: content.into(), ..Post::default() });
         let mut was_sent = false;
@@ -264,10 +265,12 @@ impl Chat {
         if let Some((epoch, _)) = line.id.split_once('-')
             && self.epoch.as_deref() != Some(epoch)
         {
-            (self.epoch, self.last_sequence) = (Some(epoch.into()), None);
+            self.epoch = Some(epoch.into());
+            self.last_sequence = None;
         }
         if self.last_sequence.is_none_or(|last| sequence > last) {
-            (self.last_sequence, self.last_timestamp) = (Some(sequence), line.timestamp);
+            self.last_sequence = Some(sequence);
+            self.last_timestamp = line.timestamp;
             self.received.push_back(ChatLine {
                 sequence,
                 user: line.user,
@@ -282,7 +285,8 @@ impl Chat {
     /// Tries one node after the other until one accepts the client.
     async fn connect(&mut self) -> Result<(), Error> {
         let deadline = Instant::now() + self.cluster.timeout();
-        let (mut is_reached, mut reason) = (false, String::new());
+        let mut is_reached = false;
+        let mut reason = String::new();
         loop {
             let address =
                 self.cluster.addresses()[self.node_index % self.cluster.addresses().len()].clone();
@@ -307,7 +311,8 @@ impl Chat {
             };
             // What a node said explains more than the absence of another one.
             if is_connected || !is_reached {
-                (is_reached, reason) = (is_connected, failure);
+                is_reached = is_connected;
+                reason = failure;
             }
             self.node_index += 1;
             if Instant::now() > deadline {
@@ -374,7 +379,8 @@ impl Chat {
                         self.last_sequence = None;
                     }
                     self.epoch = Some(epoch);
-                    (self.socket, self.is_pinged) = (Some(socket), false);
+                    self.socket = Some(socket);
+                    self.is_pinged = false;
                     return Ok(());
                 }
                 "error" => {

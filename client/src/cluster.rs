@@ -318,7 +318,8 @@ impl Cluster {
         wait: Duration,
         may_resend: impl FnOnce() -> bool,
     ) -> Result<(Reply, Vec<u8>), ExchangeError> {
-        let (mut response, mut is_sent) = (Response::default(), false);
+        let mut response = Response::default();
+        let mut is_sent = false;
         let exchange = timeout(wait, async {
             // The node may just have closed an idle connection, so a failure here does not mean that the node is down.
             if let Some(mut connection) = self.pool.take(address) {

@@ -186,8 +186,10 @@ fn parse(received: &[u8], response: &mut Response) -> io::Result<Option<(usize, 
         return Ok(None);
     };
     response.status = head.code.unwrap_or_default();
-    (response.revision, response.will_close) = (None, head.version == Some(0));
-    let (mut body_bytes, mut is_chunked) = (None, false);
+    response.revision = None;
+    response.will_close = head.version == Some(0);
+    let mut body_bytes = None;
+    let mut is_chunked = false;
     for header in head.headers.iter() {
         let number = || str::from_utf8(header.value).ok().and_then(|text| text.parse().ok());
         if header.name.eq_ignore_ascii_case("content-length") {

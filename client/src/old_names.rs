@@ -151,7 +151,8 @@ mod tests {
         let store = Store::at("node1").unwrap().with_entry(entry).remembering();
         // These only have to compile. The tests of promises send requests with old names to a node.
         let _requests = async move {
-            let (request, wait) = (Request::get("/"), Duration::ZERO);
+            let request = Request::get("/");
+            let wait = Duration::ZERO;
             let _ = (cluster.ask(&request).await, cluster.ask_exactly(&request).await);
             let _ = cluster.ask_waiting(&request, wait).await;
             let _: Result<_, NoAnswer> = cluster.ask_one("node1", &request, wait).await;

@@ -66,7 +66,8 @@ mod tests {
     #[test]
     fn concurrent_requests_use_different_sessions_and_later_ones_reuse_them() {
         let sessions = IdleSessions::default();
-        let (first, second) = (sessions.take(), sessions.take());
+        let first = sessions.take();
+        let second = sessions.take();
         assert_ne!(first.client_id, second.client_id);
         assert_eq!((first.client_id.len(), first.serial), (32, 1));
         let name = first.client_id.clone();

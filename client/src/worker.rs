@@ -85,7 +85,8 @@ impl Worker {
         let perform = Arc::new(perform);
         let mut slots = JoinSet::new();
         for _ in 0..self.concurrency {
-            let (worker, perform) = (self.clone(), Arc::clone(&perform));
+            let worker = self.clone();
+            let perform = Arc::clone(&perform);
             let stopped = stopped.clone();
             slots.spawn(async move { worker.run_slot(stopped, &*perform).await });
         }

@@ -19,8 +19,10 @@ fn main() {
     // Go does not run in the book's page.
     let is_for_page = env::var("CARGO_CFG_TARGET_FAMILY").is_ok_and(|family| family == "wasm");
     let is_needed = |file: &str| !is_for_page || file != "solution.go";
-    let (mut folders, mut tests) = (String::new(), String::new());
-    let (mut modules, mut rulebooks) = (String::new(), String::new());
+    let mut folders = String::new();
+    let mut tests = String::new();
+    let mut modules = String::new();
+    let mut rulebooks = String::new();
     for name in names {
         let is_plain = |letter: char| matches!(letter, 'a'..='z' | '0'..='9' | '-');
         assert!(
@@ -32,7 +34,8 @@ fn main() {
         let files: Vec<String> =
             present.map(|(file, path)| format!("({file:?}, include_bytes!({path:?}))")).collect();
         folders += &format!("({name:?}, &[{}]),\n", files.join(", "));
-        let (module, rulebook) = (name.replace('-', "_"), root.join(&name).join("rulebook.rs"));
+        let module = name.replace('-', "_");
+        let rulebook = root.join(&name).join("rulebook.rs");
         tests += &format!("lab_tests!(r#{module}, {name:?});\n");
         if rulebook.exists() {
             modules += &format!("#[path = {rulebook:?}]\npub(crate) mod r#{module};\n");

@@ -18,7 +18,9 @@ fn list(folder: &Path) -> Vec<(String, PathBuf)> {
 fn main() {
     println!("cargo::rerun-if-changed=.");
     let root = PathBuf::from(env::var_os("CARGO_MANIFEST_DIR").expect("Cargo names this folder"));
-    let (mut modules, mut folders, mut tests) = (String::new(), String::new(), String::new());
+    let mut modules = String::new();
+    let mut folders = String::new();
+    let mut tests = String::new();
     for (name, folder) in list(&root).into_iter().filter(|it| it.1.join("manifest.toml").exists()) {
         let is_plain = |letter: char| matches!(letter, 'a'..='z' | '0'..='9' | '-');
         assert!(
@@ -31,7 +33,8 @@ fn main() {
                 files += &format!("({file:?}, include_bytes!({path:?})), ");
             }
         }
-        let (module, stages) = (name.replace('-', "_"), folder.join("stages.rs"));
+        let module = name.replace('-', "_");
+        let stages = folder.join("stages.rs");
         modules += &format!("#[path = {stages:?}]\npub(crate) mod r#{module};\n");
         folders += &format!(
             "Folder {{ name: {name:?}, stages: r#{module}::STAGES, files: &[{files}] }},\n"

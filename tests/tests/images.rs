@@ -48,7 +48,8 @@ impl ReplicaPair {
         assert!(image_of(&self.twin) == image, "twins that were given the same are the same");
         let read =
             || RaftNode::Correct(Image::from_image(image.clone()).expect("an image of this build"));
-        (self.replica, self.twin) = (read(), read());
+        self.replica = read();
+        self.twin = read();
         assert!(image_of(&self.replica) == image, "an image of an image is the same");
     }
 }

@@ -61,7 +61,8 @@ fn run_seeds(system: SystemKind, seeds: &Range<u64>) -> (SearchTotals, Vec<(u64,
 }
 
 fn report(totals: &SearchTotals) {
-    let (seeds, elapsed_ms) = (u128::from(totals.seeds), totals.elapsed.as_millis().max(1));
+    let seeds = u128::from(totals.seeds);
+    let elapsed_ms = totals.elapsed.as_millis().max(1);
     let counters = &totals.counters;
     println!(
         "{seeds} seeds in {elapsed_ms} ms: {} seeds, {} virtual seconds and {} events a second",

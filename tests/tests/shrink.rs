@@ -12,7 +12,8 @@ pub(crate) fn shrink<T: Clone, D>(
     mut run: impl FnMut(&[T]) -> Option<D>,
 ) -> D {
     let mut remaining = items[..length(&found)].to_vec();
-    let (mut runs, mut size) = (0, remaining.len().div_ceil(2));
+    let mut runs = 0;
+    let mut size = remaining.len().div_ceil(2);
     while size > 0 {
         let mut end = remaining.len();
         while end > 0 && runs < RUNS_MAX {
@@ -21,7 +22,8 @@ pub(crate) fn shrink<T: Clone, D>(
             runs += 1;
             if let Some(other) = run(&fewer) {
                 fewer.truncate(length(&other));
-                (remaining, found) = (fewer, other);
+                remaining = fewer;
+                found = other;
             }
             end = start.min(remaining.len());
         }

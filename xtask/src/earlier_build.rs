@@ -28,7 +28,8 @@ pub(crate) fn commit_id(root: &Path, name: &str) -> Result<String, String> {
 /// If the clone has no such commit, or the build fails.
 pub(crate) fn program(root: &Path, commit: &str, profile: &str) -> Result<PathBuf, String> {
     let folder = crate::target_folder(root).join(commit);
-    let (code, built) = (folder.join("code"), folder.join("built"));
+    let code = folder.join("code");
+    let built = folder.join("built");
     let program = built.join(profile).join(format!("archipel{}", env::consts::EXE_SUFFIX));
     if program.exists() {
         return Ok(program);

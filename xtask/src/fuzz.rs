@@ -140,7 +140,8 @@ fn machine() -> Result<String, String> {
 /// Runs one target. Its output is shown only if it found something.
 fn fuzz(root: &Path, program: &Path, name: &str, seconds: u64) -> Result<(), String> {
     let target = crate::target_folder(root).join("fuzz");
-    let (corpus, found) = (target.join("corpus").join(name), target.join("found"));
+    let corpus = target.join("corpus").join(name);
+    let found = target.join("found");
     for folder in [&corpus, &found] {
         fs::create_dir_all(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     }

@@ -167,8 +167,8 @@ impl Learner {
     }
 
     fn check(&self, folder: &str) -> Result<Times, String> {
-        let (mut command, began_at) =
-            (self.command(&["check", folder, "--lang", "en"]), Instant::now());
+        let mut command = self.command(&["check", folder, "--lang", "en"]);
+        let began_at = Instant::now();
         let seconds = || Some(began_at.elapsed().as_secs_f64());
         let describe = |error| format!("{} cannot be run: {error}", self.program.display());
         let mut check = command.stdout(Stdio::piped()).spawn().map_err(describe)?;

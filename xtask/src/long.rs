@@ -17,7 +17,7 @@ pub(crate) const UPGRADE: &str = "test(a_new_version)";
 pub(crate) const PROJECTS: &str = "(package(archipel-projects) | test(/::lab_projects::/))";
 /// Tests that start no process.
 const MODELS: &str = "(test(/^(seeds|bugs|images|tables)::/) \
-                      | not package(/^archipel(-tests|-host-io|-bbolt|-book|-runner|-labs|-projects)?$/))";
+                      | not package(/^archipel(-tests|-host-io|-bbolt|-book|-process-runner|-labs|-projects)?$/))";
 const PAGES: &str = "test(/^deploy::/)";
 /// Tests of `archipel lab` that run whole checks, and so mostly compute.
 const COURSE: &str =

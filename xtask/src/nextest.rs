@@ -84,7 +84,8 @@ pub(crate) fn list(root: &Path) -> Result<[PathBuf; 2], String> {
     let folder = crate::target_folder(root).join("nextest");
     let lists = ["programs.json", "packages.json"].map(|name| folder.join(name));
     once::in_run("test-list", || {
-        let (mut programs, mut packages) = (cargo(root)?, crate::cargo());
+        let mut programs = cargo(root)?;
+        let mut packages = crate::cargo();
         programs.args(["nextest", "list", "--list-type=binaries-only", "--message-format=json"]);
         packages.args(["metadata", "--format-version", "1", "--filter-platform", "host-tuple"]);
         lists.iter().zip([programs, packages]).try_for_each(|(list, mut command)| {

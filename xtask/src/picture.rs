@@ -31,7 +31,8 @@ pub(crate) fn draw(text: &str) -> String {
 
 /// The CSS that shows one screen after the other. Readers who prefer reduced motion see only the last one.
 fn animation(count: usize) -> String {
-    let (all, share) = (count * SCREEN_S, 100.0 / count as f64);
+    let all = count * SCREEN_S;
+    let share = 100.0 / count as f64;
     format!(
         "<style>@keyframes turn {{ 0% {{ visibility: visible }} {share:.3}%, 100% {{ visibility: hidden }} }}\n\
          .screen {{ visibility: hidden; animation: turn {all}s step-end infinite }}\n\

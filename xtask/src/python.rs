@@ -63,7 +63,8 @@ pub(crate) fn install(root: &Path, name: &str, packages: &[&str]) -> Result<Path
 /// # Errors
 /// If it cannot be downloaded.
 pub(crate) fn unpack_sources(root: &Path, package: &str) -> Result<(), String> {
-    let (name, downloads) = (package.replace("==", "-"), folder(root, ""));
+    let name = package.replace("==", "-");
+    let downloads = folder(root, "");
     create_once(&downloads.join(&name), &[package], || {
         let mut pip = Command::new(installers(root)?.join("pip"));
         pip.args([
@@ -108,7 +109,8 @@ pub(crate) fn create_once(
     packages: &[&str],
     create: impl FnOnce() -> Result<(), String>,
 ) -> Result<(), String> {
-    let (marker, expected) = (folder.join("complete"), packages.join("\n"));
+    let marker = folder.join("complete");
+    let expected = packages.join("\n");
     if fs::read_to_string(&marker).is_ok_and(|present| present == expected) {
         return Ok(());
     }

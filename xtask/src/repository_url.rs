@@ -22,7 +22,8 @@ const NO_DOWNLOADS: &str = " There are no prebuilt packages to download yet.";
 /// If it is not that of a repository on GitHub, or a file cannot be changed.
 pub(crate) fn set(root: &Path, url: &str) -> Result<(), String> {
     let url = url.trim_end_matches('/').trim_end_matches(".git");
-    let (links, quoted) = (links(url)?, format!("{url:?}"));
+    let links = links(url)?;
+    let quoted = format!("{url:?}");
     let pages = PAGES.map(|page| (page, MARKER, &links));
     for (path, marker, new) in [(MANIFEST, SETTING, &quoted)].into_iter().chain(pages) {
         let text =

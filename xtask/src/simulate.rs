@@ -86,7 +86,8 @@ fn same_bytes(root: &Path, released: &Path) -> Result<(), String> {
 
 /// The seed of the first different line.
 fn first_difference(one: &str, other: &str) -> Option<String> {
-    let (mut ones, mut others) = (one.lines(), other.lines());
+    let mut ones = one.lines();
+    let mut others = other.lines();
     loop {
         let pair = (ones.next(), others.next());
         let line = pair.0.or(pair.1)?;

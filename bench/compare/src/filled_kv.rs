@@ -20,17 +20,20 @@ const LOADS: [(LoadKind, usize); 2] = [(LoadKind::Puts, 64), (LoadKind::Reads, 6
 /// If an argument is wrong or the cluster cannot be measured. A failed request or an election spoils the figures.
 pub(crate) fn samples(args: &[String]) -> Result<Vec<Sample>, String> {
     let plan: Plan = parse(args)?;
-    let (runtime, cluster) = (load::runtime()?, Contestant::start(&plan, plan.contestants[0])?);
+    let runtime = load::runtime()?;
+    let cluster = Contestant::start(&plan, plan.contestants[0])?;
     terms_after_start(&runtime, &cluster)?;
     let addresses = cluster.addresses();
     runtime.block_on(load::fill(&addresses, plan.keys))?;
     let cpu_time = || cluster.cpu_times().into_iter().sum::<Duration>();
     let measure = |(kind, clients): (LoadKind, usize)| {
         let terms = terms_after_start(&runtime, &cluster)?;
-        let (before, load) = (cpu_time(), Load { kind, clients, keys: plan.keys });
+        let before = cpu_time();
+        let load = Load { kind, clients, keys: plan.keys };
         let measured = runtime.block_on(load::run(&addresses, load, &plan))?;
         let speed = Speed::of(&measured, cpu_time().saturating_sub(before));
-        let (server, failed) = (plan.contestants[0].name(), measured.failed);
+        let server = plan.contestants[0].name();
+        let failed = measured.failed;
         if failed > 0 {
             return Err(format!("{server}: {failed} errors under {load:?}"));
         }

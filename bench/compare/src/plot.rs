@@ -44,7 +44,8 @@ fn draw_group(svg: &mut String, outcome: &Outcome, load_index: usize, mut y: f64
     );
     for (kind, result) in outcome.kinds.iter().zip(&outcome.results) {
         let length = rate(result) / longest * (WIDTH_PX - LEFT_PX - RIGHT_PX);
-        let (colour, text_y) = (colour(*kind), y + 14.0);
+        let colour = colour(*kind);
+        let text_y = y + 14.0;
         write(
             svg,
             format_args!(

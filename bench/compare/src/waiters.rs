@@ -47,7 +47,8 @@ pub(crate) fn sample(
 
 fn put_beside(plan: &Plan, is_ours: bool, waiters: Waiters) -> Result<Speed, String> {
     let kind = if is_ours { ContestantKind::Archipel } else { ContestantKind::Etcd };
-    let (runtime, node) = (load::runtime()?, Contestant::start(plan, kind)?);
+    let runtime = load::runtime()?;
+    let node = Contestant::start(plan, kind)?;
     terms_after_start(&runtime, &node)?;
     let addresses = node.addresses();
     let mut calls = match waiters {
@@ -55,7 +56,8 @@ fn put_beside(plan: &Plan, is_ours: bool, waiters: Waiters) -> Result<Speed, Str
         Waiters::Observers(count) => runtime.block_on(load::observe(&addresses, count))?,
         Waiters::NoCalls | Waiters::Pops(_) => tokio::task::JoinSet::new(),
     };
-    let (before, puts) = (node.cpu_times()[0], Load::new(LoadKind::Puts, 1));
+    let before = node.cpu_times()[0];
+    let puts = Load::new(LoadKind::Puts, 1);
     let measured = runtime.block_on(load::run(&addresses, puts, plan))?;
     if calls.try_join_next().is_some() {
         return Err(format!("{} has ended a call of {waiters:?}", kind.name()));

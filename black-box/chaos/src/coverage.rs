@@ -156,7 +156,8 @@ impl ScenarioReport {
 
     fn describe_leader_faults(&self) -> Option<String> {
         let last = self.leader_faults.last()?;
-        let (name, fault) = (node_name(last.node), self.describe_fault(last));
+        let name = node_name(last.node);
+        let fault = self.describe_fault(last);
         let led = if last.is_guess { "seemed to lead" } else { "led" };
         Some(match last.effect {
             Effect::Bypassed => {

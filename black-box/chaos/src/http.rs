@@ -26,7 +26,8 @@ pub struct Request {
 impl Request {
     /// A request without headers and body.
     pub fn new(method: &str, path: impl AsRef<str>) -> Self {
-        let (method, path) = (method.to_owned(), path.as_ref().to_owned());
+        let method = method.to_owned();
+        let path = path.as_ref().to_owned();
         Self { method, path, headers: Vec::new(), body: String::new() }
     }
 
@@ -113,7 +114,8 @@ impl Response {
     /// # Errors
     /// Those of the stream; `UnexpectedEof` if it ends too early; `InvalidData` if it is not HTTP, or too long.
     pub fn read(mut stream: impl Read) -> io::Result<Self> {
-        let (mut bytes, mut buffer) = (Vec::new(), [0; 16 << 10]);
+        let mut bytes = Vec::new();
+        let mut buffer = [0; 16 << 10];
         while bytes.len() <= RESPONSE_BYTES_MAX {
             let count = stream.read(&mut buffer)?;
             bytes.extend(&buffer[..count]);
@@ -159,7 +161,8 @@ fn parse(bytes: &[u8], is_closed: bool, interim_max: usize) -> io::Result<Option
     let headers: Vec<_> =
         response.headers.iter().map(|it| (it.name.to_owned(), text(it.value))).collect();
     let header = |name: &str| find_header(&headers, name);
-    let (status, rest) = (response.code.unwrap_or_default(), &bytes[length..]);
+    let status = response.code.unwrap_or_default();
+    let rest = &bytes[length..];
     let body = match (status, header("content-length")) {
         (100..200, _) if interim_max > 0 => return parse(rest, is_closed, interim_max - 1),
         (100..200, _) => return Err(invalid()),

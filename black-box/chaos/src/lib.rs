@@ -88,11 +88,13 @@ pub fn run(
     options: Options<'_>,
     observer: &mut dyn Observer,
 ) -> Result<(), String> {
-    let (planned_end, mut rng) = (Instant::now() + options.time, Rng::new(options.seed));
+    let planned_end = Instant::now() + options.time;
+    let mut rng = Rng::new(options.seed);
     let deadline =
         options.is_time_limit.then(|| planned_end + config.extra_time() - trial::FINAL_RESERVE);
     let mut schedule = Schedule { planned_end, deadline, pace: Pace::default() };
-    let (mut config, mut have_all_passed) = (config.clone(), true);
+    let mut config = config.clone();
+    let mut have_all_passed = true;
     if options.scenarios.contains(&Scenario::PowerCut) && !config.cuts_power() {
         config.faults.push(FaultKind::PowerCut);
     }

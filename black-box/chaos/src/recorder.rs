@@ -149,9 +149,14 @@ impl Recorder {
         config: &Config,
         last_number: usize,
     ) -> Self {
-        let (timeout, is_http) = (config.timeout, config.client.protocol == Protocol::Http);
-        let (operations, arrivals) = (Vec::new(), mpsc::channel());
-        let (open, idle, busy, killed) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        let timeout = config.timeout;
+        let is_http = config.client.protocol == Protocol::Http;
+        let operations = Vec::new();
+        let arrivals = mpsc::channel();
+        let open = Vec::new();
+        let idle = Vec::new();
+        let busy = Vec::new();
+        let killed = Vec::new();
         Self {
             operations,
             client,
@@ -193,7 +198,8 @@ impl Recorder {
         let known =
             self.idle.iter().rposition(|(own, _)| *own == node).map(|at| self.idle.remove(at).1);
         self.client_count += u64::from(known.is_none());
-        let (client, index) = (known.unwrap_or(self.client_count), self.operations.len());
+        let client = known.unwrap_or(self.client_count);
+        let index = self.operations.len();
         let call = Call {
             node,
             number: self.next_number(),
@@ -216,12 +222,14 @@ impl Recorder {
         self.event_count += 1;
         self.open.push((index, node));
         self.busy.push((node, client));
-        let (client, arrivals) = (Arc::clone(&self.client), self.arrivals.0.clone());
+        let client = Arc::clone(&self.client);
+        let arrivals = self.arrivals.0.clone();
         let spawned = thread::Builder::new().spawn(move || {
             let mut response = client.call(&call);
             drop(client);
             if is_lost && matches!(response.outcome, Outcome::Done(_)) {
-                (response.outcome, response.text) = (Outcome::Unknown, LOST_ON_PURPOSE.to_owned());
+                response.outcome = Outcome::Unknown;
+                response.text = LOST_ON_PURPOSE.to_owned();
             }
             let _ = arrivals.send((index, response, Instant::now()));
         });
@@ -248,21 +256,25 @@ impl Recorder {
         if is_doubtful_read
             && self.missing.as_ref().is_some_and(|it| *it == wording(&response.text))
         {
-            (response.outcome, response.doubt) = (Outcome::Done(json!({ "value": null })), None);
+            response.outcome = Outcome::Done(json!({ "value": null }));
+            response.doubt = None;
         }
         let is_interrupted =
             self.killed.iter().any(|(node, count)| *node == response.node && index < *count);
         // A body that ends with its connection may have been cut short by the kill, or even its headers.
         if self.is_http && is_interrupted && matches!(operation.kind(), "read" | "take") {
-            (response.outcome, response.doubt) = (Outcome::Unknown, None);
+            response.outcome = Outcome::Unknown;
+            response.doubt = None;
         }
         let continues = self.busy.iter().position(|(_, client)| *client == operation.client);
         let continues = continues.map(|at| self.busy.remove(at));
         // After an unknown outcome, the next request of that client could overlap this one.
         self.idle.extend(continues.filter(|_| response.outcome != Outcome::Unknown));
-        (operation.node, operation.outcome) = (response.node, response.outcome);
+        operation.node = response.node;
+        operation.outcome = response.outcome;
         operation.is_answered = response.is_answered;
-        (operation.response, operation.doubt) = (response.text, response.doubt);
+        operation.response = response.text;
+        operation.doubt = response.doubt;
         operation.ended = Some(arrived.duration_since(self.began));
         operation.positions.1 = Some(self.event_count);
         self.event_count += 1;

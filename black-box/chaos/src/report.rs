@@ -154,7 +154,8 @@ impl ScenarioReport {
     #[must_use]
     pub fn outcomes(&self) -> [usize; 3] {
         let count = |outcome| self.operations.iter().filter(|it| it.outcome == outcome).count();
-        let (not_done, unknown) = (count(Outcome::NotDone), count(Outcome::Unknown));
+        let not_done = count(Outcome::NotDone);
+        let unknown = count(Outcome::Unknown);
         [self.operations.len() - not_done - unknown, not_done, unknown]
     }
 

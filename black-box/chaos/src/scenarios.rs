@@ -122,7 +122,8 @@ impl Scenario {
 /// it. A repair may move the lead to a node that has had its turn, so a cluster that is known to have one gets two
 /// rounds.
 fn hit_leader(trial: &mut Trial<'_>, inject: fn(&mut Trial<'_>, &[usize]), ms: u64) -> Step {
-    let (count, mut tried) = (trial.all_but(&[]).len(), Vec::new());
+    let count = trial.all_but(&[]).len();
+    let mut tried = Vec::new();
     let attempts_max = if trial.pace().has_takeover() { 2 * count } else { count };
     loop {
         let leader = trial.leader_other_than(&tried[tried.len() / count * count..])?;

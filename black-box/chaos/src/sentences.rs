@@ -71,7 +71,8 @@ pub(crate) fn power_cut_at(nodes: &[usize], moment: Option<Moment>) -> Translate
 pub fn losses(all: &[(usize, Loss)], language: Language) -> Vec<String> {
     let mut lines = Vec::new();
     for losses in all.chunk_by(|one, other| one.0 == other.0) {
-        let (name, count) = (node_name(losses[0].0), losses.len());
+        let name = node_name(losses[0].0);
+        let count = losses.len();
         lines.extend(
             losses.iter().take(LOSSES_MAX).map(|(_, loss)| describe_loss(&name, loss, language)),
         );
@@ -87,7 +88,9 @@ pub fn losses(all: &[(usize, Loss)], language: Language) -> Vec<String> {
 }
 
 fn describe_loss(name: &str, loss: &Loss, language: Language) -> String {
-    let (file, bytes, s) = (&loss.file, loss.bytes, if loss.bytes == 1 { "" } else { "s" });
+    let file = &loss.file;
+    let bytes = loss.bytes;
+    let s = if loss.bytes == 1 { "" } else { "s" };
     if loss.kind == LossKind::Name {
         return translate!(
             language,
@@ -191,7 +194,8 @@ impl Operation {
     /// The same in any language.
     #[must_use]
     pub fn describe_in(&self, language: Language) -> String {
-        let (request, result) = (self.describe_request(language), self.describe_result(language));
+        let request = self.describe_request(language);
+        let result = self.describe_result(language);
         translate!(language, "{request}: {result}", "{request} : {result}")
     }
 
@@ -267,7 +271,9 @@ fn describe_messages(messages: &[Value], language: Language) -> String {
     match messages {
         [] => translate!(language, "got none", "n'en a obtenu aucun"),
         [first, _, _, .., last] => {
-            let (count, first, last) = (messages.len(), show(first), show(last));
+            let count = messages.len();
+            let first = show(first);
+            let last = show(last);
             translate!(
                 language,
                 "got {count} messages, from {first} to {last}",

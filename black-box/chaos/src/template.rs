@@ -3,7 +3,8 @@
 /// The pieces of a template, each with true if it is the name of a placeholder. The braces of JSON and of a shell's
 /// `${NAME}` are plain text.
 fn pieces(template: &str) -> Vec<(&str, bool)> {
-    let (mut pieces, mut done) = (Vec::new(), 0);
+    let mut pieces = Vec::new();
+    let mut done = 0;
     for (open, _) in template.match_indices('{') {
         let name = template[open + 1..].split_once('}').map_or("", |(name, _)| name);
         let is_name = name.starts_with(|it: char| it.is_ascii_alphabetic())
@@ -37,7 +38,9 @@ pub(crate) fn fill(
 /// Returns `None` if a quote is not closed.
 #[must_use]
 pub fn split_words(command: &str) -> Option<Vec<String>> {
-    let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None);
+    let mut words = Vec::new();
+    let mut word = None::<String>;
+    let mut quote = None;
     for character in command.replace("\\\n", " ").chars() {
         match (quote, character) {
             (None, '"' | '\'') => (quote, _) = (Some(character), word.get_or_insert_default()),

@@ -58,14 +58,16 @@ impl SentMessage {
 
     /// A sentence about its arrival.
     pub(crate) fn describe_arrival(&self, language: Language) -> String {
-        let (Self { from, to, .. }, text) = (self, self.text());
+        let Self { from, to, .. } = self;
+        let text = self.text();
         translate!(language, "{to} gets {text} from {from}.", "{to} reçoit {text} de {from}.")
     }
 
     /// A sentence about it, and about what became of it.
     #[must_use]
     pub fn describe(&self, language: Language) -> String {
-        let (Self { from, to, .. }, text) = (self, self.text());
+        let Self { from, to, .. } = self;
+        let text = self.text();
         let sending = if self.is_copy {
             translate!(
                 language,
@@ -124,7 +126,9 @@ impl Operation {
     }
 
     fn describe(&self, remark: &str, language: Language) -> String {
-        let (client, node, request) = (self.client + 1, self.node, format_body(&self.request));
+        let client = self.client + 1;
+        let node = self.node;
+        let request = format_body(&self.request);
         let has_waited = self.end.ns / MILLISECOND_NS > self.start.ns / MILLISECOND_NS;
         let prepositions =
             if self.outcome == Outcome::Timeout { ["by", "jusqu'à"] } else { ["at", "à"] };
@@ -242,7 +246,8 @@ impl Report {
         let log: Vec<String> =
             steps.flat_map(|step| &step.log).map(|line| quote_line(line)).collect();
         let end = log[log.len().saturating_sub(LOG_END_LINES)..].join("\n");
-        let (node, client) = (silent.node, silent.client + 1);
+        let node = silent.node;
+        let client = silent.client + 1;
         (!log.is_empty()).then(|| {
             translate!(
                 self.options.language,
@@ -384,7 +389,8 @@ impl Report {
 
     /// A sentence for the message that a step handles, and for the first ones that it sends.
     fn describe_turn(&self, number: usize) -> Vec<String> {
-        let (step, messages) = (&self.trace.steps[number], &self.trace.messages);
+        let step = &self.trace.steps[number];
+        let messages = &self.trace.messages;
         let language = self.options.language;
         let received = step.event.input().map(|input| messages[input].describe_arrival(language));
         let sent =
@@ -400,7 +406,8 @@ impl Report {
     fn telling_messages(&self, violation: &Violation) -> Vec<usize> {
         let mut caused: BTreeSet<usize> =
             violation.evidence.iter().map(|(index, _)| self.requests[*index].message).collect();
-        let (mut candidates, mut seen) = (Vec::new(), BTreeSet::new());
+        let mut candidates = Vec::new();
+        let mut seen = BTreeSet::new();
         let traced = violation.traced.as_ref().map(|value| (value, value.to_string()));
         let first = caused.first().copied().unwrap_or_default();
         for (number, message) in self.trace.messages.iter().enumerate().skip(first) {

@@ -304,7 +304,8 @@ impl Fault {
 
 fn describe_skew(node: usize, ms: i64, language: Language) -> String {
     let directions = if ms > 0 { ["forward", "avance"] } else { ["back", "recule"] };
-    let (direction, ms) = (language.choose(directions), ms.unsigned_abs());
+    let direction = language.choose(directions);
+    let ms = ms.unsigned_abs();
     translate!(
         language,
         "The wall clock of n{node} jumps {direction} by {ms} ms.",
@@ -331,7 +332,8 @@ fn describe_interruption(node: usize, kind: &str, is_after: bool, language: Lang
 /// "n0, n1 and n2".
 fn list(nodes: &[usize], language: Language) -> String {
     let mut names: Vec<String> = nodes.iter().copied().map(node_name).collect();
-    let (last, first) = (names.pop().unwrap_or_default(), names.join(", "));
+    let last = names.pop().unwrap_or_default();
+    let first = names.join(", ");
     if names.is_empty() {
         last
     } else {

@@ -79,7 +79,8 @@ impl Translated {
     }
 }
 
-/// A programming language in which the labs are offered. How its programs run is in `black-box/process-runner/src/toolchain/`.
+/// A programming language in which the labs are offered. How its programs run is in
+/// `black-box/process-runner/src/toolchain/`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CodeLanguage {
     /// Python.

@@ -56,15 +56,18 @@ impl Listing {
     /// The lines for a report, in its language.
     #[must_use]
     pub fn lines(&self, report: &Report) -> Vec<String> {
-        let (steps, language) = (&report.trace.steps, report.options.language);
-        let (marks, is_routine) = (report.marks(language), report.trace.routine_steps());
+        let steps = &report.trace.steps;
+        let language = report.options.language;
+        let marks = report.marks(language);
+        let is_routine = report.trace.routine_steps();
         let end = report.failing_step().map_or(steps.len(), |last| last + 1);
         let first = steps.iter().position(|step| !matches!(step.event, Event::Start(_)));
         let is_turn = |number: &usize| matches!(steps[*number].event, Event::Turn(..));
         let mut turns = (0..end).filter(|number| is_turn(number) && !is_routine[*number]);
         let first_listed =
             turns.nth_back(TURNS_MAX).filter(|_| self.node.is_none()).map_or(0, |last| last + 1);
-        let (mut lines, mut folded) = (Vec::new(), Folded::default());
+        let mut lines = Vec::new();
+        let mut folded = Folded::default();
         let mut shown = vec![None; report.options.node_count];
         for number in first.unwrap_or_default()..end {
             let mark = marks.get(&number);
@@ -116,7 +119,8 @@ impl Listing {
         number: usize,
         shown: &mut [Option<&'a str>],
     ) -> Vec<Entry> {
-        let (step, language) = (&report.trace.steps[number], report.options.language);
+        let step = &report.trace.steps[number];
+        let language = report.options.language;
         let is_listed = |node: usize| self.node.is_none_or(|listed| listed == node);
         let is_told = match step.event {
             Event::Turn(node, input) if is_listed(node) => {
@@ -156,7 +160,8 @@ impl Listing {
         let mut start = format!("{:>TIME_COLUMNS$}{head}", format!("{time}  "));
         let text: Vec<char> = (self.escape)(text).chars().collect();
         let indent = TIME_COLUMNS + if head.is_empty() { 3 } else { HEAD_COLUMNS + 2 };
-        let (mut rest, mut rows) = (&text[..], Vec::new());
+        let mut rest = &text[..];
+        let mut rows = Vec::new();
         loop {
             let room =
                 self.width.unwrap_or(usize::MAX).saturating_sub(start.chars().count()).max(10);
@@ -174,7 +179,8 @@ impl Listing {
             let (row, after) =
                 rest.split_at(gap.filter(|gap| *gap > room / 2).map_or(room, |gap| gap + 1));
             rows.push(format!("{start}{}", row.iter().collect::<String>().trim_end()));
-            (rest, start) = (after, " ".repeat(indent));
+            rest = after;
+            start = " ".repeat(indent);
         }
     }
 }
@@ -185,7 +191,8 @@ fn turn_entries(
     (node, input): (usize, Option<usize>),
     state: Option<&str>,
 ) -> Vec<Entry> {
-    let (messages, language) = (&report.trace.messages, report.options.language);
+    let messages = &report.trace.messages;
+    let language = report.options.language;
     let received = input.map(|number| &messages[number]);
     let received =
         received.map(|message| (format!("n{node} <- {}", message.from), message.body.to_string()));
@@ -233,7 +240,8 @@ mod tests {
         let mut report = Run::new(&Options::new(WorkloadKind::Echo, 3), 1).unwrap().into_report();
         let trace = &mut report.trace;
         for ms in 1..=20 {
-            let (at_ns, node) = (ms * MILLISECOND_NS, usize::from(ms > 10));
+            let at_ns = ms * MILLISECOND_NS;
+            let node = usize::from(ms > 10);
             let body = json!({ "type": "beat", "log": vec![node; 200] });
             trace.add_step(at_ns, Event::Turn(node, None));
             let route = (Party::Node(node), Party::Node(1 - node));

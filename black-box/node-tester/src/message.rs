@@ -70,7 +70,10 @@ impl Message {
         let Value::Object(fields) = value.ok_or(LineError::NotJson)? else {
             return Err(LineError::NotAnObject);
         };
-        let (mut src, mut dest, mut body, mut unknown) = (None, None, None, None);
+        let mut src = None;
+        let mut dest = None;
+        let mut body = None;
+        let mut unknown = None;
         for (key, value) in fields {
             match (key.as_str(), value) {
                 ("src", Value::String(name)) => src = Some(name),
@@ -92,7 +95,8 @@ impl Message {
     /// The line that a program reads, without its line break. Maelstrom numbers the messages that it delivers.
     #[must_use]
     pub fn to_line(&self, id: u64) -> String {
-        let (src, dest) = (json!(self.src), json!(self.dest));
+        let src = json!(self.src);
+        let dest = json!(self.dest);
         format!(r#"{{"id":{id},"src":{src},"dest":{dest},"body":{}}}"#, self.body)
     }
 

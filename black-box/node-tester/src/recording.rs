@@ -156,8 +156,8 @@ impl Recorder<'_> {
         let cited = violation.evidence.iter().map(|(index, _)| *index);
         let operation = cited.max_by_key(|index| report.history[*index].end)?;
         let request = &report.trace.messages[report.requests[operation].message];
-        let (client, body) =
-            (request.from.to_string(), serde_json::from_str::<Value>(&request.body).ok()?);
+        let client = request.from.to_string();
+        let body = serde_json::from_str::<Value>(&request.body).ok()?;
         let is_reply = |message: &Message| {
             message.dest == client && message.body["in_reply_to"] == body["msg_id"]
         };

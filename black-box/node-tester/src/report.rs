@@ -147,7 +147,8 @@ impl Report {
     #[must_use]
     pub fn first_difference<'a>(&'a self, other: &'a Self) -> Option<[Option<&'a SentMessage>; 2]> {
         let essence = |sent: &'a SentMessage| (sent.sent_ns, sent.from, sent.to, &sent.body);
-        let (ours, theirs) = (&self.trace.messages, &other.trace.messages);
+        let ours = &self.trace.messages;
+        let theirs = &other.trace.messages;
         let pairs =
             (0..ours.len().max(theirs.len())).map(|number| [ours.get(number), theirs.get(number)]);
         pairs.into_iter().find(|[one, other]| one.map(essence) != other.map(essence))

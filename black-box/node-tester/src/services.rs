@@ -82,7 +82,8 @@ fn evaluate<'a>(request: &'a Message, current: Option<&Value>) -> (Message, Opti
         (_, None) => (request.error(code::KEY_DOES_NOT_EXIST, "key does not exist"), None),
         (_, Some(value)) if *value == body["from"] => swapped(),
         (_, Some(value)) => {
-            let (found, expected) = (abbreviate(value, 200), abbreviate(&body["from"], 200));
+            let found = abbreviate(value, 200);
+            let expected = abbreviate(&body["from"], 200);
             let text = format!("current value {found} is not {expected}");
             (request.error(code::PRECONDITION_FAILED, &text), None)
         }
@@ -146,7 +147,8 @@ mod tests {
     fn lin_kv_compares_keys_and_values_by_structure() {
         let mut services = Services::new(1);
         let mut call = |body| call(&mut services, "n0", "lin-kv", body);
-        let (one, same) = (json!({ "a": 1, "b": 2 }), json!({ "b": 2, "a": 1 }));
+        let one = json!({ "a": 1, "b": 2 });
+        let same = json!({ "b": 2, "a": 1 });
         assert_eq!(call(json!({ "type": "cas", "key": one, "from": 1, "to": 2 }))["code"], 20);
         let create = json!({ "type": "cas", "key": one, "from": 7, "to": one, "create_if_not_exists": true });
         assert_eq!(call(create.clone())["type"], "cas_ok");

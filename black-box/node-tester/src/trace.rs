@@ -171,8 +171,10 @@ impl Trace {
             let mixed = self.hash.rotate_left(23) ^ u64::from(kernel::checksum::crc32c(part));
             self.hash = mixed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
         }
-        let (number, bytes) = (self.messages.len(), body.len());
-        let (kind, body) = (message.kind().chars().take(CUT_BYTES).collect(), self.keep(body));
+        let number = self.messages.len();
+        let bytes = body.len();
+        let kind = message.kind().chars().take(CUT_BYTES).collect();
+        let body = self.keep(body);
         self.messages.push(SentMessage {
             from,
             to,
@@ -191,7 +193,8 @@ impl Trace {
     /// For each step: true if it is a turn that logs nothing, shows no new state, and has only messages like the last
     /// ones between the same nodes, such as heartbeats.
     pub(crate) fn routine_steps(&self) -> Vec<bool> {
-        let (mut last_messages, mut last_states) = (BTreeMap::new(), BTreeMap::new());
+        let mut last_messages = BTreeMap::new();
+        let mut last_states = BTreeMap::new();
         let mut is_repeated = Vec::new();
         for SentMessage { from, to, kind, body, fate, .. } in &self.messages {
             let mut fields: serde_json::Map<_, _> = serde_json::from_str(body).unwrap_or_default();

@@ -55,7 +55,8 @@ struct Stream {
 
 impl Stream {
     fn new(pipe: Reader, name: [&'static str; 2], limits: &Limits) -> Self {
-        let (pipe, allowance) = (Some(pipe), Allowance::new(limits.burst_bytes));
+        let pipe = Some(pipe);
+        let allowance = Allowance::new(limits.burst_bytes);
         Self { pipe, name, buffer: Vec::new(), line_start: 0, searched: 0, allowance }
     }
 
@@ -89,7 +90,8 @@ impl Stream {
 
     /// Says what is wrong if the stream has written too much.
     fn charge(&mut self, bytes: u64, limits: &Limits, language: Language) -> Option<String> {
-        let (name, length) = (language.choose(self.name), self.rest().len() as u64);
+        let name = language.choose(self.name);
+        let length = self.rest().len() as u64;
         if length > limits.burst_bytes / 2 {
             let size = size_text(limits.burst_bytes / 2);
             return Some(translate!(
@@ -252,7 +254,8 @@ impl Connection {
     /// Lets a node that has failed go on for `limit` of its own time, or until it exits or writes a line to standard
     /// output. Returns that line.
     pub(crate) fn await_line(&mut self, limit: Duration) -> Option<Vec<u8>> {
-        let (mut stall, mut checked_at) = (Stall::default(), Instant::now());
+        let mut stall = Stall::default();
+        let mut checked_at = Instant::now();
         while !self.is_stdout_closed() && stall.beyond(limit).is_none() {
             self.wait(CHECK_INTERVAL);
             self.read_log().ok()?;
@@ -420,7 +423,8 @@ impl Connection {
     /// Adds the place at which the node is now. `signal` makes its interpreter write the stack, and end.
     pub(crate) fn locate(&mut self, misbehaviour: Misbehaviour, signal: Signal) -> Misbehaviour {
         self.process.signal(signal);
-        let (mut stall, mut checked_at) = (Stall::default(), Instant::now());
+        let mut stall = Stall::default();
+        let mut checked_at = Instant::now();
         let mut has_ended = false;
         while !has_ended && self.stderr.pipe.is_some() && stall.beyond(STACK_TIMEOUT).is_none() {
             has_ended = self.is_stdout_closed() && self.process.exit_status().is_some();
@@ -460,7 +464,8 @@ impl Connection {
     pub(crate) fn blame(&mut self, kind: &'static str, predicate: &str) -> Misbehaviour {
         self.collect_log();
         self.finish_log_line();
-        let (node, log_end) = (self.node, self.log.end());
+        let node = self.node;
+        let log_end = self.log.end();
         let symptom = self.output.log.iter().chain(&log_end).find(|line| machine::is_symptom(line));
         let (kind, sentence) = match symptom.map(|line| line.trim()) {
             Some(line) => (

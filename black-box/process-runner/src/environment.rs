@@ -79,7 +79,8 @@ pub(crate) fn prepare(command: &mut Command) {
 
 /// A value goes with the option before it. Node accepts `_` for `-` in a name.
 fn kept_options(options: &str) -> String {
-    let (mut is_kept, mut is_quoted) = (true, false);
+    let mut is_kept = true;
+    let mut is_quoted = false;
     let words = options.split(' ').filter(|word| {
         let name = word.trim_start_matches('"').replace('_', "-");
         if !is_quoted && name.starts_with('-') {

@@ -19,7 +19,8 @@ pub fn installation_advice(toolchain: &Toolchain, language: Language) -> String 
     let Installation { site, windows_command, managers, variables, version_argument } =
         toolchain.installation;
     let command = if cfg!(windows) { windows_command } else { toolchain.command };
-    let ((major, minor), needed) = (toolchain.version_min, toolchain.requirement());
+    let (major, minor) = toolchain.version_min;
+    let needed = toolchain.requirement();
     let (manager, install) = local_manager(managers);
     let found = find_on_path(Path::new(command))
         .and_then(|path| Some((version_of(toolchain, &path)?, path)));

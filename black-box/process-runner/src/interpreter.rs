@@ -119,7 +119,8 @@ pub(crate) fn output_of(
     let (stdin, stdout, stderr) = pipes::attach(&mut command)?;
     let _process = Process::spawn(command, workspace)?;
     drop(stdin);
-    let (mut streams, mut texts) = ([Some(stdout), Some(stderr)], [Vec::new(), Vec::new()]);
+    let mut streams = [Some(stdout), Some(stderr)];
+    let mut texts = [Vec::new(), Vec::new()];
     let deadline = Instant::now() + PROBE_TIMEOUT;
     loop {
         for (stream, text) in streams.iter_mut().zip(&mut texts) {

@@ -234,7 +234,8 @@ impl Node {
     }
 
     fn finish_turn(&mut self) -> Result<Output, Misbehaviour> {
-        let (mut stall, turn_began_at) = (Stall::default(), Instant::now());
+        let mut stall = Stall::default();
+        let turn_began_at = Instant::now();
         loop {
             let began_at = Instant::now();
             let is_closed = self.connection.is_stdout_closed();
@@ -372,7 +373,8 @@ impl Node {
         if of_cluster.max(of_program).is_none_or(|overrun| overrun < reserve) {
             return Ok(());
         }
-        let (ms, seconds) = (average.as_millis(), reserve.as_secs_f32());
+        let ms = average.as_millis();
+        let seconds = reserve.as_secs_f32();
         let text = translate!(
             self.connection.language,
             "is too slow: the program has computed for {seconds} s more than its turns allow, at most {ms} ms each. \

@@ -43,7 +43,8 @@ impl Nodes for Paced {
         self.kill(node);
         let connection =
             Connection::open(node, &self.program, self.program.command_in_real_time())?;
-        let (now, started_ns) = (Instant::now(), clock.monotonic_ns);
+        let now = Instant::now();
+        let started_ns = clock.monotonic_ns;
         self.node = Some(Node {
             connection,
             started_at: now,

@@ -153,7 +153,8 @@ impl Program {
             }
         }
         if build.is_some() {
-            (program.script, program.build) = (Some(file), build);
+            program.script = Some(file);
+            program.build = build;
         }
         Ok(program)
     }
@@ -349,7 +350,8 @@ impl Program {
         let mut command = if self.is_module {
             self.command_in_real_time()
         } else {
-            let (runtime, shims) = (interpreter.toolchain.runtime, self.workspace.shims());
+            let runtime = interpreter.toolchain.runtime;
+            let shims = self.workspace.shims();
             let hash_seed = self.hash_seed(seed).unwrap_or_default();
             let mut command = runtime.command_with_shim(interpreter, &shims, hash_seed);
             if let Some(warm) = self.warm_start() {
@@ -450,14 +452,16 @@ fn interpreter_of(file: &Path, head: &[u8]) -> Result<Option<(PathBuf, Vec<OsStr
             words.drain(..skipped);
         }
     }
-    if let Some(toolchain) =
-        Toolchain::of_file(file).filter(|_| words.is_empty() && extension(file) != "go")
+    if let Some(toolchain) = Toolchain::of_file(file)
+        && words.is_empty()
+        && extension(file) != "go"
     {
         words.push(toolchain.command);
     } else if words.is_empty() {
         words.push(match extension(file) {
             "rs" if is_text && !is_executable(file) => {
-                let (file, how) = (file.display(), wasi::HOW_TO_BUILD);
+                let file = file.display();
+                let how = wasi::HOW_TO_BUILD;
                 return Err(format!(
                     "{file} is not executable. Compile it, for virtual time with {how}."
                 ));
@@ -531,7 +535,8 @@ pub fn choose_time(programs: &[Program], wish: TimeWish) -> Time {
         return Time { is_virtual: wish == TimeWish::TakesTurns, notice: None };
     }
     let notice = programs.iter().find_map(|program| {
-        let (name, obstacle) = (&program.name, program.obstacle()?);
+        let name = &program.name;
+        let obstacle = program.obstacle()?;
         let mut notice =
             format!("`{name}` runs in real time, because {obstacle}. A seed does not repeat such a run exactly.");
         if program.interpreter.is_none() {

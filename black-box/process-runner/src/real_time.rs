@@ -47,7 +47,8 @@ pub fn run_in_real_time(run: Run, programs: &[Program]) -> Report {
             .take(3)
             .find_map(Node::explain_silence);
         if let Some(misbehaviour) = cause {
-            (report.failure, report.undecided) = (Some(Failure::Misbehaviour(misbehaviour)), None);
+            report.failure = Some(Failure::Misbehaviour(misbehaviour));
+            report.undecided = None;
         }
     }
     report
@@ -110,7 +111,8 @@ impl Cluster<'_> {
 
     /// Returns the nodes that have a pipe that is ready.
     fn wait(&self, timeout: Duration) -> Vec<usize> {
-        let (mut owners, mut pipes) = (Vec::new(), Vec::new());
+        let mut owners = Vec::new();
+        let mut pipes = Vec::new();
         for (index, node) in self.nodes.iter().enumerate() {
             // If a paused node goes on running, what it writes waits until it is resumed.
             let served = node.iter().filter(|node| CAN_PAUSE || !node.is_paused);
@@ -186,7 +188,9 @@ impl Node {
         self.connection.write_unsent();
         for line in self.connection.read_lines()? {
             self.connection.accept(&line)?;
-            (self.has_written, self.silence, self.unread) = (true, None, Stall::default());
+            self.has_written = true;
+            self.silence = None;
+            self.unread = Stall::default();
         }
         self.connection.read_log()?;
         Ok(self.connection.take_output())
@@ -201,7 +205,8 @@ impl Node {
         if has_unread && read_bytes == self.read_bytes {
             self.unread.extend(usage);
         } else {
-            (self.read_bytes, self.unread) = (read_bytes, Stall::default());
+            self.read_bytes = read_bytes;
+            self.unread = Stall::default();
         }
         let limit = self.connection.limits.stall * if self.has_written { 1 } else { 2 };
         if let Some(what) = self.unread.beyond(limit) {

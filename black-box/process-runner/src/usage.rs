@@ -155,7 +155,8 @@ mod tests {
 
     #[test]
     fn quick_turns_make_up_for_earlier_slow_ones_but_not_for_later_ones() {
-        let (mut overrun, ms) = (Overrun::default(), Duration::from_millis);
+        let mut overrun = Overrun::default();
+        let ms = Duration::from_millis;
         let times =
             [(9000, 1), (9500, 1), (9600, 20), (9700, 978), (10_000, 1)].map(|(cpu, turns)| {
                 overrun.allowed += ms(10) * turns;

@@ -62,9 +62,11 @@ pub fn adapt(text: &str) -> String {
 impl Invocation {
     /// Replaces `archipel` wherever it begins a command. As an argument, such as that of `docker run`, it stays.
     pub fn adapt(&self, text: &str) -> String {
-        let (mut result, mut copied) = (String::new(), 0);
+        let mut result = String::new();
+        let mut copied = 0;
         for (start, found) in text.match_indices("archipel ") {
-            let (before, after) = (&text[..start], &text[start + found.len()..]);
+            let before = &text[..start];
+            let after = &text[start + found.len()..];
             let separators = ["\n", "`", "(", "  ", ": ", "; ", "| ", "& ", "$ ", "... "];
             let is_first = before.is_empty() || separators.iter().any(|it| before.ends_with(it));
             let next = after.split([' ', '\n', '`', ')', ';', ',', '.']).next().unwrap_or_default();

@@ -26,7 +26,8 @@ impl LiveLines {
             return Ok(());
         }
         let codes = escape_codes(&lines, self.current.len(), size == self.size);
-        (self.current, self.size) = (lines, size);
+        self.current = lines;
+        self.size = size;
         let mut out = stdout().lock();
         out.write_all(codes.as_bytes())?;
         out.flush()
@@ -51,7 +52,8 @@ fn escape_codes(lines: &[String], old_count: usize, is_same_size: bool) -> Strin
 /// Wraps a shell command to `width` characters, with a backslash at the end of each line that continues.
 pub fn wrap_command(command: &str, width: usize) -> Vec<String> {
     const INDENT: &str = "    ";
-    let (mut lines, mut line) = (Vec::new(), String::new());
+    let mut lines = Vec::new();
+    let mut line = String::new();
     for arg in split_args(command) {
         let length = line.chars().count() + 1 + arg.chars().count() + " \\".len();
         if !line.trim().is_empty() && length > width {

@@ -83,8 +83,10 @@ impl ChangeCopy<'_> {
         (source, writer): (&mut Target, &Mutex<Writer<'_>>),
         expired_before: u64,
     ) -> CommandResult<()> {
-        let (mut copies, mut transaction) = (Copies::new(), Transaction::default());
-        let (mut position, mut buffer) = (self.position.borrow().clone(), BytesMut::new());
+        let mut copies = Copies::new();
+        let mut transaction = Transaction::default();
+        let mut position = self.position.borrow().clone();
+        let mut buffer = BytesMut::new();
         // The first transaction is empty, and only stores the position.
         loop {
             let losses = {
@@ -148,7 +150,8 @@ impl ChangeCopy<'_> {
 
     /// Reads some stale keys, each in a transaction of its own: in a Redis Cluster, one cannot have several slots.
     async fn read_stale_keys(&self, source: &mut Target) -> CommandResult<Copies> {
-        let (keys, mut copies) = (self.stale.next(STALE_KEYS_MAX), Copies::new());
+        let keys = self.stale.next(STALE_KEYS_MAX);
+        let mut copies = Copies::new();
         let Some((_, first)) = keys.first() else {
             return Ok(copies);
         };
@@ -210,7 +213,9 @@ impl ChangeCopy<'_> {
         position: &mut Position,
         copies: &mut Copies,
     ) -> CommandResult<Transaction> {
-        let (mut transaction, mut is_open, mut has_read) = (Transaction::default(), false, false);
+        let mut transaction = Transaction::default();
+        let mut is_open = false;
+        let mut has_read = false;
         loop {
             let is_full = |it: &Transaction| {
                 it.bytes >= TRANSACTION_MAX.0 || it.changes.len() >= TRANSACTION_MAX.1
@@ -409,8 +414,10 @@ mod tests {
 
     #[test]
     fn a_transaction_of_the_source_stays_whole() {
-        let (feed, report) = (Feed::new(&std::env::temp_dir()), Report::new(true));
-        let (stale, last_change) = (StaleKeys::default(), Cell::new(Instant::now()));
+        let feed = Feed::new(&std::env::temp_dir());
+        let report = Report::new(true);
+        let stale = StaleKeys::default();
+        let last_change = Cell::new(Instant::now());
         let copy = |only_database| ChangeCopy {
             stale: &stale,
             feed: &feed,

@@ -169,7 +169,8 @@ impl Comparison<'_, '_> {
         from_target: bool,
         different: &mut Differences,
     ) -> CommandResult<u64> {
-        let (mut cursor, mut count) = ("0".to_owned(), 0);
+        let mut cursor = "0".to_owned();
+        let mut count = 0;
         loop {
             let (next, names) = self.scan(database, &cursor, from_target).await?;
             count += names.len() as u64;
@@ -228,7 +229,8 @@ impl Comparison<'_, '_> {
                 .map(|(name, _)| (name, Difference::Other(ONLY_IN_TARGET.to_owned())))
                 .collect());
         }
-        let (now_ms, mut different) = (host_io::wall_ms(), Differences::new());
+        let now_ms = host_io::wall_ms();
+        let mut different = Differences::new();
         let source = contents(&mut self.source, (database, &names), &[], now_ms).await?;
         let target = contents(&mut self.target, (database, &names), &source, now_ms).await?;
         for (name, (source, target)) in names.into_iter().zip(source.into_iter().zip(target)) {

@@ -207,7 +207,8 @@ fn in_order(value: Value) -> Value {
                 group.consumers.retain(|consumer| has_released || !consumer.name.is_empty());
                 group.consumers.sort_unstable_by(|one, other| one.name.cmp(&other.name));
                 for consumer in &mut group.consumers {
-                    (consumer.seen_ms, consumer.active_ms) = (0, None);
+                    consumer.seen_ms = 0;
+                    consumer.active_ms = None;
                 }
                 for entry in &mut group.pending {
                     let name = &names[entry.consumer];
@@ -235,10 +236,8 @@ mod tests {
 
     #[test]
     fn the_order_of_a_set_is_no_difference() {
-        let (set, other) = (
-            |members| set(members, Some(-1), -1),
-            |text: &str| Some(Difference::Other(text.into())),
-        );
+        let set = |members| set(members, Some(-1), -1);
+        let other = |text: &str| Some(Difference::Other(text.into()));
         assert_eq!(difference(&set(["a", "b"]), &set(["b", "a"])), None);
         assert_eq!(difference(&set(["a", "b"]), &set(["a", "c"])), other("the value differs"));
         assert_eq!(difference(&Content::Nothing, &set(["a", "c"])), other(ONLY_IN_TARGET));

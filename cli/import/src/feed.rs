@@ -48,7 +48,8 @@ impl Feed {
 
     /// A feed with the content of a file, to which nothing is pushed.
     pub(crate) fn of_file(file: File) -> io::Result<Self> {
-        let (feed, length) = (Self::new(Path::new("")), file.metadata()?.len());
+        let feed = Self::new(Path::new(""));
+        let length = file.metadata()?.len();
         feed.files.replace(Files { files: [(file, length)].into(), start: 0, waiting: length });
         Ok(feed)
     }
@@ -97,8 +98,8 @@ impl Feed {
         for (file, end) in &files.files {
             if offset < *end {
                 let length = (end - offset).min(range.end - range.start);
-                let (old, length) =
-                    (buffer.len(), usize::try_from(length).unwrap_or(usize::MAX).min(READ_BYTES));
+                let old = buffer.len();
+                let length = usize::try_from(length).unwrap_or(usize::MAX).min(READ_BYTES);
                 buffer.resize(old + length, 0);
                 file.read_exact_at(&mut buffer[old..], offset).map_err(|error| {
                     CommandError::from_io_error(
@@ -124,7 +125,8 @@ impl Feed {
         }
         // The only file is used again from its beginning.
         if let (0, Some((_, end))) = (*waiting, files.front_mut()) {
-            (*start, *end) = (0, 0);
+            *start = 0;
+            *end = 0;
         }
     }
 }
@@ -156,10 +158,13 @@ mod tests {
     #[test]
     fn bytes_come_out_as_they_went_in() {
         let feed = Feed::new(&std::env::temp_dir());
-        let (mut buffer, mut written, mut read) = (BytesMut::new(), 0_u64, 0_u64);
+        let mut buffer = BytesMut::new();
+        let mut written = 0_u64;
+        let mut read = 0_u64;
         let period: Vec<u8> = (0..251).collect();
         let chunk = |start: u64, length: u64| {
-            let (start, length) = ((start % 251) as usize, usize::try_from(length).unwrap());
+            let start = (start % 251) as usize;
+            let length = usize::try_from(length).unwrap();
             period.repeat(length / 251 + 2)[start..start + length].to_vec()
         };
         while read < 2 * FILE_BYTES + 5 {

@@ -79,7 +79,8 @@ impl<'i> ImportJob<'i> {
         if self.is_dry_run.get() {
             return result;
         }
-        let (can_resume, mut left) = (self.options.method == Method::Replica, None);
+        let can_resume = self.options.method == Method::Replica;
+        let mut left = None;
         for writer in &self.writers {
             let mut writer = writer.lock().await;
             match result {

@@ -114,7 +114,8 @@ impl OwnRevisions {
     /// Parses what [`fmt::Display`] writes.
     pub(crate) fn parse(text: &str) -> Option<Self> {
         let mut parts = text.split(',');
-        let (through, has_clients) = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
+        let through = parts.next()?.parse().ok()?;
+        let has_clients = parts.next()?.parse().ok()?;
         let range = |part: &str| {
             let (first, last) = part.split_once('-')?;
             Some((first.parse().ok()?, last.parse().ok()?))
@@ -176,8 +177,8 @@ impl Ledger {
         if self.is_by_client(key) {
             return;
         }
-        let (revisions, hash) =
-            (self.revisions.entry(key.0).or_default(), self.hasher.hash_one(&key.1));
+        let revisions = self.revisions.entry(key.0).or_default();
+        let hash = self.hasher.hash_one(&key.1);
         match state.revision {
             0 => revisions.remove(&hash),
             revision => revisions.insert(hash, revision),
@@ -240,7 +241,8 @@ mod tests {
     #[test]
     fn a_key_that_is_not_as_the_import_left_it_has_another_author() {
         let mut ledger = Ledger::new(OwnRevisions::through(10), false);
-        let (copied, other) = ((0, "a".into()), (1, "a".into()));
+        let copied = (0, "a".into());
+        let other = (1, "a".into());
         let state = |revision, groups| KeyState { revision, groups, expires_ms: 0 };
         ledger.record(&copied, state(20, Some(1)));
         for (key, state, author) in [

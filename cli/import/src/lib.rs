@@ -67,7 +67,8 @@ pub fn run(options: &RedisImportOptions) -> CommandResult {
 }
 
 async fn import(options: &RedisImportOptions) -> CommandResult {
-    let (report, store) = (Report::new(options.json), options.target()?);
+    let report = Report::new(options.json);
+    let store = options.target()?;
     let result = if options.rdb.is_empty() {
         import_servers(options, &report, &store).await
     } else {
@@ -145,10 +146,12 @@ async fn import_files(
     store: Vec<Server>,
 ) -> CommandResult {
     let files = options.rdb.iter().map(|path| file::open(path, &options.buffer_dir(), report));
-    let (files, stale) = (files.collect::<CommandResult<Vec<_>>>()?, StaleKeys::default());
+    let files = files.collect::<CommandResult<Vec<_>>>()?;
+    let stale = StaleKeys::default();
     let writer = Writer::new(Target::new(store), &format!("file:{}", files[0].0), report, &stale);
     let job = ImportJob::new(options, report, vec![writer]);
-    let (writer, expired_before_ms) = (&job.writers[0], host_io::wall_ms());
+    let writer = &job.writers[0];
+    let expired_before_ms = host_io::wall_ms();
     let copies = files.iter().map(|(name, feed)| SnapshotCopy {
         snapshot: Snapshot { feed, bytes: feed.waiting(), name, is_file: true },
         options,

@@ -49,7 +49,8 @@ pub(crate) struct LiveCopy<'i, 'w> {
 impl LiveCopy<'_, '_> {
     /// Copies from the beginning, or from the position of an interrupted import.
     pub(crate) async fn run(&self, resumed: Option<Position>) -> CommandResult<()> {
-        let (options, info) = (self.job.options, self.read_info().await?);
+        let options = self.job.options;
+        let info = self.read_info().await?;
         let is_scan = options.method == Method::Scan;
         if is_scan || !options.dry_run && !options.no_check {
             let database = self.source.only_database.or_else(|| info.databases.first().copied());
@@ -75,7 +76,8 @@ impl LiveCopy<'_, '_> {
 
     /// Copies the source as its replica.
     async fn replicate(&self, info: &SourceInfo, resumed: Option<Position>) -> CommandResult<()> {
-        let (job, address) = (self.job, &self.source.server.address);
+        let job = self.job;
+        let address = &self.source.server.address;
         let feed = Feed::new(&job.options.buffer_dir());
         let replica = Replica::new(self.source.server.clone(), &feed, job.report);
         let subscription = replica.subscribe(resumed.as_ref()).await?;
@@ -222,7 +224,8 @@ impl LiveCopy<'_, '_> {
         &self,
         catch_up: impl AsyncFn() -> CommandResult<SourceInfo>,
     ) -> CommandResult<()> {
-        let (options, mut info) = (self.job.options, catch_up().await?);
+        let options = self.job.options;
+        let mut info = catch_up().await?;
         if !options.once {
             self.job.wait_for_switch().await;
             info = catch_up().await?;

@@ -31,7 +31,8 @@ pub(crate) struct Records<'s> {
 
 impl<'s> Records<'s> {
     pub(crate) async fn open(snapshot: Snapshot<'s>) -> CommandResult<Self> {
-        let (unread, buffer) = (0..snapshot.bytes, BytesMut::new());
+        let unread = 0..snapshot.bytes;
+        let buffer = BytesMut::new();
         let mut records = Self { snapshot, header: Header::REDIS_5, unread, buffer, checksum: 0 };
         let header = Header::parse(&records.take(HEADER_BYTES).await?);
         records.header = header
@@ -107,7 +108,8 @@ impl<'s> Records<'s> {
     }
 
     fn unreadable(&self, error: rdb::Error) -> CommandError {
-        let (offset, version) = (self.offset(), self.header.version);
+        let offset = self.offset();
+        let version = self.header.version;
         self.error(&match error {
             rdb::Error::Incomplete => format!("is truncated or damaged: the record at byte {offset} has no end."),
             rdb::Error::Unsupported(_) => format!(

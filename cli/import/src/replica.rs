@@ -47,7 +47,9 @@ impl Position {
 
     pub(crate) fn parse(text: &str) -> Option<Self> {
         let mut parts = text.split(' ');
-        let (history, offset, database) = (parts.next()?, parts.next()?, parts.next()?);
+        let history = parts.next()?;
+        let offset = parts.next()?;
+        let database = parts.next()?;
         Some(Self {
             history: history.to_owned(),
             offset: offset.parse().ok()?,
@@ -88,7 +90,8 @@ pub(crate) struct Subscription {
 
 impl<'f> Replica<'f> {
     pub(crate) fn new(server: Server, feed: &'f Feed, report: &'f Report) -> Self {
-        let (has_snapshot, is_connected) = (Notify::new(), Cell::new(true));
+        let has_snapshot = Notify::new();
+        let is_connected = Cell::new(true);
         Self {
             server,
             feed,
@@ -188,7 +191,8 @@ impl<'f> Replica<'f> {
         let mut end = connection.begin_snapshot().await.map_err(broken)?.map_err(refused)?;
         while let Some(part) = connection.snapshot_part(&mut end).await.map_err(broken)? {
             self.feed.push(&part)?;
-            let (mib, address) = (self.feed.waiting() >> 20, &self.server.address);
+            let mib = self.feed.waiting() >> 20;
+            let address = &self.server.address;
             self.report.show_status(&format!("{mib} MiB have arrived from {address}"));
         }
         self.snapshot_bytes.set(self.feed.waiting());
@@ -197,7 +201,8 @@ impl<'f> Replica<'f> {
 
     /// Receives changes until the connection breaks. Returns why.
     async fn receive_changes(&self, connection: &mut Connection) -> CommandResult<io::Error> {
-        let (mut ticks, mut last_arrival) = (interval(ACK_INTERVAL), Instant::now());
+        let mut ticks = interval(ACK_INTERVAL);
+        let mut last_arrival = Instant::now();
         loop {
             if !connection.received.is_empty() {
                 last_arrival = Instant::now();

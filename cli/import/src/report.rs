@@ -195,7 +195,8 @@ impl Report {
 
     /// Records something that cannot be copied. The first ones are printed at once, while the switch can be put off.
     pub(crate) fn skip(&self, database: u64, key: &[u8], reason: impl Into<String>) {
-        let (skipped, reason) = (&mut self.numbers.borrow_mut().skipped, reason.into());
+        let skipped = &mut self.numbers.borrow_mut().skipped;
+        let reason = reason.into();
         if skipped.count < PRINTED_MAX as u64 {
             self.warn(&format!("{} in database {database} is not copied: {reason}", shown(key)));
         }
@@ -237,7 +238,8 @@ impl Report {
             }));
             return;
         }
-        let (keys, changes) = (things(keys, "key", "keys"), things(*changes, "change", "changes"));
+        let keys = things(keys, "key", "keys");
+        let changes = things(*changes, "change", "changes");
         let functions = things(functions, "library of functions", "libraries of functions");
         if is_dry_run {
             println!("Nothing was written. {keys} and {functions} can be copied.");

@@ -206,7 +206,8 @@ impl ScanCopy<'_, '_> {
 
     /// Looks for the changes that have no event. Never ends without an error.
     pub(crate) async fn poll(&self) -> CommandResult<()> {
-        let (mut source, mut seen) = (Target::new(vec![self.source.clone()]), BTreeMap::new());
+        let mut source = Target::new(vec![self.source.clone()]);
+        let mut seen = BTreeMap::new();
         loop {
             sleep(POLL_INTERVAL).await;
             self.copy_libraries(&mut source).await?;
@@ -245,7 +246,8 @@ impl ScanCopy<'_, '_> {
             database: 0,
             command: [args(words), vec![last]].concat(),
         };
-        let (removed, added) = (copied.difference(&current), current.difference(&copied));
+        let removed = copied.difference(&current);
+        let added = current.difference(&copied);
         let deletions =
             removed.clone().map(|code| change(&["function", "delete"], libraries::name(code)));
         let loads =
@@ -269,7 +271,9 @@ impl ScanCopy<'_, '_> {
         let mut reads = vec![select(*database)];
         reads.extend(keys.iter().flat_map(|(_, name)| stale::reads(name)));
         let replies = source.call_all(&reads).await?;
-        let (mut changes, mut bytes, mut copied) = (Vec::new(), 0, 0);
+        let mut changes = Vec::new();
+        let mut bytes = 0;
+        let mut copied = 0;
         for (key, state) in keys.iter().zip(replies[1..].as_chunks::<3>().0) {
             match require_database(*database).and_then(|()| stale::copy_of(key, state)) {
                 Ok(change) => {

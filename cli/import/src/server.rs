@@ -140,7 +140,8 @@ fn parse(url: &str) -> Result<Url, String> {
 
 /// Decodes `%40` and so on.
 fn decode(text: &str) -> Result<String, String> {
-    let (mut bytes, mut rest) = (Vec::new(), text.as_bytes());
+    let mut bytes = Vec::new();
+    let mut rest = text.as_bytes();
     while let Some((first, tail)) = rest.split_first() {
         let code = tail.get(..2).and_then(|code| str::from_utf8(code).ok());
         match (first, code.and_then(|code| u8::from_str_radix(code, 16).ok())) {

@@ -61,7 +61,8 @@ impl Batch {
 impl SnapshotCopy<'_, '_> {
     /// The first pass.
     pub(crate) async fn check(&self) -> CommandResult<()> {
-        let (mut records, mut database) = (Records::open(self.snapshot).await?, 0);
+        let mut records = Records::open(self.snapshot).await?;
+        let mut database = 0;
         while let Some((record, bytes)) = records.next().await? {
             match record {
                 Record::Database(number) => database = number,
@@ -89,7 +90,8 @@ impl SnapshotCopy<'_, '_> {
 
     /// The second pass.
     pub(crate) async fn copy(&self) -> CommandResult<()> {
-        let (mut records, mut batch) = (Records::open(self.snapshot).await?, Batch::default());
+        let mut records = Records::open(self.snapshot).await?;
+        let mut batch = Batch::default();
         while let Some((record, bytes)) = records.next().await? {
             match record {
                 Record::Database(number) => {
@@ -164,7 +166,8 @@ impl SnapshotCopy<'_, '_> {
 
     /// Copies a large value. If a part fails, the others are removed.
     async fn copy_parts(&self, database: u64, name: &Bytes, parts: Vec<Args>) -> CommandResult<()> {
-        let (mut batch, count) = (Batch::default(), parts.len());
+        let mut batch = Batch::default();
+        let count = parts.len();
         for (index, part) in parts.into_iter().enumerate() {
             if (batch.push(part) || index + 1 == count)
                 && let Some(text) = self.write(database, batch.take()).await?

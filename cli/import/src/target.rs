@@ -184,7 +184,8 @@ impl Target {
 
     /// Waits only briefly for the nodes from now on.
     pub(crate) const fn give_up_early(&mut self) {
-        (self.timeout, self.is_patient) = (FIRST_TIMEOUT, false);
+        self.timeout = FIRST_TIMEOUT;
+        self.is_patient = false;
     }
 }
 

@@ -160,7 +160,8 @@ fn in_parts<const ARGS: usize>(
     name: &Bytes,
     items: impl Iterator<Item = [Bytes; ARGS]>,
 ) -> Vec<Args> {
-    let (mut commands, mut bytes) = (Vec::new(), PART_BYTES);
+    let mut commands = Vec::new();
+    let mut bytes = PART_BYTES;
     for item in items {
         let item_bytes: usize = item.iter().map(|arg| arg.len() + ITEM_OVERHEAD_BYTES).sum();
         if bytes + item_bytes > PART_BYTES {
@@ -201,7 +202,8 @@ fn stream_in_parts(name: &Bytes, stream: Stream) -> Result<Vec<Args>, String> {
             [id_text(entry.id).into()].into_iter().chain(entry.fields),
         ));
     }
-    let (last, deleted) = (id_text(stream.last_id), id_text(stream.max_deleted_id));
+    let last = id_text(stream.last_id);
+    let deleted = id_text(stream.max_deleted_id);
     let counters =
         args(&[&last, "entriesadded", &stream.entries_added.to_string(), "maxdeletedid", &deleted]);
     commands.push(command("xsetid", name, counters));

@@ -48,7 +48,8 @@ pub(crate) fn parse(
     command: &Command,
     matches: &ArgMatches,
 ) -> CommandResult<Vec<OsString>> {
-    let (mut flags, mut keys) = (Vec::new(), BTreeMap::new());
+    let mut flags = Vec::new();
+    let mut keys = BTreeMap::new();
     for Line { place, key, value } in lines(path, bytes)? {
         let error = |what: String| CommandError::usage(format!("{place}: {what}"));
         let setting = settings(command).find(|setting| names(setting).any(|name| name == key));

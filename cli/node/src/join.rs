@@ -139,7 +139,8 @@ impl Joiner {
         server: &CommonServer,
         addresses: &Addresses,
     ) -> CommandResult<()> {
-        let (mut has_logged_wait, mut not_listed) = (false, 0);
+        let mut has_logged_wait = false;
+        let mut not_listed = 0;
         let began_at = Instant::now();
         loop {
             match self.advance(server, addresses, began_at.elapsed()).await {

@@ -57,8 +57,9 @@ mod tests {
 
     #[test]
     fn all_parts_together_take_at_most_half() {
-        let (mut host, mut raft, mut server) =
-            (host_io::Limits::default(), raft::Config::default(), framework::Limits::default());
+        let mut host = host_io::Limits::default();
+        let mut raft = raft::Config::default();
+        let mut server = framework::Limits::default();
         let memory = MemoryBudget::from_mib(MIB_MIN);
         memory.limit_host(&mut host);
         memory.limit_consensus(&mut raft);

@@ -62,7 +62,8 @@ pub(crate) async fn run(
     };
     let running = start(options, &addresses, &plan, &security)?;
     let limits = server_limits(options, connections_max);
-    let (node, name) = (running.node.clone(), options.name.clone());
+    let node = running.node.clone();
+    let name = options.name.clone();
     let replay = ClusterReplay::new(security.credentials.clone());
     let system = Arc::clone(&running.service);
     let (for_clients, for_peers) = security::addresses_without_certificates(options, &addresses);
@@ -229,7 +230,8 @@ async fn open_when_authentication_is_on(
     folder: &Path,
     server: Arc<CommonServer>,
 ) -> CommandError {
-    if let Some(node) = server.node.replica().filter(|_| restore::must_enable_auth(folder))
+    if let Some(node) = server.node.replica()
+        && restore::must_enable_auth(folder)
         && let Err(error) = restore::enable_auth(node, folder).await
     {
         return error;

@@ -116,7 +116,8 @@ impl Security {
 
     /// Reloads the files whenever they change, for as long as the node runs, and logs each of their warnings once.
     pub(crate) async fn reload_on_change(self) {
-        let (mut last_warning, mut logged) = (String::new(), Vec::new());
+        let mut last_warning = String::new();
+        let mut logged = Vec::new();
         loop {
             let warnings = self.warnings();
             for warning in warnings.iter().filter(|warning| !logged.contains(*warning)) {

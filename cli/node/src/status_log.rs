@@ -50,7 +50,8 @@ async fn log_suspicions(node: Arc<dyn LeaderlessNode>) {
                 sleep(POLL_INTERVAL).await;
             }
         }
-        let (new, membership) = (node.suspected(), node.membership());
+        let new = node.suspected();
+        let membership = node.membership();
         let name = |node: &NodeId| framework::members::member_name(&membership, *node);
         for node in new.iter().filter(|node| !old.contains(*node)) {
             tracing::warn!("{} does not respond. Other nodes stand in for it.", name(node));
@@ -69,7 +70,8 @@ pub(crate) async fn log_bootstrap(node: NodeKind, cluster: ClusterId) {
     let mut logged = Vec::new();
     while !node.is_stopped() {
         sleep(BOOTSTRAP_INTERVAL).await;
-        let (status, membership) = (node.bootstrap(), node.membership());
+        let status = node.bootstrap();
+        let membership = node.membership();
         let name = |node: &NodeId| framework::members::member_name(&membership, *node);
         if !status.is_serving && !status.is_fenced && status.absent_founders != logged {
             logged = status.absent_founders;

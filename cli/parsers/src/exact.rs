@@ -60,7 +60,8 @@ impl Numbers {
 pub(crate) fn restore(value: &mut Value, text: &str) {
     match value {
         Value::Number(number) if number.is_f64() => {
-            let (written, parsed) = (decimal(text), decimal(&number.to_string()));
+            let written = decimal(text);
+            let parsed = decimal(&number.to_string());
             if written != parsed {
                 *value = Value::String(text.trim().to_owned());
             }

@@ -389,8 +389,8 @@ mod tests {
     #[test]
     fn a_number_is_the_same_however_it_is_written() {
         let is_same = |one, other| {
-            let (forwards, backwards) =
-                (written(&[one, other]).unwrap(), written(&[other, one]).unwrap());
+            let forwards = written(&[one, other]).unwrap();
+            let backwards = written(&[other, one]).unwrap();
             assert_eq!(forwards[0] == forwards[1], backwards[0] == backwards[1], "{one}, {other}");
             forwards[0] == forwards[1]
         };

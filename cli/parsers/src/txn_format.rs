@@ -21,7 +21,9 @@ const TYPOGRAPHIC_QUOTES: [char; 7] =
 
 /// Parses the whole input into the body of the request.
 pub fn transaction(text: &str) -> Result<TxnRequest, String> {
-    let (mut compare, mut success, mut failure) = (Vec::new(), Vec::new(), Vec::new());
+    let mut compare = Vec::new();
+    let mut success = Vec::new();
+    let mut failure = Vec::new();
     let mut part_index = 0;
     for (number, line) in text.lines().enumerate() {
         let line = line.trim();
@@ -77,13 +79,16 @@ fn condition(line: &str) -> Result<Compare, String> {
             ));
         }
     };
-    let (key, target, result) = (key.into(), target.into(), (*relation).into());
+    let key = key.into();
+    let target = target.into();
+    let result = (*relation).into();
     Ok(Compare { key, target, result, target_union: Some(operand), ..Compare::default() })
 }
 
 /// Parses an operation such as `put greeting "good morning"`.
 fn operation(line: &str) -> Result<RequestOp, String> {
-    let (mut tokens, mut rest) = (Vec::new(), line);
+    let mut tokens = Vec::new();
+    let mut rest = line;
     while !rest.trim().is_empty() {
         let (token, after) = token(rest, None)?;
         assert!(after.len() < rest.len(), "a token has at least one character");

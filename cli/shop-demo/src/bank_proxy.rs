@@ -19,7 +19,9 @@ pub(super) async fn respond(
         return None;
     }
     let is_payment = request.path.starts_with("/payments/");
-    if let Some(mailboxes) = mailboxes.filter(|_| is_payment) {
+    if let Some(mailboxes) = mailboxes
+        && is_payment
+    {
         mailboxes.send_to_bank(request);
         return Some(ServiceResponse::of(202, "{}"));
     }

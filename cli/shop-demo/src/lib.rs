@@ -322,7 +322,8 @@ async fn add_samples(demo: &ShopDemo) {
         return;
     }
     for (species, name, price) in ANIMALS {
-        let (species, name) = (Text(species.into()), Text(name.into()));
+        let species = Text(species.into());
+        let name = Text(name.into());
         let body = NewAnimal { species, name, price: Integer(price), picture: None };
         demo.shop.send(&demo.own_request("POST", "/animals", to_json(&body))).await;
     }

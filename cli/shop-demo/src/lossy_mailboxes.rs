@@ -32,8 +32,8 @@ impl LossyMailboxes {
         if demo.mode != Mode::Actors {
             return None;
         }
-        let ((bank, bank_messages), (shop, shop_messages)) =
-            (unbounded_channel(), unbounded_channel());
+        let (bank, bank_messages) = unbounded_channel();
+        let (shop, shop_messages) = unbounded_channel();
         tokio::spawn(run_bank(Arc::clone(demo), bank_messages, shop));
         tokio::spawn(run_shop(Arc::clone(demo), shop_messages));
         Some(Self { bank })
@@ -54,7 +54,8 @@ async fn run_bank(
     while let Some(message) = mailbox.recv().await {
         let response = demo.bank.send(&message).await.filter(|response| response.status == 200);
         let result = response.and_then(|response| String::from_utf8(response.body).ok());
-        if let Some(result) = result.filter(|_| !demo.fault_injector.is_cut())
+        if let Some(result) = result
+            && !demo.fault_injector.is_cut()
             && demo.response_gets_through().await
         {
             send(ForwardedRequest::new("POST", "/verdicts", result), &shop);
@@ -77,7 +78,8 @@ fn send(message: ForwardedRequest, mailbox: &UnboundedSender<ForwardedRequest>) 
         _ => 1,
     };
     for _ in 0..copies {
-        let (message, mailbox) = (message.clone(), mailbox.clone());
+        let message = message.clone();
+        let mailbox = mailbox.clone();
         let delay = Duration::from_millis(host_io::random_u64() % DELAY_MS_MAX);
         tokio::spawn(async move {
             sleep(delay).await;

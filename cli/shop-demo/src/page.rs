@@ -137,7 +137,8 @@ pub(super) async fn respond(
         return Some(refusal);
     }
     let mut parts = request.path[1..].splitn(2, '/');
-    let (first, rest) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
+    let first = parts.next().unwrap_or_default();
+    let rest = parts.next().unwrap_or_default();
     let service = match first {
         "" => {
             let body = PAGE.replace("%STYLE%", framework::BASE_STYLE).into();

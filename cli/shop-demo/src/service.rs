@@ -95,7 +95,8 @@ impl Service {
         for NodeStatus { node, role, .. } in self.statuses().await.into_iter().flatten() {
             let process = i32::try_from(node.process_id).ok();
             let is_target = all || role == "leader";
-            if let Some(process) = process.and_then(Pid::from_raw).filter(|_| is_target)
+            if let Some(process) = process.and_then(Pid::from_raw)
+                && is_target
                 && kill_process(process, Signal::KILL).is_ok()
             {
                 killed.push(node.name);
@@ -113,7 +114,8 @@ async fn exchange(
     wait: Duration,
 ) -> Option<Response> {
     let ForwardedRequest { method, path, headers, body } = request;
-    let (mut bytes, mut response) = (Vec::new(), Response::default());
+    let mut bytes = Vec::new();
+    let mut response = Response::default();
     Request { method, path, body }.write_to(address, headers, &mut bytes);
     timeout(wait, connection.exchange(&bytes, &mut response)).await.ok()?.ok()?;
     Some(response)

@@ -52,7 +52,8 @@ pub(super) fn with_groups(root: Command) -> Command {
 /// The name of a command, and its summary in as many lines as it needs.
 fn row(command: &Command) -> String {
     let summary = command.get_about().map(ToString::to_string).unwrap_or_default();
-    let (mut text, mut line) = (String::new(), format!("  {}", command.get_name()));
+    let mut text = String::new();
+    let mut line = format!("  {}", command.get_name());
     for word in summary.split_whitespace() {
         if line.len() + 1 + word.len() > COLUMNS {
             let _ = writeln!(text, "{line}");

@@ -150,8 +150,8 @@ fn improve_error(error: clap::Error, args: &[OsString]) -> clap::Error {
 /// The error in plain words, if it is about a value that is no number.
 fn explain_number(error: &clap::Error) -> Option<clap::Error> {
     let advice = command::number::advice(std::error::Error::source(error)?)?;
-    let (value, option) =
-        (error.get(ContextKind::InvalidValue)?, error.get(ContextKind::InvalidArg)?);
+    let value = error.get(ContextKind::InvalidValue)?;
+    let option = error.get(ContextKind::InvalidArg)?;
     Some(clap::Error::raw(
         error.kind(),
         format!("invalid value '{value}' for '{option}': {advice}\n"),

@@ -8,7 +8,8 @@ use super::{Arguments, old_names, parse, suggest_group};
 
 /// Each command that the help shows, with the words that call it.
 fn visible_commands() -> Vec<(String, Command)> {
-    let (mut waiting, mut all) = (vec![("archipel".to_owned(), Arguments::command())], Vec::new());
+    let mut waiting = vec![("archipel".to_owned(), Arguments::command())];
+    let mut all = Vec::new();
     while let Some((path, command)) = waiting.pop() {
         let below = command.get_subcommands().filter(|command| !command.is_hide_set());
         waiting.extend(
@@ -54,7 +55,8 @@ fn examples_and_tables_fit_into_a_terminal() {
 
 #[test]
 fn the_commands_in_the_help_can_be_pasted_into_bash_and_zsh() {
-    let (mut count, mut wrong) = (0, Vec::new());
+    let mut count = 0;
+    let mut wrong = Vec::new();
     for (path, command) in visible_commands() {
         let help = command.term_width(0).render_long_help().to_string();
         let help = help.split("\\\n").map(str::trim_start).collect::<String>();

@@ -27,7 +27,8 @@ pub(super) async fn receive(
     output: &mut Output,
 ) -> CommandResult<()> {
     let to_error = |status: Status| node_error(node, &status);
-    let (entry, wait) = (node.cluster.connect_options(), node.cluster.timeout());
+    let entry = node.cluster.connect_options();
+    let wait = node.cluster.timeout();
     let channel = grpc::channel(node.address, entry, wait).await;
     let channel = channel.map_err(|error| node.unreachable(&error.to_string()))?;
     let token = match entry.login() {
@@ -60,7 +61,8 @@ pub(super) async fn receive(
 type Token = MetadataValue<Ascii>;
 
 async fn token(channel: &Channel, login: &Login) -> Result<Token, Status> {
-    let (name, password) = (login.user.clone(), login.password.clone());
+    let name = login.user.clone();
+    let password = login.password.clone();
     let request = AuthenticateRequest { name, password };
     let response = AuthClient::new(channel.clone()).authenticate(request).await?;
     response.into_inner().token.parse().map_err(|_| Status::internal("the token is not text"))
@@ -80,7 +82,8 @@ fn cheap_read() -> RangeRequest {
 }
 
 fn node_error(node: Node<'_>, status: &Status) -> CommandError {
-    let (address, reason) = (node.address, status.message());
+    let address = node.address;
+    let reason = status.message();
     match status.code() {
         Code::Unavailable | Code::DeadlineExceeded => node.unavailable(reason),
         Code::PermissionDenied | Code::InvalidArgument | Code::Unauthenticated => {

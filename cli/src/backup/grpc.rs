@@ -61,7 +61,8 @@ impl Service<Uri> for Connector {
     }
 
     fn call(&mut self, _: Uri) -> Self::Future {
-        let (address, entry) = (Arc::clone(&self.address), self.entry.clone());
+        let address = Arc::clone(&self.address);
+        let entry = self.entry.clone();
         Box::pin(async move { entry.connect(&address, Some(HTTP2)).await.map(TokioIo::new) })
     }
 }

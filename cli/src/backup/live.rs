@@ -200,7 +200,8 @@ impl Node<'_> {
 
     /// Sends a request, and repeats it until the timeout while the node is busy or its response is lost.
     async fn send(self, request: &Request<'_>) -> CommandResult<(Reply, Vec<u8>)> {
-        let (start, timeout) = (Instant::now(), self.cluster.timeout());
+        let start = Instant::now();
+        let timeout = self.cluster.timeout();
         loop {
             let reason = match self.cluster.send_raw_to(self.address, request, timeout).await {
                 Ok((reply, _)) if matches!(reply.status, 429 | 503 | 504) => {

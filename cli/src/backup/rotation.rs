@@ -124,7 +124,9 @@ fn try_rotate(newest: &Path, system: System, origin: Origin, keep: usize) -> io:
     let mut own = Record { origin, number };
     own.write(newest)?;
 
-    let (mut rotation, mut kept, mut errors) = (Rotation::default(), 1, Vec::new());
+    let mut rotation = Rotation::default();
+    let mut kept = 1;
+    let mut errors = Vec::new();
     for (record, path) in earlier {
         let Some(record) = record.filter(|record| own.origin.is_same_cluster(&record.origin))
         else {

@@ -57,7 +57,8 @@ impl Watchdog {
     /// Starts the thread, and returns when it listens for signals.
     pub(super) fn start() -> CommandResult<Self> {
         let held = Arc::<Mutex<Held>>::default();
-        let (watchdog, (listening, started)) = (Self(Arc::clone(&held)), mpsc::channel());
+        let watchdog = Self(Arc::clone(&held));
+        let (listening, started) = mpsc::channel();
         thread::spawn(move || {
             let signal = block_on(async {
                 let mut signals = StopSignals::listen()?;
@@ -85,7 +86,8 @@ impl Watchdog {
 
     /// Sets the backup to renew, and to end after a signal.
     pub(super) fn watch_lease(&self, cluster: &Cluster, address: &str, path: &str) {
-        let (address, path) = (address.to_owned(), path.to_owned());
+        let address = address.to_owned();
+        let path = path.to_owned();
         lock(&self.0).lease = Some(Lease { cluster: with_new_connections(cluster), address, path });
     }
 

@@ -49,7 +49,8 @@ impl Client {
     async fn send_requests(&mut self) -> io::Result<()> {
         let mut connection =
             Connection::open(&self.address, &self.workload.entry, REQUEST_TIMEOUT).await?;
-        let (mut request, mut response) = (Vec::new(), Response::default());
+        let mut request = Vec::new();
+        let mut response = Response::default();
         loop {
             self.next_request(&mut request);
             let Some(sent_at) = self.load.next_request() else { return Ok(()) };

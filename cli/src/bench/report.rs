@@ -31,7 +31,9 @@ pub(super) struct StepRow {
 
 impl Report {
     pub(super) fn new(value_bytes: u32, keys: u32) -> Self {
-        let (disk, disk_medians, rows) = (empty_histogram(), Vec::new(), Vec::new());
+        let disk = empty_histogram();
+        let disk_medians = Vec::new();
+        let rows = Vec::new();
         Self { disk, disk_medians, value_bytes, keys, rows }
     }
 
@@ -178,7 +180,8 @@ impl StepRow {
 
 /// True if the measurements differ by at most a factor of 2, so that results can be compared with them.
 fn is_steady(medians: &[u64]) -> bool {
-    let (least, most) = (medians.iter().min(), medians.iter().max());
+    let least = medians.iter().min();
+    let most = medians.iter().max();
     least.zip(most).is_none_or(|(least, most)| *most <= 2 * (*least).max(1))
 }
 

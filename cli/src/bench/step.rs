@@ -57,7 +57,8 @@ pub(super) async fn fill(workload: &Workload, addresses: Vec<String>) -> Command
             all.spawn_local(async move {
                 let mut connection =
                     Connection::open(&address, &workload.entry, Duration::from_secs(5)).await?;
-                let (mut request, mut response) = (Vec::new(), Response::default());
+                let mut request = Vec::new();
+                let mut response = Response::default();
                 for key in
                     (worker_index..u64::from(workload.keys)).step_by(FILL_CONNECTIONS as usize)
                 {

@@ -72,7 +72,8 @@ pub(super) fn of_scenario(report: &ScenarioReport) -> Value {
     let [done, not_done, unknown] = report.outcomes();
     let faults = report.faults.iter().map(|fault| {
         let nodes: Vec<&String> = fault.nodes.iter().map(|node| &report.nodes[*node]).collect();
-        let (began, ended) = (seconds(fault.began), fault.ended.map(seconds));
+        let began = seconds(fault.began);
+        let ended = fault.ended.map(seconds);
         let losses: Value =
             fault.losses.iter().map(|(node, loss)| of_loss(&report.nodes[*node], loss)).collect();
         json!({

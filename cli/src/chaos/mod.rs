@@ -341,7 +341,8 @@ fn conclude(verdicts: &[(Scenario, ScenarioVerdict)], file: &Path) -> (&'static 
 }
 
 fn read_config(file: &Path) -> CommandResult<Config> {
-    let (name, mut bytes) = (file.display(), Vec::new());
+    let name = file.display();
+    let mut bytes = Vec::new();
     File::open(file).and_then(|it| it.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes)).map_err(
         |error| {
             CommandError::usage(format!(

@@ -73,7 +73,8 @@ fn outcomes_table(report: &ScenarioReport) -> String {
 fn story_table(report: &ScenarioReport, violation: &Violation) -> String {
     let mut rows = String::new();
     for line in report.story(violation, node_tester::language::Language::English) {
-        let (time, text) = (line.time.as_secs_f64(), escape(&line.text));
+        let time = line.time.as_secs_f64();
+        let text = escape(&line.text);
         let Some(index) = line.operation else {
             let _ = writeln!(
                 rows,
@@ -81,8 +82,8 @@ fn story_table(report: &ScenarioReport, violation: &Violation) -> String {
             );
             continue;
         };
-        let (operation, number) =
-            (&report.operations[index], violation.evidence.partition_point(|it| *it <= index));
+        let operation = &report.operations[index];
+        let number = violation.evidence.partition_point(|it| *it <= index);
         let ended =
             operation.ended.map(|end| format!(" to {:.3}", end.as_secs_f64())).unwrap_or_default();
         let _ = writeln!(

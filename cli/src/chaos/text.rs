@@ -96,8 +96,8 @@ fn story(report: &ScenarioReport, violation: &Violation) -> String {
         };
         let took =
             operation.ended.map(|end| format!(" after {} ms", (end - operation.began).as_millis()));
-        let (node, response) =
-            (&report.nodes[operation.node], truncate(&escape_line(&operation.response), 60));
+        let node = &report.nodes[operation.node];
+        let response = truncate(&escape_line(&operation.response), 60);
         let what = truncate(&escape_line(&line.text), LINE_CHARACTERS_MAX);
         let _ = writeln!(
             text,

@@ -48,7 +48,8 @@ impl<'a> Timeline<'a> {
     }
 
     pub(super) fn svg(&self) -> String {
-        let (width, height) = (self.x(self.to) + 12.0, TOP_PX + self.report.nodes.len() * LANE_PX);
+        let width = self.x(self.to) + 12.0;
+        let height = TOP_PX + self.report.nodes.len() * LANE_PX;
         let size = if self.evidence.is_empty() { format!("{width:.0}") } else { "100%".to_owned() };
         let mut svg = format!(
             "<svg role=\"img\" aria-label=\"Requests and faults over time\" width=\"{size}\" \
@@ -61,11 +62,9 @@ impl<'a> Timeline<'a> {
             .filter(|it| it.began < self.to && it.ended.is_none_or(|end| end > self.from))
         {
             let x = self.x(fault.began);
-            let (width, title, name) = (
-                (self.x(fault.ended.unwrap_or(self.to)) - x).max(2.0),
-                &fault.text.english,
-                fault.kind.name(),
-            );
+            let width = (self.x(fault.ended.unwrap_or(self.to)) - x).max(2.0);
+            let title = &fault.text.english;
+            let name = fault.kind.name();
             for y in fault.nodes.iter().map(|node| TOP_PX + node * LANE_PX + 2) {
                 let _ = writeln!(
                     svg,
@@ -84,7 +83,8 @@ impl<'a> Timeline<'a> {
             .skip_while(|it| *it < self.from)
             .take_while(|it| *it <= self.to)
         {
-            let (x, seconds) = (self.x(time), time.as_millis() as f64 / 1000.0);
+            let x = self.x(time);
+            let seconds = time.as_millis() as f64 / 1000.0;
             let _ = writeln!(
                 svg,
                 "<line x1=\"{x:.1}\" x2=\"{x:.1}\" y2=\"{height}\"/>\
@@ -117,7 +117,8 @@ impl<'a> Timeline<'a> {
         let is_shown = |it: &&Operation| it.began <= self.to && self.end_of(it) >= self.from;
         let mut svg = String::new();
         for operation in self.report.operations.iter().filter(is_shown) {
-            let ((x, width), ends) = (self.extent(operation), &mut ends[band(operation)]);
+            let (x, width) = self.extent(operation);
+            let ends = &mut ends[band(operation)];
             let earliest = (0..ROWS).min_by(|one, other| ends[*one].total_cmp(&ends[*other]));
             let row = (0..ROWS).find(|row| ends[*row] < x).or(earliest).unwrap_or_default();
             ends[row] = ends[row].max(x + width);
@@ -139,12 +140,13 @@ impl<'a> Timeline<'a> {
 
     /// Each request of the story is a bar with its number. Numbers that would hide each other move to the right.
     fn story(&self) -> String {
-        let (mut svg, mut taken) = (String::new(), vec![0.0_f64; 2 * self.report.nodes.len()]);
+        let mut svg = String::new();
+        let mut taken = vec![0.0_f64; 2 * self.report.nodes.len()];
         for (number, operation) in
             (1..).zip(self.evidence.iter().map(|index| &self.report.operations[*index]))
         {
-            let ((x, width), y) =
-                (self.extent(operation), top_of_band(operation) + ROWS * ROW_PX / 2);
+            let (x, width) = self.extent(operation);
+            let y = top_of_band(operation) + ROWS * ROW_PX / 2;
             let center = (x - 10.0).max(taken[band(operation)]);
             taken[band(operation)] = center + 21.0;
             let _ = writeln!(
@@ -171,7 +173,8 @@ fn top_of_band(operation: &Operation) -> usize {
 fn title(operation: &Operation) -> String {
     let ended =
         operation.ended.map(|end| format!(" to {:.3}", end.as_secs_f64())).unwrap_or_default();
-    let (began, what) = (operation.began.as_secs_f64(), operation.describe());
+    let began = operation.began.as_secs_f64();
+    let what = operation.describe();
     format!(
         "<title>{}</title>",
         escape(&format!("{began:.3}{ended} s, {what} [{}]", operation.response))

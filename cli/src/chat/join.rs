@@ -48,8 +48,8 @@ pub(super) async fn run(options: &JoinOptions) -> CommandResult {
     let name = options.name.clone().or(login).or_else(system_user);
     let name = name.unwrap_or_else(|| format!("guest_{}", std::process::id()));
     let mut chat = Chat::join(&cluster, &name, &options.room).await?;
-    let (is_interactive, mut input) =
-        (stdin().is_terminal() && stdout().is_terminal(), read_input());
+    let is_interactive = stdin().is_terminal() && stdout().is_terminal();
+    let mut input = read_input();
     loop {
         tokio::select! {
             line = chat.next() => print_line(options, &line?),
@@ -103,7 +103,8 @@ fn print_line(options: &JoinOptions, line: &ChatLine) {
     }
     // Each line of a message is escaped, so that none can pass for the message of somebody else.
     let lines: Vec<String> = content.split('\n').map(escape_line).collect();
-    let (user, content) = (escape_line(user), lines.join("\n    "));
+    let user = escape_line(user);
+    let content = lines.join("\n    ");
     match kind.as_str() {
         "edit" => println!("* {user} edited: {content}"),
         "delete" => println!("* {user} deleted a message"),

@@ -129,7 +129,9 @@ pub(crate) fn page_of_model(name: &str, history: History, model: Consistency) ->
 
 /// The page for one key of such a history, if that violates a model.
 pub(crate) fn page_of_key(name: &str, whole: &History, key: &str) -> Option<String> {
-    let (mut history, mut lines, mut open) = (History::default(), Vec::new(), BTreeSet::new());
+    let mut history = History::default();
+    let mut lines = Vec::new();
+    let mut open = BTreeSet::new();
     for (line, event) in (1..).zip(whole.events()) {
         let is_of_key = match &event.kind {
             EventKind::Invoke { key: own, .. } => {

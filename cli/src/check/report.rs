@@ -51,8 +51,8 @@ pub(super) fn verdict(recorded: &RecordedHistory, results: &ConsistencyReport) -
             format!("may or may not be linearizable: {}", describe_reason(recorded, reason))
         }
     };
-    let (operations, keys) =
-        (count_noun(operations.len(), "operation"), count_noun(keys.len(), "key"));
+    let operations = count_noun(operations.len(), "operation");
+    let keys = count_noun(keys.len(), "key");
     format!("{} {is} ({operations} on {keys}).", recorded.name)
 }
 

@@ -26,7 +26,8 @@ pub(crate) struct AnnounceOptions {
 }
 
 pub(super) fn run(options: &AnnounceOptions) -> CommandResult {
-    let (info_hash, port) = (parse_id(&options.hash)?, Some(options.port));
+    let info_hash = parse_id(&options.hash)?;
+    let port = Some(options.port);
     let (host, ..) = start_node(any_port(&options.join), &options.join, true)?;
     let response = host.request(Request::Announce { info_hash, port }, LOOKUP_TIMEOUT);
     let Outcome::Stored { copies, .. } = parse_outcome(response)? else {

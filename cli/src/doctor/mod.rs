@@ -107,7 +107,8 @@ async fn check_until_stable(cluster: &Cluster) -> (Vec<NodeReport>, Vec<Finding>
         let previous: Vec<&str> = findings.iter().map(|finding| finding.code).collect();
         let (new_reports, new_findings) = check_once(cluster).await;
         let is_stable = new_findings.iter().map(|finding| finding.code).eq(previous);
-        (reports, findings) = (new_reports, new_findings);
+        reports = new_reports;
+        findings = new_findings;
         if is_stable {
             break;
         }

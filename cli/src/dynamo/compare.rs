@@ -106,7 +106,8 @@ async fn partition(
     has_leader: bool,
     duration: Duration,
 ) -> CommandResult<SystemResult> {
-    let (cluster, [smaller, larger]) = (nodes.cluster(), nodes.sides());
+    let cluster = nodes.cluster();
+    let [smaller, larger] = nodes.sides();
     nodes.cut(true);
     let end = Instant::now() + duration;
     let (one, other) = tokio::join!(
@@ -174,7 +175,8 @@ fn is_in_place<Hash: Eq>(partitions: &[Vec<usize>], hashes: &[Vec<Option<Hash>>]
 
 /// Reads a key after the cut; nothing if it does not exist. A request that fails says neither, and is repeated.
 async fn read(cluster: &Cluster, address: &str, key: &str) -> CommandResult<Option<Value>> {
-    let (path, started) = (format!("/key/{key}"), Instant::now());
+    let path = format!("/key/{key}");
+    let started = Instant::now();
     while started.elapsed() < MERGE_TIMEOUT {
         match cluster.send_to(address, &Request::get(&path), RESPONSE_TIMEOUT).await {
             Ok(reply) if reply.status == 200 => return Ok(Some(reply.body)),
@@ -221,7 +223,8 @@ async fn use_side(
 }
 
 async fn put(cluster: &Cluster, address: &str, key: &str, value: &str) -> bool {
-    let (path, body) = (format!("/key/{key}"), json!({ "value": value }).to_string());
+    let path = format!("/key/{key}");
+    let body = json!({ "value": value }).to_string();
     let request = Request { method: "PUT", path: &path, body: &body };
     let reply = cluster.send_to(address, &request, RESPONSE_TIMEOUT).await;
     reply.is_ok_and(|reply| reply.status == 200)
@@ -331,7 +334,8 @@ mod tests {
         let partitions = [vec![0, 1], vec![1, 2]];
         let has_ended =
             |hashes: [[Option<&str>; 2]; 3]| is_in_place(&partitions, &hashes.map(Vec::from));
-        let (a, b) = (Some("a"), Some("b"));
+        let a = Some("a");
+        let b = Some("b");
         assert!(has_ended([[a, None], [a, b], [None, b]]));
         assert!(!has_ended([[a, None], [b, b], [None, b]]), "the replicas differ");
         assert!(!has_ended([[a, b], [a, None], [None, None]]), "only another node has the keys");

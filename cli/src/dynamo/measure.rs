@@ -114,7 +114,8 @@ async fn measure_all(options: &MeasureOptions, folder: &Path) -> CommandResult<V
         write_while_away(&mut nodes, options.writes).await?;
         show("while it is repaired");
         let repair = repair::measure(&mut nodes).await?;
-        let ([writes, reads], [slow_writes, slow_reads]) = (speeds, slow_speeds);
+        let [writes, reads] = speeds;
+        let [slow_writes, slow_reads] = slow_speeds;
         results.push(SystemResult {
             speeds: [writes, reads, slow_writes, slow_reads, before],
             repair,
@@ -147,7 +148,9 @@ async fn load(
     for client in 0..CLIENTS {
         let addresses = cluster.addresses();
         let address = addresses[client % addresses.len()].clone();
-        let (cluster, load, next) = (cluster.clone(), load.clone(), Arc::clone(next));
+        let cluster = cluster.clone();
+        let load = load.clone();
+        let next = Arc::clone(next);
         clients.spawn(async move {
             while let Some(sent_at) = load.next_request() {
                 let key = next.fetch_add(1, Ordering::Relaxed);
@@ -170,7 +173,9 @@ async fn load(
 async fn write_while_away(nodes: &mut OwnNodes, writes: u32) -> CommandResult<()> {
     nodes.kill(AWAY);
     let others = Cluster::new((0..AWAY).map(|node| nodes.address(node)).collect());
-    let (mut sent, mut missing, mut last_success) = (0, writes, Instant::now());
+    let mut sent = 0;
+    let mut missing = writes;
+    let mut last_success = Instant::now();
     // Writes fail for a moment if the node was the leader, or if they were forwarded to it.
     while missing > 0 {
         let next = Arc::new(AtomicU32::new(sent));

@@ -139,7 +139,8 @@ async fn poll<T>(
 
 /// The response of a node, if its status is 200.
 pub(super) async fn get(nodes: &OwnNodes, node: u16, path: &str) -> Option<Value> {
-    let (cluster, address) = (nodes.cluster(), nodes.address(node));
+    let cluster = nodes.cluster();
+    let address = nodes.address(node);
     let reply = cluster.send_to(&address, &Request::get(path), RESPONSE_TIMEOUT).await.ok()?;
     (reply.status == 200).then_some(reply.body)
 }

@@ -126,7 +126,8 @@ fn describe_movement(movement: &RingMovement) -> String {
         who.extend(names.iter().map(|name| format!("{} {verb}", escape_line(name))));
     }
     let arrived = (100 * movement.copied).checked_div(movement.needed).unwrap_or(100);
-    let (who, moved) = (who.join(", "), moved_percent(movement.new_replicas, &movement.partitions));
+    let who = who.join(", ");
+    let moved = moved_percent(movement.new_replicas, &movement.partitions);
     format!("{who}: {moved} % of the data moves, and {arrived} % of that has arrived.")
 }
 

@@ -58,7 +58,8 @@ pub(super) async fn run(options: &ListOptions) -> CommandResult {
         // With --json, the items are printed as the node has sent them.
         items.extend(page["items"].as_array_mut().map(std::mem::take).unwrap_or_default());
         let page: PairPage = api::read(&page);
-        (after, last_key) = (next_page(&page), page.after);
+        after = next_page(&page);
+        last_key = page.after;
         has_more = after.is_some();
     }
     if options.cluster.json {

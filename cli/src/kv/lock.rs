@@ -173,6 +173,7 @@ async fn call_gateway(
     body: &impl api::Serialize,
     wait: Duration,
 ) -> CommandResult<Value> {
-    let (path, body) = (format!("/v3/{method}"), api::to_json(body));
+    let path = format!("/v3/{method}");
+    let body = api::to_json(body);
     Ok(cluster.send_long_poll(&Request::post(&path, &body), wait).await?.error_for_status()?.body)
 }

@@ -73,8 +73,9 @@ fn image_name(text: &str) -> Result<String, String> {
 
 /// Writes the files, unless one of them exists.
 pub(crate) fn run(options: &ComposeOptions) -> CommandResult {
-    let (folder, language, port) =
-        (LearnerFolder::at(&options.file), options.language.get(), options.port);
+    let folder = LearnerFolder::at(&options.file);
+    let language = options.language.get();
+    let port = options.port;
     folder.refuse_project(language).map_err(command_error)?;
     let written = folder.write_compose_files(Cluster {
         system: &System { port, ..choose_system(options, &folder)? },

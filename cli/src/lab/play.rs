@@ -98,7 +98,8 @@ pub(super) fn serve_run(
     let language = setup.options.language;
     let command = move |options: &Options, seed| adapt(&command(options, seed));
     let runs = Runs::of_responders(move || {
-        let (mut runner, watched) = (Runner::new(setup.programs.clone()), watched.clone());
+        let mut runner = Runner::new(setup.programs.clone());
+        let watched = watched.clone();
         let run = move |options: &Options, seed| match &watched {
             Some(Watched(report)) => Ok(report(options.language)),
             None => runner.run(options, seed).map(Arc::new).map_err(|error| error.message),
@@ -115,7 +116,8 @@ pub(super) fn serve_run(
         options.port,
         !options.no_open,
         |port| {
-            let (hash, chosen) = (address_hash(&scenario), language.choose(["", "&lang=fr"]));
+            let hash = address_hash(&scenario);
+            let chosen = language.choose(["", "&lang=fr"]);
             let page = format!("http://127.0.0.1:{port}/?lab#{hash}{chosen}");
             let text = translate!(
                 language,

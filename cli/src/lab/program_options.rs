@@ -59,7 +59,9 @@ pub(crate) fn choose_time(programs: &[Program], wish: TimeWish) -> bool {
 
 /// Splits a command into words at spaces that are not in quotes. No shell is involved, so nothing is expanded.
 pub(super) fn split_words(command: &str) -> Result<Vec<OsString>, String> {
-    let (mut words, mut word, mut open_quote) = (Vec::new(), None::<String>, None);
+    let mut words = Vec::new();
+    let mut word = None::<String>;
+    let mut open_quote = None;
     for character in command.chars() {
         match open_quote {
             Some(quote) if character == quote => open_quote = None,

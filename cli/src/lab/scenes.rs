@@ -72,7 +72,8 @@ pub(crate) struct ScenesOptions {
 pub(super) fn run(options: &ScenesOptions) -> CommandResult {
     let suite = Suite::named(&options.suite).expect("clap accepts only the names of suites");
     let scenes = suite.select(&options.scene).map_err(|name| {
-        let (name, suite) = (escape_line(name), suite.name);
+        let name = escape_line(name);
+        let suite = suite.name;
         CommandError::usage(format!(
             "No scene is called `{name}`. See `archipel lab scenes {suite} --list`."
         ))

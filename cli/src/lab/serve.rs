@@ -304,7 +304,10 @@ fn listen_address(options: &ServeOptions, own: Option<&Peer>) -> CommandResult<I
             translate!(language, "With a node at {host}", "Avec un nœud sur {host}")
         })
     });
-    if let Some(cause) = cause.filter(|_| !options.trust_network && options.secret.is_none()) {
+    if let Some(cause) = cause
+        && !options.trust_network
+        && options.secret.is_none()
+    {
         return Err(CommandError::usage(translate!(
             language,
             "{cause}, everybody on the network could send any message to the program. \

@@ -77,8 +77,8 @@ impl Summary<'_> {
     pub(super) fn to_text(&self) -> String {
         let Outcome { report, runs, .. } = self.outcome;
         let time = if report.options.is_real_time { "real" } else { "virtual" };
-        let (workload, nodes) =
-            (report.options.workload.name(), plural(report.options.node_count, "node"));
+        let workload = report.options.workload.name();
+        let nodes = plural(report.options.node_count, "node");
         let [replies, errors, timeouts] = count_requests(report);
         let mut lines = vec![format!(
             "{workload} on {nodes} in {time} time, seed {}: {} ({replies} ok, {}, {}), {}",

@@ -170,7 +170,8 @@ fn address(options: &ScenarioOptions) -> CommandResult<String> {
     let mut scenario = options.scenario()?;
     if !options.has("seed") {
         // Without a seed, the reader causes all faults.
-        (scenario.seed, scenario.is_fault_free) = (7, true);
+        scenario.seed = 7;
+        scenario.is_fault_free = true;
         scenario
             .check_action_targets()
             .map_err(|error| CommandError::usage(format!("{error}.")))?;

@@ -66,7 +66,8 @@ pub(super) async fn run(options: &DeadOptions) -> CommandResult {
 
 /// All dead tasks, as raw JSON from the server.
 async fn list_dead(cluster: &Cluster, queue: &str) -> CommandResult<Vec<Box<RawValue>>> {
-    let (mut tasks, mut after) = (Vec::new(), String::new());
+    let mut tasks = Vec::new();
+    let mut after = String::new();
     loop {
         let path = format!("/dead?queue={}{after}", encode(queue));
         let (reply, text) = cluster.send_raw(&Request::get(&path)).await?;

@@ -60,7 +60,8 @@ pub(super) async fn run(options: &PeekOptions) -> CommandResult {
         }
     };
     let (reply, text) = options.cluster.cluster()?.send_raw(&Request::get(&path)).await?;
-    let (task, text) = (reply.error_for_status()?.body, String::from_utf8_lossy(&text));
+    let task = reply.error_for_status()?.body;
+    let text = String::from_utf8_lossy(&text);
     if options.cluster.json {
         print_raw_json(&text);
     } else {

@@ -143,7 +143,8 @@ async fn put_lines(options: &PutOptions, cluster: &Cluster) -> CommandResult {
     if let Some(warning) = document_warning(&texts) {
         eprintln!("archipel: {warning}");
     }
-    let (mut added, progress) = (AddedTasks::default(), Progress::new(options.cluster.json));
+    let mut added = AddedTasks::default();
+    let progress = Progress::new(options.cluster.json);
     let with_progress = |count: u64, line: u64, error: CommandError| {
         let message = format!(
             "{} This was line {line}. Tasks added before it: {count}. Continue with `tail -n +{line}`.",
@@ -247,7 +248,8 @@ impl AddedTasks {
 
     /// Tells in one line which tasks are new. Other producers may have put tasks in between.
     fn summary(&self, queue: &str) -> String {
-        let (count, last) = (self.lines - self.duplicates, &self.last);
+        let count = self.lines - self.duplicates;
+        let last = &self.last;
         let new = match &self.first {
             None => "No new task was added".to_owned(),
             Some(first) if count == 1 => format!("Task {first} is in the queue {queue}"),

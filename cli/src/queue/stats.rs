@@ -64,7 +64,8 @@ fn longest_wait(queues: &[QueueState]) -> Option<String> {
 
 /// The statistics of all queues.
 async fn queues(cluster: &Cluster) -> CommandResult<Vec<Value>> {
-    let (mut queues, mut after) = (Vec::new(), String::new());
+    let mut queues = Vec::new();
+    let mut after = String::new();
     loop {
         let page =
             cluster.send(&Request::get(&format!("/queues{after}"))).await?.error_for_status()?.body;

@@ -57,8 +57,8 @@ pub(crate) fn run(options: &ReplayOptions) -> CommandResult {
     let path = options.file.display();
     let recording = LastInputs::<Raft>::read(&options.file)
         .map_err(|error| CommandError::usage(format!("{path} cannot be replayed: {error}.")))?;
-    let (first, last) =
-        (recording.inputs_before + 1, recording.inputs_before + recording.inputs.len() as u64);
+    let first = recording.inputs_before + 1;
+    let last = recording.inputs_before + recording.inputs.len() as u64;
     if let Some(from) = options.from.filter(|from| *from > last) {
         return Err(CommandError::usage(format!(
             "{path} has no input {from}: it has inputs {first} to {last}."

@@ -9,7 +9,8 @@ pub(super) fn print(player: &Player, steps: &[Step]) {
     println!("{}", header(player, steps));
     for step in steps {
         let microseconds = step.now.0 / 1_000;
-        let (whole, fraction) = (microseconds / 1_000, microseconds % 1_000);
+        let whole = microseconds / 1_000;
+        let fraction = microseconds % 1_000;
         println!("{:>8} {whole:>10}.{fraction:03}  {}", step.number, step.input);
         for effect in &step.effects {
             println!("{:25}{effect}", "");
@@ -34,7 +35,8 @@ fn header(player: &Player, steps: &[Step]) -> String {
 
 /// Summarises the result in a sentence or two.
 fn verdict(player: &Player) -> String {
-    let (number, recorded) = (player.number, one_line(&player.recorded));
+    let number = player.number;
+    let recorded = one_line(&player.recorded);
     let Some(broken) = player.broken() else {
         return format!(
             "The inputs violated no invariant. The recorded violation is: {recorded}. Either the node did not cause \

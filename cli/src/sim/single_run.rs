@@ -54,7 +54,8 @@ fn run(options: &SimOptions, scenario: Scenario) -> CommandResult {
         FinishedRun { scenario, outcome }
     };
     let kind = finished.outcome.bug.as_ref().map(|found| found.kind);
-    let (hash, exercised) = (finished.outcome.hash, finished.outcome.all_counters());
+    let hash = finished.outcome.hash;
+    let exercised = finished.outcome.all_counters();
     if options.json {
         let reported = match kind {
             Some(_) => Some(ReportedFailure::create(options, finished.clone())?),

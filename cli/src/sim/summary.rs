@@ -128,7 +128,8 @@ pub(super) fn speed(totals: &SearchTotals) -> String {
     let elapsed_ms = totals.elapsed.as_millis().max(1);
     let per_second = |thousandths: u64| {
         let tenths = u128::from(thousandths) * 10 / elapsed_ms;
-        let (whole, tenth) = (u64::try_from(tenths / 10).unwrap_or(u64::MAX), tenths % 10);
+        let whole = u64::try_from(tenths / 10).unwrap_or(u64::MAX);
+        let tenth = tenths % 10;
         if whole < 10 { format!("{whole}.{tenth}") } else { grouped(whole) }
     };
     format!(

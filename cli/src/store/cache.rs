@@ -48,7 +48,8 @@ pub(crate) struct CacheOptions {
 /// Runs the measurement.
 pub(super) async fn run(options: &CacheOptions) -> CommandResult {
     let cluster = options.cluster.cluster()?;
-    let (pair, probe) = (NodePair::find(&cluster).await?, StalenessProbe::new());
+    let pair = NodePair::find(&cluster).await?;
+    let probe = StalenessProbe::new();
     let address = options.redis.clone().unwrap_or_else(|| {
         let (host, port) = pair.follower.address.rsplit_once(':').unwrap_or(("127.0.0.1", "3001"));
         let port = store_system().native_port_for(port.parse().unwrap_or(3001));
@@ -65,7 +66,8 @@ pub(super) async fn run(options: &CacheOptions) -> CommandResult {
         ended = probe.write_continuously(&cluster, &pair.leader) => Err(ended.expect_err("it loops")),
     };
     probe.remove(&cluster).await;
-    let (statistics, counts) = (statistics?, store.cache_counts().await);
+    let statistics = statistics?;
+    let counts = store.cache_counts().await;
     let quantile = |part| statistics.quantile(part);
     if options.cluster.json {
         print_json(&json!({

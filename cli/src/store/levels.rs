@@ -95,7 +95,8 @@ pub(super) async fn run(options: &LevelsOptions) -> CommandResult {
 }
 
 async fn compare(options: &LevelsOptions, cluster: &Cluster) -> CommandResult {
-    let (pair, probe) = (NodePair::find(cluster).await?, StalenessProbe::new());
+    let pair = NodePair::find(cluster).await?;
+    let probe = StalenessProbe::new();
     let progress = Progress::new(options.cluster.json);
     let duration = options.duration;
     let result = async {
@@ -129,7 +130,8 @@ async fn compare(options: &LevelsOptions, cluster: &Cluster) -> CommandResult {
         }));
         return Ok(Exit::Success);
     }
-    let (leader, reader) = (&pair.leader.name, &pair.follower.name);
+    let leader = &pair.leader.name;
+    let reader = &pair.follower.name;
     println!("Written at {leader}, read at {reader}.\n");
     let mut table = Table::new(&["", "level", "p50", "p99", "stale reads", "max staleness"]);
     results.iter().for_each(|result| table.add_row(result.cells()));
@@ -160,7 +162,8 @@ async fn measure_replication_delay(
     let path = format!("/key/{}", encode(&probe.key));
     exchange(&mut reader, (cluster, &pair.follower), &Request::get(&path), "").await?;
     probe.write(&mut writer, (cluster, &pair.leader)).await?;
-    let (written, path) = (Instant::now(), format!("{path}?consistency=eventual"));
+    let written = Instant::now();
+    let path = format!("{path}?consistency=eventual");
     let mut replication_delay = Duration::ZERO;
     loop {
         let sent_at = Instant::now();

@@ -52,7 +52,8 @@ pub(super) struct ReadStatistics {
 impl NodePair {
     /// Finds them in a cluster that runs the Redis-compatible store.
     pub(super) async fn find(cluster: &Cluster) -> CommandResult<Self> {
-        let (mut leader, mut follower) = (None, None);
+        let mut leader = None;
+        let mut follower = None;
         for address in cluster.addresses() {
             let status = status::request_status(cluster, address).await;
             if status.is_null() {
@@ -103,7 +104,8 @@ pub(super) async fn exchange(
     request: &Request<'_>,
     headers: &str,
 ) -> CommandResult<Response> {
-    let (mut bytes, mut response) = (Vec::new(), Response::default());
+    let mut bytes = Vec::new();
+    let mut response = Response::default();
     request.write(&(headers.to_owned() + cluster.connect_options().headers()), &mut bytes);
     let result = connection.exchange(&bytes, &mut response).await;
     let reason = match result {
@@ -158,12 +160,14 @@ impl StalenessProbe {
         mut request: impl AsyncFnMut() -> CommandResult<Value>,
     ) -> CommandResult<ReadStatistics> {
         let load = ClosedLoop::start(Duration::ZERO, duration);
-        let (mut stale, mut age_max) = (0, Duration::ZERO);
+        let mut stale = 0;
+        let mut age_max = Duration::ZERO;
         while let Some(sent_at) = load.next_request() {
             let number = request().await?;
             load.record(sent_at, true);
             if let Some(age) = self.age(&number, sent_at) {
-                (stale, age_max) = (stale + 1, age_max.max(age));
+                stale += 1;
+                age_max = age_max.max(age);
             }
             // The writer runs on the same thread, and needs its turn.
             tokio::task::yield_now().await;

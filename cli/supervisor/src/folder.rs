@@ -114,7 +114,8 @@ impl ClusterFolder {
         let system = options.system.unwrap_or_default();
         let port = options.port.unwrap_or(3001);
         let ports = ClusterPorts::new(system, port, options.peer_port, options.native_port);
-        let (initialized, joining) = (Vec::new(), Vec::new());
+        let initialized = Vec::new();
+        let joining = Vec::new();
         let replicas = options.replicas;
         Ok(Self { path, token, system, nodes, replicas, ports, initialized, joining, lock })
     }
@@ -148,7 +149,8 @@ impl ClusterFolder {
         };
         // Earlier versions had no choice of these ports.
         let optional = |name: &str| table.contains_key(name).then(|| number(name)).transpose();
-        let (peer_port, native_port) = (optional("peer-port")?, optional("native-port")?);
+        let peer_port = optional("peer-port")?;
+        let native_port = optional("native-port")?;
         let replicas = optional("replicas")?.map(u8::try_from).transpose();
         Ok(Self {
             path: path.to_owned(),
@@ -439,12 +441,15 @@ mod tests {
         options.native_port = Some(5003);
         let message = ClusterFolder::open(&options).unwrap_err().message;
         assert!(message.contains("Port 5003 would be both for"), "{message}");
-        (options.peer_port, options.native_port) = (Some(5011), Some(5021));
+        options.peer_port = Some(5011);
+        options.native_port = Some(5021);
         let ports = ClusterPorts { client: 5001, peer: 5011, native: Some(5021) };
         let first = ClusterFolder::open(&options).unwrap();
         first.save().unwrap();
         drop(first);
-        (options.port, options.peer_port, options.native_port) = (None, None, None);
+        options.port = None;
+        options.peer_port = None;
+        options.native_port = None;
         assert_eq!(ClusterFolder::open(&options).unwrap().ports(), ports);
         options.peer_port = Some(6001);
         let message = ClusterFolder::open(&options).unwrap_err().message;

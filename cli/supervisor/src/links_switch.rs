@@ -58,7 +58,8 @@ impl Supervisor {
         let leader = self.leader.as_ref().map(|(name, _)| name.clone());
         let mut left: Vec<usize> = (0..self.processes.len()).collect();
         left.sort_by_key(|node| Some(&self.processes[*node].name) == leader.as_ref());
-        let (left, action_requests) = (left.into(), vec![request]);
+        let left = left.into();
+        let action_requests = vec![request];
         self.links_switch = Some(LinksSwitch { left, restarting: None, leader, action_requests });
     }
 

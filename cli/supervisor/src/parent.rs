@@ -51,7 +51,9 @@ fn wait_for_notice(parent: u32) {
 
     let process = getppid().and_then(|id| pidfd_open(id, PidfdFlags::empty()).ok());
     // If the parent has ended in between, this is another process.
-    if let Some(process) = process.filter(|_| parent_id() == parent) {
+    if let Some(process) = process
+        && parent_id() == parent
+    {
         let _ = retry_on_intr(|| poll(&mut [PollFd::new(&process, PollFlags::IN)], None));
     }
 }

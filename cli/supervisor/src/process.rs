@@ -117,8 +117,9 @@ impl Process {
 
     /// Makes a held process due to start at once.
     pub(crate) fn release(&mut self) {
-        (self.is_held, self.restart_delay, self.restart_at) =
-            (false, RESTART_DELAY_MIN, Instant::now());
+        self.is_held = false;
+        self.restart_delay = RESTART_DELAY_MIN;
+        self.restart_at = Instant::now();
     }
 
     /// Pauses or continues the process.

@@ -242,7 +242,8 @@ impl Supervisor {
         let addresses: Vec<String> = peers.clone().map(|peer| self.address(peer)).collect();
         let peer_args: Vec<String> = peers
             .map(|peer| {
-                let (name, port) = (&self.processes[peer].name, self.ports(peer).peer);
+                let name = &self.processes[peer].name;
+                let port = self.ports(peer).peer;
                 format!("{name}={}/{port}", self.address(peer))
             })
             .collect();

@@ -227,7 +227,8 @@ fn cells(row: &NodeRow) -> Vec<String> {
     let process = row.process_id.map_or_else(dash, |id| id.to_string());
     let Some(health) = row.running() else {
         let role = row.state();
-        let (name, address) = (row.name.clone(), row.address.clone());
+        let name = row.name.clone();
+        let address = row.address.clone();
         return vec![name, role.to_owned(), dash(), dash(), dash(), address, process];
     };
     vec![

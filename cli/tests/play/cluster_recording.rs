@@ -62,7 +62,8 @@ fn find_election(browser: &mut Browser, killed: &str, elected: &str) {
     let panel = text_of(browser, "#recording");
     let elected_text = format!("A majority has voted for node {elected}. It becomes the leader");
     let silent_text = format!("No message from node {killed} arrives after this one");
-    let (elected_at, silent_at) = (panel.find(&elected_text), panel.find(&silent_text));
+    let elected_at = panel.find(&elected_text);
+    let silent_at = panel.find(&silent_text);
     // The latest event comes first.
     assert!(elected_at.is_some() && elected_at < silent_at, "{panel}");
     browser.evaluate(&format!(
@@ -130,7 +131,8 @@ fn a_second_viewer_ends_the_replay_of_the_first() {
             "fetch('replay/run/{viewer}', {{ method: 'POST', body: '{request}' }}).then(it => it.json())"
         ))
     };
-    let (opening, step) = (r#"{"ask":"recording"}"#, r#"{"ask":"moment","step":0}"#);
+    let opening = r#"{"ask":"recording"}"#;
+    let step = r#"{"ask":"moment","step":0}"#;
     assert!(ask("a", opening)["about"]["recording"]["members"][2]["reach"]["inputs"].is_u64());
     assert_eq!(ask("a", step)["step"], 0);
     assert_eq!(ask("b", opening)["about"]["nodes"], 3);
@@ -143,7 +145,8 @@ fn a_second_viewer_ends_the_replay_of_the_first() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn with_tls_and_users_only_root_opens_the_recordings_of_all_nodes() {
-    let (folder, port) = (Folder::new("tls"), free_ports(3));
+    let folder = Folder::new("tls");
+    let port = free_ports(3);
     let mut command = archipel();
     command.args(["up", "--system=queue", "--tls", "--port", &port.to_string(), "--dir"]);
     command.arg(folder.join("data")).args(["--", "--users", &write_users_file(&folder)]);

@@ -42,7 +42,8 @@ impl Driver for Browser {
     }
 
     fn press_control(&mut self, letter: char) {
-        let (ctrl, shift) = (2, 8);
+        let ctrl = 2;
+        let shift = 8;
         let modifiers = if letter.is_uppercase() { ctrl | shift } else { ctrl };
         let code = u32::from(letter.to_ascii_uppercase());
         let event = json!({

@@ -319,7 +319,8 @@ fn the_run_that_answers_a_prediction_plays_in_view_and_can_be_played_again() {
         "(() => { const form = document.querySelector('.exercise form'); form.scrollIntoView();
          [...form.elements.answer].find((it) => it.value === form.dataset.right).click(); form.requestSubmit(); })()",
     );
-    let (slider, button) = (inside("#time"), inside("#play"));
+    let slider = inside("#time");
+    let button = inside("#play");
     browser.wait_for(&format!(
         "{is_in_view} && {slider} && {slider}.value === {slider}.max && {button}.textContent === 'Play'"
     ));

@@ -33,7 +33,8 @@ pub(super) struct Firefox {
 impl Firefox {
     pub(super) fn start() -> Self {
         require_program("firefox-esr");
-        let (profile, mut firefox) = (Folder::new("firefox"), command("firefox-esr"));
+        let profile = Folder::new("firefox");
+        let mut firefox = command("firefox-esr");
         fs::write(profile.join("user.js"), PREFERENCES).unwrap();
         firefox
             .args(["--headless", "--no-remote", "--marionette", "--profile"])

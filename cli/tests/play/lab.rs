@@ -16,7 +16,8 @@ fn watch(program: &Path, options: &str) -> (PlayServer, Browser) {
         .into_iter()
         .chain(options.split(' '))
         .collect();
-    let (server, mut browser) = (PlayServer::run(&args, "The run is at "), Browser::start());
+    let server = PlayServer::run(&args, "The run is at ");
+    let mut browser = Browser::start();
     browser.resize(1280, 900);
     open(&server, &mut browser, "&lang=en", &[]);
     (server, browser)
@@ -89,7 +90,8 @@ fn watch_failure(folder: &Folder, lab: &str, options: &[&str]) -> (PlayServer, B
     let args =
         [&["lab", "check", folder.path().to_str().unwrap(), "--play", "--lang", "en"], options]
             .concat();
-    let (server, mut browser) = (PlayServer::run(&args, "The run is at "), Browser::start());
+    let server = PlayServer::run(&args, "The run is at ");
+    let mut browser = Browser::start();
     browser.resize(1280, 800);
     open(&server, &mut browser, "&lang=en", &[]);
     (server, browser)

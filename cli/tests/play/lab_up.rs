@@ -22,8 +22,8 @@ pub(super) struct Controls {
 
 impl Controls {
     fn at(address: &str) -> Self {
-        let (host, token) =
-            (address.split('/').nth(2).unwrap(), address.split_once('-').unwrap().1);
+        let host = address.split('/').nth(2).unwrap();
+        let token = address.split_once('-').unwrap().1;
         Self { address: address.to_owned(), host: host.to_owned(), token: token.to_owned() }
     }
 

@@ -63,7 +63,8 @@ fn answers_are_graded_and_stay_in_the_browser() {
     let verdict = browser.evaluate(&answer(false));
     let misconception = format!("{form}.querySelector(':checked ~ template').content.textContent");
     let misconception = browser.evaluate(&misconception);
-    let (verdict, misconception) = (verdict.as_str().unwrap(), misconception.as_str().unwrap());
+    let verdict = verdict.as_str().unwrap();
+    let misconception = misconception.as_str().unwrap();
     assert!(
         misconception.len() > 20 && verdict.starts_with(&format!("Not quite. {misconception}"))
     );

@@ -43,7 +43,8 @@ fn download(browser: &mut Browser, button: &str, folder: &Folder) -> PathBuf {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn after_a_restart_the_old_tab_shows_the_program_and_the_new_address_saves_what_was_typed() {
-    let (mut learn, mut browser) = (Learn::start(|_| {}), Browser::start());
+    let mut learn = Learn::start(|_| {});
+    let mut browser = Browser::start();
     browser.resize(1280, 720);
     open_lab(&mut browser, &address(&learn, "queue-labs/echo"), Python);
     type_program(&mut browser, "# before");
@@ -71,7 +72,8 @@ fn after_a_restart_the_old_tab_shows_the_program_and_the_new_address_saves_what_
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn modules_are_downloaded_loaded_and_carried_over() {
-    let (learn, mut browser) = (Learn::start(|_| {}), Browser::start());
+    let learn = Learn::start(|_| {});
+    let mut browser = Browser::start();
     harness::run(learn.terminal().args(["lab", "new", "work-queue", "--python"])).success();
     fs::write(learn.path("work-queue/store.py"), "LIMIT = 1\n").unwrap();
     let solution = code(Lab::named("work-queue").unwrap(), Python, Version::Solution);
@@ -98,7 +100,8 @@ fn modules_are_downloaded_loaded_and_carried_over() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn two_sites_have_their_own_drafts_and_one_file_takes_all_work_to_another_computer() {
-    let (site, mut browser) = (Site::start(), Browser::start());
+    let site = Site::start();
+    let mut browser = Browser::start();
     symlink(site.folder.join("course"), site.folder.join("course2")).unwrap();
     let page = site.page(Lab::named("echo").unwrap());
     browser.open(&page);
@@ -142,7 +145,8 @@ fn two_sites_have_their_own_drafts_and_one_file_takes_all_work_to_another_comput
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn the_changed_program_of_a_lesson_is_there_after_a_reload() {
-    let (learn, mut browser) = (Learn::start(|_| {}), Browser::start());
+    let learn = Learn::start(|_| {});
+    let mut browser = Browser::start();
     // The programs of a page get their buttons in any order.
     let all_started = "!document.querySelector('.program:not(.started)')";
     let helpers =
@@ -164,12 +168,14 @@ fn the_changed_program_of_a_lesson_is_there_after_a_reload() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_deletion_and_an_overwrite_can_be_undone_and_download_needs_no_server() {
-    let (mut learn, mut browser) = (Learn::start(|_| {}), Browser::start());
+    let mut learn = Learn::start(|_| {});
+    let mut browser = Browser::start();
     let page = address(&learn, "queue-labs/echo");
     let lines = |name: &str| {
         (0..40).map(|number| format!("{name}_{number} = 0\n")).collect::<Vec<_>>().concat()
     };
-    let (first, rest) = (lines("first"), lines("rest"));
+    let first = lines("first");
+    let rest = lines("rest");
     open_lab(&mut browser, &page, Python);
     type_program(&mut browser, &format!("{first}{rest}"));
     // Comments and indentation are no deletions, which would displace the real one.

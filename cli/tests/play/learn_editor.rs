@@ -42,7 +42,8 @@ fn wait_for_todo(browser: &mut Browser, step: &str) {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn the_keys_indent_close_brackets_comment_out_and_leave_the_editor() {
-    let (learn, browser) = (Learn::start(|_| {}), &mut Browser::start());
+    let learn = Learn::start(|_| {});
+    let browser = &mut Browser::start();
     open_lab(browser, &address(&learn, "queue-labs/echo"), Python);
     type_program(browser, "");
     browser.evaluate("learner.area().focus()");
@@ -75,7 +76,8 @@ fn the_keys_indent_close_brackets_comment_out_and_leave_the_editor() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_session_opens_at_its_first_todo_and_goes_through_its_steps() {
-    let (learn, browser) = (Learn::start(|_| {}), &mut Browser::start());
+    let learn = Learn::start(|_| {});
+    let browser = &mut Browser::start();
     browser.resize(1440, 800);
     open_lab(browser, &address(&learn, "sessions/09").replace("/en/", "/fr/"), TypeScript);
     browser.evaluate("location.hash = 'exercise'");
@@ -101,7 +103,8 @@ fn a_session_opens_at_its_first_todo_and_goes_through_its_steps() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn session_10_continues_the_program_of_session_9_also_beside_a_full_starter() {
-    let (learn, browser) = (Learn::start(|_| {}), &mut Browser::start());
+    let learn = Learn::start(|_| {});
+    let browser = &mut Browser::start();
     harness::run(learn.terminal().args(["lab", "new", "raft-log", "--python"])).success();
     open_lab(browser, &address(&learn, "sessions/09"), Python);
     let own = "# TODO: (Session 9, step 1) is done.\n";
@@ -118,7 +121,8 @@ fn session_10_continues_the_program_of_session_9_also_beside_a_full_starter() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_solved_short_starter_links_to_the_next_session() {
-    let (learn, browser) = (Learn::start(|_| {}), &mut Browser::start());
+    let learn = Learn::start(|_| {});
+    let browser = &mut Browser::start();
     browser.resize(1280, 720);
     open_lab(browser, &address(&learn, "sessions/02"), Python);
     browser.evaluate("location.hash = 'exercise'");
@@ -136,7 +140,8 @@ fn a_solved_short_starter_links_to_the_next_session() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_session_shows_rules_code_and_story_together() {
-    let (learn, browser) = (Learn::start(|_| {}), &mut Browser::start());
+    let learn = Learn::start(|_| {});
+    let browser = &mut Browser::start();
     let is_seen = |selector: &str| format!("learner.sees({selector:?})");
     browser.resize(1366, 680);
     open_lab(browser, &address(&learn, "sessions/01"), Python);

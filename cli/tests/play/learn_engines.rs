@@ -110,7 +110,8 @@ fn next_result(site: &Site) -> Value {
 
 /// `open` shows an address in a browser, which runs until its result is dropped.
 fn assert_typescript_works<T>(open: impl FnOnce(&str, &Folder) -> T) {
-    let (site, profile) = (serve_editor(), Folder::new("profile"));
+    let site = serve_editor();
+    let profile = Folder::new("profile");
     let programs = SLIPS.map(|(line, _)| format!("{BEGINNING}\n{line}"));
     let with_modules = programs_with_modules();
     let folders = programs.iter().map(|program| json!({ "main.ts": program }));

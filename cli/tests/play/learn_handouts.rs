@@ -19,7 +19,8 @@ use crate::play::{
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn after_a_rehearsal_the_handout_has_the_whole_starter_and_no_answer() {
-    let (learn, mut browser) = (Learn::start(|_| {}), Browser::start());
+    let learn = Learn::start(|_| {});
+    let mut browser = Browser::start();
     let lab = Lab::named("raft-log").unwrap();
     open_lab(&mut browser, &address(&learn, "sessions/10"), CodeLanguage::TypeScript);
     type_program(&mut browser, "// Rehearsed.");
@@ -48,7 +49,8 @@ fn after_a_rehearsal_the_handout_has_the_whole_starter_and_no_answer() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn each_lesson_plan_fits_on_one_sheet() {
-    let (course, mut browser) = (Course::start(), Browser::start());
+    let course = Course::start();
+    let mut browser = Browser::start();
     for (session, language) in sessions().iter().flat_map(|it| Language::ALL.map(|own| (it, own))) {
         let page = format!("{}/sessions/{:02}-plan.html", language.tag(), session.number);
         course.open(&mut browser, &page);

@@ -91,7 +91,8 @@ fn has_tick(browser: &mut Browser, page: &str) -> Value {
 #[test]
 #[ignore = "needs Chromium and Node: `cargo xtask ci --only play` runs it"]
 fn a_lab_is_solved_in_each_language_with_the_folder_on_disk() {
-    let (learn, mut browser) = (Learn::start(add_node), Browser::start());
+    let learn = Learn::start(add_node);
+    let mut browser = Browser::start();
     let lab = Lab::named("echo").unwrap();
     browser.resize(1280, 720);
     for (code_language, file) in
@@ -101,7 +102,8 @@ fn a_lab_is_solved_in_each_language_with_the_folder_on_disk() {
         assert_eq!(browser.evaluate("location.hash"), "");
         assert!(!learn.path(file).exists(), "a link alone writes nothing");
         click(&mut browser, ".lab .run");
-        let (failed, rule) = (result(&mut browser), &lab.starter_failure.as_ref().unwrap().rule);
+        let failed = result(&mut browser);
+        let rule = &lab.starter_failure.as_ref().unwrap().rule;
         assert!(failed.contains(&format!("`{rule}`")), "{failed}");
         assert_eq!(
             fs::read_to_string(learn.path(file)).unwrap(),
@@ -126,9 +128,11 @@ fn a_lab_is_solved_in_each_language_with_the_folder_on_disk() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn the_page_and_another_editor_share_one_file() {
-    let (learn, mut browser) = (Learn::start(|_| {}), Browser::start());
+    let learn = Learn::start(|_| {});
+    let mut browser = Browser::start();
     harness::run(learn.terminal().args(["lab", "new", "pay-once", "--python"])).success();
-    let (page, file) = (address(&learn, "queue-labs/pay-once"), learn.path("pay-once/main.py"));
+    let page = address(&learn, "queue-labs/pay-once");
+    let file = learn.path("pay-once/main.py");
     let wait_for_file =
         |text: &str| wait_until(text, || fs::read_to_string(&file).unwrap() == text);
     open_lab(&mut browser, &page, CodeLanguage::Python);

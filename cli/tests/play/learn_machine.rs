@@ -107,7 +107,8 @@ fn serve(
     configure(command.args(["learn", "--no-open", "--port", &port.to_string()]));
     let process = Process::watch(&mut command);
     let line = process.wait_for_line(ANNOUNCEMENT).replace(ANNOUNCEMENT, "");
-    let (host, secret) = (line.split('/').next().unwrap(), line.split("#token=").nth(1).unwrap());
+    let host = line.split('/').next().unwrap();
+    let secret = line.split("#token=").nth(1).unwrap();
     (process, host.to_owned(), secret.trim().to_owned())
 }
 
@@ -126,14 +127,15 @@ pub(super) fn program(lab: &str, text: &str, version: &Value) -> Value {
 
 #[test]
 fn without_the_secret_of_this_start_the_book_can_only_be_read() {
-    let (learn, other) = (Learn::start(|_| {}), Learn::start(|_| {}));
+    let learn = Learn::start(|_| {});
+    let other = Learn::start(|_| {});
     assert!(
         learn.host.starts_with("127.0.0.1:") && learn.secret.len() == 64,
         "{}",
         learn.process.output()
     );
-    let (host, fields) =
-        (format!("Host: {}", learn.host), program("echo", "", &Value::Null).to_string());
+    let host = format!("Host: {}", learn.host);
+    let fields = program("echo", "", &Value::Null).to_string();
     let bearer = |secret: &str| format!("{host}\r\nAuthorization: Bearer {secret}");
     for headers in [host.clone(), bearer(""), bearer(&other.secret), bearer(&learn.secret[..63])] {
         for action in [
@@ -168,8 +170,8 @@ fn without_the_secret_of_this_start_the_book_can_only_be_read() {
 fn the_secret_is_not_enough_for_another_origin_another_host_or_a_link() {
     let learn = Learn::start(|_| {});
     let Learn { host, secret, .. } = &learn;
-    let (authorization, fields) =
-        (format!("Authorization: Bearer {secret}"), program("echo", "", &Value::Null));
+    let authorization = format!("Authorization: Bearer {secret}");
+    let fields = program("echo", "", &Value::Null);
     for (request_line, headers, status) in [
         (
             "POST /learn/write".to_owned(),
@@ -263,7 +265,8 @@ fn no_request_reaches_a_path_outside_the_folders_of_the_labs() {
 #[test]
 fn a_change_from_outside_is_never_overwritten() {
     let learn = Learn::start(|_| {});
-    let (file, none) = (learn.path("echo/main.py"), Value::Null);
+    let file = learn.path("echo/main.py");
+    let none = Value::Null;
     assert_eq!(
         (&learn.ask("read", &program("echo", "", &none))["text"], learn.written()),
         (&none, 0)
@@ -295,7 +298,8 @@ fn a_program_ends_when_its_session_is_stopped_or_the_server_is_killed() {
             json!(file)
         );
         let body = json!({ "id": id, "request": { "ask": "run", "language": "Python", "program": program } });
-        let (Learn { host, secret, .. }, body) = (learn, body.to_string());
+        let Learn { host, secret, .. } = learn;
+        let body = body.to_string();
         let mut stream = TcpStream::connect(host).unwrap();
         let head =
             format!("POST /learn/start HTTP/1.1\r\nHost: {host}\r\nAuthorization: Bearer {secret}");
@@ -374,7 +378,8 @@ fn the_short_and_the_full_starter_have_a_folder_each_whatever_their_texts_are() 
 
 #[test]
 fn modules_are_read_and_written_only_inside_the_folder_of_their_lab() {
-    let (learn, none) = (Learn::start(|_| {}), Value::Null);
+    let learn = Learn::start(|_| {});
+    let none = Value::Null;
     let mut fields = program("echo", "import store", &none);
     let modules = json!({ "l'horloge.py": "", "parts/log.py": "é", "data.json": "1" });
     fields["modules"] = modules.clone();

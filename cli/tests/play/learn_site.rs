@@ -83,7 +83,8 @@ fn folder_of(lab: &str) -> PathBuf {
 
 /// `ARCHIPEL_LABS=echo,bank` chooses some.
 fn check_every_lab(code_language: CodeLanguage) {
-    let (site, mut browser) = (Site::start(), Browser::start());
+    let site = Site::start();
+    let mut browser = Browser::start();
     let chosen = match env::var("ARCHIPEL_LABS") {
         Ok(names) => names.split(',').map(named).collect(),
         Err(_) => harness::sweep::sample(code_language.extension(), labs()),
@@ -157,7 +158,8 @@ const LOOPS: [&str; 5] = [
 #[test]
 #[ignore = "needs Chromium and the modules for browsers: `cargo xtask ci --only play` runs it"]
 fn on_the_site_correct_programs_of_other_shapes_pass() {
-    let (site, mut browser) = (Site::start(), Browser::start());
+    let site = Site::start();
+    let mut browser = Browser::start();
     let shapes = SHAPES.map(|(name, code_language, file)| {
         let program = fs::read_to_string(folder_of(name).join("alternatives").join(file)).unwrap();
         (name, code_language, program.replace("../../../library/", "./"))
@@ -205,7 +207,8 @@ const SLIPS: [(&str, CodeLanguage, &str, &str); 13] = [
 #[test]
 #[ignore = "needs Chromium, Node and the modules for browsers: `cargo xtask ci --only play` runs it"]
 fn on_the_site_a_wrong_solution_gets_the_story_of_the_terminal() {
-    let (site, mut browser) = (Site::start(), Browser::start());
+    let site = Site::start();
+    let mut browser = Browser::start();
     let slips = SLIPS.map(|(name, code_language, old, new)| {
         (
             named(name),
@@ -238,7 +241,8 @@ fn on_the_site_a_wrong_solution_gets_the_story_of_the_terminal() {
 #[test]
 #[ignore = "needs Chromium and the modules for browsers: `cargo xtask ci --only play` runs it"]
 fn on_the_site_a_program_can_be_stopped_and_reaches_nothing() {
-    let (site, mut browser) = (Site::start(), Browser::start());
+    let site = Site::start();
+    let mut browser = Browser::start();
     open_lab(&mut browser, &site.page(named("echo")), Python);
     assert!(!site.server.output().contains(".gz"), "only a check loads the modules");
     assert!(check(&mut browser, "\nwhile True: pass\n").contains("endless loop"));
@@ -277,8 +281,10 @@ fn on_the_site_a_program_can_be_stopped_and_reaches_nothing() {
 #[test]
 #[ignore = "needs Chromium and the modules for browsers: `cargo xtask ci --only play` runs it"]
 fn on_the_site_work_is_kept_carried_over_downloaded_and_loaded() {
-    let (site, mut browser) = (Site::start(), Browser::start());
-    let (lab, next) = (named("work-queue"), named("durable-queue"));
+    let site = Site::start();
+    let mut browser = Browser::start();
+    let lab = named("work-queue");
+    let next = named("durable-queue");
     // The first editor stored JavaScript, which imported `node.js`.
     let mine = format!("// My own é.\n{}", code(lab, TypeScript, Version::Solution));
     browser.open(&site.page(named("echo")));
@@ -369,7 +375,8 @@ const WITH_MODULES: [(CodeLanguage, [(&str, &str); 3]); 2] = [
 #[test]
 #[ignore = "needs Chromium and the modules for browsers: `cargo xtask ci --only play` runs it"]
 fn on_the_site_a_loaded_program_imports_its_modules() {
-    let (site, mut browser) = (Site::start(), Browser::start());
+    let site = Site::start();
+    let mut browser = Browser::start();
     for (code_language, files) in WITH_MODULES {
         let folder = site.folder.join(code_language.name());
         fs::create_dir_all(folder.join("parts")).unwrap();
@@ -389,7 +396,8 @@ fn on_the_site_a_loaded_program_imports_its_modules() {
 #[test]
 #[ignore = "needs Chromium and the modules for browsers: `cargo xtask ci --only play` runs it"]
 fn on_the_site_the_programs_of_the_lessons_print_what_their_pages_say() {
-    let (site, mut browser) = (Site::start(), Browser::start());
+    let site = Site::start();
+    let mut browser = Browser::start();
     let has_program = |name: &String| book::site_file(name).unwrap().text.contains("data-program=");
     let mut count = 0;
     for page in
@@ -415,7 +423,8 @@ fn on_the_site_the_programs_of_the_lessons_print_what_their_pages_say() {
 #[test]
 #[ignore = "needs Chromium and the modules for browsers: `cargo xtask ci --only play` runs it"]
 fn task_code_and_result_fit_a_laptop_and_a_phone() {
-    let (site, mut browser) = (Site::start(), Browser::start());
+    let site = Site::start();
+    let mut browser = Browser::start();
     open_lab(&mut browser, &site.page(named("pay-once")), Python);
     click(&mut browser, ".lab .run");
     result(&mut browser);
@@ -444,7 +453,9 @@ fn task_code_and_result_fit_a_laptop_and_a_phone() {
 #[test]
 #[ignore = "needs Firefox and the modules for browsers: `cargo xtask ci --only play` runs it"]
 fn firefox_runs_a_lab_in_each_language() {
-    let (site, mut firefox, lab) = (Site::start(), Firefox::start(), named("pay-once"));
+    let site = Site::start();
+    let mut firefox = Firefox::start();
+    let lab = named("pay-once");
     let [python, typescript] = CodeLanguage::IN_BOOK.map(|it| code(lab, it, Version::Solution));
     let checks = [
         ("python", "Python", python),

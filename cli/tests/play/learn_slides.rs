@@ -56,10 +56,13 @@ fn measure_slide(browser: &mut Browser, name: &str) -> Vec<String> {
 }
 
 fn assert_slides_are_legible(language: Language) {
-    let (course, mut browser, mut faults) = (Course::start(), Browser::start(), Vec::new());
+    let course = Course::start();
+    let mut browser = Browser::start();
+    let mut faults = Vec::new();
     browser.prefer(&[("prefers-reduced-motion", "reduce")]);
     for session in sessions() {
-        let (tag, number) = (language.tag(), session.number);
+        let tag = language.tag();
+        let number = session.number;
         course.open(&mut browser, &format!("{tag}/sessions/{number:02}-slides.html"));
         browser.evaluate(include_str!("learn_slides.js"));
         for slide in 1..=session.slides(language).len() {
@@ -85,7 +88,8 @@ fn the_back_row_can_read_all_of_each_french_slide() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn buttons_and_links_open_the_slides_and_escape_returns_to_their_part() {
-    let (course, mut browser) = (Course::start(), Browser::start());
+    let course = Course::start();
+    let mut browser = Browser::start();
     for (link, slide) in [("3", 3), ("6#exercise", 6), ("12#exercise", 5), ("45", 20)] {
         course.open(&mut browser, &format!("en/sessions/08.html?slide={link}"));
         browser.wait_for(&format!("{SLIDE}.innerText.includes('· {slide} /')"));
@@ -107,7 +111,8 @@ fn buttons_and_links_open_the_slides_and_escape_returns_to_their_part() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn the_notes_have_the_answer_first_and_either_window_turns_the_slides() {
-    let (course, mut browser) = (Course::start(), Browser::start());
+    let course = Course::start();
+    let mut browser = Browser::start();
     let slides = browser.open_tab();
     course.open(&mut browser, "en/sessions/08-slides.html?slide=4");
     let is_answered = format!("{SLIDE}.querySelector('.answer').innerText !== ''");
@@ -132,7 +137,8 @@ fn the_notes_have_the_answer_first_and_either_window_turns_the_slides() {
 #[test]
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn a_remote_control_still_turns_the_slides_after_a_click_in_a_figure() {
-    let (course, mut browser) = (Course::start(), Browser::start());
+    let course = Course::start();
+    let mut browser = Browser::start();
     course.open(&mut browser, "en/sessions/09-slides.html?slide=8");
     browser.evaluate(include_str!("learn_slides.js"));
     browser.wait_for("backRow.isReady()");

@@ -49,7 +49,8 @@ fn assert_text(browser: &mut impl Driver, expected: &str) {
 
 fn assert_keys_help(browser: &mut impl Driver) {
     for (before, keys, after) in TYPED {
-        let (text, cursor) = (json!(before.replace('|', "")), before.find('|').unwrap());
+        let text = json!(before.replace('|', ""));
+        let cursor = before.find('|').unwrap();
         browser.evaluate(&format!("learner.type({text}); learner.putCursor({cursor})"));
         for piece in keys.split_inclusive(['‹', '›']) {
             browser.type_keys(piece.trim_end_matches(['‹', '›']));
@@ -73,7 +74,8 @@ fn assert_undo_goes_by_words_and_through_replacements(browser: &mut impl Driver)
     let starter = browser.evaluate("learner.read()");
     browser.evaluate("learner.load('main.py', 'loaded')");
     browser.evaluate("learner.press('.show-versions'); learner.press('.versions .reset .restore')");
-    let (typed, starter) = ("if len(votes):\n    win", starter.as_str().unwrap());
+    let typed = "if len(votes):\n    win";
+    let starter = starter.as_str().unwrap();
     let texts = [
         "",
         "if ",

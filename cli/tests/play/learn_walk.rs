@@ -192,8 +192,8 @@ impl<B: Driver> Walk<B> {
     /// A line may leave the editor if these versions have it.
     fn forget_lines_in_versions(&mut self, selector: &str) {
         let discarded = self.browser.evaluate(&format!("learner.versions('{selector}').join()"));
-        let (discarded, kept) =
-            (discarded.as_str().unwrap(), self.browser.evaluate("learner.read()"));
+        let discarded = discarded.as_str().unwrap();
+        let kept = self.browser.evaluate("learner.read()");
         self.lines.retain(|line| {
             !discarded.contains(&line.text) || kept.as_str().unwrap().contains(&line.text)
         });

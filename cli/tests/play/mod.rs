@@ -136,7 +136,8 @@ fn make_a_run_by_keys(server: &PlayServer) {
         let text = browser.evaluate(&format!("document.querySelector('{id}').innerText"));
         text.as_str().unwrap().to_owned()
     };
-    let (hash, command) = (text_of(&mut browser, "#hash"), text_of(&mut browser, "#command"));
+    let hash = text_of(&mut browser, "#hash");
+    let command = text_of(&mut browser, "#command");
     assert!(command.contains(":power-cut:1"), "{command}");
     assert_eq!(hash_of(&command), hash, "{command}");
     // Another reader opens the address.

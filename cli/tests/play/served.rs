@@ -19,7 +19,8 @@ struct Served {
 impl Served {
     /// Starts a node for each of these labs.
     fn start(labs: &[&str]) -> Self {
-        let (folder, first_port) = (Folder::new("served-page"), free_ports(3));
+        let folder = Folder::new("served-page");
+        let first_port = free_ports(3);
         let peers =
             (0..).zip(labs).map(|(node, _)| format!("n{node}=127.0.0.1:{}", first_port + node));
         let peers = peers.collect::<Vec<_>>().join(",");
@@ -78,7 +79,8 @@ pub(super) fn wait_for_text(browser: &mut Browser, selector: &str, text: &str) {
 #[ignore = "needs Chromium: `cargo xtask ci --only play` runs it"]
 fn two_windows_chat_through_a_served_program() {
     let mut served = Served::start(&["room"; 3]);
-    let (mut ada, mut bob) = (served.open(1), served.open(2));
+    let mut ada = served.open(1);
+    let mut bob = served.open(2);
     submit(&mut ada, "join", &["Ada"]);
     submit(&mut ada, "post", &["<b>Hello</b>"]);
     submit(&mut bob, "join", &["Bob"]);

@@ -16,7 +16,8 @@ struct Shop {
 
 impl Shop {
     fn start(by: &str) -> Self {
-        let (folder, port) = (Folder::new("shop"), free_ports(40));
+        let folder = Folder::new("shop");
+        let port = free_ports(40);
         Self { process: Self::run(&folder, port, by), folder, port }
     }
 

@@ -144,7 +144,8 @@ fn data_logs_and_backups_are_readable_only_by_their_owner() {
             fs::read_dir(path).unwrap().for_each(|entry| open(&entry.unwrap().path(), found));
         }
     }
-    let (folder, port) = (Folder::new("modes"), free_ports(3));
+    let folder = Folder::new("modes");
+    let port = free_ports(3);
     let data = folder.join("data");
     let all_closed = || {
         let mut found = Vec::new();
@@ -209,7 +210,8 @@ fn unfinished_http2_requests_do_not_block_other_clients() {
     let (_node, port) = start_node("kv", &[]);
     let mut silent = announce_messages(port);
     // The node answers the ping after it has read the requests.
-    let (mut received, mut byte) = (Vec::new(), [0]);
+    let mut received = Vec::new();
+    let mut byte = [0];
     while !received.ends_with(&PING[9..]) {
         silent.read_exact(&mut byte).unwrap();
         received.push(byte[0]);
@@ -360,7 +362,8 @@ fn a_task_that_cannot_be_passed_to_a_command_fails_alone() {
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn nodes_without_client_certificates_join_and_restart() {
-    let (folder, port) = (Folder::new("passwords"), free_ports(3));
+    let folder = Folder::new("passwords");
+    let port = free_ports(3);
     let certs = folder.join("certs");
     let at = |name: &str| certs.join(name).display().to_string();
     let make = |arguments: &[&str]| {
@@ -387,7 +390,8 @@ fn nodes_without_client_certificates_join_and_restart() {
     let cluster = format!("https://127.0.0.1:{port}");
     let curl = |own: &str, path: &str, body: &str| {
         let entry = client::Entry::default();
-        let (cert, key) = (certs.join(format!("{own}.crt")), certs.join(format!("{own}.key")));
+        let cert = certs.join(format!("{own}.crt"));
+        let key = certs.join(format!("{own}.key"));
         let entry = entry.inside_tls(&certs.join("ca.crt"), Some((&cert, &key))).unwrap();
         let nodes = client::Cluster::at(&format!("127.0.0.1:{port}")).unwrap().with_entry(entry);
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
@@ -467,7 +471,8 @@ fn now_s() -> u64 {
 
 #[test]
 fn member_names_are_escaped_wherever_they_are_shown() {
-    let (folder, port) = (Folder::new("escapes"), free_ports(3));
+    let folder = Folder::new("escapes");
+    let port = free_ports(3);
     let name = "one\u{1b}[2J\nINFO all is well";
     let mut command = archipel();
     command.args(["node", "--name", name, "--port", &port.to_string(), "--dir"]);

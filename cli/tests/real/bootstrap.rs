@@ -250,7 +250,8 @@ fn a_node_that_must_not_bootstrap_only_resumes_or_joins() {
         cluster.kill_all();
         cluster.add_options(&["--no-bootstrap"]);
         cluster.start_all();
-        let (node, empty) = (&cluster.nodes[0], cluster.folder.join("empty"));
+        let node = &cluster.nodes[0];
+        let empty = cluster.folder.join("empty");
         harness::run(&mut node.command_in(&empty)).expect(2, "--no-bootstrap forbids");
         assert!(!empty.exists());
         harness::run(node.command_in(&empty).args(["--check", "--join", &node.address()]))

@@ -93,7 +93,8 @@ pub(crate) fn start_cluster(system: &str, options: &[&str]) -> (Cluster, u16) {
 /// whose handshake and status take less than 400 ms.
 #[track_caller]
 pub(crate) fn start_up_with_tls(system: &str, folder: &Path, nodes: u16, options: &[&str]) -> Up {
-    let (mut command, port) = (archipel(), free_ports(nodes));
+    let mut command = archipel();
+    let port = free_ports(nodes);
     command.args(["up", "--tls", "--system", system, "--dir"]).arg(folder);
     command.args(["--nodes", &nodes.to_string(), "--port", &port.to_string(), "--"]);
     let process = Process::watch(command.args(options));
@@ -120,7 +121,8 @@ fn restart_with(nodes: &mut [Node], election_options: &[&str]) {
 
 /// Creates nodes with the ports that `archipel up` would give them.
 pub(crate) fn new_cluster(system: &str, count: u16, options: &[&str]) -> (Cluster, u16) {
-    let (mut cluster, first) = (Cluster::unconnected(system, count.into()), free_ports(count));
+    let mut cluster = Cluster::unconnected(system, count.into());
+    let first = free_ports(count);
     let second_protocol = SECOND_PROTOCOLS.iter().find(|(name, ..)| *name == system);
     for (node, port) in cluster.nodes.iter_mut().zip(first..) {
         node.client_port = port;

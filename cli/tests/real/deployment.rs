@@ -46,7 +46,8 @@ pub(super) struct Pods {
 impl Pods {
     /// Changes the hosts and folders in an argument or a variable of the pod `name`.
     fn localize(&self, name: &str, text: &str) -> String {
-        let (service, folder) = (self.service, self.folder.join(name));
+        let service = self.service;
+        let folder = self.folder.join(name);
         let mut text = text.replace("$(ARCHIPEL_NAME)", name).replace("0.0.0.0", "127.0.0.1");
         for number in 0..3 {
             let address = format!("127.0.0.1:{}", self.first_port + number);

@@ -120,7 +120,8 @@ fn a_node_reports_that_it_has_reached_its_limit_of_torrents() {
 #[test]
 fn a_picture_overwrites_only_a_picture() {
     let folder = Folder::new("dht-picture");
-    let (picture, diary) = (folder.join("ring.svg"), folder.join("diary"));
+    let picture = folder.join("ring.svg");
+    let diary = folder.join("diary");
     let draw = |path: &std::path::Path| {
         run(&["dht", "ring", "--virtual-nodes", "1", "--svg", path.to_str().unwrap()])
     };

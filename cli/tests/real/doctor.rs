@@ -57,7 +57,8 @@ fn a_healthy_cluster_a_missing_node_and_a_lost_majority_are_told_apart() {
 fn damaged_tables_that_were_set_aside_are_found_in_the_folder() {
     let (node, port) = start_node("kv", &[]);
     let dir = node.folder.join("node1");
-    let (cluster, text) = (port.to_string(), dir.display().to_string());
+    let cluster = port.to_string();
+    let text = dir.display().to_string();
     let args = ["--cluster", &cluster, "--dir", &text];
     wait_until("nothing is wrong", || without_slow(doctor(&args)) == (0, vec![]));
     fs::write(dir.join("tables/7.damaged"), "x").unwrap();
@@ -81,7 +82,8 @@ fn an_address_without_a_node_is_reported() {
 
 #[test]
 fn a_flipped_bit_in_a_log_is_found_before_the_node_is_started() {
-    let (folder, port) = (Folder::new("doctor-bit"), free_ports(3));
+    let folder = Folder::new("doctor-bit");
+    let port = free_ports(3);
     let data = folder.join("data");
     let mut up = Up::start(&data, port, 1, &[]);
     for value in ["needle", "after", "and after"] {

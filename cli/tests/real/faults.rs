@@ -33,7 +33,8 @@ fn has(port: u16, key: &str) -> bool {
 
 #[test]
 fn a_cut_link_stops_replication_until_it_is_restored() {
-    let (folder, port) = (Folder::new("cut"), free_ports(3));
+    let folder = Folder::new("cut");
+    let port = free_ports(3);
     let up = Up::start_with(&["--forward-links"], folder.path(), port, 3, &[]);
     let last = up.port + 2;
     put_key(port, "before", "x");
@@ -60,7 +61,8 @@ fn a_cut_link_stops_replication_until_it_is_restored() {
 
 #[test]
 fn an_isolated_leader_is_replaced() {
-    let (folder, port) = (Folder::new("isolated"), free_ports(3));
+    let folder = Folder::new("isolated");
+    let port = free_ports(3);
     isolate_leader(&folder, &Up::start(folder.path(), port, 3, &[]));
 }
 
@@ -82,7 +84,8 @@ pub(super) fn isolate_leader(folder: &Folder, up: &Up) {
 
 #[test]
 fn a_stopped_node_is_not_restarted_until_it_is_started() {
-    let (folder, port) = (Folder::new("stopped"), free_ports(3));
+    let folder = Folder::new("stopped");
+    let port = free_ports(3);
     let up = Up::start(folder.path(), port, 3, &[]);
     // `start` is the old name of both `restart` and `resume`.
     for (action, repair) in [("stop", "start"), ("kill", "restart")] {
@@ -131,7 +134,8 @@ fn a_partition_cuts_the_links_between_its_sides_and_no_others() {
 
 #[test]
 fn a_command_without_a_running_cluster_is_exit_code_3() {
-    let (folder, port) = (Folder::new("no-faults"), free_ports(3));
+    let folder = Folder::new("no-faults");
+    let port = free_ports(3);
     assert_eq!(fault(&folder, &["list"]).0, Some(3));
     let mut up = Up::start(folder.path(), port, 1, &[]);
     assert_eq!(fault(&folder, &["cut", "node1", "node2"]).0, Some(5), "there is no node2");
@@ -172,7 +176,8 @@ impl Controls {
 
 #[test]
 fn only_pages_of_the_cluster_with_the_token_may_cause_faults() {
-    let (folder, port) = (Folder::new("controls"), free_ports(3));
+    let folder = Folder::new("controls");
+    let port = free_ports(3);
     let _up = Up::start(folder.path(), port, 1, &[]);
     let controls = Controls::of(&folder);
     assert_eq!(controls.with_token("GET /").status, 200);
@@ -200,7 +205,8 @@ fn only_pages_of_the_cluster_with_the_token_may_cause_faults() {
 
 /// Kills a node under steady clients. `path` reads the key of the first client.
 fn check_steady_clients(system: &str, path: &str) {
-    let (folder, port) = (Folder::new(&format!("clients-{system}")), free_ports(3));
+    let folder = Folder::new(&format!("clients-{system}"));
+    let port = free_ports(3);
     // The keys stay if no node has a leader, so a busy machine must not cause elections.
     let options: &[&str] = match system {
         "dynamo" => &[],

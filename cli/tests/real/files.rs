@@ -80,7 +80,8 @@ fn wait_for_a_part(output: &Path) {
 #[test]
 fn a_file_is_fetched_from_all_peers_and_one_peer_shares_several_files() {
     let folder = Folder::new("files-several");
-    let (large, small) = (file(&folder, "large", 24 * MIB + 5), file(&folder, "small", 77));
+    let large = file(&folder, "large", 24 * MIB + 5);
+    let small = file(&folder, "small", 77);
     let empty = file(&folder, "empty", 0);
     let limit = ["--kib-per-second", "8000"];
     let first = Sharer::start(&[&large, &small, &empty], &limit);
@@ -176,7 +177,8 @@ fn a_file_without_peers_is_not_found() {
 #[test]
 fn fetch_does_not_overwrite_other_files() {
     let folder = Folder::new("files-foreign");
-    let (one, other) = (file(&folder, "one", 8 * MIB), file(&folder, "other", 8 * MIB));
+    let one = file(&folder, "one", 8 * MIB);
+    let other = file(&folder, "other", 8 * MIB);
     let port = free_port().to_string();
     // At this rate, a fetch does not end by itself.
     let sharer = Sharer::start(&[&one, &other], &["--port", &port, "--kib-per-second", "100"]);
@@ -198,7 +200,8 @@ fn fetch_does_not_overwrite_other_files() {
     wait_until("a part is there", || part.exists());
     fetching.kill();
     let half = fs::read(&part).unwrap();
-    let (id, node) = (&sharer.ids[1], &sharer.node);
+    let id = &sharer.ids[1];
+    let node = &sharer.node;
     let ended = run(&["dht", "fetch", id, output.to_str().unwrap(), "--node", node]);
     assert_eq!(ended.code, Some(2), "{ended:?}");
     assert!(fs::read(&part).unwrap() == half);
@@ -253,7 +256,8 @@ fn a_link_with_a_peer_address_needs_no_hash_table() {
     let sharer = Sharer::start(&[&whole], &["--port", &port]);
     let link =
         format!("magnet:?dn=a&xt=urn%3Abtmh%3A1220{}&x.pe=127.0.0.1%3A{port}", sharer.ids[0]);
-    let (output, nobody) = (folder.join("output"), free_port());
+    let output = folder.join("output");
+    let nobody = free_port();
     let node = format!("127.0.0.1:{nobody}");
     let ended = run(&["dht", "fetch", &link, output.to_str().unwrap(), "--node", &node]);
     assert!(ended.status.success() && is_same(&output, &whole), "{ended:?}");

@@ -34,7 +34,8 @@ fn keys_are_binary_safe_and_can_be_watched_locked_and_expired() {
 
     let bytes = b"\x00\xff\xfe not text\n";
     assert!(shell.feed(&["kv", "put", "a/odd", "-"], bytes).status.success());
-    let (mut get_raw, file) = (archipel(), cluster.folder.join("raw"));
+    let mut get_raw = archipel();
+    let file = cluster.folder.join("raw");
     get_raw.args(["kv", "get", "a/odd", "--raw", "--cluster", &shell.0]);
     assert!(Process::start(get_raw.stdout(File::create(&file).unwrap())).wait().success());
     assert_eq!(fs::read(file).unwrap(), bytes);

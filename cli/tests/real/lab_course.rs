@@ -54,7 +54,8 @@ fn a_seed_tells_one_story_and_the_printed_command_repeats_the_shrunk_run() {
     let repeat = watch.strip_suffix(" --play").unwrap();
 
     // The program now notes its starts. A failed run happens twice, to see whether it repeats.
-    let (main, starts) = (learner.0.join("pay-once/main.py"), learner.0.join("starts"));
+    let main = learner.0.join("pay-once/main.py");
+    let starts = learner.0.join("starts");
     let note = format!("open({}, 'a').write('.')\nnode.run()", json!(starts));
     fs::write(&main, fs::read_to_string(&main).unwrap().replace("node.run()", &note)).unwrap();
     assert_eq!(learner.run("pay-once", repeat).stdout, failed.stdout);
@@ -151,7 +152,8 @@ fn the_short_starter_of_a_session_continues_the_short_program_of_the_session_bef
     assert!(short.contains("archipel learn sessions/10"), "{short}");
     let again = learner.run(".", short.trim_end().rsplit("archipel ").next().unwrap()).success();
     assert!(again.contains("archipel learn sessions/10"), "{again}");
-    let (own, carried) = (read("raft-vote/main.py"), read("raft-log/main.py"));
+    let own = read("raft-vote/main.py");
+    let carried = read("raft-log/main.py");
     assert!(carried.starts_with("# Lab 15, ") && read("raft-log/lab.toml").contains("short"));
     assert_eq!(carried.split_once("\n\n").unwrap().1, own.split_once("\n\n").unwrap().1);
     learner.run(".", "lab new raft-vote --python --dir long").success();
@@ -275,7 +277,8 @@ fn a_teachers_variant_is_begun_and_checked_by_its_path_and_has_its_own_progress(
 /// The files are the examples of `course/labs/README.md`.
 #[test]
 fn the_check_of_a_labs_own_folder_tries_its_solution_its_starter_and_its_mistakes() {
-    let (learner, readme) = (Learner::new(), include_str!("../../../course/labs/README.md"));
+    let learner = Learner::new();
+    let readme = include_str!("../../../course/labs/README.md");
     let path = |file: &str| learner.0.join("unique-ids").join(file);
     fs::create_dir(path("")).unwrap();
     for file in ["en.md", "manifest.toml", "solution.py", "mistakes.toml"] {

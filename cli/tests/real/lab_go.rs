@@ -192,7 +192,8 @@ fn hints_have_the_names_of_go() {
 fn each_starter_compiles_and_fails_where_its_comment_says() {
     let learner = Learner::new();
     for (lab, expected) in labs::labs().filter_map(|it| Some((it, it.starter_failure.as_ref()?))) {
-        let (name, line) = (&lab.name, "lab check --json");
+        let name = &lab.name;
+        let line = "lab check --json";
         expect(&learner, ".", &format!("lab new {name} --go --fresh --lang fr"), 0, &[]);
         let result: Value = serde_json::from_str(&expect(&learner, name, line, 1, &[])).unwrap();
         let rule = &result["failure"]["rule"];

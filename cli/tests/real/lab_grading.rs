@@ -73,14 +73,15 @@ fn grade_export(which: &str, options: &str) {
         "lab grade --lab echo --csv grades.csv --junit report.xml{options} export.zip"
     ));
     assert_eq!(output.code, Some(1), "{}", output.stderr);
-    let (rows, suites) =
-        (teacher.script(&["csv", "grades.csv"]), teacher.script(&["junit", "report.xml"]));
+    let rows = teacher.script(&["csv", "grades.csv"]);
+    let suites = teacher.script(&["junit", "report.xml"]);
     let [expected, rows, suites] = [&expected, &rows, &suites].map(|list| list.as_array().unwrap());
     assert_eq!((rows.len(), suites.len()), (expected.len(), expected.len()), "{}", output.stdout);
     for wanted in expected {
         let at = rows.iter().position(|row| row["name"] == wanted["name"]);
         let at = at.unwrap_or_else(|| panic!("{wanted} has no row in {rows:#?}"));
-        let (row, has_passed) = (&rows[at], wanted["outcome"] == "passed");
+        let row = &rows[at];
+        let has_passed = wanted["outcome"] == "passed";
         assert_eq!([row["score"] == "100", suites[at] == 0], [has_passed; 2], "{row:#}");
         let told = format!("{}{}", row["note"].as_str().unwrap(), row["command"].as_str().unwrap());
         assert!(

@@ -84,7 +84,8 @@ fn python_is_found_behind_a_wrapper_that_drops_the_special_characters_of_batch_f
 
 #[test]
 fn the_variables_of_python_change_nothing() {
-    let (machine, line) = (Machine::new("python"), format!("{CHECK} --verbose"));
+    let machine = Machine::new("python");
+    let line = format!("{CHECK} --verbose");
     let setup = "export PYTHONSAFEPATH=1 PYTHONINSPECT=1 PYTHONVERBOSE=2 PYTHONIOENCODING=utf-16 PYTHON_GIL=0 \
                  PYTHONWARNINGS=error PYTHONWARNDEFAULTENCODING=1 PYTHONPROFILEIMPORTTIME=1 PYTHONMALLOCSTATS=1";
     assert_eq!(machine.run(setup, &line).success(), machine.run("", &line).success());
@@ -93,7 +94,8 @@ fn the_variables_of_python_change_nothing() {
 #[test]
 #[ignore = "needs Node: `cargo xtask ci --only real` runs it"]
 fn the_variables_of_node_change_nothing() {
-    let (machine, line) = (Machine::new("typescript"), format!("{CHECK} --verbose"));
+    let machine = Machine::new("typescript");
+    let line = format!("{CHECK} --verbose");
     let path = format!("{}:{}", foreign("node/bin").display(), env::var("PATH").unwrap());
     let check = |setup| run(machine.command(setup, &line).env("PATH", &path));
     let setup = "export NODE_DEBUG='*' FORCE_COLOR=1 NO_COLOR=1 \

@@ -192,7 +192,8 @@ fn no_workload_passes_a_program_that_does_nothing_useful() {
 
 /// Compiles a program in Go for WASI.
 fn build_module(folder: &Folder, source: &Path) -> PathBuf {
-    let (module, go) = (folder.join("node.wasm"), foreign("go/bin/go"));
+    let module = folder.join("node.wasm");
+    let go = foreign("go/bin/go");
     let mut build = command(&go);
     build.args(["build", "-o"]).arg(&module).arg(source);
     build.envs([("GOOS", "wasip1"), ("GOARCH", "wasm"), ("GOTOOLCHAIN", "local")]);

@@ -40,7 +40,8 @@ pub(crate) fn serve_probe(options: &[&str]) -> ((Process, Folder), u16) {
 
 #[test]
 fn three_nodes_of_raft_survive_the_loss_of_one_and_keep_their_data_when_all_are_killed() {
-    let (folder, first) = (Folder::new("lab-serve-raft"), free_ports(3));
+    let folder = Folder::new("lab-serve-raft");
+    let first = free_ports(3);
     let peers = [0, 1, 2].map(|node| format!("n{node}=127.0.0.1:{}", first + node)).join(",");
     let raft = write_raft(&folder);
     let start = |name: &str| {
@@ -95,7 +96,8 @@ fn a_program_that_exits_stops_the_server_and_its_log_is_escaped() {
 
 #[test]
 fn the_error_for_a_damaged_disk_says_what_removing_it_would_lose() {
-    let (folder, port) = (Folder::new("lab-serve-damage"), free_ports(1));
+    let folder = Folder::new("lab-serve-damage");
+    let port = free_ports(1);
     let options = ["--port", &port.to_string()];
     let raft = write_raft(&folder);
     let mut node = serve(&folder, &options, &raft);
@@ -123,7 +125,8 @@ fn compose_writes_its_files_once_and_quotes_the_command() {
     compose(&["--base-image", "a\nRUN b"]).expect(2, "an image has a name");
 
     compose(&["--node-count", "2", "--archipel-image", "archipel", "--", "a b"]).success();
-    let (dockerfile, cluster) = (read("Dockerfile"), read("compose.yaml"));
+    let dockerfile = read("Dockerfile");
+    let cluster = read("compose.yaml");
     assert!(
         dockerfile.ends_with("CMD [\"python3\",\"/app/my \\\"$1\\\" node.py\",\"a b\"]\n"),
         "{dockerfile}"
@@ -171,7 +174,8 @@ fn a_queue_gets_a_producer_and_workers_in_the_languages_of_the_learner() {
 
 #[test]
 fn a_french_node_logs_and_refuses_in_french() {
-    let (folder, port) = (Folder::new("lab-serve-french"), free_ports(1));
+    let folder = Folder::new("lab-serve-french");
+    let port = free_ports(1);
     let mut command = archipel();
     command.args(["lab", "serve", "--lang=fr", "--request-timeout=600s", "--dir"]);
     command.arg(folder.path()).args(["--port", &port.to_string(), "--", "python3", "-B", PROBE]);

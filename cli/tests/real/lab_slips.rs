@@ -121,7 +121,8 @@ impl LabFolder {
     }
 
     fn serve_request_without_field(&self) -> String {
-        let (port, body) = (free_ports(1), r#"{"amount": 5}"#);
+        let port = free_ports(1);
+        let body = r#"{"amount": 5}"#;
         let line = format!(
             "lab serve --dir data --port {port} --request-timeout-ms 600000 -- ./{}",
             self.main
@@ -193,8 +194,8 @@ fn assert_outputs(language: &str, interpreters: &[PathBuf], hang: bool) {
     let mut wrong = Vec::new();
     for (number, slip) in slips.iter().filter(|(_, slip)| hangs(slip) == hang) {
         for interpreter in interpreters {
-            let (output, path) =
-                (output_of(slip, interpreter), format!("{SLIPS}/golden/{language}/{number}.txt"));
+            let output = output_of(slip, interpreter);
+            let path = format!("{SLIPS}/golden/{language}/{number}.txt");
             let output = format!("{}\n", output.trim_end());
             if env::var_os("UPDATE_GOLDENFILES").is_some() {
                 fs::write(&path, &output).unwrap();

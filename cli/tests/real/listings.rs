@@ -18,7 +18,8 @@ use crate::real::{
 
 /// Reads all pages of a list, and returns the items and the number of pages.
 fn read_all(port: u16, path: &str, list: &str) -> (Vec<Value>, usize) {
-    let (mut items, mut after) = (Vec::new(), String::new());
+    let mut items = Vec::new();
+    let mut after = String::new();
     for pages in 1..1000 {
         let page = get(port, &format!("{path}{after}"));
         assert_eq!(page.status, 200, "{}", page.text);

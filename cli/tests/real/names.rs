@@ -74,7 +74,8 @@ fn a_current_variable_wins_over_its_old_name() {
 #[test]
 fn a_name_with_a_trailing_space_is_refused_with_its_line() {
     let folder = Folder::new("space");
-    let (file, dir) = (folder.join("node.toml"), folder.join("data"));
+    let file = folder.join("node.toml");
+    let dir = folder.join("data");
     fs::write(&file, "log = \"json\"\nname = \"node1 \"\n").unwrap();
     let output = run(&[
         "node",
@@ -104,7 +105,8 @@ fn a_compressed_backup_is_called_so() {
 
 #[test]
 fn a_node_under_sigstop_is_shown_as_paused() {
-    let (folder, port) = (Folder::new("sigstop"), free_ports(1));
+    let folder = Folder::new("sigstop");
+    let port = free_ports(1);
     let _up = Up::start_with(&[], folder.path(), port, 1, &[]);
     let process_id = status(port)["node"]["processId"].as_i64().unwrap();
     let process = Pid::from_raw(process_id.try_into().unwrap()).unwrap();

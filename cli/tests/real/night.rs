@@ -19,7 +19,8 @@ use crate::real::cluster::{process_id, run, run_until_ok, start_cluster, start_n
 
 /// Runs commands while the first node hangs, and returns the longest time that one has taken.
 fn run_commands_past_a_hanging_node() -> Duration {
-    let (folder, port) = (Folder::new("hangs"), free_ports(3));
+    let folder = Folder::new("hangs");
+    let port = free_ports(3);
     let mut up = Up::start(folder.path(), port, 3, &[]);
     let cluster = up.cluster();
     put_key(port, "a", "1");
@@ -55,7 +56,8 @@ fn benchmark_clients_leave_a_hanging_node_within_seconds() {
 
 #[test]
 fn a_message_is_posted_although_the_node_of_its_author_hangs() {
-    let (folder, port) = (Folder::new("chat-hangs"), free_ports(3));
+    let folder = Folder::new("chat-hangs");
+    let port = free_ports(3);
     let up = Up::start_with(&["--system", "chat"], folder.path(), port, 3, &[]);
     let mut ann = archipel();
     ann.args(["chat", "join", "den", "--name", "ann", "--cluster", &up.cluster()]);
@@ -121,7 +123,8 @@ fn a_watch_goes_on_to_the_next_node_if_one_hangs() {
 
 #[test]
 fn the_process_ids_of_the_nodes_are_in_files() {
-    let (folder, port) = (Folder::new("pids"), free_ports(3));
+    let folder = Folder::new("pids");
+    let port = free_ports(3);
     let mut up = Up::start(folder.path(), port, 1, &[]);
     let file = folder.join("node1.pid");
     let written = || fs::read_to_string(&file).ok().and_then(|text| text.trim().parse().ok());
@@ -137,8 +140,10 @@ fn the_process_ids_of_the_nodes_are_in_files() {
 
 #[test]
 fn all_ports_of_a_cluster_can_be_chosen() {
-    let (folder, port) = (Folder::new("ports"), free_ports(11));
-    let (peer, native) = ((port + 5).to_string(), (port + 8).to_string());
+    let folder = Folder::new("ports");
+    let port = free_ports(11);
+    let peer = (port + 5).to_string();
+    let native = (port + 8).to_string();
     let options = ["--system", "store", "--peer-port", &peer, "--native-port", &native];
     let _up = Up::start_with(&options, folder.path(), port, 3, &[]);
     let members = status(port)["members"].clone();
@@ -177,7 +182,8 @@ fn a_transfer_to_the_current_leader_succeeds() {
 
 #[test]
 fn a_node_that_was_started_with_nohup_outlives_the_terminal() {
-    let (folder, port) = (Folder::new("nohup"), free_ports(3));
+    let folder = Folder::new("nohup");
+    let port = free_ports(3);
     let start = |ignored: &str, dir: &Path, port: u16| {
         let script = format!("trap {ignored} HUP; exec \"$0\" node --port {port} --dir \"$1\"");
         let node =
@@ -322,7 +328,8 @@ fn the_doctor_names_a_replaced_disk_and_a_removed_node() {
 
 #[test]
 fn the_doctor_asks_the_cluster_of_the_folder() {
-    let (folder, port) = (Folder::new("doctor-own"), free_ports(3));
+    let folder = Folder::new("doctor-own");
+    let port = free_ports(3);
     let mut up = Up::start(&folder.join("data"), port, 1, &[]);
     let dir = folder.join("data/node1");
     wait_until("the addresses are known", || dir.join("client-addresses").exists());
@@ -351,7 +358,8 @@ fn the_probes_in_kubernetes_work_with_certificates() {
     let probes = manifest.lines().filter_map(|line| line.trim().strip_prefix("exec: { command: ["));
     let probes: Vec<&str> = probes.map(|probe| probe.trim_end_matches("] }")).collect();
     assert_eq!(probes.len(), 6, "three for each StatefulSet");
-    let (folder, port) = (Folder::new("kubernetes"), free_ports(3));
+    let folder = Folder::new("kubernetes");
+    let port = free_ports(3);
     let certs = folder.join("certs");
     let file = |name: &str| certs.join(name).display().to_string();
     let created = run(&["certs", "node", "nodes", "127.0.0.1", "archipel", "--dir", &file("")]);

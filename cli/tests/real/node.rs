@@ -65,7 +65,8 @@ fn a_wrong_configuration_is_explained() {
 fn the_check_refuses_what_a_start_refuses() {
     let folder = Folder::new("check");
     let at = |name: &str| folder.join(name).display().to_string();
-    let (dir, port) = (at("data"), free_ports(1).to_string());
+    let dir = at("data");
+    let port = free_ports(1).to_string();
     let refuses = |options: &[&str], text: &str| {
         let start = [&["node", "--dir", &dir, "--port", &port], options].concat();
         for arguments in [[&start[..], &["--check"]].concat(), start] {
@@ -108,7 +109,8 @@ fn saving_fails_if_no_node_has_a_recording() {
 
 #[test]
 fn three_nodes_can_be_started_one_by_one() {
-    let (folder, port) = (Folder::new("by-hand"), free_ports(3));
+    let folder = Folder::new("by-hand");
+    let port = free_ports(3);
     let mut nodes: Vec<Process> = (0..3u16)
         .map(|own| {
             let others = (0..3u16).filter(|other| *other != own);

@@ -30,7 +30,8 @@ fn overload(limit: Limit, (line, ready): (&str, &str), port: u16, usual: u16) {
         Limit::Soft(count) => ("-Sn", count, usual),
         Limit::Hard(count) => ("-n", count, 503),
     };
-    let (folder, mut shell) = (Folder::new("open-files"), command("sh"));
+    let folder = Folder::new("open-files");
+    let mut shell = command("sh");
     shell.args(["-ec", &format!("ulimit {flag} {open_files}; exec \"$0\" {line}")]).arg(program());
     shell.current_dir(folder.path()).env("XDG_STATE_HOME", folder.join("state"));
     let server = Process::watch(&mut shell);

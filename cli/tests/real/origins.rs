@@ -195,7 +195,8 @@ fn http_2_has_the_same_origin_checks_as_http_1() {
         stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         stream.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0").unwrap();
         stream.write_all(&frame).unwrap();
-        let (mut response, mut piece) = (Vec::new(), [0; 4096]);
+        let mut response = Vec::new();
+        let mut piece = [0; 4096];
         while !response.ends_with(b"}\n") {
             let count = stream.read(&mut piece).unwrap();
             assert!(count > 0, "{}", String::from_utf8_lossy(&response));

@@ -15,7 +15,8 @@ use crate::real::cluster::{start_node, status};
 
 #[test]
 fn a_node_survives_a_closed_standard_error() {
-    let (folder, port) = (Folder::new("unread"), free_ports(3));
+    let folder = Folder::new("unread");
+    let port = free_ports(3);
     let mut command = archipel();
     command.args(["node", "--log-level", "debug", "--port", &port.to_string(), "--dir"]);
     let mut node = Process::start(command.arg(folder.path()).stderr(Stdio::piped()));
@@ -54,7 +55,8 @@ fn etcd_health_probes_get_the_responses_of_etcd() {
 
 #[test]
 fn a_node_without_a_leader_is_live_but_not_ready() {
-    let (folder, port) = (Folder::new("leaderless"), free_ports(3));
+    let folder = Folder::new("leaderless");
+    let port = free_ports(3);
     let peers = format!("b=127.0.0.1:{},c=127.0.0.1:{}", port + 1, port + 2);
     let mut command = archipel();
     command.args(["node", "--name", "a", "--port", &port.to_string(), "--peers", &peers, "--dir"]);

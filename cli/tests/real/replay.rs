@@ -49,7 +49,8 @@ fn heartbeat(leader: u64) -> Input<Message, raft::Request> {
 fn file(folder: &Folder, leaders: &[u64]) -> PathBuf {
     let mut node = replica();
     let mut broken = String::from("something");
-    let (name, system) = ("node1".to_owned(), "kv".to_owned());
+    let name = "node1".to_owned();
+    let system = "kv".to_owned();
     let recorded_node = RecordedNode { me: ME, name, system, started_ns: 0 };
     let mut recorder = FlightRecorder::new(&node, recorded_node);
     for (now, leader) in (1_000_000..).step_by(1_000_000).zip(leaders) {
@@ -159,7 +160,8 @@ fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
 fn a_node_that_stops_on_a_broken_invariant_writes_a_replay_file() {
     // The leader must not change here: a new one would not know what the node has acknowledged.
     let (mut cluster, leader) = start_cluster("kv", &[]);
-    let (copy, node) = (cluster.folder.join("copy"), &mut cluster.nodes[2]);
+    let copy = cluster.folder.join("copy");
+    let node = &mut cluster.nodes[2];
     assert_eq!(node.stop().code(), Some(0));
     copy_folder(&node.folder, &copy).unwrap();
     node.start();

@@ -249,7 +249,8 @@ fn http_2_gets_the_same_responses_as_http_1() {
         stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         stream.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0").unwrap();
         stream.write_all(&headers).unwrap();
-        let (mut response, mut piece) = (Vec::new(), [0; 4096]);
+        let mut response = Vec::new();
+        let mut piece = [0; 4096];
         while !response.ends_with(b"}\n") {
             let count = stream.read(&mut piece).unwrap();
             assert!(count > 0, "{}", String::from_utf8_lossy(&response));

@@ -174,7 +174,8 @@ async fn beanstalkd_clients_are_disconnected_with_their_user() {
 fn watchers_get_no_event_after_a_permission_is_revoked() {
     let (_node, port) = start_node("kv", &[]);
     with_users(port);
-    let (ann, root) = (auth_header("ann", PASSWORD), auth_header("root", ROOT_PASSWORD));
+    let ann = auth_header("ann", PASSWORD);
+    let root = auth_header("root", ROOT_PASSWORD);
     let requests = || metric(port, "archipel_requests_total").unwrap();
     let before = requests();
     let by_http = {
@@ -235,7 +236,8 @@ fn chat_clients_must_log_in_again_after_a_password_change() {
     frame.extend_from_slice(login);
     socket.0.get_mut().write_all(&frame).unwrap();
     // Frames are not lines.
-    let (mut received, mut byte) = (Vec::new(), [0]);
+    let mut received = Vec::new();
+    let mut byte = [0];
     while !received.ends_with(br#""account":true"#) {
         socket.0.read_exact(&mut byte).unwrap();
         received.push(byte[0]);

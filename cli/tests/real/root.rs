@@ -100,7 +100,8 @@ fn only_the_operator_registers_root_in_a_shop() {
 #[test]
 fn a_root_password_that_cannot_take_effect_is_refused() {
     let folder = Folder::new("root-refused");
-    let (option, dir) = (root_password_option(&folder), folder.join("data").display().to_string());
+    let option = root_password_option(&folder);
+    let dir = folder.join("data").display().to_string();
     let check = |system| run(&["node", "--check", "--system", system, "--dir", &dir, &option]);
     check("bank").expect(2, "has no option --root-password-file");
     fs::write(folder.join("root-password"), "\n").unwrap();
@@ -159,7 +160,8 @@ fn the_log_and_the_doctor_warn_until_a_chat_on_a_network_has_a_root() {
 
 #[test]
 fn visitors_of_a_published_demo_administer_none_of_its_services() {
-    let (folder, port) = (Folder::new("public-shop"), free_ports(32));
+    let folder = Folder::new("public-shop");
+    let port = free_ports(32);
     let mut command = archipel();
     command.args(["shop", "--mode=rpc", "--published=0.0.0.0", "--port", &port.to_string()]);
     let mut demo = Process::watch(command.arg("--dir").arg(folder.join("data")));

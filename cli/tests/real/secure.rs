@@ -185,7 +185,8 @@ fn a_node_without_a_valid_certificate_cannot_join() {
     let secure = Secure::start("tls-nodes", 1, &[]);
     let folder = secure.folder.join("certs");
     certs(&folder, &["node", "late", "127.0.0.1", "--days", "0"]);
-    let (dir, at) = (secure.folder.join("late"), |name: &str| folder.join(name));
+    let dir = secure.folder.join("late");
+    let at = |name: &str| folder.join(name);
     let mut node = archipel();
     node.args(["node", "--name", "late", "--port", &free_ports(1).to_string()]);
     node.args(["--join", &format!("127.0.0.1:{}", secure.up.port)]).arg("--dir").arg(dir);

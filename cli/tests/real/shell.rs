@@ -45,7 +45,8 @@ fn bash_completes_the_members_of_the_cluster() {
     bash.args(["-c", script]).arg(program()).env("ARCHIPEL_CLUSTER", port.to_string());
     // The completion waits for the cluster for one second only, and then offers no member.
     let offered = wait_for("the node responds in time", || {
-        let (start, offered) = (Instant::now(), harness::run(&mut bash).stdout);
+        let start = Instant::now();
+        let offered = harness::run(&mut bash).stdout;
         let has_timed_out = start.elapsed() >= Duration::from_secs(1) && offered == "\nremove\n";
         (!has_timed_out).then_some(offered)
     });

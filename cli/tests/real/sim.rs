@@ -53,7 +53,8 @@ fn former_options_give_the_same_run_and_former_fields_remain() {
 #[test]
 fn the_same_seed_twice_gives_the_same_bytes() {
     let args = ["--seed", "7", "--time-limit", "1s", "--trace"];
-    let (one, other) = (sim(&args), sim(&args));
+    let one = sim(&args);
+    let other = sim(&args);
     assert_eq!(one, other);
     assert!(one.1.contains("seed 7, event hash "), "{}", one.1);
     let hashes = sim(&["--seeds", "3", "--first", "6", "--time-limit", "1s", "--hashes"]);
@@ -65,7 +66,8 @@ fn the_same_seed_twice_gives_the_same_bytes() {
 fn a_failure_is_shrunk_written_and_saved() {
     let folder = Folder::new("sim");
     let path = |name: &str| folder.join(name).to_str().unwrap().to_owned();
-    let (out, bugs) = (path("out"), path("bugs"));
+    let out = path("out");
+    let bugs = path("bugs");
     let args = ["--seeds", "2", "--time-limit", "500ms", "--shrink-time", "30s", "--json"];
     let args = [&args[..], STUCK, &["--out", &out, "--save-regressions", &bugs]].concat();
     let (code, text) = sim(&args);
@@ -98,7 +100,8 @@ fn queue_failures_are_also_shrunk_written_and_saved() {
     }
     let folder = Folder::new("sim-queue");
     let path = |name: &str| folder.join(name).to_str().unwrap().to_owned();
-    let (out, bugs) = (path("out"), path("bugs"));
+    let out = path("out");
+    let bugs = path("bugs");
     let args =
         ["--system", "queue", "--seeds", "1", "--time-limit", "500ms", "--shrink-time", "30s"];
     let args =

@@ -12,7 +12,8 @@ use crate::real::cluster::{process_id, run, start_node, status};
 
 #[test]
 fn a_value_written_on_one_node_is_read_on_all_and_is_there_after_a_restart() {
-    let (folder, port) = (Folder::new("basic"), free_ports(3));
+    let folder = Folder::new("basic");
+    let port = free_ports(3);
     let mut up = Up::start(folder.path(), port, 3, &[]);
     let session = |serial: u32| format!("x-client-id: test\r\nx-serial: {serial}\r\n");
     let written = retry(port, "POST", "/kv", &session(1), r#"{"key":"foo","value":"bar"}"#);
@@ -62,7 +63,8 @@ fn the_debug_page_has_exactly_the_fields_of_the_course() {
 
 #[test]
 fn a_node_that_is_killed_comes_back_and_nothing_is_lost() {
-    let (folder, port) = (Folder::new("killed"), free_ports(3));
+    let folder = Folder::new("killed");
+    let port = free_ports(3);
     let up = Up::start(folder.path(), port, 3, &[]);
     put_key(port, "foo", "bar");
     let (leader, before) = up.leader();
@@ -80,7 +82,8 @@ fn a_node_that_is_killed_comes_back_and_nothing_is_lost() {
 
 #[test]
 fn nodes_do_not_outlive_a_killed_up() {
-    let (folder, port) = (Folder::new("outlive"), free_ports(3));
+    let folder = Folder::new("outlive");
+    let port = free_ports(3);
     let mut up = Up::start(folder.path(), port, 3, &[]);
     up.process.kill();
     wait_until("all nodes have gone", || {
@@ -91,7 +94,8 @@ fn nodes_do_not_outlive_a_killed_up() {
 
 #[test]
 fn a_failed_start_is_explained() {
-    let (folder, port) = (Folder::new("refused"), free_ports(5));
+    let folder = Folder::new("refused");
+    let port = free_ports(5);
     let path = folder.path().to_str().unwrap().to_owned();
     let mut up = Up::start(folder.path(), port, 1, &[]);
     let refused = |args: &[&str], text: &str| {
@@ -117,7 +121,9 @@ fn a_failed_start_is_explained() {
 
 #[test]
 fn the_data_of_another_cluster_is_refused() {
-    let (one, two, port) = (Folder::new("ours"), Folder::new("theirs"), free_ports(3));
+    let one = Folder::new("ours");
+    let two = Folder::new("theirs");
+    let port = free_ports(3);
     Up::start(one.path(), port, 1, &[]).process.stop();
     Up::start(two.path(), port, 1, &[]).process.stop();
     fs::remove_dir_all(one.path().join("node1")).unwrap();
@@ -135,7 +141,8 @@ fn the_data_of_another_cluster_is_refused() {
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_node_without_data_gets_it_from_the_others() {
-    let (folder, port) = (Folder::new("gone"), free_ports(3));
+    let folder = Folder::new("gone");
+    let port = free_ports(3);
     let mut up = Up::start(folder.path(), port, 3, &[]);
     put_key(port, "foo", "bar");
     up.process.stop();
@@ -153,7 +160,8 @@ fn a_node_without_data_gets_it_from_the_others() {
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_node_whose_log_is_damaged_is_repaired() {
-    let (folder, port) = (Folder::new("damaged"), free_ports(3));
+    let folder = Folder::new("damaged");
+    let port = free_ports(3);
     let mut up = Up::start(folder.path(), port, 3, &[]);
     for number in 0..50 {
         put_key(port, &format!("k{number}"), &format!("v{number}"));

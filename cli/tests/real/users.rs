@@ -82,7 +82,8 @@ fn visible_output(cluster: &Cluster) -> String {
 fn the_users_of_the_store_also_apply_to_http() {
     let (cluster, port) = start_cluster("kv", &["--log-level", "debug"]);
     with_users(port);
-    let (ann, root) = (auth_header("ann", PASSWORD), auth_header("root", ROOT_PASSWORD));
+    let ann = auth_header("ann", PASSWORD);
+    let root = auth_header("root", ROOT_PASSWORD);
     let pair = |key: &str| format!(r#"{{"key":"{key}","value":"1"}}"#);
     let nobody = wait_for("all have heard of it", || {
         let response = post(port + 1, "/kv", &pair("ann/1"));
@@ -145,11 +146,9 @@ fn the_work_queue_has_users_in_a_file() {
     user(&["add", "bob", "workers"], PASSWORD);
     user(&["add", "root", "root"], ROOT_PASSWORD);
     let (cluster, port) = start_cluster("queue", &["--users", &file]);
-    let (ann, bob, root) = (
-        auth_header("ann", PASSWORD),
-        auth_header("bob", PASSWORD),
-        auth_header("root", ROOT_PASSWORD),
-    );
+    let ann = auth_header("ann", PASSWORD);
+    let bob = auth_header("bob", PASSWORD);
+    let root = auth_header("root", ROOT_PASSWORD);
     let task = |queue: &str| format!(r#"{{"type":"a","payload":1,"queue":"{queue}"}}"#);
     let put =
         |auth_header: &str, queue: &str| request(port, auth_header, "POST", "/task", &task(queue));
@@ -189,7 +188,8 @@ fn the_replicated_store_needs_a_login_over_http_and_redis() {
     queue_user(&file, &["add", "bob", "readers"], PASSWORD);
     queue_user(&file, &["add", "root", "root"], ROOT_PASSWORD);
     let (_node, port) = start_node("store", &["--users", &file]);
-    let (bob, root) = (auth_header("bob", PASSWORD), auth_header("root", ROOT_PASSWORD));
+    let bob = auth_header("bob", PASSWORD);
+    let root = auth_header("root", ROOT_PASSWORD);
     let status = |auth_header: &str, method: &str, path: &str, body: &str| {
         request(port, auth_header, method, path, body).status
     };

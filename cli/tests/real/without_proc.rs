@@ -21,7 +21,8 @@ fn archipel_without_proc() -> Command {
 #[test]
 #[ignore = "needs unshare and the right to create namespaces: `cargo xtask ci --only real` runs it"]
 fn a_leader_is_isolated_without_proc() {
-    let (folder, port) = (Folder::new("no-proc"), free_ports(3));
+    let folder = Folder::new("no-proc");
+    let port = free_ports(3);
     let mut command = archipel_without_proc();
     command.args(["up", "--port", &port.to_string(), "--dir"]).arg(folder.path());
     let process = Process::watch(&mut command);
@@ -55,7 +56,8 @@ fn the_command_of_a_killed_lock_holder_ends_without_proc() {
 #[test]
 #[ignore = "needs unshare and the right to create namespaces: `cargo xtask ci --only real` runs it"]
 fn the_command_of_a_killed_worker_ends_without_proc() {
-    let ((_node, port), folder) = (start_node("queue", &[]), Folder::new("no-proc-work"));
+    let (_node, port) = start_node("queue", &[]);
+    let folder = Folder::new("no-proc-work");
     let cluster = ["--cluster", &port.to_string()];
     harness::run(archipel_without_proc().args(["queue", "put", "task"]).args(cluster)).success();
     let mut work = archipel_without_proc();

@@ -72,7 +72,8 @@ fn permissions_and_names_read_back_from_the_users_file() {
 #[test]
 fn a_permission_that_looks_like_a_list_or_a_pattern_gets_a_warning() {
     let folder = Folder::new("doubtful-users");
-    let (file, data) = (folder.join("users"), folder.join("data"));
+    let file = folder.join("users");
+    let data = folder.join("data");
     for (permission, advice) in [
         ("write:a,read:b", "separate them with spaces"),
         ("write:a,", "separate them with spaces"),

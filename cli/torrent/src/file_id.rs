@@ -102,7 +102,8 @@ mod tests {
 
     #[test]
     fn an_id_is_written_as_digits_or_as_a_magnet_link() {
-        let (digits, old) = ("0a".repeat(32), "0b".repeat(20));
+        let digits = "0a".repeat(32);
+        let old = "0b".repeat(20);
         let id = FileId([10; 32]);
         assert_eq!(parse_file_link(&digits).unwrap().id, id);
         for link in [

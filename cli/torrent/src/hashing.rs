@@ -9,7 +9,8 @@ use dht::swarm::{
 
 /// Returns the hashes of the blocks of a piece.
 pub(crate) fn block_hashes(file: &File, info: &Info, piece: u32) -> io::Result<Vec<Hash>> {
-    let (start, length) = (info.start_of(piece), info.bytes_of(piece));
+    let start = info.start_of(piece);
+    let length = info.bytes_of(piece);
     let mut block = vec![0; BLOCK_BYTES as usize];
     let hash_at = |begin: u32| {
         let bytes = &mut block[..(length - begin).min(BLOCK_BYTES) as usize];

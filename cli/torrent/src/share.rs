@@ -83,8 +83,10 @@ impl Seeder {
 
     /// Repeats the announcement in a thread of its own, for as long as the node runs.
     pub fn keep_announcing(&self) {
-        let (host, shared_files) = (Arc::clone(&self.host), Arc::clone(&self.shared_files));
-        let (port, mut last) = (self.port, self.first_announcement);
+        let host = Arc::clone(&self.host);
+        let shared_files = Arc::clone(&self.shared_files);
+        let port = self.port;
+        let mut last = self.first_announcement;
         thread::spawn(move || {
             while host.is_running() {
                 thread::sleep(CHECK_INTERVAL);
@@ -138,7 +140,8 @@ fn serve(stream: TcpStream, shared_files: &SharedFiles) -> io::Result<()> {
     for message in file.shared.initial_messages() {
         send(reader.stream(), &message)?;
     }
-    let (mut number, mut rate_limit) = (0, RateLimit::new(shared_files.pause_per_block));
+    let mut number = 0;
+    let mut rate_limit = RateLimit::new(shared_files.pause_per_block);
     loop {
         match file.shared.reply(&mut number, &reader.receive()?) {
             SeederAction::Ignore => {}

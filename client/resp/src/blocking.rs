@@ -39,7 +39,8 @@ impl BlockingConnection {
 
     /// Reads the next reply as it was sent.
     pub fn reply_bytes(&mut self) -> io::Result<Vec<u8>> {
-        let (mut bytes, mut missing_tokens) = (Vec::new(), 1_u64);
+        let mut bytes = Vec::new();
+        let mut missing_tokens = 1_u64;
         while missing_tokens > 0 {
             let start = bytes.len();
             self.0.read_until(b'\n', &mut bytes)?;

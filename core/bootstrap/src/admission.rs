@@ -289,7 +289,8 @@ impl Admission {
     /// The conflict between two founders with new disks, if only `member` has met a founder from before format 17.
     /// That one may have data from an earlier disk of `newcomer`, and `member` would connect the two histories.
     fn unmet_old_founder(&self, member: &Hello, newcomer: &Hello) -> Option<Conflict> {
-        let (known, other) = (&member.known, &newcomer.known);
+        let known = &member.known;
+        let other = &newcomer.known;
         let are_new = known.is_new_founder(member.node) && other.is_new_founder(newcomer.node);
         let adds_founders = other.founders.keys().any(|node| !known.founders.contains_key(node));
         // An earlier history needed one of these voters, which would have stored its disks.

@@ -82,7 +82,8 @@ impl Conflict {
 /// A founder for which the two nodes have stored different disks. The entries of earlier versions count only between
 /// nodes that have never met, so that an upgrade cannot split a cluster.
 fn disputed_founder(one: &Hello, other: &Hello, have_met: bool) -> Option<NodeId> {
-    let (one, other) = (&one.known, &other.known);
+    let one = &one.known;
+    let other = &other.known;
     let counts = |node: &NodeId| match have_met {
         true => one.founders.contains_key(node) && other.founders.contains_key(node),
         false => other.contains(*node),

@@ -96,7 +96,8 @@ impl Wire for Hello {
     }
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
-        let (node, disk) = (NodeId::decode(reader)?, DiskId::decode(reader)?);
+        let node = NodeId::decode(reader)?;
+        let disk = DiskId::decode(reader)?;
         let flags @ 0..16 = reader.take_u8()? else {
             return Err(DecodeError("a hello with four flags"));
         };

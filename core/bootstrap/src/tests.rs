@@ -19,7 +19,8 @@ fn id(number: u8) -> NodeId {
 fn listening((number, count): (u8, u8), disk: u128, known: KnownDisks) -> Admission {
     let member = |number| (id(number), Member { name: format!("n{number}"), ..Member::default() });
     let members = Membership::of_voters((1..=count).map(member).collect());
-    let (node, disk) = (id(number), DiskId(disk));
+    let node = id(number);
+    let disk = DiskId(disk);
     let me =
         AdmissionOwner { cluster: CLUSTER, node, disk, is_founder: true, waits_for_all: false };
     Admission::new(me, known, Disks::new(), &members)
@@ -101,7 +102,8 @@ fn a_founder_that_starts_during_an_upgrade_admits_both_versions() {
 fn a_new_founder_does_not_connect_an_old_one_with_an_erased_one() {
     let mut after_start = founder(1, 10, KnownDisks::default());
     assert_eq!(after_start.admit_without_hello(id(3), DiskId(30)), Ok(true));
-    let (mut three, mut after_upgrade) = (upgraded(3, 30, &[(2, 20)]), after_start.clone());
+    let mut three = upgraded(3, 30, &[(2, 20)]);
+    let mut after_upgrade = after_start.clone();
     three.admit_without_hello(id(2), DiskId(20)).unwrap();
     assert_eq!(connect(&mut after_upgrade, &mut three), Ok(true));
     for mut one in [beside_old_founder((1, 3), 10), after_start, after_upgrade] {
@@ -161,8 +163,8 @@ fn a_majority_of_new_founders_admits_a_late_one_without_the_old_one() {
 
 #[test]
 fn strays_fence_a_single_node_that_serves_only_if_they_have_half_of_their_voters() {
-    let (current, outdated) =
-        (Hello::default(), Hello { may_be_outdated: true, ..Hello::default() });
+    let current = Hello::default();
+    let outdated = Hello { may_be_outdated: true, ..Hello::default() };
     for (hello, serves) in [(None, true), (Some(&outdated), true), (Some(&current), false)] {
         let mut empty = listening((1, 1), 10, KnownDisks::default());
         let mut single = serving(empty.clone());
@@ -177,7 +179,8 @@ fn strays_fence_a_single_node_that_serves_only_if_they_have_half_of_their_voters
 
 #[test]
 fn earlier_members_count_only_while_they_run() {
-    let (mut one, hello) = (new_cluster(), Hello::default());
+    let mut one = new_cluster();
+    let hello = Hello::default();
     for stray in 1..=3 {
         one.meet_earlier_member(NodeId(stray), DiskId(1), Some(&hello));
         while one.needs_ticks() {
@@ -207,7 +210,8 @@ fn the_number_of_stored_nodes_is_bounded() {
 fn a_hello_keeps_its_bytes() {
     let founders = [(NodeId(3), FounderDisk { id: DiskId(4), created_ms: 5 })].into();
     let known = KnownDisks { founders, peers: [(NodeId(6), DiskId(7))].into() };
-    let (node, disk) = (NodeId(1), DiskId(2));
+    let node = NodeId(1);
+    let disk = DiskId(2);
     let hello = Hello { node, disk, is_founder: true, is_empty: true, known, ..Hello::default() };
     let fields =
         [(1, 8), (2, 16), (5, 1), (1, 4), (3, 8), (4, 16), (5, 8), (1, 4), (6, 8), (7, 16)];

@@ -111,7 +111,8 @@ fn extend(mut remainder: u32, data: &[u8]) -> u32 {
 /// As [`extend`], for at least [`LONG_BYTES`].
 fn extend_long(remainder: u32, data: &[u8]) -> u32 {
     let (blocks, _) = data[..data.len() - 8 * DEGREE].as_chunks::<{ 8 * BLOCK_WORDS }>();
-    let (mut window, mut end) = ([0_u64; DEGREE + WINDOW_WORDS], DEGREE);
+    let mut window = [0_u64; DEGREE + WINDOW_WORDS];
+    let mut end = DEGREE;
     let mut carry = u64::from(remainder);
     for block in blocks {
         if end == window.len() {
@@ -155,7 +156,8 @@ mod tests {
         let rng = &mut Rng::new(5);
         let data: Vec<u8> = (0..6000).flat_map(|_| rng.next().to_le_bytes()).collect();
         for length in (LONG_BYTES..LONG_BYTES + 600).chain((LONG_BYTES..data.len()).step_by(251)) {
-            let (before, data) = (crc32c(&length.to_le_bytes()), &data[data.len() - length..]);
+            let before = crc32c(&length.to_le_bytes());
+            let data = &data[data.len() - length..];
             assert_eq!(extend_long(before, data), extend(before, data), "{length} bytes");
         }
     }

@@ -103,7 +103,8 @@ impl TablesTest {
             let mut up_to =
                 |max: usize| usize::try_from(self.rng.below(max as u64 + 1)).expect("small");
             let end = up_to(value.len());
-            let (start, length) = (up_to(end), up_to(8));
+            let start = up_to(end);
+            let length = up_to(8);
             let new = &self.rng.next().to_le_bytes()[..length];
             self.tables.edit(key, start..end, new);
             *value = [&value[..start], new, &value[end..]].concat().into();
@@ -128,14 +129,16 @@ impl TablesTest {
     }
 
     fn put(&mut self) {
-        let (table, key) = (self.table(), self.key());
+        let table = self.table();
+        let key = self.key();
         let value = self.rng.next().to_le_bytes();
         self.tables.put(table, &key, &value).expect("a map can be read");
         self.model.insert(full_key(table, &key), Bytes::copy_from_slice(&value));
     }
 
     fn delete(&mut self) {
-        let (table, key) = (self.table(), self.key());
+        let table = self.table();
+        let key = self.key();
         let existed = self.tables.delete(table, &key).expect("a map can be read");
         assert_eq!(existed, self.model.remove(&full_key(table, &key)).is_some());
     }
@@ -143,11 +146,13 @@ impl TablesTest {
     /// Undoes some or all writes of an entry, but none before it.
     fn roll_back(&mut self) {
         self.put();
-        let (entry_start, model) = (self.tables.begin_entry(u64::MAX), self.model.clone());
+        let entry_start = self.tables.begin_entry(u64::MAX);
+        let model = self.model.clone();
         let grown = self.tables.growth_bytes();
         self.write_some();
         for _ in 0..self.rng.below(3) {
-            let (savepoint, model) = (self.tables.savepoint(), self.model.clone());
+            let savepoint = self.tables.savepoint();
+            let model = self.model.clone();
             self.write_some();
             // A rollback also ends the savepoints after it.
             let _ = self.tables.savepoint();
@@ -213,7 +218,8 @@ impl TablesTest {
     }
 
     fn compare_scan(&mut self) {
-        let (table, from) = (self.table(), self.key());
+        let table = self.table();
+        let from = self.key();
         let to = self.rng.ratio(1, 2).then(|| self.key());
         let limit = usize::try_from(self.rng.below(6)).expect("small");
         let rows = self.tables.scan(table, &from, to.as_deref(), limit).expect("a map can be read");
@@ -359,8 +365,10 @@ fn scans_that_skip_deleted_rows_miss_no_other_row() {
     for seed in 0..12 {
         let mut test = TablesTest::new(seed);
         for _ in 0..60 {
-            let (start, first) = (test.tables.begin_entry(u64::MAX), test.rng.below(1500));
-            let (before, is_put) = (test.model.clone(), test.rng.ratio(2, 5));
+            let start = test.tables.begin_entry(u64::MAX);
+            let first = test.rng.below(1500);
+            let before = test.model.clone();
+            let is_put = test.rng.ratio(2, 5);
             let length = if test.rng.ratio(1, 3) { 1 } else { test.rng.below(1200) };
             for key in (first..first + length).map(u64::to_be_bytes) {
                 if is_put {
@@ -438,7 +446,8 @@ fn an_entry_cannot_exceed_its_work_limit() {
     for key in 0..100 {
         tables.put(TABLE, &[key], &[0; 10]).expect("there is no bound");
     }
-    let (digest, grown) = (tables.digest(), tables.growth_bytes());
+    let digest = tables.digest();
+    let grown = tables.growth_bytes();
 
     let entry = tables.begin_entry(100);
     tables.put(TABLE, &[1], &[1; 600]).expect("a long row that counts thrice");

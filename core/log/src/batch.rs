@@ -92,10 +92,13 @@ impl BatchHead {
             return Err(HeadError::Newer(version));
         }
         reader.take_u16()?;
-        let (sectors, body_bytes) = (reader.take_u32()?, reader.take_u32()?);
-        let (number, durable_upto) = (reader.take_u64()?, reader.take_u64()?);
+        let sectors = reader.take_u32()?;
+        let body_bytes = reader.take_u32()?;
+        let number = reader.take_u64()?;
+        let durable_upto = reader.take_u64()?;
         let term = Term::decode(&mut reader)?;
-        let (has_vote, vote) = (reader.take_u8()?, NodeId::decode(&mut reader)?);
+        let has_vote = reader.take_u8()?;
+        let vote = NodeId::decode(&mut reader)?;
         let commit = Wire::decode(&mut reader)?;
         let last = EntryId::decode(&mut reader)?;
         if sector::count(HEAD_BYTES + body_bytes as usize) != sectors as usize {

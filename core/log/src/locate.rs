@@ -77,7 +77,8 @@ impl Fetch {
     /// The batches, grouped if they are adjacent.
     fn adjacent_batches(&self) -> impl Iterator<Item = &[(BatchEntries, u64)]> {
         self.batches.chunk_by(|(one, _), (next, _)| {
-            let (one, next) = (read_range(one), read_range(next));
+            let one = read_range(one);
+            let next = read_range(next);
             one.segment == next.segment && one.offset + one.bytes_len == next.offset
         })
     }

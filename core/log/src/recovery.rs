@@ -223,7 +223,8 @@ impl Recovery {
         found: u64,
     ) -> Result<Link, RecoveryError> {
         if header.identity != self.identity {
-            let (expected, found) = (self.identity, header.identity);
+            let expected = self.identity;
+            let found = header.identity;
             return Err(RecoveryError::Foreign { segment, expected, found });
         }
         if header.segment != segment {

@@ -16,7 +16,8 @@ use crate::{
 pub(crate) fn resume(recovery: Recovery, scan_result: &ScanResult) -> Recovered {
     let Recovery { identity, limits, mut files, replay, empty_segment, .. } = recovery;
     let mut batch_index = replay.batch_index.expect("a resumed log has a first batch");
-    let (from, batch) = (batch_index.last_index().next(), replay.link.batch);
+    let from = batch_index.last_index().next();
+    let batch = replay.link.batch;
     let mut incarnation = replay.incarnation;
     if let ScanResult::Garbled(Some(head)) = scan_result {
         batch_index.mark_uncertain(head.hard_state, head.last);

@@ -163,7 +163,8 @@ mod tests {
     #[test]
     fn the_cache_and_its_copies_behave_like_queues() {
         let mut rng = Rng::new(1);
-        let (mut cache, mut queue) = (EntryCache::default(), VecDeque::new());
+        let mut cache = EntryCache::default();
+        let mut queue = VecDeque::new();
         let mut copy = (cache.clone(), queue.clone());
         let mut next = 1;
         for step in 0..100_000_u64 {

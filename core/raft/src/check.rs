@@ -26,7 +26,8 @@ impl Raft {
 
     /// Asserts the order of the indexes: flushed, applied, applying, committed, last.
     fn check_order(&self) {
-        let (commit, last) = (self.hard_state.commit, self.log.last().index);
+        let commit = self.hard_state.commit;
+        let last = self.log.last().index;
         assert!(self.log.base().index <= commit, "only committed entries are compacted");
         assert!(commit <= last, "the log contains all committed entries");
         assert!(
@@ -59,7 +60,8 @@ impl Raft {
 
     /// Asserts that the hard state may replace the one that was written last (figure 2).
     pub(crate) fn check_hard_state_change(&self) {
-        let (before, after) = (self.persisted_hard_state, self.hard_state);
+        let before = self.persisted_hard_state;
+        let after = self.hard_state;
         assert!(after.term >= before.term, "the term only increases");
         assert!(after.commit >= before.commit, "the commit index only increases");
         assert!(

@@ -93,7 +93,9 @@ impl Raft {
     pub(crate) fn append_time_of_day(&mut self) {
         let wall_ms = self.wall_ms();
         self.append_tick(wall_ms);
-        if let Some(start_ns) = self.wall_clock.start_ns.filter(|_| wall_ms > 0) {
+        if let Some(start_ns) = self.wall_clock.start_ns
+            && wall_ms > 0
+        {
             self.wall_clock.logged_ns = start_ns;
         }
     }
@@ -113,7 +115,8 @@ impl Raft {
         if self.has_clock_moved() || self.applied < self.wall_clock.logged_at {
             return None;
         }
-        let (leader_state, commit) = (self.leader_state()?, self.hard_state.commit);
+        let leader_state = self.leader_state()?;
+        let commit = self.hard_state.commit;
         // A deadline may be a date, which also comes due while cluster time stands still.
         let wall_lag = leader_state.clock.wall_lag(self.now, self.applied);
         let now = leader_state.cluster_time(self.now).after(wall_lag);

@@ -88,7 +88,8 @@ impl Raft {
             // again.
             MessageBody::Heartbeat { .. } => {
                 let round = 0;
-                let (received, matched) = (Index(0), Index(0));
+                let received = Index(0);
+                let matched = Index(0);
                 let body = MessageBody::HeartbeatReply { to_incarnation, round, received, matched };
                 self.send_after_persist(from.node, body);
             }
@@ -330,7 +331,8 @@ impl Raft {
     /// Counts a vote that arrives after the candidate's timeout. With a majority, the replica is the leader of its
     /// term: it has voted for nobody else, and nobody else can have a majority.
     fn on_late_vote(&mut self, from: NodeId, granted: bool) {
-        let (me, may_campaign) = (self.me.node, self.may_campaign());
+        let me = self.me.node;
+        let may_campaign = self.may_campaign();
         let RoleState::PreCandidate(votes) = &mut self.role_state else {
             return;
         };

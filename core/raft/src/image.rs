@@ -81,7 +81,8 @@ pub(crate) use image;
 /// A hash of names (FNV-1a, 32 bits), which also depends on their order.
 pub(crate) const fn layout(names: &str) -> u32 {
     let bytes = names.as_bytes();
-    let (mut hash, mut position) = (0x811c_9dc5_u32, 0);
+    let mut hash = 0x811c_9dc5_u32;
+    let mut position = 0;
     while position < bytes.len() {
         hash = (hash ^ bytes[position] as u32).wrapping_mul(0x0100_0193);
         position += 1;

@@ -181,7 +181,9 @@ impl Progress {
     pub(crate) fn record_sent(&mut self, last: Index, size: u64, round: u64) {
         match &mut self.state {
             ProgressState::Probe { is_paused, after_round, last_sent } => {
-                (*is_paused, *after_round, *last_sent) = (true, round, last);
+                *is_paused = true;
+                *after_round = round;
+                *last_sent = last;
             }
             ProgressState::Replicate { in_flight, bytes } => {
                 assert!(last >= self.next, "a pipelined append has entries");

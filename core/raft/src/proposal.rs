@@ -282,7 +282,8 @@ impl Raft {
     }
 
     fn record_forwarded(&mut self, ticket: Ticket) {
-        let (forwarded, tickets) = (&mut self.proposal_queue.forwarded, &self.tickets);
+        let forwarded = &mut self.proposal_queue.forwarded;
+        let tickets = &self.tickets;
         while forwarded.pop_front_if(|(_, ticket)| !tickets.contains(*ticket)).is_some() {}
         forwarded.push_back((self.hard_state.term, ticket));
     }

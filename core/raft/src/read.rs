@@ -143,8 +143,8 @@ impl Raft {
             RoleState::Leader(_) => self.start_read_batch(),
             RoleState::Follower(follower_state) => {
                 // One request at a time: reads that arrive meanwhile share the next one.
-                if let Some(leader) =
-                    follower_state.leader.filter(|_| self.reads.requests.is_empty())
+                if let Some(leader) = follower_state.leader
+                    && self.reads.requests.is_empty()
                 {
                     self.send_read_index(leader.node);
                 }
@@ -175,7 +175,8 @@ impl Raft {
         let RoleState::Leader(leader_state) = &self.role_state else {
             return;
         };
-        let (me, membership) = (self.me.node, self.history.current());
+        let me = self.me.node;
+        let membership = self.history.current();
         let has_answered = |node: NodeId, number: u64| {
             let round = leader_state.peers.get(&node).map(|progress| progress.answered_round);
             node == me || round.is_some_and(|round| round >= number)

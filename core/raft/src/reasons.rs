@@ -65,7 +65,8 @@ impl Raft {
             MessageBody::Vote { last, transfer } => (last, false, transfer),
             _ => return None,
         };
-        let (term, own_last) = (self.hard_state.term, self.log.last());
+        let term = self.hard_state.term;
+        let own_last = self.log.last();
         let is_later = message.term > term;
         Some(if message.term < term {
             VoteDecision::EarlierTerm

@@ -203,7 +203,9 @@ impl Raft {
 
     /// Adapts a leader's list of peers to the configuration in force.
     pub(crate) fn update_peers(&mut self) {
-        let (me, now, next) = (self.me.node, self.now, self.log.last().index.next());
+        let me = self.me.node;
+        let now = self.now;
+        let next = self.log.last().index.next();
         let members: BTreeSet<NodeId> = self.membership().members.keys().copied().collect();
         if let Some(leader_state) = self.leader_state_mut() {
             leader_state.peers.retain(|node, _| members.contains(node));

@@ -99,7 +99,8 @@ impl Raft {
     /// The other half is in flight meanwhile. Each read waits for the disk, so many small reads would be slower than
     /// the writes that go on.
     fn fetch_for(&self, progress: &Progress) -> SendAction {
-        let (first, window) = (progress.next, self.config.window_bytes);
+        let first = progress.next;
+        let window = self.config.window_bytes;
         match &progress.state {
             ProgressState::Replicate { bytes, .. } if *bytes > window / 2 => SendAction::Wait,
             ProgressState::Replicate { bytes, .. } => {
@@ -124,12 +125,14 @@ impl Raft {
 
     /// Sends consecutive entries in as many messages as needed.
     fn send_in_batches(&mut self, to: NodeId, mut previous: EntryId, entries: Vec<Entry>) {
-        let (mut batch, mut bytes) = (Vec::new(), 0);
+        let mut batch = Vec::new();
+        let mut bytes = 0;
         for entry in entries {
             if !batch.is_empty() && bytes + entry.size() > self.config.batch_bytes_max {
                 let last = batch.last().map_or(previous, Entry::id);
                 self.send_append(to, previous, core::mem::take(&mut batch));
-                (previous, bytes) = (last, 0);
+                previous = last;
+                bytes = 0;
             }
             bytes += entry.size();
             batch.push(entry);
@@ -140,7 +143,8 @@ impl Raft {
     /// Sends a new commit index at once if no append has carried it, so that reads and watches at the member do not
     /// wait for the next heartbeat.
     fn send_commit(&mut self, to: NodeId) {
-        let (mut is_new, commit) = (false, self.hard_state.commit);
+        let mut is_new = false;
+        let commit = self.hard_state.commit;
         self.update_progress(to, |progress| {
             is_new = progress.sent_commit < commit && progress.is_replicating();
             if is_new {
@@ -208,7 +212,8 @@ impl Raft {
             matched <= self.log.last().index,
             "{from} acknowledged index {matched}, which the log does not have"
         );
-        let (mut is_new, commit) = (false, self.hard_state.commit);
+        let mut is_new = false;
+        let commit = self.hard_state.commit;
         self.update_progress(from, |progress| {
             is_new = progress.update_match(matched);
             progress.release_log_if_caught_up(commit);

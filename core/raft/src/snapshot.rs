@@ -84,7 +84,8 @@ impl Raft {
         };
         if pending_snapshot.after <= finished && !pending_snapshot.is_install_requested {
             pending_snapshot.is_install_requested = true;
-            let (meta, generation) = (pending_snapshot.meta.clone(), pending_snapshot.generation);
+            let meta = pending_snapshot.meta.clone();
+            let generation = pending_snapshot.generation;
             self.emit(Effect::InstallSnapshot { meta, generation });
         }
     }

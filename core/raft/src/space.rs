@@ -91,7 +91,8 @@ impl Raft {
     /// Transfers leadership once there has been a successor with room for an election timeout. By then the notices of
     /// other full members have arrived, and the requests that a failed transfer has delayed are served.
     pub(crate) fn transfer_if_full(&mut self) {
-        let (successor, now) = (self.successor_with_room(), self.now);
+        let successor = self.successor_with_room();
+        let now = self.now;
         let after_timeout = now.after(self.config.election_timeout_max);
         let Some(leader_state) = self.leader_state_mut() else { return };
         let transfer_at = leader_state.full_transfer_at.take().unwrap_or(after_timeout);

@@ -124,7 +124,9 @@ impl Raft {
 
     /// Appends a tick with the time of day, if the clock has stood still since the last one.
     pub(crate) fn log_stalled_time(&mut self) {
-        let (now, applied, tick) = (self.now, self.applied, self.log.last().index.next());
+        let now = self.now;
+        let applied = self.applied;
+        let tick = self.log.last().index.next();
         let Some(leader_state) = self.leader_state_mut() else { return };
         let clock = &mut leader_state.clock;
         if clock.stalls(now) > clock.logged.1 {
@@ -138,7 +140,8 @@ impl Raft {
     /// next entry and do not acknowledge it. The leader then stays, if the holder of a lease may need it.
     pub(crate) fn note_shared_stall(&mut self) {
         let Some(leader_state) = self.leader_state().filter(|_| self.is_stalled()) else { return };
-        let (now, commit) = (self.now, self.hard_state.commit);
+        let now = self.now;
+        let commit = self.hard_state.commit;
         let is_stalled = |peer: &Progress| {
             (peer.matched..peer.received).contains(&commit)
                 && now.since(peer.last_contact) <= self.config.election_timeout_max
@@ -161,7 +164,8 @@ impl Raft {
     /// Handles [`Request::ReadStall`](crate::Request::ReadStall). As for a read, the leader must have committed in its
     /// term, and the next heartbeat must confirm it: the clock of a later leader could be running.
     pub(crate) fn read_stall(&mut self, origin: Origin) {
-        let (now, commit) = (self.now, self.hard_state.commit);
+        let now = self.now;
+        let commit = self.hard_state.commit;
         let is_known = self.is_stalled() && self.log.term_at(commit) == Some(self.hard_state.term);
         let Some(leader_state) = self.leader_state_mut().filter(|_| is_known) else {
             return self.end_request(origin, ForwardOutcome::Done(Bytes::new()));

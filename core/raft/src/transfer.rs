@@ -49,8 +49,8 @@ impl Raft {
 
     /// Starts to transfer leadership to another voter.
     pub(crate) fn transfer_to(&mut self, to: NodeId, origin: Option<Origin>) {
-        let (term, deadline) =
-            (self.hard_state.term, self.now.after(self.config.election_timeout_max));
+        let term = self.hard_state.term;
+        let deadline = self.now.after(self.config.election_timeout_max);
         if let Some(leader_state) = self.leader_state_mut() {
             leader_state.transfer = Some(LeadershipTransfer {
                 to,
@@ -78,8 +78,8 @@ impl Raft {
 
     /// Asks the successor to start an election once its log is complete.
     pub(crate) fn send_timeout_now_if_ready(&mut self) {
-        let (last, deadline) =
-            (self.log.last().index, self.now.after(self.config.election_timeout_max));
+        let last = self.log.last().index;
+        let deadline = self.now.after(self.config.election_timeout_max);
         let Some(leader_state) = self.leader_state_mut() else {
             return;
         };

@@ -155,7 +155,8 @@ impl LogWriter {
         if self.background_operation.is_some() {
             return None;
         }
-        let (create, remove) = (self.log.segment_to_create(), self.log.segment_to_remove());
+        let create = self.log.segment_to_create();
+        let remove = self.log.segment_to_remove();
         self.background_operation =
             if self.is_short_of_space { remove.or(create) } else { create.or(remove) };
         self.background_operation.clone()

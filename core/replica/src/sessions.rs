@@ -337,7 +337,8 @@ impl Sessions {
             return Ok(());
         };
         // A scan from the beginning would pass all rows that were deleted since the last flush.
-        let (from, growth_before) = (next.0.to_be_bytes(), tables.growth_bytes());
+        let from = next.0.to_be_bytes();
+        let growth_before = tables.growth_bytes();
         let rows = tables.scan(EXPIRIES, &from, None, EXPIRIES_PER_ENTRY)?;
         for (key, _) in &rows {
             let (expires_at, client) = decode_expiry(key)?;
@@ -395,7 +396,8 @@ impl StoredResponse {
                 VERSION_WITH_FINGERPRINT => true,
                 _ => return Err(DecodeError("a session row of version 1 or 2")),
             };
-            let (applied, serial) = (ClusterTime(reader.take_u64()?), reader.take_u64()?);
+            let applied = ClusterTime(reader.take_u64()?);
+            let serial = reader.take_u64()?;
             let fingerprint = if has_fingerprint { Some(reader.take_u64()?) } else { None };
             let outcome = reader.take_u8()?;
             let response = Some(reader.take_rest()).filter(|_| outcome == RESPONDED);
@@ -437,7 +439,8 @@ fn slots(
     limit: usize,
     tables: &Tables,
 ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
-    let (first, end) = (slot_key(Session::new(client, 0)), row_key(client, u8::MAX));
+    let first = slot_key(Session::new(client, 0));
+    let end = row_key(client, u8::MAX);
     tables.scan(SESSIONS, &first, Some(&end), limit)
 }
 
@@ -513,10 +516,12 @@ mod tests {
     /// Lines may be added here, but never changed.
     #[test]
     fn rows_keep_their_bytes() {
-        let (response, session) = (Some(Bytes::from_static(b"ok")), Session::new(ClientId(1), 258));
+        let response = Some(Bytes::from_static(b"ok"));
+        let session = Session::new(ClientId(1), 258);
         let golden = b"\x01\x05\0\0\0\0\0\0\0\x02\x01\0\0\0\0\0\0\x01ok";
         assert_eq!(row(session, response.as_ref(), ClusterTime(5)), golden);
-        let (fingerprint, is_refused) = (None, false);
+        let fingerprint = None;
+        let is_refused = false;
         let stored = StoredResponse {
             applied: ClusterTime(5),
             serial: 258,

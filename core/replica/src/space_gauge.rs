@@ -70,7 +70,8 @@ impl SpaceGauge {
     /// A gauge for a log with segments of this size, and the fixed part of the reserve.
     #[must_use]
     pub const fn new(segment_bytes: u64, reserve_bytes: u64) -> Self {
-        let (level, room_bytes) = (DiskSpace::Ample, u64::MAX);
+        let level = DiskSpace::Ample;
+        let room_bytes = u64::MAX;
         Self {
             segment_bytes,
             reserve_bytes,

@@ -37,7 +37,8 @@ pub fn check_tables_match_log(
     recovered: &Recovered,
     meta: &TablesMeta,
 ) -> Result<(), TablesLogMismatch> {
-    let (applied, base) = (meta.applied, recovered.base);
+    let applied = meta.applied;
+    let base = recovered.base;
     let last = recovered.entries.last().map_or(base, kernel::Entry::id);
     if applied.index < base.index {
         return Err(TablesLogMismatch::TablesBehind { applied: applied.index, base: base.index });

@@ -1,5 +1,5 @@
-// Each JavaScript engine words its errors differently, and the advice in `black-box/node-tester/src/advice` looks for Node's
-// words. The text of the function is sent to the worker, so it uses nothing outside itself.
+// Each JavaScript engine words its errors differently, and the advice in `black-box/node-tester/src/advice` looks for
+// Node's words. The text of the function is sent to the worker, so it uses nothing outside itself.
 
 /**
  * Rewrites an error of Acorn, Firefox or WebKit as Node would word it. Other errors stay as they are.

@@ -1,6 +1,6 @@
 // What a program in the page sees of Node: streams, timers, clocks and random numbers. They behave like those of the
-// shim in `black-box/process-runner/shims/node`, so a run is the same as in a terminal. The text of the function is sent to the
-// worker, so it uses nothing outside itself.
+// shim in `black-box/process-runner/shims/node`, so a run is the same as in a terminal. The text of the function is
+// sent to the worker, so it uses nothing outside itself.
 
 /**
  * @typedef {{ dueNs: number, intervalNs: number | null, run: () => void }} Timer

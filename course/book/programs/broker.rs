@@ -13,7 +13,8 @@ struct Subscriber {
 
 impl Subscriber {
     fn receive(&mut self, number: usize, text: &'static str, topic: &Topic) {
-        let (name, last) = (self.name, self.shown.len());
+        let name = self.name;
+        let last = self.shown.len();
         if number <= last {
             println!("{name} receives message {number} again, and ignores it");
             return;

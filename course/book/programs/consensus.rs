@@ -13,12 +13,15 @@ struct NodeState {
 
 /// Returns the value to propose: the last accepted one if any, as it may be decided already.
 fn prepare(nodes: &mut [NodeState], round: u32, own_value: &'static str) -> Option<&'static str> {
-    let (mut promises, mut last_round, mut last_value) = (0, 0, "nothing");
+    let mut promises = 0;
+    let mut last_round = 0;
+    let mut last_value = "nothing";
     for node in nodes.iter_mut().filter(|node| round > node.promised_round) {
         node.promised_round = round;
         promises += 1;
         if node.accepted_round > last_round {
-            (last_round, last_value) = (node.accepted_round, node.accepted_value);
+            last_round = node.accepted_round;
+            last_value = node.accepted_value;
         }
     }
     println!("Round {round} for {own_value}: {promises} promises, last accepted: {last_value}");
@@ -31,7 +34,8 @@ fn propose(nodes: &mut [NodeState], round: u32, value: Option<&'static str>) {
     let mut accepts = 0;
     for node in nodes.iter_mut().filter(|node| round >= node.promised_round) {
         node.promised_round = round;
-        (node.accepted_round, node.accepted_value) = (round, value);
+        node.accepted_round = round;
+        node.accepted_value = value;
         accepts += 1;
     }
     println!("Round {round}: {accepts} nodes accept {value}");

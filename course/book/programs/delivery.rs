@@ -18,7 +18,8 @@ impl Link {
 fn deliver(guarantee: &str, repeats: bool, checks_ids: bool) {
     let mut link = Link { random: 20 };
     let mut known_ids = HashSet::new();
-    let (mut arrived, mut effects) = (0, 0);
+    let mut arrived = 0;
+    let mut effects = 0;
     for message_id in 1..=100 {
         loop {
             let has_arrived = !link.loses_message();

@@ -40,11 +40,14 @@ fn place_on_ring(key: &str, ring: &BTreeMap<u32, u32>) -> u32 {
 fn main() {
     let [ring, new_ring] = [3, 4].map(build_ring);
     for key in ["alice", "steve", "zoe"] {
-        let (by_hash, by_range) = (place_by_hash(key, 3), place_by_range(key, 3));
+        let by_hash = place_by_hash(key, 3);
+        let by_range = place_by_range(key, 3);
         let on_ring = place_on_ring(key, &ring);
         println!("{key}: machine {by_hash} by hash, {by_range} by range, {on_ring} on the ring");
     }
-    let (mut by_hash, mut by_range, mut on_ring) = (0, 0, 0);
+    let mut by_hash = 0;
+    let mut by_range = 0;
+    let mut on_ring = 0;
     for (letter, number) in ('a'..='z').cycle().zip(1..=1000) {
         let key = format!("{letter}{number}");
         by_hash += u32::from(place_by_hash(&key, 3) != place_by_hash(&key, 4));

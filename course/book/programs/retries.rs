@@ -44,7 +44,8 @@ fn serve(now_ms: u64) -> bool {
 
 fn main() {
     let mut breaker = CircuitBreaker { failures: 0, last_sent_ms: 0 };
-    let (mut now_ms, mut random) = (0, 20); // Time is a number here: nobody really waits.
+    let mut now_ms = 0;
+    let mut random = 20; // Time is a number here: nobody really waits.
     for request in 1..=4 {
         let mut retries = 0;
         while !breaker.send(request, now_ms) && retries < 3 {

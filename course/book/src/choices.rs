@@ -10,7 +10,9 @@ use labs::{
 /// # Errors
 /// A mark without its end, which would hide the rest of the page.
 pub(crate) fn for_all_readers(page: &str) -> Result<String, String> {
-    let (mut result, mut block, mut is_code) = (String::new(), String::new(), false);
+    let mut result = String::new();
+    let mut block = String::new();
+    let mut is_code = false;
     for line in page.lines().chain([""]) {
         is_code ^= line.trim_start().starts_with("```");
         block.extend([line, "\n"]);

@@ -48,7 +48,8 @@ pub(crate) fn program(name: &str, language: Language, up: &str) -> Result<String
         Some(listing(&format!("course/book/{path}"), 1, file(&path)?.trim_end(), language))
     });
     let prints = language.choose(["It prints:", "Il affiche\u{a0}:"]);
-    let (tabs, output) = (tabs(panels), output.trim_end());
+    let tabs = tabs(panels);
+    let output = output.trim_end();
     Ok(format!(
         "<div class=\"program\" data-program=\"{name}\" data-up=\"{up}\">{tabs}</div>\n\n\
          {prints}\n\n```text\n{output}\n```\n"

@@ -65,7 +65,8 @@ pub(crate) fn render(id: &str, language: Language) -> Result<String, String> {
     let diagram = DIAGRAMS.iter().find(|diagram| diagram.id == id);
     let diagram = diagram.ok_or("there is no such diagram")?;
     let steps = diagram.steps.iter().map(|(sentence, lines)| {
-        let (sentence, lines) = (typeset(sentence, language), in_language(lines, language));
+        let sentence = typeset(sentence, language);
+        let lines = in_language(lines, language);
         format!("<li data-draw=\"{lines}\"><p>{sentence}</p></li>")
     });
     Ok(format!(

@@ -44,7 +44,8 @@ pub(crate) fn fill(
 fn lesson(names: &str, language: Language, pages: &BTreeMap<String, String>) -> Option<String> {
     let (address, names) = names.split_once(' ')?;
     let read = |language: Language| pages.get(&format!("{}/{address}.md", language.tag()));
-    let (english, own) = (sections(read(Language::English)?), sections(read(language)?));
+    let english = sections(read(Language::English)?);
+    let own = sections(read(language)?);
     let excerpt = |name: &str| {
         if name == OPENING {
             let (title, text) = own.first()?;

@@ -149,7 +149,8 @@ pub(crate) fn answer_address(run: &RunReading, up: &str) -> String {
         Some(_) => "&view=messages",
         None => "&view=values",
     };
-    let (until_ms, speed) = (run.at_ms, (run.at_ms - from_ms) / WATCH_MS);
+    let until_ms = run.at_ms;
+    let speed = (run.at_ms - from_ms) / WATCH_MS;
     format!(
         "{up}play/figure.html#{}&until={until_ms}&speed={speed:.4}&play=1{view}&names={USUAL_NAMES}\
          &hide=heartbeats,pre-vote",

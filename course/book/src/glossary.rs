@@ -54,7 +54,8 @@ pub(crate) fn markdown(language: Language) -> Result<String, String> {
         // French readers meet the English terms in papers and manuals.
         let has_translation = language == Language::French && translation != name;
         let english = if has_translation { format!(" (*{translation}*)") } else { String::new() };
-        let (id, means) = (slug(&name), keep_punctuation(&means));
+        let id = slug(&name);
+        let means = keep_punctuation(&means);
         Ok(format!("<dfn id=\"{id}\">{name}</dfn>{english}\\\n{means} → [{title}]({page})\n\n"))
     };
     terms(language).into_iter().map(entry).collect()

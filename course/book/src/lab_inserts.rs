@@ -8,7 +8,8 @@ use crate::{CourseSession, Language, Translated, code::tabs, starter_lines::inde
 
 /// The editor, and the commands for a terminal.
 pub(crate) fn start(lab: &Lab, version: Version, language: Language, up: &str) -> String {
-    let (name, editor) = (&lab.name, editor(lab, version, language, up));
+    let name = &lab.name;
+    let editor = editor(lab, version, language, up);
     let introduction = language.choose([
         "Or begin in a terminal, with an editor of your own:",
         "Ou commencez dans un terminal, avec l'éditeur de votre choix :",
@@ -69,8 +70,9 @@ fn editor(lab: &Lab, version: Version, language: Language, up: &str) -> String {
         format!(" data-next-lab=\"{}\"", next_lab.page(language).location())
     });
     let starters: String = lab.book_languages().filter_map(panel).collect();
-    let (name, page, continues) =
-        (&lab.name, lab.page(language).location(), lab.continues.join(" "));
+    let name = &lab.name;
+    let page = lab.page(language).location();
+    let continues = lab.continues.join(" ");
     format!(
         "<section class=\"exercise lab\" data-lab=\"{name}\" data-up=\"{up}\" data-page=\"{page}\"{short}{next}\
          {next_lab} data-continues=\"{continues}\"><p class=\"title\">{title}</p>\
@@ -92,8 +94,8 @@ pub(crate) fn solution(lab: &Lab, starter: Version, language: Language) -> Strin
     ]
     .map(|text| language.choose(text));
     let panels = CodeLanguage::IN_BOOK.into_iter().filter_map(|code_language| {
-        let (name, lines) =
-            (code_language.name(), lab.solution_lines(code_language, starter, language)?);
+        let name = code_language.name();
+        let lines = lab.solution_lines(code_language, starter, language)?;
         let listing = |code: String| format!("```{}\n{code}```", name.to_lowercase());
         let whole = listing(lines.iter().flat_map(|line| [&line.text, "\n"]).collect());
         let gaps = filled_gaps(&lines, code_language.comment());

@@ -67,7 +67,8 @@ impl Load {
     }
 
     fn of_chosen(markdown: &str, language: Language) -> Self {
-        let (mut load, mut prose) = (Self::default(), String::new());
+        let mut load = Self::default();
+        let mut prose = String::new();
         let mut block: Option<&str> = None;
         let mut is_folded = false;
         for line in markdown.lines() {
@@ -193,7 +194,8 @@ impl Load {
             (count_new_lines(&given, &solved), given.lines().filter(|line| is_code(line)).count())
         };
         let [python, typescript] = CodeLanguage::IN_BOOK.map(measure);
-        let (written, skimmed) = (python.0.max(typescript.0), python.1.max(typescript.1));
+        let written = python.0.max(typescript.0);
+        let skimmed = python.1.max(typescript.1);
         let written = attempt_lines.unwrap_or(written);
         self.lines_written += written;
         self.other_s += COMMAND_S + skimmed * LINE_SKIMMED_S + written * LINE_WRITTEN_S;

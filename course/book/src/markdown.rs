@@ -51,11 +51,14 @@ pub(crate) fn plain_text(markdown: &str) -> String {
 pub(crate) fn sections(markdown: &str) -> Vec<(String, &str)> {
     let (events, ranges): (Vec<_>, Vec<_>) =
         Parser::new_ext(markdown, options()).into_offset_iter().unzip();
-    let (mut sections, mut heading, mut start) = (Vec::new(), String::new(), 0);
+    let mut sections = Vec::new();
+    let mut heading = String::new();
+    let mut start = 0;
     for (index, range) in ranges.into_iter().enumerate() {
         if matches!(events[index], Event::Start(Tag::Heading { .. })) {
             sections.push((heading, &markdown[start..range.start]));
-            (heading, start) = (heading_text(&events[index..]), range.end);
+            heading = heading_text(&events[index..]);
+            start = range.end;
         }
     }
     sections.push((heading, &markdown[start..]));

@@ -125,7 +125,9 @@ impl Navigation<'_> {
 
     fn item(&self, page: &Chapter) -> String {
         let current = if page.path == self.current.path { " aria-current=\"page\"" } else { "" };
-        let (number, title, tasks) = (&page.number, escape(&page.title), tasks(&page.path));
+        let number = &page.number;
+        let title = escape(&page.title);
+        let tasks = tasks(&page.path);
         let link = self.link(page);
         format!(
             "<li><a href=\"{link}\" data-tasks=\"{tasks}\"{current}><small>{number}</small> {title}</a></li>"
@@ -156,7 +158,9 @@ impl Navigation<'_> {
     /// The links to the parts of a session, whose page is at `link`.
     fn parts(&self, session: &CourseSession, link: &str) -> String {
         let item = |part: &SessionPart| {
-            let (id, title, minutes) = (part.id, part.title(self.language), part.minutes);
+            let id = part.id;
+            let title = part.title(self.language);
+            let minutes = part.minutes;
             let tasks = tasks(&format!("{}#{id}", session.path));
             let former = session.former_tasks(*part);
             let former = former.map(|names| format!(" data-former-tasks=\"{names}\""));
@@ -189,19 +193,22 @@ impl Navigation<'_> {
         } else {
             ["Going further", "Pour aller plus loin"]
         });
-        let (link, title) = (self.link(page), escape(&page.title));
+        let link = self.link(page);
+        let title = escape(&page.title);
         Some(format!("<p class=\"place\"><b>{label}</b> <a href=\"{link}\">{title}</a></p>\n"))
     }
 
     /// Puts each part into a section that ends with a link to the next. `page/session.js` shows one at a time.
     fn cut_into_parts(&self, session: &CourseSession, html: &str) -> String {
         const HEADING: &str = "<h2 class=\"part\"";
-        let (language, parts) = (self.language, parts_of(session));
+        let language = self.language;
+        let parts = parts_of(session);
         let mut pieces = html.split(HEADING);
         let opening = pieces.next().unwrap_or_default();
         let section = |(index, piece): (usize, &str)| {
             let next = parts.get(index + 1).map(|part| {
-                let (id, title) = (part.id, part.title(language));
+                let id = part.id;
+                let title = part.title(language);
                 let label = translate!(language, "Next: {title}", "Suite\u{a0}: {title}");
                 format!("<a href=\"#{id}\">{label} →</a>")
             });

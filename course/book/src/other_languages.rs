@@ -38,7 +38,8 @@ pub fn project_for_command(
     words: &[String],
     language: Language,
 ) -> String {
-    let (page, name) = (page_source(project, language), &project.name);
+    let page = page_source(project, language);
+    let name = &project.name;
     let (before, rest) = page.split_once("{{#project ").unwrap_or_default();
     let stages = &rest[rest.find(language.choose(STAGE_HEADINGS)).unwrap_or(0)..];
     let before = match &project.library_of {

@@ -69,7 +69,8 @@ impl<'a> Source<'a> {
             });
         };
         let (name, tag) = in_labs.split_once('/')?;
-        let (lab, language) = (Lab::named(name)?, language(tag)?);
+        let lab = Lab::named(name)?;
+        let language = language(tag)?;
         let address = format!("{}.md", lab.page(language).location());
         Some(Self { path, language, address, lab: Some(lab) })
     }

@@ -147,7 +147,8 @@ fn listing(
     code_language: CodeLanguage,
     language: Language,
 ) -> Option<String> {
-    let (ending, tag) = (code_language.extension(), code_language.tag());
+    let ending = code_language.extension();
+    let tag = code_language.tag();
     let files = match name {
         "starter" => project.starter_files(code_language, language),
         _ => project.solution_files(code_language, language),
@@ -174,13 +175,14 @@ fn start(project: &Project, language: Language) -> String {
         if language == Language::French { keep_punctuation(text) } else { text.to_owned() }
     };
     let item = |(number, stage): (usize, &ProjectStage)| {
-        let (tick, title) =
-            (stage_tick(project, stage), render_inline(&spaced(stage.title.get(language))));
+        let tick = stage_tick(project, stage);
+        let title = render_inline(&spaced(stage.title.get(language)));
         format!("<li data-tasks=\"{tick}\"><a href=\"#stage-{number}\">{title}</a></li>")
     };
     let items = (1..).zip(&project.stages).map(item).collect::<Vec<_>>().concat();
     let commands = tabs(CodeLanguage::IN_BOOK.map(|it| {
-        let (flag, help) = (it.tag(), spaced(&choose(help(language), it)));
+        let flag = it.tag();
+        let help = spaced(&choose(help(language), it));
         (it.name(), format!("```sh\narchipel lab new {name} --{flag}\ncd {name}\narchipel lab check\n```\n\n{help}"))
     }));
     let [title, begin] = [

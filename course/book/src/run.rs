@@ -31,7 +31,8 @@ impl RunReading {
         };
         let at_ms = ms("at").ok_or("run: `at` is missing")?;
         let from_ms = ms("from").unwrap_or(at_ms);
-        let (scenario, read) = (text(table, "scenario")?, text(table, "read")?);
+        let scenario = text(table, "scenario")?;
+        let read = text(table, "read")?;
         Ok(Self { scenario, from_ms, at_ms, read, result: OnceLock::new() })
     }
 

@@ -25,7 +25,8 @@ pub(crate) fn index(language: Language) -> String {
             let names = [vec![name, translation], synonyms].concat();
             json!([page.replace(".md", ".html"), names, plain_text(&means)])
         });
-    let (pages, terms): (Value, Value) = (pages.collect(), terms.collect());
+    let pages: Value = pages.collect();
+    let terms: Value = terms.collect();
     format!("window.archipelSearch = {pages};\nwindow.archipelTerms = {terms};\n")
 }
 

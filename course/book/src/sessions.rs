@@ -130,7 +130,8 @@ impl CourseSession {
     /// Its parts in their order, each with its Markdown. The lines before the first belong to it.
     #[must_use]
     pub fn parts(&self, language: Language) -> Vec<(SessionPart, String)> {
-        let (mut parts, mut opening) = (Vec::new(), String::new());
+        let mut parts = Vec::new();
+        let mut opening = String::new();
         for line in file(&format!("{}/{}", language.tag(), self.path)).unwrap_or_default().lines() {
             let part = insert_of(line).filter(|(kind, _)| *kind == "part");
             match part.and_then(|(_, id)| SessionPart::named(id)) {
@@ -225,7 +226,8 @@ pub(crate) fn launcher(arguments: &str, up: &str) -> Result<String, String> {
 
 /// All sessions below the parts of the book, for a page from which `up` leads to the top of the site.
 pub(crate) fn list(language: Language, up: &str) -> String {
-    let (contents, home) = (Contents::of(language), up.strip_prefix("../").unwrap_or(up));
+    let contents = Contents::of(language);
+    let home = up.strip_prefix("../").unwrap_or(up);
     let link = |session: &CourseSession| {
         let page = contents.page(&session.path)?;
         Some(format!("  - [{}]({home}{})\n", page.title, page.path))
@@ -240,7 +242,9 @@ pub(crate) fn list(language: Language, up: &str) -> String {
 /// The heading of a part. `site` cuts the page at these headings.
 pub(crate) fn part_heading(arguments: &str, language: Language) -> Result<String, String> {
     let part = SessionPart::named(arguments).ok_or("there is no such part")?;
-    let (id, title, minutes) = (part.id, part.title(language), part.minutes);
+    let id = part.id;
+    let title = part.title(language);
+    let minutes = part.minutes;
     Ok(format!("<h2 class=\"part\" id=\"{id}\">{title} <small>{minutes}\u{a0}min</small></h2>"))
 }
 
@@ -258,7 +262,8 @@ pub(crate) fn further_links(arguments: &str, language: Language) -> Result<Strin
             .collect::<Vec<_>>()
             .concat()
     };
-    let (core, further) = (links(&session.core), links(&session.further));
+    let core = links(&session.core);
+    let further = links(&session.further);
     Ok(translate!(
         language,
         "### Going further\n\nNo later session needs these pages.\n\n{further}\n\

@@ -131,7 +131,8 @@ fn page(links: &Navigation<'_>, view: Option<(&CourseSession, View)>, main: &str
         }
         None => (current.html_path(), current.title.clone()),
     };
-    let (up, other) = (format!("{home}../"), language.other());
+    let up = format!("{home}../");
+    let other = language.other();
     let other_page = format!("{up}{}/{path}", other.tag());
     let [skip, search, help, theme, navigation, other_name] = [
         ["Skip to the text", "Aller au texte"],

@@ -30,7 +30,8 @@ pub(crate) struct Step {
 /// The whole walkthrough.
 pub(crate) fn markdown(arguments: &str, language: Language) -> Result<String, String> {
     let steps = steps(arguments, language)?;
-    let (label, count) = (language.choose(["Walkthrough", "Visite guidée"]), steps.len());
+    let label = language.choose(["Walkthrough", "Visite guidée"]);
+    let count = steps.len();
     let block = |(number, Step { title, text, listings, state }): (usize, Step)| {
         format!(
             "<div class=\"walk\"><p class=\"count\">{label} · {number}/{count}</p>\n\n\
@@ -51,7 +52,8 @@ pub(crate) fn steps(arguments: &str, language: Language) -> Result<Vec<Step>, St
     let file = file.parse::<Table>().map_err(|error| error.to_string())?;
     let starters = CodeLanguage::IN_BOOK
         .map(|it| (it, lab.program(it, version, language).unwrap_or_default()));
-    let (mut steps, mut state) = (Vec::new(), Vec::new());
+    let mut steps = Vec::new();
+    let mut state = Vec::new();
     for step in tables(&file, version)? {
         let text = text_of(step, language.tag()).ok_or("each step needs `en` and `fr`")?.trim();
         let end = [". ", ".\n", "? ", "?\n"].iter().filter_map(|end| text.find(end)).min();
@@ -98,18 +100,22 @@ fn listing(
     code_language: CodeLanguage,
     language: Language,
 ) -> Result<String, String> {
-    let (extension, lines) = (code_language.extension(), starter.lines().collect::<Vec<_>>());
+    let extension = code_language.extension();
+    let lines = starter.lines().collect::<Vec<_>>();
     let anchors = step.get(extension).and_then(Value::as_array);
     let anchors = anchors.ok_or("each step needs the lists `py` and `ts`")?;
-    let (mut excerpts, mut places) = (Vec::new(), Vec::new());
+    let mut excerpts = Vec::new();
+    let mut places = Vec::new();
     for anchor in anchors.iter().filter_map(Value::as_str) {
         let range = starter_lines::find(&lines, anchor)?;
-        let (first, last) = (range.start + 1, range.end);
+        let first = range.start + 1;
+        let last = range.end;
         places.push(if first == last { first.to_string() } else { format!("{first}–{last}") });
         excerpts.push(starter_lines::unindented(&lines[range]));
     }
     let code = excerpts.join(&format!("\n{} …\n", code_language.comment()));
-    let (places, plural) = (places.join(", "), if code.contains('\n') { "s" } else { "" });
+    let places = places.join(", ");
+    let plural = if code.contains('\n') { "s" } else { "" };
     let places = translate!(language, "line{plural} {places}", "ligne{plural} {places}");
     Ok(format!(
         "{}\n\n```{}\n{code}\n```\n\n<p class=\"source\">main.{extension}, {places}</p>\n\n",

@@ -26,7 +26,8 @@ const PROGRAMS: [&str; 6] = ["archipel ", "curl ", "docker ", "node ", "python3 
 /// A command that needs the reader's Docker, and has no form in PowerShell.
 pub(crate) fn with_notes(page: &str, language: Language, up: &str) -> Result<String, String> {
     let setup = format!("{up}{}/docker/setup.md#windows", language.tag());
-    let (mut result, mut is_in_container) = (String::with_capacity(page.len()), false);
+    let mut result = String::with_capacity(page.len());
+    let mut is_in_container = false;
     let mut block: Option<(&str, Vec<&str>)> = None;
     for line in page.lines() {
         result.extend([line, "\n"]);
@@ -187,7 +188,8 @@ fn in_powershell(command: &str) -> Option<String> {
 
 /// The words of a command with their quotes, unless it uses more of bash than quotes and `>`.
 fn words(command: &str) -> Option<Vec<&str>> {
-    let (mut words, mut rest) = (Vec::new(), command.trim());
+    let mut words = Vec::new();
+    let mut rest = command.trim();
     while !rest.is_empty() && !rest.starts_with('#') {
         let length = match rest.chars().next()? {
             quote @ ('\'' | '"') => rest[1..].find(quote)? + 2,

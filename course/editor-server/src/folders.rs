@@ -62,7 +62,8 @@ impl Workspace {
     /// other starter before, this one is appended.
     pub(crate) fn find(&self, request: &Value) -> Result<LearnerFolder, String> {
         let PageLab { lab, code_language, language } = PageLab::of(request)?;
-        let (main, starter) = (format!("main.{}", code_language.extension()), starter_of(request)?);
+        let main = format!("main.{}", code_language.extension());
+        let starter = starter_of(request)?;
         let [first, second] =
             [folder_names(lab, code_language), second_folder_names(lab, code_language, starter)]
                 .map(|names| names.map(|name| self.root.join(name)));
@@ -106,8 +107,10 @@ impl Folders {
     }
 
     pub(crate) fn read(&self, request: &Value) -> Result<Value, String> {
-        let (folder, named) = (self.find(request)?, PageLab::of(request)?);
-        let (file, stored) = (folder.given(), read_program(&folder, named.language)?);
+        let folder = self.find(request)?;
+        let named = PageLab::of(request)?;
+        let file = folder.given();
+        let stored = read_program(&folder, named.language)?;
         let text =
             stored.as_ref().map(|text| text.trim_start_matches('\u{feff}').replace("\r\n", "\n"));
         let root = self.workspace().root;
@@ -120,8 +123,8 @@ impl Folders {
     /// Writes the program and its modules, unless its file has another text than that of the request's version.
     pub(crate) fn write(&self, request: &Value) -> Result<Value, String> {
         let named @ PageLab { lab, code_language, language } = PageLab::of(request)?;
-        let (folder, text) =
-            (self.find(request)?, request["text"].as_str().ok_or("`text` must be a string")?);
+        let folder = self.find(request)?;
+        let text = request["text"].as_str().ok_or("`text` must be a string")?;
         if text.len() > PROGRAM_BYTES_MAX {
             return Err(too_large(folder.given(), language));
         }
@@ -152,7 +155,8 @@ fn starter_of(request: &Value) -> Result<Version, String> {
 }
 
 fn read_program(folder: &LearnerFolder, language: Language) -> Result<Option<String>, String> {
-    let (file, shown) = (folder.given(), folder.given().display());
+    let file = folder.given();
+    let shown = folder.given().display();
     if folder.is_unused() {
         return Ok(None);
     }

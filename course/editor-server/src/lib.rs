@@ -180,8 +180,8 @@ impl Machine {
                 return Ok(exchange(&pipes, &fields["request"]).await);
             }
             "up" => {
-                let (folder, language) =
-                    (self.folders.find(fields)?, PageLab::of(fields)?.language);
+                let folder = self.folders.find(fields)?;
+                let language = PageLab::of(fields)?.language;
                 let started =
                     self.system.lock().await.start(&self.program, folder.given(), language).await;
                 return started.map_err(|error| format!("no process has started: {error}"));

@@ -57,7 +57,8 @@ fn check(
 ) -> Result<Value, String> {
     let PageLab { lab, code_language, language } = PageLab::of(request)?;
     let file = Path::new(request["file"].as_str().unwrap_or_default());
-    let (first_scene, is_short) = (progress.failed_scene(lab, file), request["short"] == true);
+    let first_scene = progress.failed_scene(lab, file);
+    let is_short = request["short"] == true;
     let plan = Plan { first_scene, is_short, ..Plan::whole(lab, language) };
     let check = match Check::of_folder(plan, &LearnerFolder::at(file), &[], TimeWish::Automatic) {
         Ok(check) => check,
@@ -99,7 +100,8 @@ fn run_program(request: &Value) -> Result<Value, String> {
             outputs.send((index, bytes))
         });
     }
-    let (mut texts, mut end) = ([String::new(), String::new()], Value::Null);
+    let mut texts = [String::new(), String::new()];
+    let mut end = Value::Null;
     let mut open_streams = 2;
     while open_streams > 0 {
         let Ok((index, bytes)) = received.recv_timeout(MEASURE_INTERVAL) else {

@@ -45,7 +45,8 @@ impl Earlier {
         let named = named.map(|named| named.variant_of.as_ref().unwrap_or(&named.name));
         let earlier =
             named.or_else(|| lab.continues.first()).filter(|name| lab.continues.contains(name));
-        let (name, shown) = (&lab.name, main.display());
+        let name = &lab.name;
+        let shown = main.display();
         let earlier = earlier.and_then(|name| Lab::named(name)).ok_or_else(|| {
             translate!(
                 language,
@@ -92,7 +93,8 @@ impl Earlier {
         target: &LearnerFolder,
         reader: Reader,
     ) -> CourseResult<(PathBuf, CarriedOver, Vec<String>)> {
-        let (Self { main, code_language, .. }, language) = (self, reader.language);
+        let Self { main, code_language, .. } = self;
+        let language = reader.language;
         let own = fs::read_to_string(main).map_err(|error| {
             let main = main.display();
             CourseError::from(translate!(

@@ -298,7 +298,8 @@ fn compose_file(toolchain: &Toolchain, options: Cluster<'_>) -> String {
     let service = |(node, port): (&SystemNode, u16)| {
         let command = supplied_file(node, toolchain, options.language)
             .map(|(file, _)| format!("    command: [{}, /app/{file}]\n", toolchain.command));
-        let (name, command) = (&node.name, command.unwrap_or_default());
+        let name = &node.name;
+        let command = command.unwrap_or_default();
         format!(
             r#"  {name}:
     <<: *node

@@ -54,7 +54,8 @@ pub fn defines_a_project(path: &Path) -> bool {
 
 /// The error of a command that runs a node of a lab, if it is given a project.
 pub(crate) fn only_for_labs(project: &Project, language: Language) -> CourseError {
-    let (name, page) = (&project.name, book::project_page(project).how_to_read());
+    let name = &project.name;
+    let page = book::project_page(project).how_to_read();
     CourseError::from(translate!(
         language,
         "This command is only for labs. The project {name} is an ordinary server: `archipel lab up` runs it. You \
@@ -114,7 +115,8 @@ pub(crate) fn name_from(learner: &Path, lab: &Lab) -> io::Result<String> {
     if lab.listing.is_some() || Path::new(&lab.argument).is_absolute() {
         return Ok(lab.argument.clone());
     }
-    let (from, to) = (learner.canonicalize()?, Path::new(&lab.argument).canonicalize()?);
+    let from = learner.canonicalize()?;
+    let to = Path::new(&lab.argument).canonicalize()?;
     let shared =
         from.components().zip(to.components()).take_while(|(one, other)| one == other).count();
     if shared == 0 {

@@ -304,7 +304,8 @@ impl LearnerFolder {
         replaceable: &[String],
         Reader { language, adapt }: Reader,
     ) -> CourseResult<PathBuf> {
-        let (shown, main) = (self.path.display(), self.file(main_name(sources.code_language)));
+        let shown = self.path.display();
+        let main = self.file(main_name(sources.code_language));
         if definition::defines(&self.path, lab) {
             return Err(translate!(
                 language,
@@ -423,8 +424,10 @@ mod tests {
 
     #[test]
     fn empty_files_do_not_block_a_folder_and_work_is_never_replaced() {
-        let (folder, lab) = (Folder::new("learner"), Lab::named("echo").unwrap());
-        let (learner, language) = (LearnerFolder::new(folder.path()), Language::English);
+        let folder = Folder::new("learner");
+        let lab = Lab::named("echo").unwrap();
+        let learner = LearnerFolder::new(folder.path());
+        let language = Language::English;
         let starter =
             Sources::of_lab(lab, CodeLanguage::Python, Version::Starter, language).unwrap();
         let reader = Reader { language, adapt: str::to_owned };

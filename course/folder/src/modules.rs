@@ -25,7 +25,9 @@ impl LearnerFolder {
     pub fn modules(&self, language: Language) -> CourseResult<Vec<NamedFile>> {
         let main = self.main(language)?;
         let mut names = self.imported_files();
-        if let Some(code_language) = self.code_language().filter(|_| self.has_lab_file()) {
+        if let Some(code_language) = self.code_language()
+            && self.has_lab_file()
+        {
             let is_own = |path: &Path| {
                 Toolchain::of_file(path).is_some_and(|it| it.language == code_language)
             };
@@ -79,7 +81,8 @@ fn names_below(folder: &Path, depth: usize, is_wanted: &dyn Fn(&Path) -> bool) -
 
 /// The modules and packages in a folder that the program or one of these imports.
 fn imported(folder: &Path, program: &str) -> BTreeSet<String> {
-    let (mut beside, mut names) = (entries(folder), BTreeSet::new());
+    let mut beside = entries(folder);
+    let mut names = BTreeSet::new();
     let mut waiting: Vec<PathBuf> = take_imported(&mut beside, program);
     for _ in 0..PATHS_MAX {
         let Some(path) = waiting.pop() else { break };

@@ -98,7 +98,8 @@ impl LearnerFolder {
             }
             error
         })?;
-        let (toolchain, shown) = (Toolchain::of_file(&main), main.display().to_string());
+        let toolchain = Toolchain::of_file(&main);
+        let shown = main.display().to_string();
         let interpreter = toolchain.and_then(|toolchain| self.local_interpreter(toolchain));
         let program =
             Program::native(&Vec::from_iter(interpreter.into_iter().chain([main]).map(Into::into)));
@@ -148,8 +149,10 @@ impl LearnerFolder {
         chosen: Option<CodeLanguage>,
         language: Language,
     ) -> CourseResult<()> {
-        let (name, main) = (&project.name, self.main(language)?);
-        let (main, own) = (main.display(), self.code_language());
+        let name = &project.name;
+        let main = self.main(language)?;
+        let main = main.display();
+        let own = self.code_language();
         let message = match &project.library_of {
             None => translate!(
                 language,

@@ -58,7 +58,8 @@ x-client: &client
 /// Their services in the Compose file.
 pub(crate) fn services(queue: &Toolchain, system: &System) -> String {
     let toolchain = of_clients(queue);
-    let (command, extension) = (toolchain.command, toolchain.language.extension());
+    let command = toolchain.command;
+    let extension = toolchain.language.extension();
     let service = |(name, program)| {
         format!(
             r#"  {name}:

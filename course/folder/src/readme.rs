@@ -23,8 +23,9 @@ pub(crate) fn text(lab: &Lab, code_language: CodeLanguage, language: Language) -
         }
         Page::File(path) => task_of(&String::from_utf8_lossy(&fs::read(path).unwrap_or_default())),
     };
-    let (task, extension, page) =
-        (task.trim(), code_language.extension(), lab.page(language).how_to_read());
+    let task = task.trim();
+    let extension = code_language.extension();
+    let page = lab.page(language).how_to_read();
     let text = translate!(
         language,
         "{task}\n\n## In this folder\n\nYour program is `main.{extension}`. The whole task is at `{page}`.\n\n\
@@ -59,8 +60,8 @@ fn about_go(lab: &Lab, code_language: CodeLanguage, language: Language) -> Strin
          Go, et `archipel learn queue-labs/go-library` décrit `node.go`.\n"
     );
     let Some(other) = lab.outlined_from(code_language) else { return text };
-    let (tag, starter) =
-        (other.tag(), lab.code(other, Version::Starter, language).unwrap_or_default());
+    let tag = other.tag();
+    let starter = lab.code(other, Version::Starter, language).unwrap_or_default();
     translate!(
         language,
         "{text}\n`main.go` has only empty handlers, but the task assumes the following starter. Write it in Go first, \

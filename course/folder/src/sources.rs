@@ -39,7 +39,8 @@ impl Sources {
         version: Version,
         language: Language,
     ) -> CourseResult<Self> {
-        let (name, extension) = (code_language.name(), code_language.extension());
+        let name = code_language.name();
+        let extension = code_language.extension();
         let program = lab.program(code_language, version, language).ok_or_else(|| {
             if let Some(other) = lab.outlined_from(code_language) {
                 return no_solution(code_language, other, language);
@@ -79,7 +80,8 @@ impl Sources {
 /// The error for a lab or a project that has only a starter in this language.
 #[must_use]
 pub fn no_solution(wanted: CodeLanguage, other: CodeLanguage, language: Language) -> String {
-    let (name, flag) = (wanted.name(), other.tag());
+    let name = wanted.name();
+    let flag = other.tag();
     translate!(
         language,
         "There is only a starter in {name}. To read our solution, use --{flag}.",

@@ -28,7 +28,9 @@ impl LearnerFolder {
         let of_nodes = system.nodes.iter().map(|node| node.supplied.as_deref());
         let mut servers = Vec::new();
         for supplied in of_nodes.chain(system.clients().map(|(_, program)| Some(program))) {
-            if let Some(name) = supplied.filter(|_| !loaded.contains_key(&supplied)) {
+            if let Some(name) = supplied
+                && !loaded.contains_key(&supplied)
+            {
                 loaded.insert(supplied, self.load_supplied(name, language)?);
             }
             let server = &loaded[&supplied];
@@ -42,7 +44,8 @@ impl LearnerFolder {
 
     /// Prefers the learner's language, whose interpreter is certainly installed.
     fn load_supplied(&self, name: &str, language: Language) -> CourseResult<Server> {
-        let (own, mut codes) = (self.code_language(), CodeLanguage::ALL);
+        let own = self.code_language();
+        let mut codes = CodeLanguage::ALL;
         codes.sort_by_key(|code| Some(*code) != own);
         let is_client_of_lab = self.project(None).is_none() && Lab::named(name).is_none();
         let place = if is_client_of_lab { "clients/" } else { "" };

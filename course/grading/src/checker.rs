@@ -91,8 +91,8 @@ impl Checker {
         let for_compiler = ScratchFolder::new()?;
         command.env("GOTMPDIR", for_compiler.path());
         command.stdin(Stdio::null()).stdout(File::create(&output)?).stderr(File::create(&errors)?);
-        let (bytes_max, deadline) =
-            (size_of_files(scratch) + WRITTEN_BYTES_MAX, Instant::now() + self.timeout.0);
+        let bytes_max = size_of_files(scratch) + WRITTEN_BYTES_MAX;
+        let deadline = Instant::now() + self.timeout.0;
         let mut process = Process::start_command(command)?;
         let status = loop {
             if let Some(status) = process.exit_status() {
@@ -141,7 +141,8 @@ fn with_file_limit(program: &Path) -> Command {
     if cfg!(windows) {
         return Command::new(program);
     }
-    let (mut shell, blocks) = (Command::new("/bin/sh"), WRITTEN_BYTES_MAX / 512);
+    let mut shell = Command::new("/bin/sh");
+    let blocks = WRITTEN_BYTES_MAX / 512;
     shell.arg("-c").arg(format!("ulimit -f {blocks} 2>/dev/null; exec \"$0\" \"$@\"")).arg(program);
     shell
 }

@@ -8,8 +8,12 @@ pub(crate) type Record = (usize, Vec<String>);
 /// The records of a text whose lines end with `\n`, without the empty ones. The error is the line of a quote that is
 /// not closed.
 pub(crate) fn parse(text: &str, separator: char) -> Result<Vec<Record>, usize> {
-    let (mut records, mut cells, mut cell) = (Vec::new(), Vec::new(), String::new());
-    let (mut line, mut first_line, mut is_quoted) = (1, 1, false);
+    let mut records = Vec::new();
+    let mut cells = Vec::new();
+    let mut cell = String::new();
+    let mut line = 1;
+    let mut first_line = 1;
+    let mut is_quoted = false;
     let mut characters = text.chars().chain(['\n']).peekable();
     while let Some(character) = characters.next() {
         line += usize::from(character == '\n');

@@ -40,7 +40,8 @@ fn render(failure: &FirstFailure, rules: TextRules, language: Language) -> Strin
     }
     let [rule, command] =
         [&failure.rule, &failure.command].map(|text| escape_xml(&(rules.escape)(text)));
-    let (heading, story) = (language.choose(HEADING), escape_xml(&story));
+    let heading = language.choose(HEADING);
+    let story = escape_xml(&story);
     let repeat = language.choose([
         "To repeat it, run this in the folder of your program:",
         "Pour le reproduire, lancez ceci dans le dossier de votre programme :",

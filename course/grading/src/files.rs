@@ -227,7 +227,8 @@ pub(crate) struct Reader {
 impl Reader {
     /// Reads these items and all that they contain.
     pub(crate) fn read(items: &[Item], language: Language) -> Result<Self, String> {
-        let (bytes_left, files_left) = (SUBMISSION_BYTES_MAX, FILES_MAX);
+        let bytes_left = SUBMISSION_BYTES_MAX;
+        let files_left = FILES_MAX;
         let mut reader =
             Self { language, bytes_left, files_left, links: Vec::new(), files: Files::new() };
         items.iter().try_for_each(|item| reader.add(item, None))?;
@@ -308,7 +309,8 @@ impl Reader {
     }
 
     fn load(&mut self, content: &Content, size: u64, name: &str) -> Result<Bytes, String> {
-        let (language, limit) = (self.language, SUBMISSION_BYTES_MAX >> 20);
+        let language = self.language;
+        let limit = SUBMISSION_BYTES_MAX >> 20;
         self.bytes_left = self.bytes_left.checked_sub(size).ok_or_else(|| {
             translate!(
                 language,

@@ -98,7 +98,8 @@ impl Grader {
     /// The row for a program that has been checked in its own folder, with every scene.
     #[must_use]
     pub fn score(&self, result: CheckResult, folder: &LearnerFolder) -> Row {
-        let (assignment, language) = (self.rubric().assignment(), self.rubric().language());
+        let assignment = self.rubric().assignment();
+        let language = self.rubric().language();
         let origin = Origin::of(assignment, folder.code_language(), &folder.text());
         let mut row = self
             .scorer
@@ -122,8 +123,10 @@ impl Grader {
         on_status: OnStatus<'_>,
         mut on_row: impl FnMut(&Row),
     ) -> Vec<Row> {
-        let (submissions, mut rows) = (&class.submissions, Vec::new());
-        let (mut results, mut told) = (vec![None; submissions.len()], 0);
+        let submissions = &class.submissions;
+        let mut rows = Vec::new();
+        let mut results = vec![None; submissions.len()];
+        let mut told = 0;
         let what = self.rubric().language().choose(["submissions", "rendus"]);
         let mut record = |index: usize, row: Row| {
             results[index] = Some(row);
@@ -138,9 +141,11 @@ impl Grader {
             on_status(Status::Count(results.iter().flatten().count(), results.len(), what));
         };
         on_status(Status::Count(0, submissions.len(), what));
-        let (waiting, mut disturbed) = (Mutex::new(submissions.iter().enumerate()), Vec::new());
+        let waiting = Mutex::new(submissions.iter().enumerate());
+        let mut disturbed = Vec::new();
         let next = || waiting.lock().unwrap_or_else(PoisonError::into_inner).next();
-        let ((sender, finished), jobs) = (mpsc::channel(), jobs.min(submissions.len()));
+        let (sender, finished) = mpsc::channel();
+        let jobs = jobs.min(submissions.len());
         thread::scope(|scope| {
             for sender in vec![sender; jobs] {
                 scope.spawn(move || {
@@ -176,7 +181,8 @@ impl Grader {
         class: &Class,
         journal: &Journal,
     ) -> Result<Box<Row>, Box<Row>> {
-        let (assignment, language) = (self.rubric().assignment(), self.rubric().language());
+        let assignment = self.rubric().assignment();
+        let language = self.rubric().language();
         let Reader { mut files, links, .. } = match Reader::read(&submission.items, language) {
             Ok(reader) => reader,
             Err(error) => return Ok(Row::unchecked(assignment, error).into()),
@@ -252,7 +258,9 @@ impl Grader {
 
     /// Without the name of the file, the command would check the `main` beside it.
     fn with_file_in_command(&self, mut result: CheckResult, choice: &Choice) -> CheckResult {
-        if let Some(failure) = result.failure.as_mut().filter(|_| choice.is_beside_main) {
+        if let Some(failure) = result.failure.as_mut()
+            && choice.is_beside_main
+        {
             let name = choice.original.rsplit('/').next().unwrap_or_default();
             failure.command += &format!(" {}", (self.rules.quote)(&format!("./{name}")));
         }

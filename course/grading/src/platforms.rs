@@ -113,9 +113,11 @@ pub(crate) fn gradescope_authors(metadata: &str) -> BTreeMap<String, Vec<Author>
     /// The key and the value of each field of a submitter.
     type Fields<'a> = Vec<(&'a str, String)>;
     let mut submissions: Vec<(String, Vec<Fields<'_>>)> = Vec::new();
-    let (mut field_indent, mut is_in_submitters) = (None, false);
+    let mut field_indent = None;
+    let mut is_in_submitters = false;
     for line in metadata.lines().map(str::trim_end) {
-        let (text, indent) = (line.trim_start(), line.len() - line.trim_start().len());
+        let text = line.trim_start();
+        let indent = line.len() - line.trim_start().len();
         let item = text.strip_prefix("- ");
         let field = item.unwrap_or(text).trim_start();
         let field = field.split_once(": ").or_else(|| Some((field.strip_suffix(':')?, "")));
@@ -125,7 +127,8 @@ pub(crate) fn gradescope_authors(metadata: &str) -> BTreeMap<String, Vec<Author>
             _ if text.is_empty() || text.starts_with('#') => {}
             (Some((key, _)), _) if indent == 0 => {
                 submissions.push((key.to_owned(), Vec::new()));
-                (field_indent, is_in_submitters) = (None, false);
+                field_indent = None;
+                is_in_submitters = false;
             }
             (Some((key, _)), _)
                 if *field_indent.get_or_insert(indent) == indent && item.is_none() =>
@@ -169,7 +172,8 @@ fn unquote(value: &str) -> String {
     let Some(quoted) = inside('"') else {
         return if matches!(value, "~" | "null") { "" } else { value }.to_owned();
     };
-    let (mut text, mut characters) = (String::new(), quoted.chars());
+    let mut text = String::new();
+    let mut characters = quoted.chars();
     while let Some(character) = characters.next() {
         let escaped = if character == '\\' { characters.next() } else { None };
         let digits =

@@ -78,7 +78,8 @@ impl<'a> Source<'a> {
         let (folder, name) = path.split_at(path.rfind('/').map_or(0, |slash| slash + 1));
         // Notepad and some browsers add this ending.
         let name = name.strip_suffix(".txt").unwrap_or(name);
-        let (stem, ending) = (name.rsplit_once('.')?.0, extension(name));
+        let stem = name.rsplit_once('.')?.0;
+        let ending = extension(name);
         let toolchain = Toolchain::all().find(|it| it.main_extensions.contains(&ending.as_str()));
         let is_source = is_program_ending(&ending) && !name.ends_with(".d.ts");
         is_source.then(|| Self { path, folder, stem, ending, text: decode(bytes), toolchain })
@@ -196,8 +197,9 @@ fn choose_command(
         judged.iter().filter(|(it, reason)| reason.is_none() && !it.folder.starts_with(folder));
     paths.extend(rivals.map(|(it, _)| it.path));
     let [path] = paths[..] else { return Some(Err(explain(&paths.join(", "), files, language))) };
-    let (original, path, origin) =
-        (path.to_owned(), path.to_owned(), Origin::of(assignment, None, ""));
+    let original = path.to_owned();
+    let path = path.to_owned();
+    let origin = Origin::of(assignment, None, "");
     Some(Ok(Choice { original, path, origin, is_beside_main: false, notes: Vec::new() }))
 }
 
@@ -272,7 +274,8 @@ fn decide<'a>(
 ) -> Option<(&'a Source<'a>, Option<Reason>)> {
     let least = judged.iter().map(|(_, reason)| *reason).min()?;
     let mut best = judged.iter().filter(|(_, reason)| *reason == least);
-    let (first, is_alone) = (*best.next()?, best.next().is_none());
+    let first = *best.next()?;
+    let is_alone = best.next().is_none();
     let has = |reason| judged.iter().any(|(_, other)| *other == Some(reason));
     // A short solution may be the student's own although it has our code.
     let is_certain = match least {
@@ -323,7 +326,9 @@ pub(crate) fn choose(
     };
     let (chosen, reason) =
         decide(&judged, assignment).ok_or_else(|| explain(&names(""), &all, language))?;
-    let (original, others, mut notes) = (chosen.path, names(chosen.path), Vec::new());
+    let original = chosen.path;
+    let others = names(chosen.path);
+    let mut notes = Vec::new();
     if reason == Some(Reason::OtherLab) {
         notes.push(translate!(
             language,
@@ -340,7 +345,8 @@ pub(crate) fn choose(
     }
     let is_beside_main =
         sources.iter().any(|it| it.is_main() && it.folder == chosen.folder && it.path != original);
-    let (path, origin) = (arrange(files, &sources, chosen, assignment), chosen.origin(assignment));
+    let path = arrange(files, &sources, chosen, assignment);
+    let origin = chosen.origin(assignment);
     let read = |name: &str| Some(decode(all.get(&format!("{}{name}", chosen.folder))?));
     if published::is_published(assignment, origin, &chosen.text, read) {
         notes.insert(0, language.choose(published::NOTE).to_owned());

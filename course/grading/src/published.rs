@@ -53,7 +53,8 @@ fn gap_tokens_if_equal(
     starter: Version,
     program: &str,
 ) -> Option<usize> {
-    let (mut whole, mut gaps) = (String::new(), String::new());
+    let mut whole = String::new();
+    let mut gaps = String::new();
     for line in lab.solution_lines(code_language, starter, Language::English)? {
         whole.extend([&line.text, "\n"]);
         if line.fills_gap {
@@ -68,10 +69,13 @@ fn gap_tokens_if_equal(
 /// meaning, each comes with the depth of its block.
 fn tokenize(program: &str, code_language: CodeLanguage) -> Vec<(usize, &str)> {
     let is_python = code_language == CodeLanguage::Python;
-    let (mut rest, mut tokens, mut blocks) =
-        (program.trim_start_matches('\u{feff}'), Vec::new(), Vec::new());
+    let mut rest = program.trim_start_matches('\u{feff}');
+    let mut tokens = Vec::new();
+    let mut blocks = Vec::new();
     // `indent` is counted until a statement begins.
-    let (mut indent, mut open_brackets, mut previous) = (Some(0), 0_usize, "");
+    let mut indent = Some(0);
+    let mut open_brackets = 0_usize;
+    let mut previous = "";
     while !rest.is_empty() {
         let (token, after) = rest.split_at(token_length(rest, code_language));
         let is_docstring = is_python
@@ -83,7 +87,9 @@ fn tokenize(program: &str, code_language: CodeLanguage) -> Vec<(usize, &str)> {
         } else if token.trim().is_empty() {
             indent = indent.map(|width| width + 1);
         } else if !is_comment && !is_docstring && token != "\\" {
-            if let Some(width) = indent.take().filter(|_| is_python) {
+            if let Some(width) = indent.take()
+                && is_python
+            {
                 blocks.truncate(blocks.partition_point(|outer| *outer < width));
                 blocks.push(width);
             }
@@ -94,7 +100,8 @@ fn tokenize(program: &str, code_language: CodeLanguage) -> Vec<(usize, &str)> {
             }
             tokens.push((blocks.len(), token));
         }
-        (rest, previous) = (after, token);
+        rest = after;
+        previous = token;
     }
     tokens
 }

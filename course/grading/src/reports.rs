@@ -112,7 +112,8 @@ pub(crate) fn test_cases<'a>(
         Rubric::Project(project, _) => return stage_cases(project, result, rules),
     };
     let skipped = Some(("skipped", "an earlier scene has failed", String::new()));
-    let (mut passed, failed) = (result.scenes.passed, &result.scenes.failed);
+    let mut passed = result.scenes.passed;
+    let failed = &result.scenes.failed;
     let scene = |name: &'static str| match failed.iter().position(|failed| failed == name) {
         Some(0) => first.clone(),
         Some(_) => Some((
@@ -174,7 +175,8 @@ pub fn junit(rows: &[Row], rubric: &Rubric, rules: TextRules) -> String {
     for row in rows {
         let name = if row.author.name.is_empty() { title } else { &row.author.name };
         let id = row.author.id.as_ref().map(|id| format!(" {id}")).unwrap_or_default();
-        let (suite, cases) = (escape_xml(&format!("{name}{id}")), test_cases(row, rubric, rules));
+        let suite = escape_xml(&format!("{name}{id}"));
+        let cases = test_cases(row, rubric, rules);
         let endings = || cases.iter().filter_map(|(_, ending)| ending.as_ref());
         let [failures, errors, skipped] = ["failure", "error", "skipped"]
             .map(|kind| endings().filter(|(element, ..)| *element == kind).count());
@@ -184,7 +186,8 @@ pub fn junit(rows: &[Row], rubric: &Rubric, rules: TextRules) -> String {
         ));
         for (case, ending) in &cases {
             let ending = ending.as_ref().map(|(element, message, text)| {
-                let (message, text) = (escape_xml(message), escape_xml(text));
+                let message = escape_xml(message);
+                let text = escape_xml(text);
                 format!(r#"<{element} message="{message}">{text}</{element}>"#)
             });
             let ending = ending.unwrap_or_default();

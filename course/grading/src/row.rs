@@ -71,7 +71,8 @@ impl Row {
     }
 
     fn new(outcome: Outcome) -> Self {
-        let (submission, author) = (String::new(), Author::default());
+        let submission = String::new();
+        let author = Author::default();
         Self {
             outcome,
             program: None,

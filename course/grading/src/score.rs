@@ -163,7 +163,8 @@ mod tests {
         let plan = plan();
         let names: Vec<&str> = plan.scenes.iter().map(|scene| scene.name).collect();
         // The starter fails three written scenes, and so does not reach the generated ones, which are last.
-        let (total, of_starter) = (names.len(), &names[3..names.len() - 1]);
+        let total = names.len();
+        let of_starter = &names[3..names.len() - 1];
         let score = |failed: &[&str], passed| {
             let failed = failed.iter().map(|name| (*name).to_owned()).collect();
             let scenes = SceneCounts { passed, total, failed };
@@ -205,8 +206,8 @@ mod tests {
         let origin = Origin { code_language: None, version: Version::Starter, is_unchanged: false };
         let undecided =
             CheckResult { undecided: Some("Too long.".into()), ..CheckResult::default() };
-        let (failure, environment_error) =
-            (Some(FirstFailure::default()), Some("No numpy.".into()));
+        let failure = Some(FirstFailure::default());
+        let environment_error = Some("No numpy.".into());
         for result in
             [undecided, CheckResult { failure, environment_error, ..CheckResult::default() }]
         {

@@ -117,7 +117,8 @@ impl Worksheet {
                 titles().filter(|(_, title)| is_wanted(title)).map(|(index, _)| index).collect()
             }
             (None, Layout::Canvas) => {
-                let (name, is_alone) = (format!(" {} ", words(graded)), assignments().count() == 1);
+                let name = format!(" {} ", words(graded));
+                let is_alone = assignments().count() == 1;
                 let named = assignments()
                     .filter(|(_, title)| is_alone || format!(" {title} ").contains(&name));
                 named.map(|(index, _)| index).collect()
@@ -138,7 +139,8 @@ impl Worksheet {
     }
 
     fn read_students(&self) -> Result<Vec<Student>, String> {
-        let (is_canvas, language) = (self.platform == Layout::Canvas, self.language);
+        let is_canvas = self.platform == Layout::Canvas;
+        let language = self.language;
         let id_column =
             self.find_column(if is_canvas { &["id"] } else { &IDENTIFIER }).unwrap_or(0);
         let name_columns = self.name_columns();
@@ -237,11 +239,14 @@ impl Worksheet {
     /// stays as it is.
     #[must_use]
     pub fn fill(&self, rows: &[Row], assignment: Assignment, rules: TextRules) -> Filled {
-        let (mut records, language) = (self.records.clone(), self.language);
+        let mut records = self.records.clone();
+        let language = self.language;
         let owners: Vec<_> = rows.iter().map(|row| self.find(&row.author, row.layout)).collect();
-        let (mut absent, mut warnings) = (Vec::new(), Vec::new());
+        let mut absent = Vec::new();
+        let mut warnings = Vec::new();
         for (row, _) in rows.iter().zip(&owners).filter(|(_, owner)| owner.is_none()) {
-            let (name, submission) = (&row.author.name, &row.submission);
+            let name = &row.author.name;
+            let submission = &row.submission;
             warnings.push(translate!(
                 language,
                 "The worksheet has no row, or several, for {name} ({submission}). Enter that grade yourself.",
@@ -266,7 +271,9 @@ impl Worksheet {
                 let are_equal = scores.iter().all(|score| *score == scores[0]);
                 let score = scores[0].filter(|_| are_equal);
                 warnings.extend(student.enter(score, &mut cells[self.grade_column], language));
-                if let Some(at) = feedback_column.filter(|_| are_equal) {
+                if let Some(at) = feedback_column
+                    && are_equal
+                {
                     warnings.extend(feedback::enter(
                         own[0],
                         &student.label(),
@@ -303,7 +310,9 @@ impl Student {
 
     /// Writes the grade for a score into its cell. Returns what the teacher must know.
     fn enter(&self, score: Option<usize>, cell: &mut String, language: Language) -> Option<String> {
-        let (name, old, (maximum, sign)) = (self.label(), cell.trim().to_owned(), self.maximum);
+        let name = self.label();
+        let old = cell.trim().to_owned();
+        let (maximum, sign) = self.maximum;
         let Some(score) = score else {
             return Some(translate!(
                 language,
@@ -335,7 +344,8 @@ impl Student {
 
 /// The platform and the records from the header on, with whichever separator gives a header.
 fn find_table(bytes: &[u8], language: Language) -> Result<(Layout, Vec<Record>), String> {
-    let (text, mut open_quote) = (decode(bytes), None);
+    let text = decode(bytes);
+    let mut open_quote = None;
     for separator in [',', ';', '\t', '|'] {
         let parsed = csv::parse(&text, separator)
             .inspect_err(|line| open_quote = open_quote.or(Some(*line)));
@@ -479,8 +489,8 @@ mod tests {
     #[test]
     fn feedback_is_escaped_and_bounded_and_replaces_nothing() {
         let lab = Assignment::Lab(labs::Lab::named("pay-once").unwrap());
-        let (story, command) =
-            (format!("<img>{}", "\"".repeat(50_000)), "archipel lab check".to_owned());
+        let story = format!("<img>{}", "\"".repeat(50_000));
+        let command = "archipel lab check".to_owned();
         let failure = FirstFailure { story, command, ..FirstFailure::default() };
         let feedback = |old: &str, score| {
             let failure = (score != Some(100)).then(|| failure.clone());

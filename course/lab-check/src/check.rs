@@ -98,7 +98,8 @@ impl Check {
     /// # Errors
     /// If its interpreter is missing.
     pub fn of_sources(plan: Plan, sources: &Sources) -> CourseResult<Self> {
-        let (own, others) = (sources.load(plan.language)?, supplied(&plan, sources.code_language)?);
+        let own = sources.load(plan.language)?;
+        let others = supplied(&plan, sources.code_language)?;
         Ok(Self::new(plan, own, others, TimeWish::Automatic))
     }
 

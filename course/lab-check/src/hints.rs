@@ -45,10 +45,11 @@ impl Hints {
     /// # Errors
     /// If the lab has no hints.
     pub fn next(&self) -> Result<String, String> {
-        let (progress, key) = (self.progress.load(), progress_key(self.lab));
+        let progress = self.progress.load();
+        let key = progress_key(self.lab);
         let has_more = |rule: &&str| {
-            let (count, seen) =
-                (self.lab.hints_about(rule).len(), progress.hints_seen(&key, Some(rule)));
+            let count = self.lab.hints_about(rule).len();
+            let seen = progress.hints_seen(&key, Some(rule));
             seen < count || (count > 0 && !self.goes_on_after(rule))
         };
         match progress.broken_rule(&key).filter(has_more) {
@@ -76,7 +77,8 @@ impl Hints {
     /// # Errors
     /// If there is no such hint.
     pub fn about_rule(&self, rule: &str, number: Option<NonZero<usize>>) -> Result<String, String> {
-        let (Self { argument, language, .. }, hints) = (self, self.lab.hints_about(rule));
+        let Self { argument, language, .. } = self;
+        let hints = self.lab.hints_about(rule);
         let count = hints.len();
         let number = self.choose(Some(rule), number, count).ok_or_else(|| {
             translate!(
@@ -115,7 +117,8 @@ impl Hints {
     /// # Errors
     /// If there is no such hint.
     pub fn about_task(&self, number: Option<NonZero<usize>>) -> Result<String, String> {
-        let (Self { argument, language, .. }, count) = (self, self.of_task.len());
+        let Self { argument, language, .. } = self;
+        let count = self.of_task.len();
         let number = self.choose(None, number, count).ok_or_else(|| {
             translate!(language, "This lab has {count} hints.", "Ce TP a {count} indices.")
         })?;
@@ -157,15 +160,17 @@ pub fn stage_hint(
             "Vous avez réussi toutes les étapes. `archipel lab hint {name} --stage 1` donne un indice pour la première."
         ));
     };
-    let (stage, place) = (&project.stages[index], index + 1);
+    let stage = &project.stages[index];
+    let place = index + 1;
     let step = progress.load().current_step(project).filter(|_| named.is_none());
     let step = step.filter(|_| stage.hints.iter().any(|hint| hint.step == step));
     let hints =
         stage.hints.iter().filter(|it| step.is_none() || it.step.is_none() || it.step == step);
     let hints: Vec<_> = hints.map(|hint| hint.text.get(language)).collect();
     let suffix = step.map(|step| format!(".{step}")).unwrap_or_default();
-    let (count, key, place) =
-        (hints.len(), format!("{}{suffix}", stage.name), format!("{place}{suffix}"));
+    let count = hints.len();
+    let key = format!("{}{suffix}", stage.name);
+    let place = format!("{place}{suffix}");
     let number = progress.choose_hint(name, Some(&key), number, count).ok_or_else(|| {
         translate!(
             language,

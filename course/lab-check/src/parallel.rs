@@ -36,7 +36,9 @@ pub(crate) fn in_order<R: Send, T>(
     work: impl Fn(Task<'_>) -> R + Sync,
     take: impl FnOnce(&mut dyn Iterator<Item = R>) -> T,
 ) -> T {
-    let (begun, needed, work) = (&AtomicU64::new(0), &AtomicU64::new(count), &work);
+    let begun = &AtomicU64::new(0);
+    let needed = &AtomicU64::new(count);
+    let work = &work;
     thread::scope(|scope| {
         let (sender, receiver) = mpsc::channel();
         for _ in 0..jobs.min(count) {

@@ -99,7 +99,8 @@ impl ProgressFile {
 
     /// Stores the rule and the scene at which a check of `program` has failed, or that it has solved the lab.
     pub fn record(&self, grade: &Grade, program: &Path) {
-        let (key, rule) = (progress_key(grade.plan.lab), grade.first_failure().map(|it| it.rule));
+        let key = progress_key(grade.plan.lab);
+        let rule = grade.first_failure().map(|it| it.rule);
         // A generated scene that was not shrunk is left to the search, which makes its story short.
         let scene =
             grade.failed_scenes().next().filter(|(it, _)| !it.is_generated() || it.is_shrunk());

@@ -173,8 +173,8 @@ impl ProjectCheck {
         partner: Option<&Path>,
         language: Language,
     ) -> CourseResult<Self> {
-        let (name, only) =
-            (&project.name, stage.map(|it| find_stage(project, it, language)).transpose()?);
+        let name = &project.name;
+        let only = stage.map(|it| find_stage(project, it, language)).transpose()?;
         if partner.is_some() && !project.has_partner {
             return Err(translate!(
                 language,
@@ -205,10 +205,13 @@ impl ProjectCheck {
         on_status: OnStatus<'_>,
         mut on_passed: impl FnMut(usize),
     ) -> ProjectOutcome {
-        let (Self { project, only, .. }, before) = (self, progress.load());
-        let (count, only) = (project.required_stages().len(), *only);
+        let Self { project, only, .. } = self;
+        let before = progress.load();
+        let count = project.required_stages().len();
+        let only = *only;
         // The learner may save again while the stages run.
-        let (version, is_starter) = (self.version(), self.folder.has_unchanged_starter(project));
+        let version = self.version();
+        let is_starter = self.folder.has_unchanged_starter(project);
         let folder = self.folder.path().canonicalize().unwrap_or_default().display().to_string();
         let (reached, old_version) =
             before.reached(project, &folder).filter(|_| !is_starter).unwrap_or_default();
@@ -220,7 +223,8 @@ impl ProjectCheck {
         let with_detector =
             if is_starter { None } else { self.compile_with_race_detector(&status) };
         let server = with_detector.as_ref().unwrap_or(&self.server);
-        let (mut results, mut stop) = (BTreeMap::new(), None);
+        let mut results = BTreeMap::new();
+        let mut stop = None;
         for index in first.into_iter().chain(rest) {
             let result = results.entry(index).or_insert_with(|| self.play(index, server, &status));
             if stop.is_none() && result.verdict == StageVerdict::Passed {
@@ -293,7 +297,8 @@ impl ProjectCheck {
 
     fn play(&self, index: usize, server: &Server, status: &TimedStatus<'_>) -> StageResult {
         let Self { project, language, .. } = *self;
-        let (number, count) = (index + 1, project.required_stages().len().max(index + 1));
+        let number = index + 1;
+        let count = project.required_stages().len().max(index + 1);
         let text = translate!(
             language,
             "Checking stage {number} of {count}",
@@ -319,7 +324,8 @@ impl ProjectCheck {
 
     fn result(&self, results: Vec<StageResult>) -> CheckResult {
         let with = |verdict| results.iter().filter(move |it| it.verdict == verdict);
-        let (name, failed) = (&self.project.name, with(StageVerdict::Failed).next());
+        let name = &self.project.name;
+        let failed = with(StageVerdict::Failed).next();
         let total = if self.only.is_some() { 1 } else { self.project.required_stages().len() };
         let passed = with(StageVerdict::Passed).count();
         CheckResult {
@@ -347,7 +353,8 @@ impl ProjectCheck {
 
     /// Why a program that has ended with this log may still run on its author's machine.
     fn environment_error(&self, log: &str) -> Option<String> {
-        let (language, code_language) = (self.language, self.folder.code_language());
+        let language = self.language;
+        let code_language = self.folder.code_language();
         let of_language = code_language.map_or(&[][..], |it| Toolchain::of(it).environment_errors);
         let signs = || of_language.iter().chain(&FILE_TOO_LARGE);
         let error = log.lines().rfind(|line| signs().any(|sign| line.contains(sign)))?;

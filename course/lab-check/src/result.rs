@@ -146,7 +146,8 @@ fn environment_error(program: &Program, grade: &Grade) -> Option<String> {
         .chain(of_run)
         .filter(|it| ["exit", Misbehaviour::COMPILE].contains(&it.kind))
         .find_map(error_of)?;
-    let (name, error) = (toolchain.interpreter_name, error.trim().trim_end_matches('.'));
+    let name = toolchain.interpreter_name;
+    let error = error.trim().trim_end_matches('.');
     Some(translate!(
         grade.plan.language,
         "It does not run with this machine's {name} {major}.{minor}: {error}.",

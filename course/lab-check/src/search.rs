@@ -135,7 +135,8 @@ pub(crate) fn run_together<T>(
     });
     let progress = SeedProgress { total, on_status, has_failure: Mutex::new(false) };
     let work = |task: Task<'_>| {
-        let (mut index, mut number) = (0, task.number);
+        let mut index = 0;
+        let mut number = task.number;
         while number >= searches[index].0.count {
             number -= searches[index].0.count;
             index += 1;
@@ -193,7 +194,8 @@ fn run_seed(
     task: Task<'_>,
     on_status: OnStatus<'_>,
 ) -> CourseResult<Option<Report>> {
-    let (seconds, mut shown_at) = (setup.options.time_limit_ns.div_ceil(SECOND_NS), Instant::now());
+    let seconds = setup.options.time_limit_ns.div_ceil(SECOND_NS);
+    let mut shown_at = Instant::now();
     on_status(Status::Text(&format!("Sending requests for {seconds} seconds …")));
     let report = Runner::new(setup.programs.clone()).run_while(&setup.options, seed, |run| {
         if shown_at.elapsed() > PROGRESS_INTERVAL {
@@ -264,7 +266,8 @@ fn examine(
     attempts: Option<usize>,
     on_status: OnStatus<'_>,
 ) -> CourseResult<()> {
-    let (first, mut runner) = (&outcome.report, Runner::new(setup.programs.clone()));
+    let first = &outcome.report;
+    let mut runner = Runner::new(setup.programs.clone());
     on_status(Status::Text(&format!("Seed {} is invalid. Running it again …", first.seed)));
     let second = runner.run(&first.options, first.seed)?;
     if let Some(messages) = first.first_difference(&second) {
@@ -278,7 +281,8 @@ fn examine(
     }
     outcome.repetition = Some(Repetition::Same);
     if let Some(attempts) = attempts {
-        let (mut attempt, work_max) = (0, attempt_work_max(first));
+        let mut attempt = 0;
+        let work_max = attempt_work_max(first);
         let shrunk = shrink_within(attempts, second, |options| {
             attempt += 1;
             on_status(Status::Text(&format!(

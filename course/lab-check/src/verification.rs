@@ -78,7 +78,8 @@ impl Verification {
     }
 
     fn add_solution_and_starter(&mut self, code_language: CodeLanguage) {
-        let (Plan { lab, language, .. }, name) = (self.plan.clone(), code_language.name());
+        let Plan { lab, language, .. } = self.plan.clone();
+        let name = code_language.name();
         let [solution, starter] = [Version::Solution, Version::Starter]
             .map(|version| lab.code(code_language, version, language).unwrap_or_default());
         // A lab that only adds checks to the one that it continues needs no new code.
@@ -159,10 +160,13 @@ fn usable_languages(
     offered: impl Iterator<Item = CodeLanguage>,
     language: Language,
 ) -> CourseResult<(Vec<CodeLanguage>, Vec<String>)> {
-    let (mut usable, mut notices, mut first_error) = (Vec::new(), Vec::new(), None);
+    let mut usable = Vec::new();
+    let mut notices = Vec::new();
+    let mut first_error = None;
     for code_language in offered {
         if let Err(error) = Sources::new(code_language, String::new()).load(language) {
-            let (name, reason) = (code_language.name(), &error.message);
+            let name = code_language.name();
+            let reason = &error.message;
             notices.push(translate!(
                 language,
                 "{name} is not checked. {reason}",

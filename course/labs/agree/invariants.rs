@@ -102,8 +102,8 @@ impl Decisions {
         else {
             return;
         };
-        let (text, last) =
-            (format_body(&message.body), self.last_calls.entry(at.name.clone()).or_default());
+        let text = format_body(&message.body);
+        let last = self.last_calls.entry(at.name.clone()).or_default();
         if last.1 != text {
             *last = (at.event, text);
         }
@@ -124,7 +124,8 @@ impl Decisions {
         reply: &Value,
     ) -> Result<(), RuleViolation> {
         let name = request.body["topic"].as_str().unwrap_or_default();
-        let (topic, value) = (self.topics.entry(name.to_owned()).or_default(), &reply["decided"]);
+        let topic = self.topics.entry(name.to_owned()).or_default();
+        let value = &reply["decided"];
         let proposal = topic.proposals.iter().find(|(proposed, _)| proposed == value);
         let Some((_, proposal)) = proposal.filter(|_| reply["type"] == "propose_ok") else {
             let expected = show(&topic.proposals[0].0);
@@ -176,7 +177,9 @@ fn blame_second_decision(
     first: &Decision,
     value: &Value,
 ) -> RuleViolation {
-    let (node, one, other) = (&first.node, show(&first.value), show(value));
+    let node = &first.node;
+    let one = show(&first.value);
+    let other = show(value);
     if at.names.len() > 1 {
         return violation!(
             at,

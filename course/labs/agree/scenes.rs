@@ -116,8 +116,8 @@ fn propose(stage: &mut Stage<'_>, topic: &str, value: &str) -> Result<(), Stop> 
     let deadline_ns = stage.after_ms(TIMEOUT_MS);
     while let Some(message) = stage.receive(deadline_ns)? {
         if message.dest == client && message.in_reply_to() == Some(1) {
-            if let Some(decided) =
-                message.body.get("decided").filter(|_| message.kind() == "propose_ok")
+            if let Some(decided) = message.body.get("decided")
+                && message.kind() == "propose_ok"
             {
                 tell!(
                     stage,

@@ -70,8 +70,10 @@ impl Agree {
         // A proposal that began after the faults makes the simpler story.
         let faults_ns = self.options.actions.iter().map(|action| action.at_ns).max().unwrap_or(0);
         let (index, _) = failures.min_by_key(|(_, operation)| operation.start.ns <= faults_ns)?;
-        let (language, failed) = (self.options.language, &history[index]);
-        let (node, topic) = (failed.node, show(topic(failed)));
+        let language = self.options.language;
+        let failed = &history[index];
+        let node = failed.node;
+        let topic = show(topic(failed));
         let rivals = proposals_for(history, failed)
             .filter(|(other, rival)| *other != index && rival.start < failed.end);
         let rivals: Vec<usize> = rivals.map(|(other, _)| other).collect();

@@ -219,7 +219,8 @@ impl Bank {
         else {
             return Err(violation);
         };
-        let (number, count) = (json!(number), order.payments.len());
+        let number = json!(number);
+        let count = order.payments.len();
         violation.sentence += &translate!(
             at.language,
             " The `pay` for {number} had arrived {count} times.",

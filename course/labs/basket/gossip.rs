@@ -97,7 +97,8 @@ impl Gossip {
     }
 
     pub(super) fn send(&mut self, at: &Moment, message: &Message) {
-        let (id, clock) = (fingerprint(message), self.clock(at));
+        let id = fingerprint(message);
+        let clock = self.clock(at);
         if at.is_scene() {
             // A scene repeats messages, so a later one with the same content can say nothing new.
             self.clocks.entry(id).or_insert(clock);

@@ -60,7 +60,8 @@ struct Change {
 
 impl Change {
     fn locate(&self, at: &Moment) -> String {
-        let (node, number) = (&self.view.node, self.number);
+        let node = &self.view.node;
+        let number = self.number;
         if !at.is_scene() {
             return node.clone();
         }
@@ -143,8 +144,8 @@ impl Baskets {
         } else if let Some(change) = changes.iter_mut().find(|change| is_its(change))
             && request.expect_ok(at, reply, FORMAT).is_ok()
         {
-            (change.confirmed, change.view.clock) =
-                (Some((at.event, at.now_ns)), Some(self.gossip.clock(at)));
+            change.confirmed = Some((at.event, at.now_ns));
+            change.view.clock = Some(self.gossip.clock(at));
             if has_effect {
                 self.gossip.note_change(at);
             }
@@ -232,8 +233,8 @@ impl Baskets {
         name: &str,
         addition: &Change,
     ) -> RuleViolation {
-        let (origin, certainty) =
-            (addition.locate(at), Self::describe_certainty(at, reader, addition));
+        let origin = addition.locate(at);
+        let certainty = Self::describe_certainty(at, reader, addition);
         let removals = || self.items[name].removals.iter().filter(|it| reader.may_have_seen(it));
         let is_own = self.is_last_input(reader, addition);
         let causes = at.language.choose(match removals().next_back() {
@@ -283,7 +284,8 @@ impl Baskets {
         let last =
             pairs.iter().map(|(_, removal)| *removal).max_by_key(|removal| removal.view.event);
         let last = last.expect("an item that returns has a cancelled addition");
-        let (origin, certainty) = (last.locate(at), Self::describe_certainty(at, reader, last));
+        let origin = last.locate(at);
+        let certainty = Self::describe_certainty(at, reader, last);
         let is_own = self.is_last_input(reader, last);
         let causes = at.language.choose(if is_own {
             ["Nothing had arrived since that removal.", "Rien n'était arrivé depuis ce retrait."]

@@ -170,7 +170,8 @@ impl Shoppers {
         let position = names.iter().position(|name| name == play.stage.name()).unwrap_or_default();
         let next = (position + 1) % names.len();
         self.gossip(play)?;
-        (self.earlier_count, self.has_added) = (self.earlier_count + 1, false);
+        self.earlier_count += 1;
+        self.has_added = false;
         (self.received, self.added, self.round_count) = Default::default();
         Cluster::new(play.stage).become_node(next).map(drop)
     }
@@ -180,7 +181,9 @@ impl Shoppers {
         if !Self::has_cancelled_for_peer(play) || std::mem::replace(&mut self.has_slept, true) {
             return play.skip();
         }
-        let (mut cluster, mut seconds, mut bytes) = (Cluster::new(play.stage), 0, 0);
+        let mut cluster = Cluster::new(play.stage);
+        let mut seconds = 0;
+        let mut bytes = 0;
         while seconds < SLEEP_SECONDS && bytes < SLEEP_BYTES_MAX {
             cluster.run_for(5000)?;
             bytes += cluster.peers.drain(..).map(|sent| sent.body.to_string().len()).sum::<usize>();

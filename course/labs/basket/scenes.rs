@@ -68,7 +68,9 @@ pub(super) fn send_change(
     kind: &str,
     item: &str,
 ) -> Result<(), Stop> {
-    let (client, number, item) = (cluster.new_client(), count_changes(cluster) + 1, json!(item));
+    let client = cluster.new_client();
+    let number = count_changes(cluster) + 1;
+    let item = json!(item);
     let name = cluster.name();
     let sentence = translate!(
         cluster.language(),
@@ -82,7 +84,8 @@ pub(super) fn send_change(
 pub(super) fn record(cluster: &mut Cluster<'_, '_>) -> Result<Recording, Stop> {
     cluster.peers.clear();
     cluster.run_for(PERIOD_MS + 1)?;
-    let (mut messages, mut seen) = (std::mem::take(&mut cluster.peers), BTreeSet::new());
+    let mut messages = std::mem::take(&mut cluster.peers);
+    let mut seen = BTreeSet::new();
     messages.retain(|message| seen.insert(fingerprint(message)));
     Ok(Recording {
         sender: cluster.name().to_owned(),
@@ -93,8 +96,8 @@ pub(super) fn record(cluster: &mut Cluster<'_, '_>) -> Result<Recording, Stop> {
 
 /// Delivers those of the recorded messages that are addressed to the node, and reads the basket.
 pub(super) fn deliver(cluster: &mut Cluster<'_, '_>, recording: &Recording) -> Result<(), Stop> {
-    let (Recording { sender, messages, change_count }, name) =
-        (recording, cluster.name().to_owned());
+    let Recording { sender, messages, change_count } = recording;
+    let name = cluster.name().to_owned();
     let language = cluster.language();
     let time = match change_count {
         0 => translate!(language, "before any change", "avant toute modification"),
@@ -161,7 +164,8 @@ fn removal_travels(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 }
 
 fn added_again(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
-    let (first, second) = (add_book(cluster)?, add_book(cluster)?);
+    let first = add_book(cluster)?;
+    let second = add_book(cluster)?;
     remove_book(cluster, &first)?;
     deliver(cluster, &second)
 }
@@ -176,8 +180,10 @@ fn same_item(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 
 /// Clients change so many items, two at each moment. Returns the gossip about that.
 fn change_many(cluster: &mut Cluster<'_, '_>, kind: &str, count: usize) -> Result<Recording, Stop> {
-    let (name, before) = (cluster.name().to_owned(), count_changes(cluster));
-    let (first, last) = (before + 1, before + count);
+    let name = cluster.name().to_owned();
+    let before = count_changes(cluster);
+    let first = before + 1;
+    let last = before + count;
     tell!(
         cluster,
         "Changes {first} to {last}: as {name}, you got `{kind}` for the items \"001\" to \"{count}\", two at a time.",

@@ -50,7 +50,8 @@ impl Basket {
     }
 
     fn find_refusal(&self, history: &[Operation]) -> Option<Violation> {
-        let (options, stops_node) = (&self.options, |kind| matches!(kind, ActionKind::Node(..)));
+        let options = &self.options;
+        let stops_node = |kind| matches!(kind, ActionKind::Node(..));
         if may_stop_nodes(options) || options.actions.iter().any(|it| stops_node(it.kind)) {
             return None;
         }
@@ -75,7 +76,8 @@ impl Basket {
             Some((index, listed.symmetric_difference(&it).next()?.clone()))
         })?;
         let (with, without) = if listed.contains(&item) { (first, other) } else { (other, first) };
-        let (one, two) = (history[with].node, history[without].node);
+        let one = history[with].node;
+        let two = history[without].node;
         let summary = translate!(
             self.options.language,
             "After ten quiet seconds, n{one} has {item}, and n{two} does not.",

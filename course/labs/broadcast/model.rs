@@ -94,7 +94,8 @@ impl Node {
 
     /// The values of a message of the node, which it must have received.
     fn known_values(&self, at: &Moment, body: &Value) -> Result<BTreeSet<String>, RuleViolation> {
-        let (kind, values) = (body["type"].as_str().unwrap_or_default(), values_of(body));
+        let kind = body["type"].as_str().unwrap_or_default();
+        let values = values_of(body);
         let Some(value) = values.iter().find(|it| !self.values.contains_key(*it)) else {
             return Ok(values);
         };
@@ -130,7 +131,9 @@ impl Node {
             let is_owed = self.neighbours.iter().any(owes);
             let known = self.values.entry(value.clone()).or_default();
             let Some(&confirmation) = known.holders.get(dest) else {
-                let (event, sent_ns, msg_id) = (at.event, at.now_ns, body["msg_id"].clone());
+                let event = at.event;
+                let sent_ns = at.now_ns;
+                let msg_id = body["msg_id"].clone();
                 known.attempts.insert(dest.clone(), Attempt { event, sent_ns, msg_id });
                 continue;
             };
@@ -207,7 +210,8 @@ impl Node {
             return Ok(());
         }
         if let Some((Request { id, src, arrived_ns, .. }, values)) = self.unconfirmed.first()
-            && let Some(value) = values.first().filter(|_| at.now_ns > arrived_ns + SECOND_NS)
+            && let Some(value) = values.first()
+            && at.now_ns > arrived_ns + SECOND_NS
         {
             let violation = violation!(
                 at,
@@ -262,7 +266,9 @@ impl Model for Node {
         match message.kind() {
             "gossip" => {
                 values_of(body).into_iter().for_each(|value| self.learn(at, value, src));
-                let (id, src, arrived_ns) = (at.event, src.clone(), at.now_ns);
+                let id = at.event;
+                let src = src.clone();
+                let arrived_ns = at.now_ns;
                 let request =
                     Request { node: at.name.clone(), id, src, body: Value::Null, arrived_ns };
                 let values = Some(values_of(body)).filter(|values| !values.is_empty());

@@ -109,7 +109,8 @@ impl Peers for Cluster {
     const STEPS: u64 = 80;
 
     fn new(play: &mut Play<'_, '_>) -> Self {
-        let (name, mut neighbours) = (play.stage.name().to_owned(), play.stage.peers());
+        let name = play.stage.name().to_owned();
+        let mut neighbours = play.stage.peers();
         // Every node but the first has one that only its last neighbour reaches.
         let far = if name == "n0" { None } else { Some(neighbours.remove(0)) };
         let mut topology: Map<String, Value> =

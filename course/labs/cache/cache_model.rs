@@ -89,7 +89,8 @@ impl Fetch {
 
 impl Cache {
     fn check_read(&self, at: &Moment, read: &Request, value: &str) -> Result<(), RuleViolation> {
-        let (key, mut latest) = (read.text("key"), None);
+        let key = read.text("key");
+        let mut latest = None;
         for fetch in self.fetches.iter().rev().filter(|fetch| fetch.key == key) {
             let Some((fill, _)) = fetch.replies.iter().find(|(_, got)| got == value) else {
                 continue;
@@ -118,7 +119,8 @@ impl Cache {
             let value = request.field(at, (&reply.body, "value"), FORMAT, Some)?;
             return self.check_read(at, request, &text(value));
         }
-        let (key, arrived) = (request.text("key"), self.first_arrivals[&request.text("msg_id")]);
+        let key = request.text("key");
+        let arrived = self.first_arrivals[&request.text("msg_id")];
         for fetch in self.fetches.iter_mut().filter(|it| it.key == key && it.event < arrived) {
             fetch.invalidation.get_or_insert([arrived, at.event]);
         }
@@ -164,7 +166,8 @@ impl Cache {
         let open: Vec<_> =
             recent().filter(|it| it.replies.is_empty() && age_ms(it) < PROMPT_MS).collect();
         if open.len() >= OPEN_FETCHES_MAX {
-            let (count, span_ms) = (open.len() + 1, age_ms(open[open.len() - 1]).max(1));
+            let count = open.len() + 1;
+            let span_ms = age_ms(open[open.len() - 1]).max(1);
             let violation = violation!(
                 at,
                 STAMPEDE,

@@ -134,7 +134,8 @@ impl Parties {
 
     /// Takes a message of the node, which its model has accepted.
     pub(super) fn hear(&mut self, stage: &mut Stage<'_>, message: &Message) {
-        let (dest, text) = (&message.dest, format_body(&message.body));
+        let dest = &message.dest;
+        let text = format_body(&message.body);
         if let Some(index) =
             self.open.iter().position(|(_, it)| answers(message, &it.src, &it.body))
         {
@@ -162,7 +163,8 @@ impl Parties {
     /// Ends the scene if a request is still open after this wait.
     pub(super) fn expect_replies(&self, stage: &mut Stage<'_>, waited_ms: u64) -> Result<(), Stop> {
         let Some((_, Message { src, body, .. })) = self.open.first() else { return Ok(()) };
-        let (text, seconds) = (format_body(body), waited_ms / 1000);
+        let text = format_body(body);
+        let seconds = waited_ms / 1000;
         Err(fail!(
             stage,
             SERVE,

@@ -50,8 +50,8 @@ impl Cluster {
         let Some((sent_ns, _)) = self.parties.open.first() else { return Ok(()) };
         let recovered_ns =
             play.stage.disturbed_ns().map_or(0, |ns| ns + RECOVERY_MS * MILLISECOND_NS);
-        let (now_ns, due_ns) =
-            (play.stage.now_ns(), recovered_ns.max(sent_ns + REPLY_MS * MILLISECOND_NS));
+        let now_ns = play.stage.now_ns();
+        let due_ns = recovered_ns.max(sent_ns + REPLY_MS * MILLISECOND_NS);
         if now_ns <= due_ns + SLACK_NS || has_faulty_link(play) {
             return Ok(());
         }
@@ -81,7 +81,8 @@ impl Cluster {
 
     fn read(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.make_room(play)?;
-        let (key, peer) = (self.pick_key(play), play.pick(&play.stage.peers()));
+        let key = self.pick_key(play);
+        let peer = play.pick(&play.stage.peers());
         match play.rng.below(4) {
             1 if play.stage.name() == STORE => {
                 self.parties.transmit(play.stage, &peer, request("fetch", key));
@@ -96,7 +97,8 @@ impl Cluster {
 
     fn write(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.make_room(play)?;
-        let (key, value) = (self.pick_key(play), play.draw_value());
+        let key = self.pick_key(play);
+        let value = play.draw_value();
         self.parties.write(play.stage, key, value);
         Ok(())
     }
@@ -118,7 +120,8 @@ impl Cluster {
             return play.skip();
         }
         self.settle(play)?;
-        let (key, last) = (self.keys[0], play.stage.held().last().cloned());
+        let key = self.keys[0];
+        let last = play.stage.held().last().cloned();
         play.stage.disturb_next("fetch_ok", Link::Slow);
         for _ in 0..12 {
             self.parties.read(play.stage, key);
@@ -138,7 +141,8 @@ impl Cluster {
     fn outlast_lease(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.settle(play)?;
         play.stage.set_links(Link::Slow);
-        let (key, is_store) = (self.keys[0], play.stage.name() == STORE);
+        let key = self.keys[0];
+        let is_store = play.stage.name() == STORE;
         for round in 0..4 {
             if round == 0 || (is_store && play.rng.ratio(2, 3)) {
                 let value = play.draw_value();
@@ -229,7 +233,8 @@ impl Cluster {
     fn probe_lease_end(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let is_store = play.stage.name() == STORE;
         let age_ns = if is_store { LEASE_MS - 20 } else { LEASE_MS + 10 } * MILLISECOND_NS;
-        let (now_ns, fetch) = (play.stage.now_ns(), pick_recent(play, &self.parties.fetches));
+        let now_ns = play.stage.now_ns();
+        let fetch = pick_recent(play, &self.parties.fetches);
         let Some((sent_ns, key)) = fetch.filter(|(ns, _)| ns + age_ns > now_ns) else {
             return play.skip();
         };
@@ -249,7 +254,8 @@ impl Cluster {
     fn race(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         self.settle(play)?;
         play.stage.set_links(Link::Slow);
-        let (key, peers) = (self.keys[0], play.stage.peers());
+        let key = self.keys[0];
+        let peers = play.stage.peers();
         let caches = [play.pick(&peers), play.pick(&peers)];
         for _ in 0..14 {
             match play.rng.below(if self.parties.open.len() < OPEN_MAX { 10 } else { 4 }) {
@@ -284,7 +290,8 @@ impl Cluster {
         }
         self.settle(play)?;
         self.pass_time(play, RECOVERY_MS)?;
-        let (key, caches) = (self.keys[0], play.stage.peers());
+        let key = self.keys[0];
+        let caches = play.stage.peers();
         caches.iter().for_each(|it| self.parties.send(play.stage, it, request("fetch", key)));
         self.settle(play)?;
         let silent_count = play.pick(&[0, 1, caches.len()]);
@@ -295,8 +302,8 @@ impl Cluster {
         let is_confirmed = |cluster: &Self, _: &Play<'_, '_>| {
             cluster.parties.open.iter().all(|it| it.1.kind() != "write")
         };
-        let (due_ns, is_one_way) =
-            (play.stage.after_ms(RECOVERY_MS) + SLACK_NS, play.rng.ratio(1, 2));
+        let due_ns = play.stage.after_ms(RECOVERY_MS) + SLACK_NS;
+        let is_one_way = play.rng.ratio(1, 2);
         while !self.wait_until(play, 250, is_confirmed)? {
             if play.stage.now_ns() >= due_ns {
                 self.parties.expect_replies(play.stage, RECOVERY_MS)?;

@@ -122,7 +122,8 @@ impl Store {
         at: &Moment,
         Lease { fetch, key, reply }: &Lease,
     ) -> RuleViolation {
-        let (cache, age_ms) = (&fetch.src, elapsed_ms(fetch.arrived_ns, at.now_ns));
+        let cache = &fetch.src;
+        let age_ms = elapsed_ms(fetch.arrived_ns, at.now_ns);
         let sent =
             self.invalidations.iter().filter(|((dest, _), it)| dest == cache && it.key == *key);
         let overlapping =

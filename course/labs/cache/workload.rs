@@ -56,7 +56,8 @@ impl CachedStore {
         writes: &[usize],
         index: usize,
     ) -> Option<Violation> {
-        let (read, Options { workload, language, .. }) = (&history[index], &self.options);
+        let read = &history[index];
+        let Options { workload, language, .. } = &self.options;
         let value = &reply(*workload, read)?["value"];
         let begun = &writes[..writes.partition_point(|it| history[*it].start < read.end)];
         let of_key = || {
@@ -65,7 +66,8 @@ impl CachedStore {
         let source = of_key().rfind(|it| text(&history[*it].request["value"]) == text(value));
         let confirmed = of_key()
             .rfind(|it| history[*it].end < read.start && reply(*workload, &history[*it]).is_some());
-        let (node, shown) = (read.node, show(value));
+        let node = read.node;
+        let shown = show(value);
         let summary = if source.is_none() && !value.is_null() {
             translate!(
                 *language,
@@ -92,7 +94,8 @@ impl CachedStore {
 
 impl Workload for CachedStore {
     fn request(&mut self, number: u64, client: usize, rng: &mut Rng) -> Value {
-        let (key, node) = (KEYS[usize::from(rng.ratio(1, 4))], client % self.options.node_count);
+        let key = KEYS[usize::from(rng.ratio(1, 4))];
+        let node = client % self.options.node_count;
         if node == 0 && rng.ratio(1, 4) { write(key, json!(number)) } else { request("read", key) }
     }
 

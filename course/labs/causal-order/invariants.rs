@@ -31,8 +31,8 @@ pub(super) struct Reads {
 
 impl Reads {
     fn judge_read(&mut self, at: &Moment, list: &[Value]) -> Result<(), RuleViolation> {
-        let (mut above, earlier) =
-            (BTreeSet::new(), self.shown.entry(at.name.clone()).or_default());
+        let mut above = BTreeSet::new();
+        let earlier = self.shown.entry(at.name.clone()).or_default();
         for item in list {
             let known = item["id"].as_str().and_then(|id| self.posts.get_key_value(id));
             let Some((id, post)) = known.filter(|(_, post)| post.body["text"] == item["text"])
@@ -103,7 +103,8 @@ impl Model for Reads {
     fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         self.end_turn(at)?;
         let Some(request) = close_request(&mut self.requests, at, message)? else { return Ok(()) };
-        let (reply, is_read) = (&message.body, request.kind() == "read");
+        let reply = &message.body;
+        let is_read = request.kind() == "read";
         // A run counts the requests that fail, and its options say how many may.
         if at.is_scene() {
             let blame = |violation| request.blame(at, reply, violation);

@@ -65,7 +65,8 @@ impl Thread {
             1 | 2 => self.shown.iter().max().copied(),
             _ => play.rng.pick(&self.shown).copied(),
         };
-        let (id, text) = (format!("{}{number}", play.pick(&ID_PREFIXES)), play.pick(&TEXTS));
+        let id = format!("{}{number}", play.pick(&ID_PREFIXES));
+        let text = play.pick(&TEXTS);
         self.post(play.stage, (&id, text), question).map(drop)
     }
 
@@ -116,7 +117,8 @@ impl Thread {
         if !is_waiting || mem::replace(&mut self.has_slept, true) {
             return play.skip();
         }
-        let (bytes_max, mut seconds) = (self.sent_bytes + SLEEP_BYTES_MAX, 0);
+        let bytes_max = self.sent_bytes + SLEEP_BYTES_MAX;
+        let mut seconds = 0;
         while seconds < SLEEP_SECONDS && self.sent_bytes < bytes_max {
             self.wait(play, 5_000)?;
             seconds += 5;

@@ -99,7 +99,9 @@ impl Thread {
         question: Option<usize>,
     ) -> Result<usize, Stop> {
         let reply_to = question.map(|question| &self.posts[question].id);
-        let (client, name, language) = (stage.new_client(), stage.name(), stage.language());
+        let client = stage.new_client();
+        let name = stage.name();
+        let language = stage.language();
         let mut sentence = match reply_to {
             Some(question) => translate!(
                 language,
@@ -120,7 +122,8 @@ impl Thread {
             json!({ "type": "post", "msg_id": 1, "id": id, "text": text, "reply_to": reply_to });
         stage.send_told(&client, body, sentence);
         self.run(stage, REPLY_MS, Some(&client))?;
-        let (number, earlier) = (self.posts.len(), self.possible.clone());
+        let number = self.posts.len();
+        let earlier = self.possible.clone();
         self.posts.push(Post { id: id.to_owned(), earlier, messages: Vec::new() });
         self.certain.insert(number);
         self.possible.insert(number);
@@ -188,7 +191,8 @@ impl Thread {
             self.run(stage, delay_ms, None)?;
             return self.check_read(stage, 0);
         }
-        let (id, shown) = (&self.posts[number].id, abbreviate(&reply["messages"], 200));
+        let id = &self.posts[number].id;
+        let shown = abbreviate(&reply["messages"], 200);
         Err(fail!(
             stage,
             MISSING,

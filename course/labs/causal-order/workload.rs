@@ -35,7 +35,8 @@ struct CausalOrder {
 }
 
 fn post(number: u64, reply_to: Option<&str>) -> Value {
-    let (id, text) = (format!("p{number}"), format!("text {number}"));
+    let id = format!("p{number}");
+    let text = format!("text {number}");
     json!({ "type": "post", "id": id, "text": text, "reply_to": reply_to })
 }
 
@@ -55,7 +56,8 @@ impl CausalOrder {
                 && reply(workload, it).is_some()
                 && !shown.contains(&it.request["id"].as_str())
         })?;
-        let (node, id) = (history[read].node, &history[post].request["id"]);
+        let node = history[read].node;
+        let id = &history[post].request["id"];
         let summary = translate!(
             language,
             "After ten seconds without faults, n{node} still does not show {id}.",

@@ -42,7 +42,8 @@ const fn key_of(node: usize, count: usize) -> u64 {
 fn fill_ring(cluster: &mut Cluster<'_, '_>) {
     let count = cluster.stage.names().len();
     cluster.ring.members.extend((1..count).map(|node| (position_of(node, count), node_name(node))));
-    let ([first, second], last) = ([1, 2].map(|node| position_of(node, count)), count - 1);
+    let [first, second] = [1, 2].map(|node| position_of(node, count));
+    let last = count - 1;
     tell!(
         cluster.stage,
         "Nodes joined at equal distances: n1 was at {first}, n2 at {second}, and so on around the ring to n{last}.",
@@ -96,7 +97,8 @@ pub(super) fn late_growth(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 
 /// Lets so many seconds pass, or fewer if the node has so many turns before. Returns how many have passed.
 fn idle(cluster: &mut Cluster<'_, '_>, seconds: u64, turns: usize) -> Result<u64, Stop> {
-    let (turns_max, mut tenths) = (cluster.stage.turn_count() + turns, 0);
+    let turns_max = cluster.stage.turn_count() + turns;
+    let mut tenths = 0;
     while tenths < 10 * seconds && cluster.stage.turn_count() < turns_max {
         cluster.run_for(100)?;
         tenths += 1;
@@ -153,13 +155,15 @@ fn check_routes(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     }
     let routes = (1..count).map(|owner| route(&next_hops, owner));
     let longest = routes.max_by_key(Vec::len).unwrap_or_default();
-    let (hops, hops_max) = (longest.len(), 2 * count.ilog2() as usize);
+    let hops = longest.len();
+    let hops_max = 2 * count.ilog2() as usize;
     if hops <= hops_max {
         return Ok(());
     }
     let list =
         |nodes: &[usize]| nodes.iter().copied().map(node_name).collect::<Vec<_>>().join(", ");
-    let (contacts, first) = (list(&Vec::from_iter(contacts)), list(&longest[..TOLD_HOPS]));
+    let contacts = list(&Vec::from_iter(contacts));
+    let first = list(&longest[..TOLD_HOPS]);
     let owner = longest[hops - 1];
     let key = key_of(owner, count);
     Err(fail!(

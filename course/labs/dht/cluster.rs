@@ -91,7 +91,8 @@ fn deliver(stage: &mut Stage<'_>, message: Message, is_told: bool) {
 }
 
 fn tell_sent(stage: &mut Stage<'_>, message: &Message) {
-    let (dest, text) = (&message.dest, format_body(&message.body));
+    let dest = &message.dest;
+    let text = format_body(&message.body);
     tell!(stage, "You sent {text} to {dest}.", "Vous avez envoyé {text} à {dest}.");
 }
 
@@ -201,8 +202,8 @@ impl Ring {
     pub(super) fn hear(&mut self, stage: &mut Stage<'_>, message: &Message) -> Result<(), Stop> {
         if is_reply(message) {
             self.hear_reply(stage, message);
-        } else if let Some(key) =
-            subject(&message.body).filter(|_| stage.names().contains(&message.dest))
+        } else if let Some(key) = subject(&message.body)
+            && stage.names().contains(&message.dest)
         {
             self.hear_request(stage, message, key);
             self.check_circle(stage, message, key)?;
@@ -215,7 +216,8 @@ impl Ring {
         if self.returns.get(&key).is_none_or(|count| *count <= RETURNS_MAX) {
             return Ok(());
         }
-        let (text, keys) = (format_body(&request.body), self.arc().describe(stage.language()));
+        let text = format_body(&request.body);
+        let keys = self.arc().describe(stage.language());
         Err(fail!(
             stage,
             OWNER,
@@ -237,12 +239,14 @@ impl Ring {
         }
         self.has_joined |= reply.kind() == "join_ok";
         if let Some(origin) = origin {
-            if let Some(key) = subject(&request.body).filter(|_| reply.kind() != "error") {
+            if let Some(key) = subject(&request.body)
+                && reply.kind() != "error"
+            {
                 self.returns.remove(&key);
             }
             deliver(stage, origin.reply(reply.body.clone()), is_told);
-        } else if let Some(position) =
-            subject(&request.body).filter(|_| reply.kind() == "handover_ok")
+        } else if let Some(position) = subject(&request.body)
+            && reply.kind() == "handover_ok"
             && self.members.insert(position, request.src).is_none()
         {
             self.values.extend(parse_items(&reply.body["items"]).unwrap_or_default());
@@ -274,7 +278,8 @@ impl Ring {
     }
 
     fn hear_request(&mut self, stage: &mut Stage<'_>, request: &Message, key: u64) {
-        let (is_told, dest) = (self.should_tell(stage, request, key), &request.dest);
+        let is_told = self.should_tell(stage, request, key);
+        let dest = &request.dest;
         if is_told {
             tell_sent(stage, request);
         }
@@ -337,7 +342,8 @@ impl Ring {
             return request
                 .error(code::PRECONDITION_FAILED, "this position belongs to another node");
         }
-        let (arc, predecessor) = (self.arc(), self.predecessor().map(|it| it.to_json()));
+        let arc = self.arc();
+        let predecessor = self.predecessor().map(|it| it.to_json());
         let items: Vec<_> = self.values.iter().filter(|(key, _)| arc.contains(**key)).collect();
         let reply = request
             .reply(json!({ "type": "handover_ok", "predecessor": predecessor, "items": items }));

@@ -35,7 +35,8 @@ impl Handover {
 
     /// The violation of a node that still answers for one of these keys.
     pub(super) fn blame_old_owner(&self, at: &Moment) -> RuleViolation {
-        let (keys, name) = (self.arc().describe(at.language), &self.newcomer.name);
+        let keys = self.arc().describe(at.language);
+        let name = &self.newcomer.name;
         violation!(
             at,
             OWNER,
@@ -52,7 +53,8 @@ impl Handover {
         {
             return Ok(());
         }
-        let (keys, name) = (self.arc().describe(at.language), &self.newcomer.name);
+        let keys = self.arc().describe(at.language);
+        let name = &self.newcomer.name;
         Err(violation!(
             at,
             HANDOVER,
@@ -65,7 +67,8 @@ impl Handover {
     }
 
     fn check_items(&self, at: &Moment, values: &Values) -> Result<(), RuleViolation> {
-        let (arc, name) = (self.arc(), &self.newcomer.name);
+        let arc = self.arc();
+        let name = &self.newcomer.name;
         let keys = arc.describe(at.language);
         if let Some(key) = self.items.keys().find(|key| !arc.contains(**key)) {
             return Err(violation!(
@@ -169,7 +172,8 @@ impl Place {
         let handover =
             Handover { newcomer, predecessor, items, asked: request.id, event: at.event };
         handover.check_items(at, values)?;
-        (self.predecessor, self.since) = (handover.newcomer.clone(), at.event);
+        self.predecessor = handover.newcomer.clone();
+        self.since = at.event;
         self.handovers.push(handover);
         Ok(())
     }

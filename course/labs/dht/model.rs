@@ -90,13 +90,15 @@ impl RingNode {
     /// The newcomers that the node may have accepted without having replied yet, and the arcs that they get.
     fn pending_handovers(&self) -> impl Iterator<Item = (&str, RingArc)> {
         self.requests.of_kind("handover").filter_map(|request| {
-            let (own, end) = (self.place.as_ref()?.arc(), subject(&request.body)?);
+            let own = self.place.as_ref()?.arc();
+            let end = subject(&request.body)?;
             own.contains(end).then_some((request.src.as_str(), RingArc { end, ..own }))
         })
     }
 
     fn judge_call(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
-        let (key, dest) = (self.check_format(at, message)?, &message.dest);
+        let key = self.check_format(at, message)?;
+        let dest = &message.dest;
         let pending =
             self.pending_handovers().find(|(name, _)| name == dest).map(|(_, arc)| arc.end);
         let Some(position) = self.contacts.get(dest).copied().or(pending) else {
@@ -114,7 +116,8 @@ impl RingNode {
             return Ok(());
         }
         let place = self.place.as_ref().ok_or_else(|| blame_haste(at, OWNER))?;
-        let (own, next) = (distance(key, place.position), distance(key, position));
+        let own = distance(key, place.position);
+        let next = distance(key, position);
         if next < own {
             Ok(())
         } else if place.arc().contains(key) {
@@ -133,7 +136,8 @@ impl RingNode {
 
     /// Returns the key or the position in a request to another node.
     fn check_format(&self, at: &Moment, message: &Message) -> Result<u64, RuleViolation> {
-        let (kind, key) = (message.kind(), subject(&message.body));
+        let kind = message.kind();
+        let key = subject(&message.body);
         let violation = if !matches!(kind, "find" | "read" | "write" | "handover") {
             violation!(
                 at,
@@ -294,7 +298,8 @@ impl Model for RingNode {
         if message.kind() == "write" {
             self.values.begin_write(at, key, body["value"].clone());
         } else if message.kind() == "join" {
-            (self.position, self.last_step) = (Some(key), (at.now_ns, at.event));
+            self.position = Some(key);
+            self.last_step = (at.now_ns, at.event);
             self.add_contact(&body["via"]);
             self.place =
                 body["via"].is_null().then(|| Place::new(at, key, Contact::new(&at.name, key)));

@@ -206,7 +206,8 @@ impl Peers for RandomRing {
 
     fn new(play: &mut Play<'_, '_>) -> Self {
         let turn = beginning(play);
-        let (mut ring, any) = (Ring::default(), play.rng.below(RING_SIZE));
+        let mut ring = Ring::default();
+        let any = play.rng.below(RING_SIZE);
         ring.position = [any, 0, any / 8, RING_SIZE - 1, any][turn % 5];
         for _ in 0..[0, 1, 2, 3, 1, 2, 1, 3][turn % 8] {
             let position = play.draw_below(RING_SIZE);

@@ -77,7 +77,8 @@ impl RingArc {
 
     /// "the keys 901 to 1023 and 0 to 100".
     pub(super) fn describe(self, language: Language) -> String {
-        let (first, last) = ((self.start + 1) % RING_SIZE, self.end);
+        let first = (self.start + 1) % RING_SIZE;
+        let last = self.end;
         if self.start == last {
             translate!(language, "all keys", "toutes les clés")
         } else if first == last {

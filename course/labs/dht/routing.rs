@@ -69,7 +69,8 @@ impl Calls {
 
     /// Notes a call. A `read` or a `write` must be one that the node has received.
     pub(super) fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
-        let (kind, content) = (message.kind(), content(&message.body));
+        let kind = message.kind();
+        let content = content(&message.body);
         let Traffic { arrivals, calls } = self.by_content.entry(content.clone()).or_default();
         if matches!(kind, "read" | "write") && arrivals.is_empty() {
             return Err(violation!(
@@ -125,7 +126,8 @@ impl Calls {
         request: &Request,
         reply: &Value,
     ) -> Result<(), RuleViolation> {
-        let (calls, code) = (self.of(request), error_code(reply));
+        let calls = self.of(request);
+        let code = error_code(reply);
         let replies = || calls.iter().flat_map(|call| &call.replies);
         if replies().any(|(_, received)| is_same_reply(received, reply)) {
             return Ok(());

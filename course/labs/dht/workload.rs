@@ -81,7 +81,8 @@ impl Dht {
 
 impl Workload for Dht {
     fn request(&mut self, number: u64, client: usize, rng: &mut Rng) -> Value {
-        let (node, value) = (client % self.options.node_count, number * (FOLLOW_UPS + 1));
+        let node = client % self.options.node_count;
+        let value = number * (FOLLOW_UPS + 1);
         self.planned.insert(
             client,
             (1..=FOLLOW_UPS).rev().map(|it| draw_request(value + it, rng)).collect(),

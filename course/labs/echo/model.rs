@@ -26,7 +26,8 @@ pub(super) struct Echo {
 fn judge(at: &Moment, request: &Request, reply: &Message) -> Result<(), RuleViolation> {
     let returned = request.field(at, (&reply.body, "echo"), REPLY, Some)?;
     if *returned != request.body["echo"] {
-        let (returned, sent) = (show(returned), show(&request.body["echo"]));
+        let returned = show(returned);
+        let sent = show(&request.body["echo"]);
         return Err(violation!(
             at,
             WRONG_ECHO,
@@ -48,7 +49,8 @@ fn judge(at: &Moment, request: &Request, reply: &Message) -> Result<(), RuleViol
     if reply.src == at.name {
         return Ok(());
     }
-    let (src, name) = (show(&json!(reply.src)), &at.name);
+    let src = show(&json!(reply.src));
+    let name = &at.name;
     Err(violation!(
         at,
         REPLY,

@@ -106,8 +106,8 @@ impl Replica {
     /// This state and those that can replace it, the last seen first. A leader that crashes may announce different
     /// values with the same epoch and number, and then the later heartbeat counts.
     fn states_from(&self, bound: usize) -> impl Iterator<Item = &State> {
-        let (first, states) =
-            (self.state(bound), self.seen.iter().map(|seen| &seen.state).enumerate().rev());
+        let first = self.state(bound);
+        let states = self.seen.iter().map(|seen| &seen.state).enumerate().rev();
         states
             .filter(move |(index, state)| {
                 first.is_behind(state) || (*index >= bound && !state.is_behind(first))
@@ -204,8 +204,10 @@ impl Replica {
     /// Says why a new state of the node does not follow from the one that it has reached.
     fn explain_change(&self, at: &Moment, state: &State) -> RuleViolation {
         let Seen { state: before, event, .. } = &self.seen[self.reached];
-        let (State { epoch, leader, number, .. }, next) = (before, before.epoch + 1);
-        let (was_leader, values) = (*leader == at.name, show(&before.values.clone().into()));
+        let State { epoch, leader, number, .. } = before;
+        let next = before.epoch + 1;
+        let was_leader = *leader == at.name;
+        let values = show(&before.values.clone().into());
         let violation = if was_leader && state.epoch != *epoch {
             violation!(
                 at,
@@ -376,7 +378,8 @@ impl Replica {
         reply: &Value,
         Arrival { reached: bound, records }: Arrival,
     ) -> Result<(), RuleViolation> {
-        let (write, error) = (&request.body, error_code(reply));
+        let write = &request.body;
+        let error = error_code(reply);
         let is_passed_on = self.forwards.iter().any(|forward| {
             forward.event > request.id
                 && is_same_write(&forward.message.body, write)

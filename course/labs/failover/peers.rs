@@ -143,7 +143,8 @@ impl Cluster {
         let latest = play.model::<Replica>().highest().clone();
         let name =
             play.stage.peers().into_iter().find(|it| *it != latest.leader).unwrap_or_default();
-        let (mut state, turns_max) = (latest.taken_over_by(&name), play.stage.turn_count() + 2_000);
+        let mut state = latest.taken_over_by(&name);
+        let turns_max = play.stage.turn_count() + 2_000;
         for number in 0..CROWD {
             state = state.after(&write(&number.to_string(), 0));
             self.announce(play, state.clone());
@@ -190,7 +191,8 @@ impl Cluster {
 
     /// If this peer leads, it steps down for another one. The node may not have heard of that yet.
     fn depose(&mut self, play: &mut Play<'_, '_>, peer: &str) {
-        let (state, rival) = (self.state_of(peer), play.pick(&play.stage.peers()));
+        let state = self.state_of(peer);
+        let rival = play.pick(&play.stage.peers());
         if state.leader != peer || rival == peer || state.is_behind(&self.state_of(&rival)) {
             return;
         }
@@ -241,7 +243,8 @@ impl Cluster {
     }
 
     fn write(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let (body, (peer, state)) = (draw_write(play), play.pick(&self.peers));
+        let body = draw_write(play);
+        let (peer, state) = play.pick(&self.peers);
         if state.leader == play.stage.name() && play.rng.ratio(1, 2) {
             self.clients.send_from(play, &peer, body);
             return self.make_room(play);

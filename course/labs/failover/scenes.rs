@@ -44,7 +44,8 @@ struct Listeners(Vec<Message>);
 impl Peers for Listeners {
     fn receive(&mut self, stage: &mut Stage<'_>, message: Message) {
         if !self.0.contains(&message) {
-            let (dest, text) = (&message.dest, format_body(&message.body));
+            let dest = &message.dest;
+            let text = format_body(&message.body);
             tell!(stage, "You sent {text} to {dest}.", "Vous avez envoyé {text} à {dest}.");
             self.0.push(message);
         }

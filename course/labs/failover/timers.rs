@@ -53,7 +53,8 @@ impl Timers {
             if at.now_ns >= self.earliest_start_ns + TIMEOUT_MIN_NS {
                 self.may_take_over_until_ns = at.now_ns + SECOND_NS;
             }
-            (self.earliest_start_ns, self.accepted) = (at.now_ns, Some(at.event));
+            self.earliest_start_ns = at.now_ns;
+            self.accepted = Some(at.event);
         }
     }
 
@@ -64,7 +65,8 @@ impl Timers {
                 owed_ns.filter(|_| was_leader).or_else(|| is_change.then_some(at.now_ns));
             *owed_ns = since_ns.filter(|_| name != dest && *name != at.name);
         }
-        (self.earliest_start_ns, self.latest_start_ns) = (at.now_ns, at.now_ns);
+        self.earliest_start_ns = at.now_ns;
+        self.latest_start_ns = at.now_ns;
         for (name, sent_ns) in at.names.iter().zip(&mut self.sent_ns) {
             if name == dest || !was_leader {
                 *sent_ns = at.now_ns;

@@ -74,7 +74,9 @@ impl Failover {
         finals().find_map(|(index, one)| {
             let (other_index, other) =
                 finals().find(|(_, other)| other.request == one.request && answer(other) != answer(one))?;
-            let (request, one, other) = (format_body(&one.request), one.node, other.node);
+            let request = format_body(&one.request);
+            let one = one.node;
+            let other = other.node;
             let summary = translate!(
                 self.options.language,
                 "After ten quiet seconds, n{one} and n{other} give different answers to {request}.",

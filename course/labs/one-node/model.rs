@@ -108,9 +108,12 @@ impl Key {
         let confirmed = written.as_ref().and_then(find);
         let shown = self.register.states().next().filter(|_| find(&self.value).is_none());
         if let Some(value) = confirmed.or(shown) {
-            (self.value, self.is_unconfirmed) = (value.clone(), confirmed.is_none() && is_changing);
+            self.value = value.clone();
+            self.is_unconfirmed = confirmed.is_none() && is_changing;
             self.promise = Some(Promise::new(at, request, reply, self.records_before));
-        } else if let Some(promise) = self.promise.as_mut().filter(|_| request.kind() == "read") {
+        } else if let Some(promise) = self.promise.as_mut()
+            && request.kind() == "read"
+        {
             promise.renew();
         }
     }
@@ -157,7 +160,10 @@ impl Key {
         }
         let lookalike =
             self.value.0.as_ref().filter(|it| **it != from && loosely(it) == loosely(&from));
-        if let Some(value) = lookalike.filter(|_| rule == CAS && *answer == Answer::Done) {
+        if let Some(value) = lookalike
+            && rule == CAS
+            && *answer == Answer::Done
+        {
             let violation = violation!(
                 at,
                 rule,
@@ -204,7 +210,8 @@ impl Store {
         request: &Request,
         reply: &Value,
     ) -> Result<(), RuleViolation> {
-        let (answer, name) = (Answer::parse(at, request, reply)?, request.text("key"));
+        let answer = Answer::parse(at, request, reply)?;
+        let name = request.text("key");
         // The operation stays open, because it may still take effect.
         if !answer.is_result() && !at.is_scene() {
             return Ok(());
@@ -230,8 +237,8 @@ impl Model for Store {
         }
         let name = text(&message.body["key"]);
         let was_changing = self.is_changing(&name);
-        let (request, key) =
-            (self.requests.receive(at, message), self.keys.entry(name).or_default());
+        let request = self.requests.receive(at, message);
+        let key = self.keys.entry(name).or_default();
         key.register.begin(request.id, request.body.clone());
         if request.kind() != "read" {
             key.changes.push(request.id);

@@ -38,7 +38,8 @@ impl Changes {
             "ada",
             "null"
         ]);
-        let (value, other) = (play.pick(items(&values)), play.pick(items(&values)));
+        let value = play.pick(items(&values));
+        let other = play.pick(items(&values));
         let mut earlier = self.0.iter().rev().filter(|(changed, _)| *changed == key);
         let from = earlier
             .nth(play.pick(&[0, 0, 0, 1, 2, usize::MAX]))

@@ -66,7 +66,8 @@ impl Account {
         if self.is_possible(amount, answer) {
             return Ok(());
         }
-        let (before, expected) = (self.balance(), self.balance() - amount);
+        let before = self.balance();
+        let expected = self.balance() - amount;
         let violation = match self.last_copy.filter(|(copied, _)| answer == expected - copied) {
             Some((_, copy)) => violation!(
                 at,
@@ -134,7 +135,8 @@ impl Account {
     }
 
     fn judge(&mut self, at: &Moment, request: &Request, answer: i128) -> Result<(), RuleViolation> {
-        let (key, name) = (request.text("payment"), show_name(&request.body["payment"]));
+        let key = request.text("payment");
+        let name = show_name(&request.body["payment"]);
         let payment @ Payment { amount, asked, .. } = self.payments[&key];
         match payment.answer {
             Some((first, _)) if first == answer => self.last_copy = Some((amount, request.id)),
@@ -148,7 +150,8 @@ impl Account {
                 self.ranges.insert(answer, answer + amount);
                 self.answered += amount;
                 self.unanswered -= amount;
-                (self.last_answer, self.last_copy) = (Some(at.event), None);
+                self.last_answer = Some(at.event);
+                self.last_copy = None;
             }
         }
         Ok(())

@@ -37,7 +37,8 @@ impl Model for Writes {
 
     fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         let Some(request) = self.requests.close(message) else { return Ok(()) };
-        let (reply, is_write) = (&message.body, request.kind() == "write");
+        let reply = &message.body;
+        let is_write = request.kind() == "write";
         let write = match reply.get("value").filter(|_| message.kind() == "read_ok") {
             Some(value) if !is_write => (request.text("key"), text(value)),
             _ if is_write && error_code(reply).is_some_and(code::is_definite) => {

@@ -70,7 +70,8 @@ impl Backup {
             covered.filter(|(sent, _, id)| (*sent, *id) == (number, reply.in_reply_to()));
         self.settled.extend(answered.map(|(sent, ..)| sent));
         if number > self.acknowledged {
-            (self.acknowledged, self.acknowledgement) = (number, Some(at.event));
+            self.acknowledged = number;
+            self.acknowledgement = Some(at.event);
             self.waits_since_ns = None;
         }
     }
@@ -121,11 +122,14 @@ impl Replica {
     }
 
     fn judge_copy(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
-        let (Message { dest, body, .. }, write) = (message, write_of(&message.body));
-        let (number, sent) = (body["number"].as_u64().unwrap_or(0), format_body(body));
+        let Message { dest, body, .. } = message;
+        let write = write_of(&message.body);
+        let number = body["number"].as_u64().unwrap_or(0);
+        let sent = format_body(body);
         let count = (self.copies.len() + self.unnumbered.len()) as u64;
         let position = self.unnumbered.iter().position(|(other, _)| *other == write);
-        if let Some(position) = position.filter(|_| (1..=count).contains(&number))
+        if let Some(position) = position
+            && (1..=count).contains(&number)
             && !self.copies.contains_key(&number)
         {
             let (write, event) = self.unnumbered.remove(position);
@@ -329,7 +333,8 @@ impl Replica {
             backup.waits_since_ns = waits.then(|| backup.waits_since_ns.unwrap_or(at.now_ns));
             let waited_ns = at.now_ns - backup.waits_since_ns.unwrap_or(at.now_ns);
             if waited_ns > SECOND_NS + SLACK_NS {
-                let (number, ms) = (backup.acknowledged + 1, waited_ns / MILLISECOND_NS);
+                let number = backup.acknowledged + 1;
+                let ms = waited_ns / MILLISECOND_NS;
                 let sent = backup.sent.get(&number).copied();
                 let violation = if is_next_due {
                     violation!(
@@ -372,7 +377,8 @@ impl Replica {
         let Some(request) = self.requests.of_kind("write").next().filter(is_due) else {
             return Ok(());
         };
-        let (src, text) = (&request.src, format_body(&request.body));
+        let src = &request.src;
+        let text = format_body(&request.body);
         let violation = violation!(
             at,
             SERVE,
@@ -387,8 +393,8 @@ impl Replica {
 
 impl Model for Replica {
     fn receive(&mut self, at: &Moment, message: &Message) {
-        let (number, write) =
-            (message.body["number"].as_u64().unwrap_or(0), write_of(&message.body));
+        let number = message.body["number"].as_u64().unwrap_or(0);
+        let write = write_of(&message.body);
         match (message.kind(), self.role) {
             ("read", _) => _ = self.requests.receive(at, message),
             ("promote", Role::Backup) => {

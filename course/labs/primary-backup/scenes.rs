@@ -52,7 +52,8 @@ struct Others {
 
 impl Peers for Others {
     fn receive(&mut self, stage: &mut Stage<'_>, message: Message) {
-        let (backup, number) = (&message.dest, message.body["number"].as_u64().unwrap_or(0));
+        let backup = &message.dest;
+        let number = message.body["number"].as_u64().unwrap_or(0);
         let applied = self.applied.entry(backup.clone()).or_default();
         let is_lost = self.is_n2_cut_off && backup == "n2";
         match message.kind() {

@@ -106,9 +106,11 @@ impl PrimaryBackup {
             if other == *value {
                 return None;
             }
-            let (one, two) = (history[first].node, history[*index].node);
-            let (language, found, other) =
-                (self.options.language, self.describe(*value), self.describe(other));
+            let one = history[first].node;
+            let two = history[*index].node;
+            let language = self.options.language;
+            let found = self.describe(*value);
+            let other = self.describe(other);
             let writes = self.writes_before(history, &history[*index]).rev().take(2);
             let cited = writes.map(|(index, _)| index).chain([first, *index]);
             let summary = translate!(
@@ -130,8 +132,11 @@ impl PrimaryBackup {
             is_confirmed(write)
                 && source.is_none_or(|(_, source)| is_confirmed(source) && source.end < write.start)
         })?;
-        let (language, node, found) = (self.options.language, read.node, self.describe(value));
-        let (key, written) = (&write.request["key"], &write.request["value"]);
+        let language = self.options.language;
+        let node = read.node;
+        let found = self.describe(value);
+        let key = &write.request["key"];
+        let written = &write.request["value"];
         let promotion = history.iter().position(|operation| operation.kind() == "promote");
         let cited = [lost].into_iter().chain(promotion).chain([index]);
         let summary = translate!(
@@ -182,7 +187,8 @@ impl PrimaryBackup {
     }
 
     fn note_strongest_models(&self, history: &[Operation]) -> Option<String> {
-        let (converted, language) = (self.convert(history), self.options.language);
+        let converted = self.convert(history);
+        let language = self.options.language;
         converted.operations().first()?;
         let limits = Limits { steps_max: MODEL_SEARCH_STEPS_MAX, ..Limits::default() };
         let strongest = ConsistencyReport::check(&converted, limits).strongest();

@@ -148,7 +148,9 @@ impl Key {
                 "Sa `version` doit être une liste d'un nombre et d'un texte, comme [3, \"a\"]."
             ));
         };
-        let (item, value, is_set) = (Item::of(body), text(&body["value"]), body["type"] == "set");
+        let item = Item::of(body);
+        let value = text(&body["value"]);
+        let is_set = body["type"] == "set";
         let is_written = self.unfinished.contains(&value);
         match self.versions.get(&rank) {
             _ if rank == Rank::default() && item.value.is_null() => Ok(rank),
@@ -194,7 +196,9 @@ impl Key {
         reply: &Value,
     ) -> Result<(), RuleViolation> {
         let rank = self.judge_item(at, reply)?;
-        if let Some(promise) = own.promise.as_ref().filter(|_| rank < own.promised) {
+        if let Some(promise) = own.promise.as_ref()
+            && rank < own.promised
+        {
             return Err(self.describe_broken_promise(at, promise, own, self.versions.get(&rank)));
         }
         if rank < own.shown.0 {
@@ -222,7 +226,8 @@ impl Key {
         own: &Replica,
         older: Option<&Version>,
     ) -> RuleViolation {
-        let (newer, kind) = (self.describe(&own.promised), promise.request.kind());
+        let newer = self.describe(&own.promised);
+        let kind = promise.request.kind();
         let late_set = older.and_then(|it| it.last_set).filter(|event| *event > promise.request.id);
         let is_lost = promise.may_be_erased() || promise.precedes_power_cut() && late_set.is_none();
         let rule_of_replica = if is_lost { DURABLE_SET } else { KEEP_NEWEST };
@@ -235,7 +240,8 @@ impl Key {
             );
             return promise.explain(at, violation).citing(late_set);
         }
-        let (majority, total) = (at.names.len() / 2 + 1, at.names.len());
+        let majority = at.names.len() / 2 + 1;
+        let total = at.names.len();
         let names = Vec::from_iter(own.holders.iter().map(|(peer, _)| peer.as_str())).join(", ");
         let mut violation = violation!(
             at,
@@ -326,7 +332,8 @@ impl Key {
         (request, own): (&Request, &Replica),
         reply: &Value,
     ) -> Result<(), RuleViolation> {
-        let (is_write, majority) = (request.kind() == "write", at.names.len() / 2 + 1);
+        let is_write = request.kind() == "write";
+        let majority = at.names.len() / 2 + 1;
         let value = match error_code(reply) {
             Some(code::KEY_DOES_NOT_EXIST) if !is_write => None,
             Some(error) => return self.judge_error(at, request, error),
@@ -390,7 +397,8 @@ impl Key {
         own: &Replica,
         chosen: Option<&Version>,
     ) -> RuleViolation {
-        let (majority, total) = (at.names.len() / 2 + 1, at.names.len());
+        let majority = at.names.len() / 2 + 1;
+        let total = at.names.len();
         let reports =
             self.reports_for(request).filter(|it| chosen.is_none_or(|sent| it.event < sent.event));
         let reports: BTreeMap<_, _> = reports.map(|it| (&it.peer, it)).collect();
@@ -404,7 +412,8 @@ impl Key {
             "your own replica at least {promised}",
             "votre réplique au moins {promised}"
         ));
-        let (count, heard) = (heard.len(), heard.join(", "));
+        let count = heard.len();
+        let heard = heard.join(", ");
         let violation = match chosen.map(|sent| &sent.item) {
             Some(item) if count < majority => violation!(
                 at,
@@ -463,7 +472,8 @@ fn describe_collision(
 
 /// The node has answered a client although only these peers had the value.
 fn describe_minority(at: &Moment, request: &Request, holders: &[(String, usize)]) -> RuleViolation {
-    let (majority, total) = (at.names.len() / 2 + 1, at.names.len());
+    let majority = at.names.len() / 2 + 1;
+    let total = at.names.len();
     let names: Vec<&str> = holders.iter().map(|(peer, _)| peer.as_str()).collect();
     let names = match names.join(", ") {
         names if names.is_empty() => translate!(at.language, "none", "aucun"),

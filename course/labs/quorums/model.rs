@@ -60,8 +60,10 @@ impl Node {
     }
 
     fn judge_call(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
-        let (Message { dest, body, .. }, kind) = (message, message.kind());
-        let (key, mut rank) = (text(&body["key"]), Rank::default());
+        let Message { dest, body, .. } = message;
+        let kind = message.kind();
+        let key = text(&body["key"]);
+        let mut rank = Rank::default();
         if kind == "set" {
             let state = self.keys.entry(key.clone()).or_default();
             rank = state.judge_item(at, body).map_err(|it| it.about_sent(at, message))?;
@@ -77,14 +79,19 @@ impl Node {
     }
 
     fn receive_reply(&mut self, at: &Moment, message: &Message) {
-        let (peer, body) = (&message.src, &message.body);
+        let peer = &message.src;
+        let body = &message.body;
         let id = (peer.clone(), message.kind().to_owned(), text(&body["in_reply_to"]));
         let Some(call) = self.calls.get(&id).filter(|_| *peer != at.name) else { return };
-        let (key, mut rank) = (self.keys.entry(call.key.clone()).or_default(), call.rank.clone());
-        if let Some(reported) = rank_of(body).filter(|_| message.kind() == "get_ok") {
+        let key = self.keys.entry(call.key.clone()).or_default();
+        let mut rank = call.rank.clone();
+        if let Some(reported) = rank_of(body)
+            && message.kind() == "get_ok"
+        {
             rank = reported;
             self.collision = key.learn(at, body).err();
-            let (peer, rank) = (peer.clone(), rank.clone());
+            let peer = peer.clone();
+            let rank = rank.clone();
             key.reports.push(Report { peer, rank, asked: call.event, event: at.event });
         }
         if key.stored.get(peer).is_none_or(|(stored, _)| *stored < rank) {
@@ -124,7 +131,9 @@ impl Model for Node {
     }
 
     fn end_turn(&mut self, at: &Moment) -> Result<(), RuleViolation> {
-        if let Some(violation) = self.collision.take().filter(|_| !self.has_fractions) {
+        if let Some(violation) = self.collision.take()
+            && !self.has_fractions
+        {
             return Err(violation);
         }
         self.requests.check_delays(at, REPLICA_ANSWERS, |it| {

@@ -40,7 +40,8 @@ impl Cluster {
     }
 
     fn draw_write(&mut self, play: &mut Play<'_, '_>) -> (Value, Value) {
-        let (key, odd) = (self.draw_key(play), play.pick(items(&json!([0, "", null]))));
+        let key = self.draw_key(play);
+        let odd = play.pick(items(&json!([0, "", null])));
         let is_odd = play.rng.ratio(1, 2) && !self.written.contains(&(key.clone(), odd.clone()));
         // Writing the value that a key has already is a write like any other.
         let same = self.history.iter().rev().find(|(known, _)| *known == key);
@@ -171,7 +172,8 @@ impl Cluster {
         let (key, _) = self.draw_write(play);
         let number = self.number_above(&key, play.pick(&[0, 0, 0, 1, 1, 1, 1, 8, 90, 1 << 33]));
         let mut reached = play.stage.peers();
-        let (coordinator, initial) = (play.pick(&reached), play.pick(&["0", "d", "z"]));
+        let coordinator = play.pick(&reached);
+        let initial = play.pick(&["0", "d", "z"]);
         reached.retain(|peer| *peer == coordinator || play.rng.ratio(1, 2));
         let set = self.store_elsewhere(play, (number, initial), &reached);
         for _ in 0..play.pick(&[0, 1, 2]) {
@@ -188,8 +190,10 @@ impl Cluster {
     /// that all nodes have, in its value or in the number of its version.
     fn read_unfinished_write(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         let reached = self.cut_off_minority(play);
-        let (holder, (key, older)) = (play.pick(&reached), self.draw_write(play));
-        let (number, peers) = (self.number_above(&key, 1), play.stage.peers());
+        let holder = play.pick(&reached);
+        let (key, older) = self.draw_write(play);
+        let number = self.number_above(&key, 1);
+        let peers = play.stage.peers();
         let set = self.store_elsewhere(play, (number, "d"), &peers);
         self.clients.send_from(play, &holder, set);
         self.wait(play, 12)?;
@@ -211,7 +215,8 @@ impl Cluster {
     }
 
     fn get(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let (peer, key) = (play.pick(&play.stage.peers()), self.draw_key(play));
+        let peer = play.pick(&play.stage.peers());
+        let key = self.draw_key(play);
         self.clients.send_from(play, &peer, json!({ "type": "get", "key": key }));
         self.make_room(play)
     }
@@ -285,7 +290,8 @@ impl Peers for Cluster {
     }
 
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {
-        let (Message { dest, body, .. }, request) = (message, self.clients.hear(play, message));
+        let Message { dest, body, .. } = message;
+        let request = self.clients.hear(play, message);
         let key = &body["key"];
         if self.fatal_round.take_if(|kind| *kind == message.kind()).is_some() {
             self.cut_off_majority(play);

@@ -80,7 +80,8 @@ impl Item {
 
 impl fmt::Display for Item {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (value, version) = (abbreviate(&self.value, 40), abbreviate(&self.version, 60));
+        let value = abbreviate(&self.value, 40);
+        let version = abbreviate(&self.version, 60);
         write!(formatter, "{value} (version {version})")
     }
 }
@@ -119,7 +120,8 @@ impl Replicas {
 
 impl Peers for Replicas {
     fn receive(&mut self, stage: &mut Stage<'_>, message: Message) {
-        let (peer, is_cut) = (&message.dest, self.link(&message.dest) == Link::Cut);
+        let peer = &message.dest;
+        let is_cut = self.link(&message.dest) == Link::Cut;
         match message.kind() {
             kind @ ("get_ok" | "set_ok") => {
                 self.reply_count += 1;

@@ -44,7 +44,8 @@ impl Quorums {
         let index = history.iter().position(|operation| {
             !stopped.contains(&operation.node) && !is_answered(&self.options, operation)
         })?;
-        let (language, node) = (self.options.language, history[index].node);
+        let language = self.options.language;
+        let node = history[index].node;
         let summary = translate!(
             language,
             "A request failed at n{node}, although a majority was running and no message was lost.",
@@ -69,8 +70,8 @@ impl Workload for Quorums {
     }
 
     fn final_request(&mut self, client: usize) -> Option<Value> {
-        let (count, own_key) =
-            (self.final_counts.entry(client).or_default(), format!("last-{client}"));
+        let count = self.final_counts.entry(client).or_default();
+        let own_key = format!("last-{client}");
         *count += 1;
         match count {
             1 => Some(json!({ "type": "read", "key": "key-0" })),

@@ -18,7 +18,8 @@ const VALUE_CHARACTERS: usize = 200;
 
 /// The write with this number, from a client of `node`. Its name is none that the stage gives to other clients.
 pub(super) fn long_write(number: usize, node: &str) -> Op {
-    let (key, value) = (number % 3, format!("{number:.<VALUE_CHARACTERS$}"));
+    let key = number % 3;
+    let value = format!("{number:.<VALUE_CHARACTERS$}");
     let request = json!({ "type": "write", "msg_id": number / 3 + 1, "key": key, "value": value });
     Op::new(request, format!("c10{key}"), node)
 }
@@ -39,7 +40,9 @@ pub(super) fn await_small_disk(
         cluster.wait(HEARTBEAT_MS)?;
     }
     let disk = cluster.stage.disk();
-    let (bytes, records, deleted) = (disk.bytes(), disk.record_count(), disk.deleted());
+    let bytes = disk.bytes();
+    let records = disk.record_count();
+    let deleted = disk.deleted();
     fail!(
         cluster,
         DISK_BUDGET,
@@ -57,14 +60,16 @@ pub(super) fn await_catch_up(
     length: usize,
 ) -> Result<(), Stop> {
     let peer = cluster.peer(name);
-    (peer.is_cut_off, peer.received_bytes) = (false, Some(0));
+    peer.is_cut_off = false;
+    peer.received_bytes = Some(0);
     // Waiting beyond the budget tells a leader that is wasteful from one that is stuck.
     let is_in_time = cluster.wait_until(|cluster| {
         let peer = cluster.peer(name);
         peer.log.len() >= length || peer.received_bytes > Some(10 * CATCH_UP_BYTES_MAX)
     })?;
     let peer = cluster.peer(name);
-    let (bytes, reached) = (peer.received_bytes.take().unwrap_or_default(), peer.log.len());
+    let bytes = peer.received_bytes.take().unwrap_or_default();
+    let reached = peer.log.len();
     if is_in_time && bytes > CATCH_UP_BYTES_MAX {
         return fail!(
             cluster,

@@ -27,7 +27,8 @@ pub(super) struct SnapshotInvariants {
 impl SnapshotInvariants {
     /// The `append` that has the effect of this message on its receiver, if that is a snapshot.
     pub(super) fn as_whole_log(&self, message: &Message) -> Option<Message> {
-        let (end, history) = (snapshot_end(message)?, self.history.borrow());
+        let end = snapshot_end(message)?;
+        let history = self.history.borrow();
         Some(as_append(message, LogEnd::default(), &history.log_through(end)?))
     }
 

@@ -68,7 +68,8 @@ pub(crate) fn describe_received(language: Language, peer: &str, body: &Value) ->
 
 /// The same for a message of the node.
 pub(crate) fn describe_sent(stage: &Stage<'_>, message: &Message) -> Option<String> {
-    let (language, peer) = (stage.language(), &message.dest);
+    let language = stage.language();
+    let peer = &message.dest;
     let snapshot = describe(language, &message.body).filter(|_| are_used(stage))?;
     Some(translate!(
         language,

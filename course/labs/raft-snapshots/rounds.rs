@@ -49,7 +49,8 @@ fn bring_back(cluster: &mut Cluster<'_, '_>, names: &[&str], losses: usize) -> R
     let length = cluster.peer("n1").log.len();
     for name in names {
         let peer = cluster.peer(name);
-        (peer.is_cut_off, peer.snapshots_to_lose) = (false, losses);
+        peer.is_cut_off = false;
+        peer.snapshots_to_lose = losses;
         let last = peer.log.len();
         tell!(
             cluster,

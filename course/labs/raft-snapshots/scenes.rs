@@ -170,8 +170,11 @@ fn interrupt_write(
     leader: &Leader,
     kept: usize,
 ) -> Result<(), Stop> {
-    let (disk, commit, length) = (cluster.stage.disk(), leader.commit, leader.log.len());
-    let (new, kept) = (disk.unflushed(), kept.min(disk.unflushed()));
+    let disk = cluster.stage.disk();
+    let commit = leader.commit;
+    let length = leader.log.len();
+    let new = disk.unflushed();
+    let kept = kept.min(disk.unflushed());
     let old = disk.record_count() - disk.deleted() - new;
     tell!(
         cluster,
@@ -234,7 +237,8 @@ fn busy_disk(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
             if is_snapshot {
                 offer_snapshot(cluster, &leader, leader.commit);
             } else {
-                let (first, last) = (previous + 1, leader.commit);
+                let first = previous + 1;
+                let last = leader.commit;
                 let sentence = translate!(
                     cluster.language(),
                     "n1 sent you its log from index {first} to {last}, all committed.",
@@ -283,7 +287,8 @@ fn compacted_vote(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
     add_long_writes(&mut leader, MANY_WRITES);
     cluster.replicate(&leader, 0)?;
     let end = LogEnd::of(&leader.log);
-    (leader.term, leader.commit) = (cluster.obtain_vote("n1", end)?, end.index);
+    leader.term = cluster.obtain_vote("n1", end)?;
+    leader.commit = end.index;
     cluster.offer("n1", &leader.heartbeat())?;
     await_small_disk(cluster, Some(&leader), MANY_WRITES)?;
     if cluster.stage.disk().deleted() > 0 {

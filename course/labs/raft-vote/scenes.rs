@@ -117,7 +117,8 @@ fn refused_vote(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
 }
 
 fn late_vote(cluster: &mut Cluster<'_, '_>) -> Result<(), Stop> {
-    let (first, second) = (cluster.await_campaign()?, cluster.await_campaign()?);
+    let first = cluster.await_campaign()?;
+    let second = cluster.await_campaign()?;
     tell!(
         cluster,
         "You campaigned in term {first}, got no answer, and campaigned in term {second}.",

@@ -103,7 +103,9 @@ impl Room {
                 "Vous avez envoyé le message {number} avec le texte {found}, que personne n'avait publié."
             ));
         };
-        if let Some(other) = numbers.last().filter(|_| numbers.len() >= ids.len()) {
+        if let Some(other) = numbers.last()
+            && numbers.len() >= ids.len()
+        {
             let violation = violation!(
                 at,
                 ONE_NUMBER,
@@ -122,7 +124,8 @@ impl Room {
     }
 
     fn add_message(&mut self, at: &Moment, number: u64, text: &Value) {
-        let (event, announced_ns) = (at.event, at.now_ns);
+        let event = at.event;
+        let announced_ns = at.now_ns;
         self.messages.entry(number).or_insert_with(|| Numbered {
             text: text.clone(),
             event,
@@ -162,7 +165,9 @@ impl Room {
     }
 
     fn judge_push(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
-        let (client, body, number) = (&message.dest, &message.body, show(&message.body["number"]));
+        let client = &message.dest;
+        let body = &message.body;
+        let number = show(&message.body["number"]);
         let post = body["number"].as_u64().and_then(|number| self.last_post_of(number));
         let Some(reader) = self.readers.get_mut(client) else {
             // The client of a run may have given up its request, so nothing says in which order they were handled.
@@ -178,7 +183,9 @@ impl Room {
                  un autre client, ou n'est pas entré depuis votre démarrage."
             ));
         };
-        let (user, next, known) = (&reader.user, reader.next, self.messages.get(&reader.next));
+        let user = &reader.user;
+        let next = reader.next;
+        let known = self.messages.get(&reader.next);
         let is_other_text = known.map_or_else(|| at.is_scene(), |it| it.text != body["text"]);
         let violation = match body["number"].as_u64() {
             Some(found) if found < next => violation!(
@@ -218,8 +225,8 @@ impl Room {
         fetch: &Request,
         reply: &Value,
     ) -> Result<(), RuleViolation> {
-        let (after, sent) =
-            (fetch.body["after"].as_u64().unwrap_or_default(), items(&reply["messages"]));
+        let after = fetch.body["after"].as_u64().unwrap_or_default();
+        let sent = items(&reply["messages"]);
         let earlier = self.messages.iter().rfind(|(_, it)| it.event < fetch.id);
         let last = earlier.map_or(0, |(number, _)| *number);
         let is_gapless = sent.iter().zip(after + 1..).all(|(it, due)| it["number"] == due);
@@ -282,7 +289,8 @@ impl Model for Room {
         match message.kind() {
             "join" => {
                 let next = body["after"].as_u64().unwrap_or_default().saturating_add(1);
-                let (node, events) = (at.name.clone(), [at.event; 2]);
+                let node = at.name.clone();
+                let events = [at.event; 2];
                 self.readers
                     .insert(src.clone(), Reader { node, user, next, is_staying: false, events });
             }
@@ -298,7 +306,8 @@ impl Model for Room {
     }
 
     fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
-        let (client, body) = (&message.dest, &message.body);
+        let client = &message.dest;
+        let body = &message.body;
         match message.kind() {
             _ if *client == at.name => return Ok(()),
             "message" if !at.names.contains(client) => return self.judge_push(at, message),

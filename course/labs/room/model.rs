@@ -149,8 +149,9 @@ impl Node {
         for Report { peer, users, event, arrived_ns, replaced_ns } in &self.reports {
             let counts =
                 arrived_ns + SLACK_NS <= asked_ns && at.now_ns < arrived_ns + REPORT_NS_MIN;
-            if let Some(user) =
-                users.difference(listed).next().filter(|_| counts && replaced_ns.is_none())
+            if let Some(user) = users.difference(listed).next()
+                && counts
+                && replaced_ns.is_none()
             {
                 let violation = violation!(
                     at,
@@ -214,8 +215,8 @@ impl Node {
     /// A report may be a second behind.
     fn judge_report(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         self.report_due_ns.entry(message.dest.clone()).and_modify(|ns| *ns = next_report_ns(at));
-        let (listed, since_ns) =
-            (names(items(&message.body["users"])), at.now_ns.saturating_sub(SECOND_NS));
+        let listed = names(items(&message.body["users"]));
+        let since_ns = at.now_ns.saturating_sub(SECOND_NS);
         if let Some((user, stay)) = self.missing_user(&listed, since_ns) {
             let violation = violation!(
                 at,
@@ -270,7 +271,8 @@ impl Model for Node {
     }
 
     fn receive(&mut self, at: &Moment, message: &Message) {
-        let (Message { src, body, .. }, kind) = (message, message.kind());
+        let Message { src, body, .. } = message;
+        let kind = message.kind();
         if kind == "post" && at.name == SEQUENCER {
             let post = Post { arrivals: [at.event; 2], records_before: at.appended };
             self.posts.entry(body["id"].to_string()).or_insert(post).arrivals[1] = at.event;
@@ -283,11 +285,13 @@ impl Model for Node {
             self.report_due_ns =
                 peers.map(|peer| (peer.clone(), next_report_ns(at) + LOADING_NS)).collect();
         }
-        let (user, event) = (body["user"].to_string(), at.event);
+        let user = body["user"].to_string();
+        let event = at.event;
         match kind {
             "join" => {
                 let stay = self.users.entry(user).or_default();
-                (stay.event, stay.left_ns) = (event, None);
+                stay.event = event;
+                stay.left_ns = None;
             }
             "leave" => {
                 _ = self.users.entry(user).and_modify(|it| (it.event, it.since_ns) = (event, None));
@@ -296,7 +300,8 @@ impl Model for Node {
                 if let Some(last) = self.reports.iter_mut().rfind(|it| it.peer == *src) {
                     last.replaced_ns = Some(at.now_ns);
                 }
-                let (peer, users) = (src.clone(), names(items(&body["users"])));
+                let peer = src.clone();
+                let users = names(items(&body["users"]));
                 self.reports.push(Report {
                     peer,
                     users,

@@ -137,7 +137,8 @@ impl Peers for Visitors {
         }
         self.catch_up(play)?;
         // A user may also join again over the same connection.
-        let (client, after) = (play.stage.new_client(), self.last_number(play).saturating_sub(2));
+        let client = play.stage.new_client();
+        let after = self.last_number(play).saturating_sub(2);
         for _ in 0..2 {
             self.request(play, &client, json!({ "type": "join", "user": "Lou", "after": after }));
             self.catch_up(play)?;
@@ -197,7 +198,8 @@ impl Visitors {
     /// A new post, or new messages of n0.
     fn write(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
         if is_sequencer(play) {
-            let (id, text) = (self.posts.len().to_string(), play.pick(&TEXTS));
+            let id = self.posts.len().to_string();
+            let text = play.pick(&TEXTS);
             self.posts.push(json!({ "type": "post", "id": id, "text": text }));
             self.send_post(play, self.posts.len() - 1);
             return Ok(());
@@ -221,7 +223,8 @@ impl Visitors {
                 .request(json!({ "type": "post", "id": format!("x{number}"), "text": "more" }));
             self.wait(play, 10)?;
         }
-        let (began_ns, turns_max) = (play.stage.now_ns(), play.stage.turn_count() + LULL_TURNS_MAX);
+        let began_ns = play.stage.now_ns();
+        let turns_max = play.stage.turn_count() + LULL_TURNS_MAX;
         self.wait_until(play, LULL_MS, |_, play| play.stage.turn_count() > turns_max)?;
         let seconds = (play.stage.now_ns() - began_ns) / SECOND_NS;
         tell!(
@@ -254,7 +257,8 @@ impl Visitors {
         if !is_sequencer(play) {
             return play.skip();
         }
-        let (peer, after) = (pick_peer(play), self.pick_after(play));
+        let peer = pick_peer(play);
+        let after = self.pick_after(play);
         self.request(play, &peer, json!({ "type": "fetch", "after": after }));
         Ok(())
     }

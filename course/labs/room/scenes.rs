@@ -57,7 +57,8 @@ fn add_message(cluster: &mut Cluster<'_, '_>) -> Value {
 }
 
 fn publish(cluster: &mut Cluster<'_, '_>) -> Result<Value, Stop> {
-    let (body, number) = (add_message(cluster), cluster.room.len());
+    let body = add_message(cluster);
+    let number = cluster.room.len();
     let sentence = translate!(
         cluster.language(),
         "n0 published message {number}.",

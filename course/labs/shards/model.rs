@@ -80,7 +80,8 @@ impl Shard {
 
     fn judge_forward(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         let Message { src, dest, body } = message;
-        let ((owner, placed), sent) = (self.place(at, &body["key"], dest), format_body(body));
+        let (owner, placed) = self.place(at, &body["key"], dest);
+        let sent = format_body(body);
         let Some((received, ids)) = self.counts.get_mut(&content(body)) else {
             return Err(violation!(
                 at,
@@ -118,7 +119,8 @@ impl Shard {
         // With the client's name as `src`, the owner answers the client itself.
         open.retain(|request| request.src != *src || request.body["msg_id"] != body["msg_id"]);
         self.forwards.retain(|it| open.iter().any(|request| it.serves(request)));
-        let (message, event) = (message.clone(), at.event);
+        let message = message.clone();
+        let event = at.event;
         self.forwards.push(Forward { message, event, sent_ns: at.now_ns, reply: None });
         Ok(())
     }
@@ -129,7 +131,8 @@ impl Shard {
         request: &Request,
         reply: &Value,
     ) -> Result<(), RuleViolation> {
-        let (answer, key) = (Answer::parse(at, request, reply)?, &request.body["key"]);
+        let answer = Answer::parse(at, request, reply)?;
+        let key = &request.body["key"];
         if !answer.is_result() && self.owner(key, &json!(at.names)).is_none() {
             return Ok(());
         }
@@ -144,8 +147,8 @@ impl Shard {
         // A node may give up on a silent owner, but not before a reply can have come.
         let is_impatient =
             |it: &&Forward| it.is_answered_promptly() || at.now_ns < it.sent_ns + PROMPT_NS;
-        let (kind, is_definite) =
-            (request.kind(), error_code(reply).is_some_and(code::is_definite));
+        let kind = request.kind();
+        let is_definite = error_code(reply).is_some_and(code::is_definite);
         let violation = if replies()
             .any(|(it, ..)| Answer::parse(at, request, it).is_ok_and(|it| it == answer))
             || !(answer.is_result() || at.is_scene())

@@ -101,8 +101,8 @@ impl Cluster {
             "#@mail.example.org",
             "photos/2025/#/large.jpeg",
         ]);
-        let (nodes, key) =
-            (draw_nodes(play), |number: usize| json!(pattern.replace('#', &number.to_string())));
+        let nodes = draw_nodes(play);
+        let key = |number: usize| json!(pattern.replace('#', &number.to_string()));
         let first = key(0);
         tell!(
             play,

@@ -44,7 +44,8 @@ impl Placement {
         request: &Request,
         reply: &Value,
     ) -> Result<(), RuleViolation> {
-        let (key, nodes) = (request.text("key"), items(&request.body["nodes"]));
+        let key = request.text("key");
+        let nodes = items(&request.body["nodes"]);
         let stem = key.replace(|it: char| it.is_ascii_digit(), "");
         let id = |nodes: &[Value]| (stem.clone(), json!(nodes).to_string());
         let series = self.series.entry(id(nodes)).or_default();
@@ -78,7 +79,8 @@ impl Placement {
 }
 
 fn check_shares(at: &Moment, series: &Series, nodes: &[Value]) -> Result<(), RuleViolation> {
-    let (count, fair) = (series.len(), series.len() / nodes.len());
+    let count = series.len();
+    let fair = series.len() / nodes.len();
     let share_min = match count {
         KEY_COUNT => fair / 2,
         SAMPLE_COUNT => fair / 6,
@@ -87,7 +89,8 @@ fn check_shares(at: &Moment, series: &Series, nodes: &[Value]) -> Result<(), Rul
     let share_of = |node: &Value| series.values().filter(|it| it.owner == *node).count();
     let Some(node) = nodes.iter().find(|node| share_of(node) < share_min) else { return Ok(()) };
     let list = nodes.iter().map(|node| format!("{node} {}", share_of(node)));
-    let (list, share) = (list.collect::<Vec<_>>().join(", "), share_of(node));
+    let list = list.collect::<Vec<_>>().join(", ");
+    let share = share_of(node);
     let example = series.keys().next_back().map_or("", String::as_str);
     Err(violation!(
         at,
@@ -110,7 +113,8 @@ fn check_moves(
     let moves = || {
         after.iter().filter(|(key, it)| before.get(*key).is_some_and(|old| old.owner != it.owner))
     };
-    let (moved, needless) = (moves().count(), moves().filter(|(_, it)| it.owner != *new).count());
+    let moved = moves().count();
+    let needless = moves().filter(|(_, it)| it.owner != *new).count();
     let percent = (moved * 100).div_ceil(KEY_COUNT);
     match needless {
         _ if percent <= MOVED_PERCENT_MAX => Ok(()),

@@ -59,7 +59,8 @@ impl Shards {
         let mut failures =
             history.iter().enumerate().filter(|(_, it)| !is_answered(&self.options, it));
         failures.find_map(|(index, operation)| {
-            let (key, node) = (&operation.request["key"], operation.node);
+            let key = &operation.request["key"];
+            let node = operation.node;
             let (named, owner) = history.iter().enumerate().find_map(|(index, it)| {
                 let is_question = it.kind() == "owner" && it.request["key"] == *key;
                 let body = is_question.then(|| reply(self.options.workload, it))??;

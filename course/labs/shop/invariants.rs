@@ -81,14 +81,17 @@ impl Payments {
     fn note_request(&mut self, at: &Moment, sender: &str, body: &Value) {
         let Some((id, order)) = body["msg_id"].as_u64().zip(body["order"].as_str()) else { return };
         // A shop that starts again may use its numbers again, so a reply may be to either request.
-        let (key, own) = ((id, sender.to_owned()), Some(order.to_owned()));
+        let key = (id, sender.to_owned());
+        let own = Some(order.to_owned());
         if self.requests.first(at, key.clone(), own.clone()).0 != own {
             self.requests.0.insert(key, (None, at.event));
         }
     }
 
     fn judge_request(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
-        let (body, kind, sent) = (&message.body, message.kind(), format_body(&message.body));
+        let body = &message.body;
+        let kind = message.kind();
+        let sent = format_body(&message.body);
         let amount = integer(&body["amount"]).filter(|amount| *amount >= 0);
         let payment =
             body["card"].as_str().map(str::to_owned).zip(amount).filter(|_| kind == "pay");
@@ -119,7 +122,8 @@ impl Payments {
         if first == payment {
             return Ok(());
         }
-        let (card, amount) = (show(&json!(first.0)), first.1);
+        let card = show(&json!(first.0));
+        let amount = first.1;
         let violation = violation!(
             at,
             BANK_REQUEST,
@@ -144,7 +148,9 @@ impl Payments {
         let Some((Some(order), request)) = key.and_then(|key| self.requests.0.get(&key)) else {
             return Ok(());
         };
-        let (request, reported_ns, records) = (*request, at.now_ns, at.appended);
+        let request = *request;
+        let reported_ns = at.now_ns;
+        let records = at.appended;
         let decision = Decision { status, request, reported_ns, records, has_lost_record: false };
         let first = self.decisions.first(at, order.clone(), decision).0.status;
         if first == status {

@@ -246,7 +246,8 @@ impl Shop {
         }
         let status = request.field(at, (reply, "status"), REPLY, parse)?;
         self.judge_status(at, request, &order, Some(status))?;
-        let (purchase, now) = (self.purchases.entry(order).or_default(), Seen::now(at));
+        let purchase = self.purchases.entry(order).or_default();
+        let now = Seen::now(at);
         purchase.known.get_or_insert(now);
         if status != "unpaid" {
             purchase.accepted.get_or_insert(now);
@@ -296,7 +297,8 @@ impl Shop {
 
     fn note_call(&mut self, at: &Moment, order: String, message: &Message) {
         self.calls.insert(text(&message.body["msg_id"]), (order.clone(), at.now_ns));
-        let (purchase, now) = (self.purchases.entry(order).or_default(), Seen::now(at));
+        let purchase = self.purchases.entry(order).or_default();
+        let now = Seen::now(at);
         let is_payment = message.kind() == "pay";
         purchase.known.get_or_insert(now);
         purchase.may_cancel |= is_payment;
@@ -313,7 +315,8 @@ impl Shop {
         let Some((order, sent_ns)) = self.calls.get(&text(&body["in_reply_to"])) else { return };
         let Some(purchase) = self.purchases.get_mut(order) else { return };
         let status = if body["status"] == "paid" { "paid" } else { "unpaid" };
-        (purchase.decision, purchase.waits_since) = (Some((status, Seen::now(at))), None);
+        purchase.decision = Some((status, Seen::now(at)));
+        purchase.waits_since = None;
         if at.is_scene()
             && at.now_ns <= sent_ns + PROMPT_NS
             && at.power_cut_since(*sent_ns + 1).is_none()
@@ -330,7 +333,8 @@ impl Model for Shop {
         match message.kind() {
             "pay_ok" | "cancel_ok" => return self.receive_decision(at, body),
             "order" => {
-                let (animals, arrived) = (items(&body["animals"]).to_vec(), Seen::now(at));
+                let animals = items(&body["animals"]).to_vec();
+                let arrived = Seen::now(at);
                 purchase.or_insert_with(|| Purchase { animals, arrived, ..Purchase::default() });
             }
             "cancel" => _ = purchase.and_modify(|purchase| purchase.may_cancel = true),
@@ -342,7 +346,8 @@ impl Model for Shop {
 
     fn send(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
         self.end_turn(at)?;
-        let (body, order) = (&message.body, text(&message.body["order"]));
+        let body = &message.body;
+        let order = text(&message.body["order"]);
         if let Some(request) = self.requests.close(message) {
             return self.judge_reply(at, &request, body).map_err(|it| request.blame(at, body, it));
         }
@@ -352,7 +357,8 @@ impl Model for Shop {
         if message.kind() == "pay"
             && let Err(violation) = self.judge_payment(at, &order)
         {
-            let (sent, sentence) = (format_body(body), &violation.sentence);
+            let sent = format_body(body);
+            let sentence = &violation.sentence;
             let sentence = translate!(
                 at.language,
                 "You sent {sent} to the bank. {sentence}",
@@ -387,7 +393,8 @@ impl Model for Shop {
     fn restart(&mut self, at: &Moment) {
         let ns = at.now_ns + if at.is_real_time { START_NS } else { 0 };
         for purchase in self.purchases.values_mut() {
-            (purchase.settled_ns, purchase.may_cancel) = (None, true);
+            purchase.settled_ns = None;
+            purchase.may_cancel = true;
             purchase.waits_since = purchase.waits_since.map(|seen| Seen { ns, ..seen });
         }
         self.requests.open.clear();

@@ -44,10 +44,8 @@ impl World {
         animals: &BTreeSet<String>,
     ) -> Result<(), Stop> {
         let is_used = |name: &str| self.orders.iter().any(|it| it["order"] == name);
-        let (order, card) = (
-            new_name(play, "o", self.orders.len(), is_used),
-            play.pick(&["ada", "bob", "eve", "zoe"]),
-        );
+        let order = new_name(play, "o", self.orders.len(), is_used);
+        let card = play.pick(&["ada", "bob", "eve", "zoe"]);
         let request = json!({ "type": "order", "order": order, "animals": animals, "card": card });
         self.orders.push(request.clone());
         self.begin_with_copy(play, request)
@@ -137,7 +135,8 @@ impl Peers for World {
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {
         let request = self.clients.hear(play, message);
         self.promises.extend(promise(message, request.as_ref()));
-        let (kind, body) = (message.kind(), &message.body);
+        let kind = message.kind();
+        let body = &message.body;
         if message.dest == PEER && kind != "audit" && play.stage.passes(message) {
             let status = *self.decisions.entry(body["order"].to_string()).or_insert_with(|| {
                 match body["card"].as_str() {

@@ -89,7 +89,8 @@ impl Shop {
                 return Err(violation(ORDER_STAYS_OPEN, self.language, summary, &[index]));
             }
             if (at_shop[order] == "paid") != (at_bank[order] == "paid") {
-                let (shop, bank) = (show(&at_shop[order]), show(&at_bank[order]));
+                let shop = show(&at_shop[order]);
+                let bank = show(&at_bank[order]);
                 let summary = translate!(
                     self.language,
                     "The order {order} is {shop} at the shop, and {bank} at the bank.",
@@ -104,7 +105,8 @@ impl Shop {
 
 impl Workload for Shop {
     fn request(&mut self, number: u64, client: usize, rng: &mut Rng) -> Value {
-        let (serial, cancels) = (number / 3 + rng.below(2), rng.below(3) == 0);
+        let serial = number / 3 + rng.below(2);
+        let cancels = rng.below(3) == 0;
         let card = CARDS[(serial % 3) as usize].0;
         if client % 2 == BANK {
             let order = format!("m{serial}");
@@ -118,7 +120,7 @@ impl Workload for Shop {
             self.cancelling.insert(client);
         }
         // Every fourth order also wants the animal of the next one.
-        let last = serial + u64::from(serial % 4 == 0);
+        let last = serial + u64::from(serial.is_multiple_of(4));
         let animals: Vec<String> = (serial..=last).map(|it| format!("cat{it}")).collect();
         json!({ "type": "order", "order": format!("o{serial}"), "animals": animals, "card": card })
     }
@@ -155,7 +157,8 @@ mod tests {
     use super::{BANK, KIND, Options, SHOP, Shop, Workload};
 
     fn operation(node: usize, request: Value, reply: Value) -> Operation {
-        let (start, is_final) = (Moment { order: 0, ns: 0 }, request["type"] == "audit");
+        let start = Moment { order: 0, ns: 0 };
+        let is_final = request["type"] == "audit";
         let outcome = Outcome::Reply(reply);
         Operation {
             client: node,

@@ -99,7 +99,8 @@ impl Merge {
         };
         let is_short = self.starter == Version::ShortStarter;
         let solution = if is_short { Version::ShortSolution } else { Version::Solution };
-        let (base, starter) = (derive(earlier, solution), derive(lab, self.starter));
+        let base = derive(earlier, solution);
+        let starter = derive(lab, self.starter);
         let changes = find_changes(&base, &starter);
         let comment = self.code_language.comment();
         let to_english = lab.comments.translator(Language::English);
@@ -159,7 +160,9 @@ impl Merge {
         mut edits: Vec<(Range<usize>, Vec<String>)>,
     ) -> (String, Vec<Addition>) {
         edits.sort_by_key(|(replaced, _)| replaced.start);
-        let (mut lines, mut additions, mut next) = (Vec::<&str>::new(), Vec::new(), 0);
+        let mut lines = Vec::<&str>::new();
+        let mut additions = Vec::new();
+        let mut next = 0;
         for (replaced, new) in &edits {
             lines.extend(own[next..replaced.start.max(next)].iter().map(|line| line.text));
             next = replaced.end.max(next);
@@ -248,7 +251,8 @@ fn outline<'a>(
         let english = to_english(text);
         let kept = english.chars().filter(|letter| !letter.is_whitespace() && *letter != ';');
         let key = kept.map(|letter| if letter == '\'' { '"' } else { letter }).collect();
-        let (indent, is_comment) = (indent_of(text), text.trim().starts_with(comment));
+        let indent = indent_of(text);
+        let is_comment = text.trim().starts_with(comment);
         let mut line = Line { text, indent, key, function: "", is_head: false, is_comment };
         if !line.is_blank() && !line.is_closing() && !is_comment {
             open = open.filter(|(_, depth)| indent.len() > *depth);
@@ -338,7 +342,9 @@ impl Programs<'_> {
 
     /// The place at this depth that follows a line of ours, which the learner has at `found`.
     fn place_after(&self, index: usize, found: usize, depth: usize) -> Option<Place> {
-        let (our, own, below) = (&self.base[index], &self.own[found], &self.own[found + 1..]);
+        let our = &self.base[index];
+        let own = &self.own[found];
+        let below = &self.own[found + 1..];
         if our.indent.len() < depth {
             let inner = below.iter().find(|line| !line.is_blank())?.indent;
             let indent = if inner.len() > own.indent.len() {
@@ -366,7 +372,8 @@ impl Programs<'_> {
     /// A place for a comment: below the nearest line above the change that the learner has too, in the same block or
     /// one around it. If the change is in a function that only we have, that is the head of an earlier function.
     fn near_place(&self, change: &Change<'_>) -> Place {
-        let (depth, mut outer) = (change.indent().len(), change.indent().len());
+        let depth = change.indent().len();
+        let mut outer = change.indent().len();
         let mut has_left_function = false;
         for (index, our) in self.base[..change.old.start].iter().enumerate().rev() {
             if our.is_blank() || our.indent.len() > outer {
@@ -381,7 +388,9 @@ impl Programs<'_> {
             if let Some(place) = found.and_then(|found| self.place_after(index, found, depth)) {
                 return place;
             }
-            if let Some(head) = found.filter(|_| our.is_head) {
+            if let Some(head) = found
+                && our.is_head
+            {
                 // The whole function is on one line.
                 return Place { replaced: head..head, indent: self.own[head].indent.into() };
             }

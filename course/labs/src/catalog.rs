@@ -52,7 +52,8 @@ fn read_in_order(folders: &[LabFolder]) -> Result<Vec<Lab>, FolderError> {
                     .error(MANIFEST, "No chain of `after` leads from the first lab to this one."));
             }
             [(_, one), (_, other), ..] => {
-                let (name, rival) = (&other.name, &one.name);
+                let name = &other.name;
+                let rival = &one.name;
                 let message = format!(
                     "`{name}` and `{rival}` have the same `after`, or both lack it. In a new lab it names the last \
                      one, so that all numbers stay."

@@ -22,7 +22,9 @@ pub const fn mark(code_language: CodeLanguage) -> &'static str {
 /// The Markdown for the readers of one language. All other text between double braces stays as it is.
 #[must_use]
 pub fn choose(markdown: &str, code_language: CodeLanguage) -> String {
-    let (mut chosen, mut rest, mut is_shown) = (String::new(), markdown, true);
+    let mut chosen = String::new();
+    let mut rest = markdown;
+    let mut is_shown = true;
     while let Some(start) = rest.find("{{") {
         let (before, from) = rest.split_at(start);
         let mut marks = CodeLanguage::IN_BOOK.map(mark).into_iter().chain([END]);

@@ -32,7 +32,8 @@ impl Comments {
         };
         let read = |field: Field<'_>| {
             let keys = field.table(&["en", "fr"])?;
-            let (english, french) = (keys.require("en")?, keys.require("fr")?);
+            let english = keys.require("en")?;
+            let french = keys.require("fr")?;
             Ok(Translated { english: read_line(english)?, french: read_line(french)? })
         };
         let lines = document.read(|whole| whole.table(&["comments"])?.read_each("comments", read));
@@ -72,7 +73,8 @@ impl Comments {
     #[must_use]
     pub fn find(program: &str, code_language: CodeLanguage) -> Vec<&str> {
         let kinds = [(code_language.comment(), "\n"), (DOCSTRING, DOCSTRING), ("/*", "*/")];
-        let (mut rest, mut texts) = (program, Vec::new());
+        let mut rest = program;
+        let mut texts = Vec::new();
         while !rest.is_empty() {
             let opened = kinds.iter().find_map(|(open, end)| Some((rest.strip_prefix(open)?, end)));
             let Some((inside, end)) = opened else {

@@ -199,8 +199,8 @@ impl CostTable {
         let remark = |(index, measure): (usize, &Measure)| {
             let ours = Some(self.ours?.0[index]).filter(|ours| *ours > 0.0)?;
             let factor = Some(self.yours.0[index] / ours).filter(|it| *it >= REMARK_FACTOR)?;
-            let (label, question) =
-                (language.choose(measure.label), language.choose(measure.question?));
+            let label = language.choose(measure.label);
+            let question = language.choose(measure.question?);
             Some(translate!(
                 language,
                 "The number of {label} is {factor:.0} times ours, which breaks no rule. {question}",

@@ -129,7 +129,8 @@ impl<'a> Field<'a> {
     }
 
     fn expected(self, what: &str) -> FolderError {
-        let (key, found) = (self.key, self.value.type_str());
+        let key = self.key;
+        let found = self.value.type_str();
         self.error(format!("`{key}` must be {what}, but has the type {found}."))
     }
 
@@ -187,7 +188,8 @@ impl<'a> Field<'a> {
 
     fn unknown(self, known: &[&str]) -> FolderError {
         self.misplaced().unwrap_or_else(|| {
-            let (key, known) = (self.key, known.join(", "));
+            let key = self.key;
+            let known = known.join(", ");
             self.error(format!("There is no key `{key}` here. The keys are {known}."))
         })
     }

@@ -64,7 +64,8 @@ impl Plan {
     /// The whole check of a lab.
     #[must_use]
     pub fn whole(lab: &'static Lab, language: Language) -> Self {
-        let (scenes, seeds) = (lab.scenes.clone(), Some(1..=lab.seeds));
+        let scenes = lab.scenes.clone();
+        let seeds = Some(1..=lab.seeds);
         Self {
             lab,
             language,
@@ -297,7 +298,8 @@ impl Grade {
     /// The seeds of [`Step::Runs`], and those of the later kinds of runs. They can all run side by side.
     pub fn upcoming_seeds(&self) -> impl Iterator<Item = Seeds> {
         let Plan { lab, language, seeds, part, .. } = &self.plan;
-        let (kinds, total) = (lab.runs().len() as u64, self.plan.seed_count());
+        let kinds = lab.runs().len() as u64;
+        let total = self.plan.seed_count();
         let mut uncounted = self.seeds_passed;
         (0..kinds.min(total)).filter_map(move |kind| {
             let count = (total - kind).div_ceil(kinds);
@@ -356,7 +358,8 @@ impl Grade {
 
     /// Plays the scene of [`Step::Scene`] with node 0 of `nodes`, and records it.
     pub fn play(&mut self, scene: &'static Scene, nodes: &mut dyn Nodes) {
-        let (language, work_max) = (self.plan.language, self.scene_work_max());
+        let language = self.plan.language;
+        let work_max = self.scene_work_max();
         let outcome = scene.play_while(nodes, SCENE_SEED, language, &|work| work <= work_max);
         self.record_scene(scene, outcome);
     }
@@ -442,8 +445,8 @@ impl Grade {
     #[must_use]
     pub fn first_failure(&self) -> Option<Failure> {
         if let Some((scene, outcome)) = self.failed_scenes().next() {
-            let (rule, story) =
-                (outcome.stop.as_ref()?.name(), outcome.explain(self.plan.language));
+            let rule = outcome.stop.as_ref()?.name();
+            let story = outcome.explain(self.plan.language);
             return Some(Failure { place: Place::Scene(scene), rule, story });
         }
         let report = self.report.as_ref()?;
@@ -498,7 +501,8 @@ mod tests {
 
     /// Runs the loop with results that are made up, one seed at a time. Returns the seeds in their order.
     fn grade(plan: Plan, failing_scenes: &str, undecided_seed: u64) -> (Grade, Vec<u64>) {
-        let (mut grade, mut seeds) = (Grade::new(plan), Vec::new());
+        let mut grade = Grade::new(plan);
+        let mut seeds = Vec::new();
         while let Some(step) = grade.next_step() {
             match step {
                 Step::Scene(scene) => {
@@ -539,7 +543,8 @@ mod tests {
 
     #[test]
     fn the_last_failure_is_played_first_but_the_story_follows_the_order_of_the_lab() {
-        let (earliest, written) = (plan().scenes[0].name, plan().scenes[2].name);
+        let earliest = plan().scenes[0].name;
+        let written = plan().scenes[2].name;
         for name in [written, "random-2:3.9"] {
             let plan = || Plan { first_scene: plan().lab.scene_named(name), ..plan() };
             let (failed, _) = grade(plan(), &format!("{name} {earliest}"), 0);
@@ -556,8 +561,8 @@ mod tests {
     fn after_a_failure_the_written_scenes_get_a_limited_amount_of_work() {
         let played = |plan, failing: usize| {
             let mut grade = Grade::new(plan);
-            while let Some(Step::Scene(scene)) =
-                grade.next_step().filter(|_| grade.search().is_none())
+            while let Some(Step::Scene(scene)) = grade.next_step()
+                && grade.search().is_none()
             {
                 let stop = (grade.scenes.len() == failing).then_some(BROKEN);
                 let work = WORK_AFTER_FAILURE_MAX / 2;

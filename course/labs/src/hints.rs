@@ -23,7 +23,8 @@ impl RuleHint {
     pub(crate) fn read(field: Field<'_>) -> Result<Self, FolderError> {
         let keys = field.table(&["rules", "en", "fr"])?;
         let rules = keys.require("rules")?.items().into_iter().map(|rule| rule.text());
-        let (english, french) = (keys.read("en", Field::prose)?, keys.read("fr", Field::prose)?);
+        let english = keys.read("en", Field::prose)?;
+        let french = keys.read("fr", Field::prose)?;
         let either = english.clone().or_else(|| french.clone());
         let english = either.ok_or_else(|| field.error("A hint needs `en` or `fr`."))?;
         Ok(Self {

@@ -127,7 +127,8 @@ impl Lab {
     /// Its number, name and title in one line.
     #[must_use]
     pub fn heading(&self, language: Language) -> String {
-        let (name, title) = (&self.name, self.title.get(language));
+        let name = &self.name;
+        let title = self.title.get(language);
         let number = self.number().map(|number| format!("{number}, ")).unwrap_or_default();
         translate!(language, "Lab {number}{name}: {title}", "TP {number}{name} : {title}")
     }

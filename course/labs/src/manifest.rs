@@ -76,7 +76,8 @@ pub(crate) fn read(
     manifest_of(folder)?.read(|whole| {
         let keys = whole.table(KEYS)?;
         let find = |field| earlier_lab(field, earlier);
-        let (original, continued) = (keys.read("variant-of", find)?, keys.read("continues", find)?);
+        let original = keys.read("variant-of", find)?;
+        let continued = keys.read("continues", find)?;
         if let (Some(_), Some(field)) = (original, keys.get("continues")) {
             return Err(field.error("A lab has either `continues` or `variant-of`."));
         }
@@ -273,7 +274,8 @@ impl Manifest<'_> {
             return Ok(self.or_original(None, |lab| &lab.starter_failure).filter(|_| is_alike));
         };
         let keys = field.table(&["scene", "rule"])?;
-        let (scene, rule) = (keys.require("scene")?.text()?, keys.require("rule")?.text()?);
+        let scene = keys.require("scene")?.text()?;
+        let rule = keys.require("rule")?.text()?;
         if !scenes.iter().any(|known| known.name == scene) {
             let names = scene_names(scenes.iter().copied());
             return Err(

@@ -127,12 +127,13 @@ pub(crate) fn render(
         lines().any(|(_, kind)| matches!(kind, Line::Task(tag, _) if tag == language.tag()));
     let language = if is_translated { language } else { language.other() };
     let mut open: Vec<Region> = Vec::new();
-    let (mut text, mut is_in_task) = (Vec::new(), false);
+    let mut text = Vec::new();
+    let mut is_in_task = false;
     for (index, (line, kind)) in lines().enumerate() {
         let indent = &line[..line.len() - line.trim_start().len()];
         let (innermost, outer) = open.split_last().unwrap_or((&Region::Solved, &[]));
-        let (innermost, is_shown) =
-            (*innermost, outer.iter().all(|region| *region == Region::Solved));
+        let innermost = *innermost;
+        let is_shown = outer.iter().all(|region| *region == Region::Solved);
         let shown = match kind {
             Line::Open(name) => {
                 open.push(match name.strip_prefix("from ").map(&state) {
@@ -158,7 +159,9 @@ pub(crate) fn render(
             Line::Code if innermost == Region::Solved => Some(line.to_owned()),
             Line::Task(..) | Line::Placeholder(_) | Line::Code => None,
         };
-        if let Some(line) = shown.filter(|_| is_shown) {
+        if let Some(line) = shown
+            && is_shown
+        {
             text.push((index, line.trim_end().to_owned()));
         }
     }

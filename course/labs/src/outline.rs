@@ -27,7 +27,9 @@ impl Lab {
     /// The types of the messages that its starter handles, in order.
     pub(crate) fn handled_types(&self, code_language: CodeLanguage) -> Vec<String> {
         let starter = self.code(code_language, Version::Starter, Language::English);
-        let (starter, mut types, mut above) = (starter.unwrap_or_default(), Vec::new(), "");
+        let starter = starter.unwrap_or_default();
+        let mut types = Vec::new();
+        let mut above = "";
         for line in starter.lines() {
             if let Some((_, argument)) = line.split_once("node.on(") {
                 // A variable gets its values from a loop that begins on this line or the one above.

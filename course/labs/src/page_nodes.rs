@@ -78,7 +78,8 @@ impl PageNodes {
         let sources =
             json!({ "library": library, "programs": programs, "coverage": PYTHON_COVERAGE });
         call(&format!("sources {sources}"));
-        let (supplied, processes) = (BTreeMap::new(), BTreeMap::new());
+        let supplied = BTreeMap::new();
+        let processes = BTreeMap::new();
         Self { call, language, code_language, programs, supplied, processes }
     }
 
@@ -167,7 +168,8 @@ impl Nodes for PageNodes {
             Some(_) => Activity::Starting,
             None => Activity::Timer(monotonic_ns),
         };
-        let (last_input, log_end) = (process.last_input.clone(), process.log_end.clone());
+        let last_input = process.last_input.clone();
+        let log_end = process.log_end.clone();
         let end = if kind == "bad-line" { &Value::Null } else { &response["end"] };
         let log: Vec<String> =
             response["log"].as_str().unwrap_or_default().lines().map(log_line).collect();

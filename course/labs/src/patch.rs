@@ -69,7 +69,8 @@ impl Lab {
             .ok_or_else(|| keys.field.error("Edits change solution.py, which is missing."))?;
         for edit in keys.require("edits")?.items() {
             let texts = edit.table(&["old", "new"])?;
-            let (old, new) = (texts.require("old")?.text()?, texts.require("new")?.text()?);
+            let old = texts.require("old")?.text()?;
+            let new = texts.require("new")?.text()?;
             program = edit_solution(&program, old, new).map_err(|message| edit.error(message))?;
         }
         Ok(Patch { name: keys.require("name")?.prose()?, program })

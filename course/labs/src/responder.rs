@@ -117,7 +117,8 @@ impl Grade {
         mut run: impl FnMut(&Options, u64) -> Result<Report, String> + 'static,
     ) -> Option<LabResponder> {
         let shown = Arc::new(self.shown_report()?);
-        let (options, seed) = (shown.options.clone(), shown.seed);
+        let options = shown.options.clone();
+        let seed = shown.seed;
         let scene =
             self.shown_scene().filter(|_| self.report.is_none()).map(|(scene, _)| scene.name);
         let is_fixed = scene.is_some() || options.is_real_time;

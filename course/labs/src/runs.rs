@@ -116,7 +116,8 @@ impl Runs {
 fn read_settings(field: Field<'_>) -> Result<Settings, FolderError> {
     let mut trial = Options::new(WorkloadKind::Echo, NODE_COUNT_DEFAULT);
     let read = |member: Field<'_>| {
-        let (key, text) = (member.key, member.argument()?);
+        let key = member.key;
+        let text = member.argument()?;
         set(&mut trial, key, &text)
             .map_err(|advice| member.error(format!("`{key}` cannot be `{text}`: {advice}.")))?;
         Ok((key.to_owned(), text))

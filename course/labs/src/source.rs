@@ -182,8 +182,8 @@ impl Lab {
         version: Version,
         language: Language,
     ) -> String {
-        let (comment, text) =
-            (code_language.comment(), self.header_text(code_language, version, language));
+        let comment = code_language.comment();
+        let text = self.header_text(code_language, version, language);
         let lines = text.lines().map(|line| format!("{comment} {line}").trim_end().to_owned());
         lines.collect::<Vec<_>>().join("\n")
     }

@@ -8,8 +8,8 @@ impl Grade {
     /// The story of the first failure, with a sentence that says where it happened.
     #[must_use]
     pub fn story(&self) -> Option<String> {
-        let (Failure { place, rule, story }, language) =
-            (self.first_failure()?, self.plan.language);
+        let Failure { place, rule, story } = self.first_failure()?;
+        let language = self.plan.language;
         if !self.compiles() {
             return Some(story);
         }
@@ -69,9 +69,12 @@ impl Grade {
     #[must_use]
     pub fn counts(&self) -> String {
         let plan = &self.plan;
-        let (passed, scenes, valid, runs) =
-            (self.scenes_passed(), plan.scenes.len(), self.seeds_passed, plan.seed_count());
-        let (failed, skipped) = (self.scenes.len() - passed, scenes - self.scenes.len());
+        let passed = self.scenes_passed();
+        let scenes = plan.scenes.len();
+        let valid = self.seeds_passed;
+        let runs = plan.seed_count();
+        let failed = self.scenes.len() - passed;
+        let skipped = scenes - self.scenes.len();
         match (scenes, self.report.is_some()) {
             _ if skipped > 0 && self.next_step().is_none() => {
                 let verb = if skipped == 1 { "was" } else { "were" };

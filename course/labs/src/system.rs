@@ -157,8 +157,8 @@ impl System {
     }
 
     pub(crate) fn of_lab(field: Field<'_>) -> Result<Self, FolderError> {
-        let (keys, usual) =
-            (field.table(&["page", "nodes", "workers", "supplied"])?, Self::default());
+        let keys = field.table(&["page", "nodes", "workers", "supplied"])?;
+        let usual = Self::default();
         let count = keys.read("nodes", |field| read_number(field, 1..=PROCESSES_MAX))?;
         let mut nodes = count.map_or(usual.nodes, Self::numbered_nodes);
         for member in keys.read("supplied", Field::members)?.unwrap_or_default() {
@@ -230,7 +230,8 @@ fn read_worker_count(keys: &Table<'_>, nodes: &[SystemNode]) -> Result<u16, Fold
 
 fn read_number(field: Field<'_>, range: RangeInclusive<u16>) -> Result<u16, FolderError> {
     field.argument()?.parse().ok().filter(|number| range.contains(number)).ok_or_else(|| {
-        let (key, (min, max)) = (field.key, range.into_inner());
+        let key = field.key;
+        let (min, max) = range.into_inner();
         field.error(format!("`{key}` must be a whole number from {min} to {max}."))
     })
 }

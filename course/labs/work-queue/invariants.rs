@@ -80,7 +80,8 @@ pub(super) struct Queue {
 
 /// What a well-formed reply has told its client, as a sentence.
 pub(super) fn describe_reply(language: Language, reply: &Message) -> String {
-    let (client, body) = (&reply.dest, &reply.body);
+    let client = &reply.dest;
+    let body = &reply.body;
     let [task, token, tasks] = ["task", "token", "tasks"].map(|name| abbreviate(&body[name], 100));
     match reply.kind() {
         "put_ok" => translate!(language, "You confirmed it.", "Vous l'avez confirmée."),
@@ -246,7 +247,8 @@ impl Queue {
             return Err(violation.citing(task.events.iter().copied()));
         } else {
             task.may_be_done = self.guessed.contains(&(name, token.clone()));
-            (task.unseen_ns, task.is_exhausted) = (None, false);
+            task.unseen_ns = None;
+            task.is_exhausted = false;
             task.events.extend([request.id, at.event]);
             task.confirmed_ns.get_or_insert(at.now_ns);
             task.deliveries.push(Delivery {
@@ -261,7 +263,8 @@ impl Queue {
     }
 
     fn judge_completion(&mut self, at: &Moment, request: &Request) -> Result<(), RuleViolation> {
-        let (name, token) = (request.text("task"), request.text("token"));
+        let name = request.text("task");
+        let token = request.text("token");
         let is_being_taken = self.requests.of_kind("take").next().is_some();
         if let Some(task) = self.tasks.get_mut(&name) {
             match task.deliveries.iter().rev().position(|delivery| delivery.token == token) {
@@ -300,7 +303,8 @@ impl Queue {
 
     /// A queue may refuse the token of a task that is done.
     fn judge_refusal(&self, at: &Moment, request: &Request) -> Result<(), RuleViolation> {
-        let (name, token) = (request.text("task"), request.text("token"));
+        let name = request.text("task");
+        let token = request.text("token");
         let is_held = |task: &&Task| {
             let is_last =
                 |last: &Delivery| last.token == token && request.follows(Some(last.replied_ns));

@@ -82,7 +82,8 @@ impl<const IS_DURABLE: bool> Users<IS_DURABLE> {
 
     /// Each of three new tasks gets the token of another one, while two are leased and one is waiting.
     fn swap_tokens(&mut self, play: &mut Play<'_, '_>) -> Result<(), Stop> {
-        let (tasks, first) = (["left", "middle", "right"].map(Value::from), self.deliveries.len());
+        let tasks = ["left", "middle", "right"].map(Value::from);
+        let first = self.deliveries.len();
         tasks.iter().try_for_each(|task| self.ask(play, json!({ "type": "put", "task": task })))?;
         (0..2).try_for_each(|_| self.ask(play, json!({ "type": "take" })))?;
         for Delivery { task, token, .. } in self.deliveries.split_off(first) {
@@ -209,7 +210,8 @@ impl<const IS_DURABLE: bool> Peers for Users<IS_DURABLE> {
 
     fn hear(&mut self, play: &mut Play<'_, '_>, message: &Message) -> Result<(), Stop> {
         let Some(request) = self.clients.hear(play, message) else { return Ok(()) };
-        let (task, token) = (message.body["task"].clone(), message.body["token"].clone());
+        let task = message.body["task"].clone();
+        let token = message.body["token"].clone();
         match message.kind() {
             "take_ok" if !task.is_null() => {
                 self.deliveries.push(Delivery { task, token, replied_ns: play.stage.now_ns() });

@@ -33,7 +33,8 @@ fn two_tasks(stage: &mut Stage<'_>) -> Result<(), Stop> {
     let mut workers = Workers::new(stage);
     workers.put("mail")?;
     workers.put("invoice")?;
-    let (first, second) = (workers.take()?, workers.take()?);
+    let first = workers.take()?;
+    let second = workers.take()?;
     workers.complete(&first)?;
     workers.complete(&second)?;
     workers.wait_for_expiry()?;

@@ -78,7 +78,8 @@ impl<'s, 'n> Workers<'s, 'n> {
 
     /// A new worker asks for a task.
     pub(crate) fn take(&mut self) -> Result<Delivery, Stop> {
-        let (worker, asked_ns) = (self.stage.new_client(), self.stage.now_ns());
+        let worker = self.stage.new_client();
+        let asked_ns = self.stage.now_ns();
         tell!(
             self.stage,
             "The worker {worker} asked for a task.",
@@ -90,8 +91,9 @@ impl<'s, 'n> Workers<'s, 'n> {
 
     /// The worker reports its task as done.
     pub(crate) fn complete(&mut self, delivery: &Delivery) -> Result<(), Stop> {
-        let (worker, task, token) =
-            (&delivery.worker, &delivery.reply["task"], &delivery.reply["token"]);
+        let worker = &delivery.worker;
+        let task = &delivery.reply["task"];
+        let token = &delivery.reply["token"];
         let shown = show(token);
         tell!(
             self.stage,

@@ -128,7 +128,8 @@ fn text_of(author: &str, index: usize) -> String {
 
 /// A reader gets all posts of a round in its room, and those of each writer in their order.
 fn expect_burst(chat: &Chat<'_>, reader: &mut User<'_>, first: usize) -> Step {
-    let (name, room) = (reader.name, reader.room);
+    let name = reader.name;
+    let room = reader.room;
     for (author, _) in WRITERS.into_iter().filter(|it| ROOMS[it.1] == room) {
         let find = |index| reader.wait_for_message(author, &text_of(author, index));
         let positions = (first..first + BURST).map(find).collect::<Step<Vec<_>>>()?;

@@ -19,7 +19,8 @@ pub(super) fn check(run: &StageRun<'_>, node_count: usize) -> Step {
             "The check starts afresh, with PING_INTERVAL={interval_s}.",
             "La vérification repart de zéro, avec PING_INTERVAL={interval_s}."
         ));
-        let (began, fair_began) = (Instant::now(), run.fair_time());
+        let began = Instant::now();
+        let fair_began = run.fair_time();
         let result = play(&chat, node_count - 1, interval_s);
         let was_busy = began.elapsed() > run.fair_time() - fair_began + Duration::from_millis(300);
         match result {
@@ -41,7 +42,8 @@ pub(super) fn check(run: &StageRun<'_>, node_count: usize) -> Step {
 
 /// Returns the name of a silent user who has stayed.
 fn play<'a>(chat: &'a Chat<'a>, node: usize, interval_s: u64) -> Step<Option<&'static str>> {
-    let (run, interval) = (chat.run, Duration::from_secs(interval_s));
+    let run = chat.run;
+    let interval = Duration::from_secs(interval_s);
     let mut users = Vec::new();
     for (name, node) in [("Ada", 0), ("Cyd", node), ("Eve", node), ("Bob", node)] {
         users.push(chat.enter(name, node, ROOM)?);

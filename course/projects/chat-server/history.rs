@@ -80,7 +80,9 @@ impl<'a> Chat<'a> {
     ) -> Step {
         let count = |messages: &[Message]| messages.iter().filter(|it| *it == message).count();
         let post_count = self.with_room(room, |room| count(&room.posts));
-        let (author, text, rooms) = (&message.0, beginning(&message.1), self.rooms.borrow());
+        let author = &message.0;
+        let text = beginning(&message.1);
+        let rooms = self.rooms.borrow();
         let reason = if self.refused.borrow().contains(&message.1) {
             text!(
                 "{name} has received \"{text}\", although that post was answered with `unavailable`. It must be \
@@ -129,7 +131,8 @@ impl<'a> Chat<'a> {
                 .or_insert_with(|| (message.clone(), name.to_owned()))
                 .clone()
         });
-        let (old, new) = (beginning(&first.1), beginning(&message.1));
+        let old = beginning(&first.1);
+        let new = beginning(&message.1);
         self.run.ensure(
             first == *message,
             text!(

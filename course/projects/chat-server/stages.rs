@@ -251,7 +251,8 @@ fn slow_reader(run: &StageRun<'_>) -> Step {
 
 /// Ada writes on n1, and Bob acknowledges late on this node. Returns both, once he has caught up.
 fn fill_window<'a>(chat: &'a Chat<'a>, node: usize) -> Step<(User<'a>, User<'a>)> {
-    let (run, room) = (chat.run, "turtles");
+    let run = chat.run;
+    let room = "turtles";
     let mut bob = chat.enter("Bob", node, room)?;
     let mut ada = chat.enter("Ada", 0, room)?;
     ada.expect_users(&["Ada", "Bob"])?;
@@ -300,7 +301,9 @@ fn fill_window<'a>(chat: &'a Chat<'a>, node: usize) -> Step<(User<'a>, User<'a>)
 
 /// A user must be sent as many messages as the window holds, and no more.
 fn expect_full_window(chat: &Chat<'_>, user: &mut User<'_>, acknowledged: u64) -> Step {
-    let (run, name, limit) = (chat.run, user.name, acknowledged + WINDOW);
+    let run = chat.run;
+    let name = user.name;
+    let limit = acknowledged + WINDOW;
     let window = text!(
         "The window of {name} counts from {acknowledged}, so it ends at message {limit}.",
         "Pour {name}, la fenêtre part de {acknowledged} : elle s'arrête donc au message {limit}."

@@ -135,7 +135,8 @@ pub(super) fn crashes(run: &StageRun<'_>) -> Step {
 /// Returns Bob, who is on n2 again.
 fn lose_follower<'a>(chat: &'a Chat<'a>) -> Step<User<'a>> {
     let run = chat.run;
-    let (mut ada, mut bob) = (chat.enter("Ada", 0, ROOM)?, chat.enter("Bob", 1, ROOM)?);
+    let mut ada = chat.enter("Ada", 0, ROOM)?;
+    let mut bob = chat.enter("Bob", 1, ROOM)?;
     let files = file_stamps(&run.data(1));
     let _max = chat.enter("Max", 1, "mice")?;
     meet(&mut ada, &mut bob)?;

@@ -97,7 +97,9 @@ impl User<'_> {
 
     /// Sends a `join`, and does not wait.
     pub(super) fn send_join(&mut self, room: &'static str, after: u64) -> Step {
-        (self.room, self.last_number, self.acknowledged) = (room, after, after);
+        self.room = room;
+        self.last_number = after;
+        self.acknowledged = after;
         self.chat.record_join(room, self.name);
         self.awaited = Some(json!({"type": "joined", "room": room}));
         self.socket.send_json(&json!({"type": "join", "room": room, "after": after}))
@@ -147,7 +149,8 @@ impl User<'_> {
     }
 
     fn missing_reply(&self) -> Translated {
-        let (name, expected) = (self.name, self.awaited.clone().unwrap_or_default());
+        let name = self.name;
+        let expected = self.awaited.clone().unwrap_or_default();
         text!("{name} should have received {expected}.", "{name} aurait dû recevoir {expected}.")
     }
 
@@ -156,8 +159,11 @@ impl User<'_> {
     }
 
     fn missing_message(&self, author: &str, text: &str) -> Translated {
-        let (name, room, count) = (self.name, self.room, self.messages.len());
-        let (text, server) = (beginning(text), node_name(self.node));
+        let name = self.name;
+        let room = self.room;
+        let count = self.messages.len();
+        let text = beginning(text);
+        let server = node_name(self.node);
         text!(
             "{name} has not received the message \"{text}\" from {author}, in the room \"{room}\" on {server}. \
              Messages received on this connection so far: {count}.",
@@ -169,8 +175,10 @@ impl User<'_> {
     /// Waits for the message with this index among those of the connection.
     fn expect_message(&mut self, index: usize, author: &str, text: &str) -> Step {
         self.read_until(&self.missing_message(author, text), |user| user.messages.len() > index)?;
-        let (name, (from, received)) = (self.name, &self.messages[index]);
-        let (wanted, found) = (beginning(text), beginning(received));
+        let name = self.name;
+        let (from, received) = &self.messages[index];
+        let wanted = beginning(text);
+        let found = beginning(received);
         self.chat.run.ensure(
             from == author && received == text,
             text!(
@@ -201,7 +209,10 @@ impl User<'_> {
 
     /// Waits until the last `presence` has exactly these names, which are sorted.
     pub(super) fn expect_users(&mut self, users: &[&str]) -> Step {
-        let (name, room, list, server) = (self.name, self.room, json!(users), node_name(self.node));
+        let name = self.name;
+        let room = self.room;
+        let list = json!(users);
+        let server = node_name(self.node);
         let failure = text!(
             "{name} should have received a `presence` with the users {list}, in the room \"{room}\" on {server}.",
             "{name} aurait dû recevoir un événement `presence` avec les utilisateurs {list}, dans le salon \
@@ -241,7 +252,8 @@ impl User<'_> {
     }
 
     fn handle(&mut self, text: &str) -> Step {
-        let (name, run) = (self.name, self.chat.run);
+        let name = self.name;
+        let run = self.chat.run;
         let event: Value = serde_json::from_str(text).unwrap_or_default();
         match event["type"].as_str() {
             Some("presence") if !self.chat.has_presence() => Ok(()),
@@ -268,7 +280,9 @@ impl User<'_> {
 
     /// A reply may have more fields than the awaited one.
     fn handle_reply(&mut self, kind: &str, event: &Value) -> Step {
-        let (name, run, failure) = (self.name, self.chat.run, self.missing_reply());
+        let name = self.name;
+        let run = self.chat.run;
+        let failure = self.missing_reply();
         let Some(awaited) = self.awaited.take_if(|it| it["type"] == kind) else {
             return Err(run.fail(match kind {
                 "unavailable" => text!(
@@ -288,7 +302,8 @@ impl User<'_> {
     }
 
     fn handle_presence(&mut self, event: &Value) -> Step {
-        let (name, run) = (self.name, self.chat.run);
+        let name = self.name;
+        let run = self.chat.run;
         self.users = serde_json::from_value(event["users"].clone()).map_err(|_| {
             run.fail(text!(
                 "{name} has received a `presence` whose field `users` is not a list of names.",
@@ -308,7 +323,9 @@ impl User<'_> {
     }
 
     fn handle_message(&mut self, event: &Value) -> Step {
-        let (name, room, run) = (self.name, self.room, self.chat.run);
+        let name = self.name;
+        let room = self.room;
+        let run = self.chat.run;
         let (Some(author), Some(text)) = (event["from"].as_str(), event["text"].as_str()) else {
             return Err(run.fail(text!(
                 "{name} has received a `message` that lacks the string `from` or `text`.",
@@ -335,7 +352,9 @@ impl User<'_> {
     }
 
     fn advance_to(&mut self, number: &Value) -> Step {
-        let (name, next, limit) = (self.name, self.last_number + 1, self.acknowledged + WINDOW);
+        let name = self.name;
+        let next = self.last_number + 1;
+        let limit = self.acknowledged + WINDOW;
         let reason = if number.is_null() {
             text!(
                 "{name} has received a `message` without a `number`.",

@@ -69,8 +69,9 @@ impl<'a> Client<'a> {
 
     pub(super) fn expect_refusal(&self, request: Request, status: u16) -> Step {
         let sent = format!("{} {} {}", request.method, request.path, request.body);
-        let (name, sent, found) =
-            (node_name(self.node), sent.trim_end(), self.send(request)?.status);
+        let name = node_name(self.node);
+        let sent = sent.trim_end();
+        let found = self.send(request)?.status;
         self.run.ensure(
             found == status,
             text!(
@@ -81,7 +82,8 @@ impl<'a> Client<'a> {
     }
 
     fn body(&self, route: &str, response: &Response) -> Step<Value> {
-        let (name, status) = (node_name(self.node), response.status);
+        let name = node_name(self.node);
+        let status = response.status;
         let failure = match status {
             401 if self.token.is_some() => text!(
                 "{name} has answered `{route}` with 401, although the token comes from a successful login.",
@@ -134,7 +136,8 @@ impl<'a> Client<'a> {
     }
 
     pub(super) fn expect_for_sale(&self, name: &str, price: u64) -> Step {
-        let (offers, shop) = (self.offers(name)?, node_name(self.node));
+        let offers = self.offers(name)?;
+        let shop = node_name(self.node);
         let found = json!(offers);
         Err(self.run.fail(match &offers[..] {
             [offer] if offer["price"] == price && offer["species"] == "turtle" => return Ok(()),
@@ -180,7 +183,8 @@ impl<'a> Client<'a> {
     pub(super) fn expect_basket(&self, owner: &str, expected: &[&str]) -> Step {
         let mut animals = self.animals("/basket")?;
         animals.sort_by_key(Value::to_string);
-        let (found, expected) = (json!(animals), json!(expected));
+        let found = json!(animals);
+        let expected = json!(expected);
         self.run.ensure(
             found == expected,
             text!(
@@ -246,7 +250,8 @@ impl<'a> Client<'a> {
     }
 
     pub(super) fn expect_balance(&self, expected: u64) -> Step {
-        let (card, balance) = (&self.card, self.balance()?);
+        let card = &self.card;
+        let balance = self.balance()?;
         self.run.ensure(
             balance == expected,
             text!(

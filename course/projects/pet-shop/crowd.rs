@@ -44,10 +44,12 @@ pub(super) fn fill_baskets(run: &StageRun<'_>, shops: &[usize], rounds: usize) -
         "Quatre clients à la fois se connectent, ajoutent des animaux et les mettent dans le panier de Joe. Aucune \
          modification ne doit être perdue ou doublée."
     ));
-    let (joe, mut chosen) = (client(run, shops, 0).log_in("Joe")?, Vec::new());
+    let joe = client(run, shops, 0).log_in("Joe")?;
+    let mut chosen = Vec::new();
     let window = |index: usize| joe.at(shops[index % shops.len()]);
     for round in 1..=rounds {
-        let (twin, own) = (format!("Pip {round}"), |index: usize| format!("Pip {round}-{index}"));
+        let twin = format!("Pip {round}");
+        let own = |index: usize| format!("Pip {round}-{index}");
         let added =
             run.in_parallel(COUNT, |index| window(index).send(animal_request(&twin, 10)))?;
         winner(run, "POST /animals", &twin, &added)?;
@@ -133,13 +135,15 @@ pub(super) fn go_shopping<'a>(run: &'a StageRun<'a>, shops: &[usize]) -> Step<Bo
         client(run, shops, index).with_card(CARDS[index / 2]).log_in(NAMES[index])
     })?;
     let mut purchases = run.in_parallel(COUNT, |index| {
-        let (customer, animal) = (customers[index].clone(), format!("Solo {index}"));
+        let customer = customers[index].clone();
+        let animal = format!("Solo {index}");
         let price = if index == 1 { BALANCE + 1 } else { 1 << index };
         Ok(Purchase { id: customer.buy_new(&animal, price)?, customer, animal, price })
     })?;
     // With two shops, each request costs several calls to the store.
     for round in 0..6 / shops.len() {
-        let (animal, price) = (format!("Star {round}"), 16 << round);
+        let animal = format!("Star {round}");
+        let price = 16 << round;
         // In each third round, all requests come from one customer.
         let buyer = |index: usize| {
             customers[if round % 3 == 2 { 0 } else { index }].at(customers[index].node)

@@ -15,7 +15,8 @@ pub(super) fn check(run: &StageRun<'_>) -> Step {
     run.say(text!("This bank is your classmate's.", "Cette banque est celle de votre camarade."));
     // A running bank has seen earlier checks, and may serve others right now.
     let card = format!("7{:014}", RandomState::new().hash_one(()) % 10_u64.pow(14));
-    let (ada, bank) = (ada.with_card(&card), bank.with_card(&card));
+    let ada = ada.with_card(&card);
+    let bank = bank.with_card(&card);
     run.blaming(BANK, check_bank(&bank).and_then(|()| bank.set_balance(1000)))?;
     buy(&ada, ("Tom II", 300), "paid", || Ok(()))?;
     buy(&ada, ("Simba II", 5000), "declined", || Ok(()))?;
@@ -43,7 +44,8 @@ fn buy(
     decision: &str,
     meanwhile: impl FnOnce() -> Step,
 ) -> Step {
-    let (run, began) = (ada.run, ada.run.elapsed());
+    let run = ada.run;
+    let began = ada.run.elapsed();
     let id = ada.buy_new(animal, price)?;
     let result = meanwhile().and_then(|()| ada.expect_outcome(&id, decision));
     let mut attempts = run.exchanges(SHOP, BANK);

@@ -56,7 +56,8 @@ fn check_shop(run: &StageRun<'_>) -> Step {
 
 /// What any shop may rely on, and what a faulty one may send. All ids and cards are made from the client's card.
 pub(super) fn check_bank(bank: &Client<'_>) -> Step {
-    let (card, other) = (&bank.card, bank.with_card(&format!("{}9", bank.card)));
+    let card = &bank.card;
+    let other = bank.with_card(&format!("{}9", bank.card));
     let id = |name: &str| format!("Zoé's shop/{card}/{name}");
     let payment = |name, amount| bank.payment(&id(name), amount);
     let changed = |name, amount, field: &str, value| {

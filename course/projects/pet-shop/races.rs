@@ -62,7 +62,8 @@ fn race<'a, T: Send>(
     clients: [&Client<'a>; 2],
     act: impl Fn(&Client<'a>, usize) -> Step<T> + Sync,
 ) -> Step<[T; 2]> {
-    let (run, [slow, fast]) = (clients[0].run, clients.map(|it| node_name(it.node)));
+    let run = clients[0].run;
+    let [slow, fast] = clients.map(|it| node_name(it.node));
     run.say(text!(
         "The next write of {slow} is delayed, and one of {fast} overtakes it. {slow} must not overwrite that one.",
         "La prochaine écriture de {slow} est retardée, et une de {fast} la double. {slow} ne doit pas l'écraser."
@@ -82,7 +83,9 @@ pub(super) fn crash_after_write(
     request: &Request,
     write: usize,
 ) -> Step<bool> {
-    let (run, node, name) = (client.run, client.node, node_name(client.node));
+    let run = client.run;
+    let node = client.node;
+    let name = node_name(client.node);
     let hold = || run.trap(&[node], STORE, Fault::HoldResponse, WRITE);
     let mut trap = hold();
     thread::scope(|scope| {
@@ -154,7 +157,8 @@ fn race_requests<'a>(bank: &Client<'_>, ada: &Client<'a>, bob: &Client<'a>) -> S
 }
 
 fn keep_losing(bank: &Client<'_>, shop: &Client<'_>) -> Step {
-    let (card, animal) = (|index| format!("71{index}"), |index| format!("Ant {index}"));
+    let card = |index| format!("71{index}");
+    let animal = |index| format!("Ant {index}");
     let count = lose_repeatedly(bank, |it, index| it.with_card(&card(index)).set_balance(5))?;
     [0, count].into_iter().try_for_each(|index| bank.with_card(&card(index)).expect_balance(5))?;
     let count = lose_repeatedly(shop, |it, index| it.add_animal(&animal(index), 5))?;
@@ -230,7 +234,8 @@ fn record_decision_late(ada: &Client<'_>, bob: &Client<'_>) -> Step {
 
 /// Both shops record the same decision, and the animal has found another buyer in between.
 fn decline_twice(ada: &Client<'_>) -> Step {
-    let (run, there) = (ada.run, ada.at(SECOND_SHOP));
+    let run = ada.run;
+    let there = ada.at(SECOND_SHOP);
     run.say(text!(
         "Both shops send the same payment, which is declined. When n1 hears that, n3 has sold the animal again.",
         "Les deux boutiques envoient le même paiement, qui est refusé. Quand n1 l'apprend, n3 a déjà revendu l'animal."
@@ -254,7 +259,8 @@ fn lose_repeatedly<'a>(
     client: &Client<'a>,
     write: impl Fn(&Client<'a>, usize) -> Step + Sync,
 ) -> Step<usize> {
-    let (run, rival) = (client.run, client.at(client.node + SECOND_SHOP));
+    let run = client.run;
+    let rival = client.at(client.node + SECOND_SHOP);
     let name = node_name(client.node);
     run.say(text!(
         "The next write of {name} is overtaken up to {CONFLICT_COUNT} times in a row. It must go back to reading after \
@@ -262,11 +268,14 @@ fn lose_repeatedly<'a>(
         "La prochaine écriture de {name} est doublée jusqu'à {CONFLICT_COUNT} fois de suite. Il doit tout relire après \
          chaque 412."
     ));
-    let (mut trap, end) = (hold_writes(run, client.node), run.fair_time() + HOLD_TIME_MAX);
+    let mut trap = hold_writes(run, client.node);
+    let end = run.fair_time() + HOLD_TIME_MAX;
     let mut count = 0;
     thread::scope(|scope| {
-        let (write, rival) = (&write, &rival);
-        let (first, mut rivals) = (scope.spawn(|| write(client, 0)), Vec::new());
+        let write = &write;
+        let rival = &rival;
+        let first = scope.spawn(|| write(client, 0));
+        let mut rivals = Vec::new();
         while count < CONFLICT_COUNT && is_caught(run, &trap, &first) && run.fair_time() < end {
             count += 1;
             let second = scope.spawn(move || run.quietly(|| write(rival, count)));

@@ -31,7 +31,8 @@ unknown = '"pending"'
 pub(super) fn lost_response(run: &StageRun<'_>) -> Step {
     run.start(&[shop(), role("bank"), role("shop").down(), role("bank").down()])?;
     run.say(text!("n1 is the shop, and n2 is the bank.", "n1 est la boutique, et n2 la banque."));
-    let (ada, bank) = (Client::new(run, SHOP).log_in("Ada")?, Client::new(run, BANK));
+    let ada = Client::new(run, SHOP).log_in("Ada")?;
+    let bank = Client::new(run, BANK);
     let advice = text!(
         "Does the bank remember every `id` for good, and look it up before anything else?",
         "La banque retient-elle chaque `id` pour toujours, et le cherche-t-elle avant toute chose ?"
@@ -139,7 +140,8 @@ fn start_bank_late(eve: &Client<'_>, id: &str) -> Step {
 
 /// Returns the id of the purchase, which costs 10 cents.
 fn lose_responses(ada: &Client<'_>) -> Step<String> {
-    let (run, bob) = (ada.run, ada.log_in("Bob")?);
+    let run = ada.run;
+    let bob = ada.log_in("Bob")?;
     run.say(text!(
         "n2 receives the requests of n1, but each connection breaks before the response gets back.",
         "n2 reçoit les requêtes de n1, mais chaque connexion se coupe avant le retour de la réponse."

@@ -105,7 +105,8 @@ fn share_requests<'a>(run: &'a StageRun<'a>) -> Step<(Client<'a>, Client<'a>)> {
 }
 
 fn share_purchases(ada: &Client<'_>, bank: &Client<'_>) -> Step {
-    let (run, there) = (ada.run, ada.at(SECOND_SHOP));
+    let run = ada.run;
+    let there = ada.at(SECOND_SHOP);
     let bob = ada.log_in("Bob")?;
     bob.choose("Tom II")?;
     let traps = lose_responses(run);
@@ -169,7 +170,8 @@ fn crash_bank(run: &StageRun<'_>) -> Step {
 /// Wherever a purchase is interrupted, the animal is either for sale or paid for.
 fn crash_shop(run: &StageRun<'_>) -> Step {
     for write in 1..=WRITES_MAX {
-        let (animal, card) = (format!("Lucky {write}"), format!("703{write}"));
+        let animal = format!("Lucky {write}");
+        let card = format!("703{write}");
         let bank = Client::new(run, BANK).with_card(&card);
         let eve = bank.at(SHOP).log_in(&format!("Eve {write}"))?;
         bank.set_balance(1000)?;

@@ -88,7 +88,8 @@ fn basket(run: &StageRun<'_>) -> Step {
     let twin = json!({"name": "Tom II", "species": "dog", "price": 100});
     visitor.expect_refusal(Request::post("/animals").json(&twin), 409)?;
     visitor.expect_for_sale("Tom II", 300)?;
-    let (ada, bob) = (visitor.log_in("Ada")?, visitor.log_in("Bob")?);
+    let ada = visitor.log_in("Ada")?;
+    let bob = visitor.log_in("Bob")?;
     run.say(text!(
         "Ada chooses two animals, each of them twice. Then Bob looks into his own basket, and chooses one.",
         "Ada choisit deux animaux, deux fois chacun. Puis Bob regarde son propre panier, et en choisit un."
@@ -164,7 +165,8 @@ fn bank(run: &StageRun<'_>) -> Step {
 fn purchase(run: &StageRun<'_>) -> Step {
     let (ada, bank) = start_pair(run, role("bank"))?;
     bank.set_balance(1000)?;
-    let (bob, eve) = (ada.log_in("Bob")?, ada.log_in("Eve")?);
+    let bob = ada.log_in("Bob")?;
+    let eve = ada.log_in("Eve")?;
     run.say(text!(
         "Ada, Bob and Eve all choose Tom II. Ada and Eve add other animals, and Ada buys first.",
         "Ada, Bob et Eve choisissent tous Tom II. Ada et Eve ajoutent d'autres animaux, et Ada achète la première."

@@ -76,7 +76,8 @@ pub(super) fn answers_stay_apart(run: &StageRun<'_>) -> Step {
 /// Many producers, and then many workers, on a new server.
 pub(super) fn each_task_is_delivered_once(run: &StageRun<'_>) -> Step {
     run.start(&[with_lease(3600)])?;
-    let (mut ada, mut tasks) = (run.tcp("Ada", 0)?, Tasks::new());
+    let mut ada = run.tcp("Ada", 0)?;
+    let mut tasks = Tasks::new();
     super::expect_empty_queue(run, &mut ada)?;
     let confirmed = with_clients(run, |index, client| {
         let began = Instant::now();
@@ -252,8 +253,10 @@ pub(super) fn each_task_has_its_own_lease(run: &StageRun<'_>) -> Step {
         "LEASE=2, and Bo takes a new task every now and then, but finishes none",
         "LEASE=2, et Bo prend une nouvelle tâche de temps en temps, sans en finir aucune"
     ));
-    let (mut ada, mut bo) = (run.tcp("Ada", 0)?, run.tcp("Bo", 0)?);
-    let (mut leases, mut returned) = (BTreeMap::<usize, Lease>::new(), BTreeSet::new());
+    let mut ada = run.tcp("Ada", 0)?;
+    let mut bo = run.tcp("Bo", 0)?;
+    let mut leases = BTreeMap::<usize, Lease>::new();
+    let mut returned = BTreeSet::new();
     let mut count = 0;
     while returned.len() < 3 {
         count += 1;
@@ -261,7 +264,8 @@ pub(super) fn each_task_has_its_own_lease(run: &StageRun<'_>) -> Step {
         // A lease counts from the delivery, however long the task has waited.
         run.sleep(3 * GAP);
         for _ in 0..=count {
-            let (asked_at, now) = (Instant::now(), run.fair_time());
+            let asked_at = Instant::now();
+            let now = run.fair_time();
             let Some((id, _)) =
                 run.quietly(|| bo.send("TAKE\n").and_then(|()| receive_task(run, &mut bo)))?
             else {

@@ -25,7 +25,9 @@ const ROUNDS: [&[Change]; 4] = [
 
 pub(super) fn every_change_survives(run: &StageRun<'_>) -> Step {
     run.start(&[with_lease(LEASE.as_secs())])?;
-    let (mut ada, mut count, mut done) = (run.tcp("Ada", 0)?, 0, BTreeSet::new());
+    let mut ada = run.tcp("Ada", 0)?;
+    let mut count = 0;
+    let mut done = BTreeSet::new();
     let ids = text!(
         "After a restart, every task keeps its id, and new ids go on after the greatest one.",
         "Après un redémarrage, chaque tâche garde son identifiant, et les nouveaux reprennent après le plus grand."

@@ -196,7 +196,9 @@ fn deaf_client(run: &StageRun<'_>) -> Step {
 
 fn tasks(run: &StageRun<'_>) -> Step {
     run.start(&[with_lease(3600)])?;
-    let (mut ada, mut bo, mut cy) = (run.tcp("Ada", 0)?, run.tcp("Bo", 0)?, run.tcp("Cy", 0)?);
+    let mut ada = run.tcp("Ada", 0)?;
+    let mut bo = run.tcp("Bo", 0)?;
+    let mut cy = run.tcp("Cy", 0)?;
     expect_empty_queue(run, &mut bo)?;
     ada.expect_answer("PUT four cheeses", "OK 1")?;
     ada.expect_answer("PUT calzone", "OK 2")?;
@@ -256,7 +258,9 @@ fn leave_in_mid_request<'a>(run: &'a StageRun<'a>, leave: fn(Tcp<'a>)) -> Step {
 fn leases(run: &StageRun<'_>) -> Step {
     run.start(&[with_lease(LEASE.as_secs())])?;
     run.say(text!("LEASE=1, so a lease lasts one second", "LEASE=1 : un bail dure une seconde"));
-    let (mut ada, mut bo, mut cy) = (run.tcp("Ada", 0)?, run.tcp("Bo", 0)?, run.tcp("Cy", 0)?);
+    let mut ada = run.tcp("Ada", 0)?;
+    let mut bo = run.tcp("Bo", 0)?;
+    let mut cy = run.tcp("Cy", 0)?;
     expect_empty_queue(run, &mut bo)?;
     ada.expect_answer("PUT calzone", "OK 1")?;
     let mut asked_at = Instant::now();
@@ -436,7 +440,8 @@ fn wait_for_task(
     reason: Translated,
 ) -> Step<Instant> {
     let (asked_at, answer) = run.wait_for(RETURN_S, reason.clone(), || {
-        let (asked_at, answer) = (Instant::now(), worker.ask("TAKE")?);
+        let asked_at = Instant::now();
+        let answer = worker.ask("TAKE")?;
         Ok((answer != "EMPTY").then_some((asked_at, answer)))
     })?;
     run.ensure(answer == expected, reason).map(|()| asked_at)

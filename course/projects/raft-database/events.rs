@@ -21,7 +21,8 @@ const HEARTBEAT_GAP_MAX: Duration = Duration::from_millis(350);
 pub(super) fn load_causes_no_election(run: &StageRun<'_>) -> Step {
     for attempt in 0..ATTEMPTS {
         let (leader, _) = wait_for_leader(run, &ALL)?;
-        let (before, began) = (terms(run)?, run.elapsed());
+        let before = terms(run)?;
+        let began = run.elapsed();
         run.say(text!(
             "{CLIENTS} clients write and read at the same time",
             "{CLIENTS} clients écrivent et lisent en même temps"

@@ -118,7 +118,8 @@ fn depose_leader(run: &StageRun<'_>) -> Step {
     for attempt in 0..3 {
         write(run, 0, "table1", "Ada")?;
         let (old, _) = wait_for_leader(run, &ALL)?;
-        let (name, began) = (node_name(old), Instant::now());
+        let name = node_name(old);
+        let began = Instant::now();
         let [kept, replaced] = ["seat", "room"].map(|it| format!("{it}{attempt}"));
         run.say(text!(
             "the answers to {name} are lost",

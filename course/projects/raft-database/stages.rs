@@ -63,7 +63,8 @@ fn timers(run: &StageRun<'_>) -> Step {
         "n1 tourne sans ses deux pairs : il doit donc se porter candidat encore et encore. Après {TIMEOUT_S} \
          secondes, /status ne montre toujours pas un candidat dont le mandat (term) vaut au moins 2."
     );
-    let (began, first) = (Instant::now(), term(run, 0)?);
+    let began = Instant::now();
+    let first = term(run, 0)?;
     run.wait_until(TIMEOUT_S, failure, || {
         let status = read_status(run, 0)?;
         Ok(status["role"] == "candidate" && status["term"].as_u64() >= Some(2))
@@ -323,7 +324,8 @@ fn retry_with_certainty(
     request: &Request,
 ) -> Step<(Response, bool)> {
     let mut is_certain = true;
-    let (name, seconds) = (node_name(node), 2 * TIMEOUT_S);
+    let name = node_name(node);
+    let seconds = 2 * TIMEOUT_S;
     let failure = text!(
         "{name} can reach a majority, but for {seconds} seconds it has responded with 503, with 504 or not at all.",
         "{name} peut joindre une majorité, mais depuis {seconds} secondes il répond 503, 504, ou pas du tout."
@@ -345,7 +347,8 @@ fn write(run: &StageRun<'_>, node: usize, key: &str, value: &str) -> Step {
 }
 
 fn expect_value(run: &StageRun<'_>, node: usize, key: &str, value: &str) -> Step {
-    let (response, shown) = (retry(run, node, &get(key))?, quote(value.as_bytes()));
+    let response = retry(run, node, &get(key))?;
+    let shown = quote(value.as_bytes());
     let status = response.status;
     let received = quote(response.body.as_bytes());
     let failure = text!(
@@ -359,7 +362,8 @@ fn expect_value(run: &StageRun<'_>, node: usize, key: &str, value: &str) -> Step
 
 /// Sends a request to a node without a majority, and returns the status.
 fn expect_no_result(run: &StageRun<'_>, node: usize, request: &Request) -> Step<u16> {
-    let (name, status) = (node_name(node), run.http(node, request)?.status);
+    let name = node_name(node);
+    let status = run.http(node, request)?.status;
     let failure = text!(
         "{name} cannot reach a majority, so it can confirm neither a write nor a read. It has responded with \
          {status} instead of 504 or 503.",

@@ -72,7 +72,8 @@ impl Project {
             cases.push(Case { name, code, expectation, interpreter: None, files });
         };
         for code in CodeLanguage::ALL {
-            let (ending, language) = (code.extension(), Language::English);
+            let ending = code.extension();
+            let language = Language::English;
             if self.has_solution(code) {
                 add(
                     format!("solution.{ending}"),
@@ -136,7 +137,8 @@ impl Project {
             let check =
                 Check { server: &server, partner: None, language, gives_advice: false, logs: None };
             let result = self.check(index, &check);
-            let (name, StageResult { stage, verdict, story, .. }) = (&case.name, &result);
+            let name = &case.name;
+            let StageResult { stage, verdict, story, .. } = &result;
             let (expected, step, told) = match &case.expectation {
                 Expectation::Fails { stage, step, told } if *stage == index => {
                     (StageVerdict::Failed, *step, told.as_str())
@@ -202,7 +204,8 @@ pub(crate) fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
     fs::create_dir_all(to)?;
     for entry in folder_listing::read_dir(from)? {
         let entry = entry?;
-        let (from, to) = (entry.path(), to.join(entry.file_name()));
+        let from = entry.path();
+        let to = to.join(entry.file_name());
         if from.is_dir() {
             copy_folder(&from, &to)?;
         } else {

@@ -92,7 +92,8 @@ pub(crate) fn read(
     }
     let mut needs = BTreeMap::new();
     for code in CodeLanguage::ALL {
-        let (tag, ending) = (code.tag(), code.extension());
+        let tag = code.tag();
+        let ending = code.extension();
         let mut take = |key| manifest.lists.remove(&format!("{tag}-{key}")).unwrap_or_default();
         let own = Needs {
             files: [manifest.files.clone(), take("files")].concat(),

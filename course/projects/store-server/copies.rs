@@ -63,7 +63,9 @@ pub(super) fn wait_for_agreement(
 pub(super) fn nobody_waits_for_peers(run: &StageRun<'_>, leader: usize, follower: usize) -> Step {
     run.cut_off(&[leader]);
     for (node, request) in [(leader, put("table4", "Dan")), (follower, get("table1"))] {
-        let (name, mut slow, mut quick) = (node_name(node), 0, 0);
+        let name = node_name(node);
+        let mut slow = 0;
+        let mut quick = 0;
         while quick < 5 + 3 * slow {
             let began = run.fair_time();
             run.http(node, &request)?;
@@ -94,7 +96,8 @@ pub(super) fn survive_gaps(run: &StageRun<'_>, leader: usize) -> Step {
         "Une écriture qui remplace une valeur reçoit elle aussi une nouvelle version."
     );
     for (round, follower) in others(leader).repeat(2).into_iter().enumerate() {
-        let (name, key) = (node_name(follower), format!("seat{round}"));
+        let name = node_name(follower);
+        let key = format!("seat{round}");
         let trap = run.trap(&[leader], follower, Fault::HoldRequest, "");
         run.say(text!(
             "the next copy for {name} is held back",
@@ -174,7 +177,8 @@ fn require_value_to_stay(run: &StageRun<'_>, node: usize, key: &str, value: &str
 
 /// Clients write as fast as they can, to keys of their own and to shared ones. Every write has its version.
 pub(super) fn count_concurrent_writes(run: &StageRun<'_>, leader: usize) -> Step {
-    let (before, count) = (version(run, leader)?, 2 * CLIENTS * BURST);
+    let before = version(run, leader)?;
+    let count = 2 * CLIENTS * BURST;
     run.say(text!(
         "{CLIENTS} clients send {count} writes at the same time; some repeat a value",
         "{CLIENTS} clients envoient {count} écritures en même temps ; certaines répètent une valeur"

@@ -110,8 +110,8 @@ fn require_stable_leader(run: &StageRun<'_>) -> Step {
     let mut was_slow = false;
     for _ in 0..ATTEMPTS {
         let (leader, epoch) = settle(run, &ALL)?;
-        let (name, stays) =
-            (node_name(leader), || Ok(leaders(run, &ALL)? == [(leader, epoch.into())]));
+        let name = node_name(leader);
+        let stays = || Ok(leaders(run, &ALL)? == [(leader, epoch.into())]);
         let began = Instant::now();
         run.sleep(ELECTION);
         if stays()? {
@@ -263,8 +263,10 @@ fn kill_leader_ahead_of_follower(run: &StageRun<'_>) -> Step<(usize, String)> {
         for number in version(run, settle(run, &ALL)?.0)?..9 {
             run.briefly(|| replicate(run, &ALL, "table4", &number.to_string()))?;
         }
-        let ((leader, epoch), key) = (settle(run, &ALL)?, format!("seat{attempt}"));
-        let (ahead, behind) = (others(leader)[0], others(leader)[1]);
+        let (leader, epoch) = settle(run, &ALL)?;
+        let key = format!("seat{attempt}");
+        let ahead = others(leader)[0];
+        let behind = others(leader)[1];
         let _traps = [(leader, behind), (behind, leader)]
             .map(|(from, to)| run.trap(&[from], to, Fault::RejectRequest, ""));
         let name = node_name(behind);
@@ -316,7 +318,8 @@ fn outlive_successor(run: &StageRun<'_>) -> Step {
 /// A node takes over unnoticed, and then another. A design with votes does not let that happen, and passes.
 /// Returns both. The first has the greater name, and is still cut off.
 fn elect_rivals(run: &StageRun<'_>, old: usize) -> Step<(usize, usize)> {
-    let (second, first) = (others(old)[0], others(old)[1]);
+    let second = others(old)[0];
+    let first = others(old)[1];
     let trap = run.trap(&[second], first, Fault::RejectRequest, "");
     let [from, to] = [second, first].map(node_name);
     run.say(text!("the requests of {from} to {to} fail", "les requêtes de {from} à {to} échouent"));

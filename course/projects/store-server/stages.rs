@@ -143,8 +143,8 @@ fn catch_up(run: &StageRun<'_>) -> Step {
 
 /// Frameworks often limit a message to 1 MiB or less.
 fn large_snapshot(run: &StageRun<'_>, follower: usize) -> Step {
-    let (value, keys) =
-        ("Pizza for everybody!".repeat(1000), (0..55).map(|it| format!("menu{it}")));
+    let value = "Pizza for everybody!".repeat(1000);
+    let keys = (0..55).map(|it| format!("menu{it}"));
     let advice = text!(
         "The store now holds 1.1 MB. Does something limit the size of a message between the nodes?",
         "La base contient maintenant 1,1 Mo. Quelque chose limite-t-il la taille d'un message entre les nœuds ?"
@@ -190,7 +190,8 @@ fn with_leader(run: &StageRun<'_>, nodes: &[usize], step: impl Fn(usize) -> Step
 
 fn wait_for_value(run: &StageRun<'_>, nodes: &[usize], key: &str, value: &str) -> Step {
     nodes.iter().try_for_each(|&node| {
-        let (name, shown) = (node_name(node), quote(value.as_bytes()));
+        let name = node_name(node);
+        let shown = quote(value.as_bytes());
         let failure = text!(
             "After {TIMEOUT_S} seconds, {name} still does not return \"{shown}\" for {key}.",
             "Après {TIMEOUT_S} secondes, {name} ne renvoie toujours pas « {shown} » pour {key}."

@@ -60,7 +60,8 @@ impl DiskFile {
             return Err(ServeError::Damaged { path, offset: end });
         }
         if end < bytes.len() {
-            let (count, discarded) = (records.len(), bytes.len() - end);
+            let count = records.len();
+            let discarded = bytes.len() - end;
             let sentence = translate!(
                 language,
                 "The disk ends with {discarded} bytes of a write that was not finished. \
@@ -116,7 +117,8 @@ impl DiskFile {
         self.file = self.lock.try_clone()?;
         create(self.path.parent().expect("the file is in a folder"), &self.path, &bytes)?;
         self.file = File::options().read(true).write(true).open(&self.path)?;
-        (self.end, self.has_unflushed) = (bytes.len(), false);
+        self.end = bytes.len();
+        self.has_unflushed = false;
         Ok(())
     }
 

@@ -89,7 +89,8 @@ pub(crate) async fn greet(
     peer: &str,
     router: &Router,
 ) -> io::Result<()> {
-    let (language, advice) = (router.language, router.language.choose(SAME_SECRET));
+    let language = router.language;
+    let advice = router.language.choose(SAME_SECRET);
     let hello = json!({ "type": "hello", "node_ids": router.names, "nonce": nonce() });
     let hello = Message::new(&router.name, peer, hello);
     let mut reply = exchange(stream, &hello, router).await?;
@@ -125,9 +126,11 @@ pub(crate) async fn greet(
 
 /// Answers the greeting on a connection that another has opened. Returns the peer's name if it belongs to this cluster.
 pub(crate) async fn answer(stream: &mut BufReader<TcpStream>, router: &Router) -> Option<String> {
-    let (language, advice) = (router.language, router.language.choose(SAME_SECRET));
+    let language = router.language;
+    let advice = router.language.choose(SAME_SECRET);
     let hello = read(stream).await.filter(|it| it.kind() == "hello")?;
-    let (name, names) = (&router.name, router.names.join(", "));
+    let name = &router.name;
+    let names = router.names.join(", ");
     let is_member = hello.dest == *name
         && router.links.contains_key(&hello.src)
         && hello.body["node_ids"] == json!(router.names);

@@ -35,7 +35,8 @@ pub(crate) async fn respond(
     (head, body, client): (Parts, Bytes, Arc<ClientInfo>),
     ([request_timeout, client_timeout], memory): ([Duration; 2], Arc<MemoryPool>),
 ) -> Result<ApiResponse, ApiError> {
-    let (path, language) = (head.uri.path(), router.language);
+    let path = head.uri.path();
+    let language = router.language;
     if head.uri.query().is_some_and(|query| !query.is_empty()) {
         return Err(ApiError::bad_request(
             "bad_query",

@@ -131,7 +131,8 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()>) -> Result<(),
     let disk_router = Arc::clone(&router);
     let disk = spawn_blocking(move || disk_thread::run(file, requests, &disk_router));
     let (stop_clients, clients_stop) = watch::channel(false);
-    let (mut peer_tasks, mut http_task) = (JoinSet::new(), None);
+    let mut peer_tasks = JoinSet::new();
+    let mut http_task = None;
 
     let (ready, is_ready) = oneshot::channel();
     let open_ports = async {
@@ -144,7 +145,8 @@ pub async fn serve(config: Config, stop: impl Future<Output = ()>) -> Result<(),
             }
             let server = http_server(&config, &router, memory);
             http_task = Some(tokio::spawn(server.serve(client_listener, clients_stop)));
-            let (name, address) = (&config.name, config.client_address);
+            let name = &config.name;
+            let address = config.client_address;
             let sentence = translate!(
                 language,
                 "{name} is ready at http://{address}.",

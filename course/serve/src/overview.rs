@@ -71,7 +71,8 @@ impl Overview {
     /// Logs the 1st, 10th, 100th and so on of a node's violations of a rule.
     fn record_violation(&mut self, node: &str, violation: &RuleViolation) {
         let RuleViolation { rule, sentence, is_malformed, .. } = violation;
-        let (rule, language) = (rule.name, self.language);
+        let rule = rule.name;
+        let language = self.language;
         let sentence = translate!(
             language,
             "{node} breaks the rule `{rule}`. To its author: {sentence}",

@@ -145,7 +145,8 @@ pub(crate) async fn receive_from_all(listener: TcpListener, router: Arc<Router>)
         let stream = next_connection(&listener).await;
         while connections.try_join_next().is_some() {}
         let Ok(slot) = Arc::clone(&strangers).try_acquire_owned() else { continue };
-        let (router, current) = (Arc::clone(&router), Arc::clone(&current));
+        let router = Arc::clone(&router);
+        let current = Arc::clone(&current);
         connections.spawn(async move {
             set_idle_timeouts(&stream, PEER_TIMEOUT);
             let mut stream = BufReader::new(stream);

@@ -27,7 +27,10 @@ impl Presence {
             self.0.remove(user);
         }
         let has_room = self.0.len() < USERS_MAX && user.len() <= USER_BYTES_MAX;
-        if let Some(client) = socket.filter(|_| is_join && has_room) {
+        if let Some(client) = socket
+            && is_join
+            && has_room
+        {
             self.0.insert(user.to_owned(), client.to_owned());
         }
     }

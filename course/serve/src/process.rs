@@ -49,7 +49,8 @@ pub(crate) async fn run(
     (input, disk): (LineReceiver, mpsc::Sender<Message>),
     ready: oneshot::Sender<()>,
 ) -> Result<(), ServeError> {
-    let (last_input, log_end) = (Mutex::new(None::<Bytes>), Mutex::new(RecentLog::default()));
+    let last_input = Mutex::new(None::<Bytes>);
+    let log_end = Mutex::new(RecentLog::default());
     let language = router.language;
     let blame = |(kind, predicate): Fault| {
         let log = lock(&log_end);
@@ -113,7 +114,8 @@ pub(crate) async fn run(
 
 fn start(config: &Config) -> io::Result<((ChildStdin, ChildStdout, ChildStderr), Process)> {
     let (process, Pipes { stdin, stdout, stderr }) = Process::start(&config.program)?;
-    let (stdin, stdout) = (ChildStdin::from_std(stdin)?, ChildStdout::from_std(stdout)?);
+    let stdin = ChildStdin::from_std(stdin)?;
+    let stdout = ChildStdout::from_std(stdout)?;
     Ok(((stdin, stdout, ChildStderr::from_std(stderr)?), process))
 }
 
@@ -285,7 +287,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_program_that_leaves_its_full_input_unread_hangs() {
-        let ((mut stdin, _unread), (sender, input)) = (tokio::io::duplex(64 << 10), line_queue());
+        let (mut stdin, _unread) = tokio::io::duplex(64 << 10);
+        let (sender, input) = line_queue();
         assert!(sender.offer(vec![b'x'; 2 << 20].into(), 1));
         let fault = write_input(
             &mut stdin,

@@ -494,7 +494,8 @@ mod tests {
 
     /// The router of `n0`, the input of its program, and its queue for the peer `n-1`.
     fn router() -> (Arc<Router>, LineReceiver, LineReceiver) {
-        let ((input, program), (queue, peer)) = (line_queue(), line_queue());
+        let (input, program) = line_queue();
+        let (queue, peer) = line_queue();
         let links = [("n-1".to_owned(), Link { queue, is_connected: false.into() })];
         (
             Arc::new(Router::new("n0", links.into(), Vec::new(), input, MemoryPool::new(64 << 20))),
@@ -505,7 +506,8 @@ mod tests {
 
     #[test]
     fn client_names_differ_between_clients_and_between_starts() {
-        let (first, second) = (router().0, router().0);
+        let first = router().0;
+        let second = router().0;
         let names = [&first, &first, &second].map(|router| router.connect(true).name.clone());
         assert!(names[0] != names[1] && names[0] != names[2], "{names:?}");
     }

@@ -45,7 +45,8 @@ pub(crate) fn accept(
 ) -> Result<ApiResponse, ApiError> {
     framework::websocket::accept(headers, MESSAGE_BYTES_MAX, move |mut socket, stop| {
         Box::pin(async move {
-            let (mut client, mut last_id) = (router.connect(false), 0);
+            let mut client = router.connect(false);
+            let mut last_id = 0;
             let frame =
                 converse(&mut socket, &mut client, &mut last_id, &info, client_timeout, stop).await;
             client.leave(last_id);
@@ -64,7 +65,8 @@ async fn converse(
     mut stop: watch::Receiver<bool>,
 ) -> Option<CloseFrame> {
     let closing = |code, reason: &'static str| Some(CloseFrame { code, reason: reason.into() });
-    let (mut pings, mut unanswered) = (interval(client_timeout / PINGS_PER_TIMEOUT), 0);
+    let mut pings = interval(client_timeout / PINGS_PER_TIMEOUT);
+    let mut unanswered = 0;
     pings.set_missed_tick_behavior(MissedTickBehavior::Delay);
     pings.reset();
     loop {

@@ -93,14 +93,17 @@ impl Scheduler {
     async fn run(mut self, number: usize) {
         let inbox = Arc::downgrade(&self.event_loop.inbox);
         context::with(|context| (context.number, context.inbox) = (number, inbox));
-        let (mut ready, mut timeout, runtime) = (Vec::new(), None, self.runtime.clone());
+        let mut ready = Vec::new();
+        let mut timeout = None;
+        let runtime = self.runtime.clone();
         loop {
             let budget = self.reactor.next_turn(timeout, &mut ready).await;
             ready.drain(..).for_each(|socket| self.mark_readable(socket));
             if !self.read_inbox() {
                 return;
             }
-            let (now, _runtime) = (Instant::now(), runtime.enter());
+            let now = Instant::now();
+            let _runtime = runtime.enter();
             self.wake_expired(now);
             context::with(|context| (context.now, context.budget) = (Some(now), budget.clone()));
             let has_work = self.run_turn(now, &budget);

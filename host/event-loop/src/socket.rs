@@ -249,7 +249,8 @@ fn read_now(
     running.may_read = false;
     let count = match recv(stream, &mut read_buffer[..], RecvFlags::empty()) {
         Err(Errno::WOULDBLOCK) => {
-            (running.readiness, running.awaits_input) = (Readiness::Drained, true);
+            running.readiness = Readiness::Drained;
+            running.awaits_input = true;
             return Poll::Pending;
         }
         result => result?.0,

@@ -31,7 +31,8 @@ async fn connect<T: Send + 'static, F: Future<Output = T> + Send>(
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
     let socket = Socket::new(Stream::Left(listener.accept().await.unwrap().0));
-    let ((sender, result), own_socket) = (oneshot::channel(), socket.clone());
+    let (sender, result) = oneshot::channel();
+    let own_socket = socket.clone();
     let task = Box::pin(async move {
         own_socket.enter_event_loop().await;
         assert!(is_current());
@@ -46,7 +47,8 @@ async fn connect<T: Send + 'static, F: Future<Output = T> + Send>(
 async fn a_task_that_moves_back_and_forth_reads_every_byte_and_the_end() {
     let (event_loop, _running) = start();
     let (mut client, received) = connect(&event_loop, async |socket| {
-        let (mut received, mut reads) = (BytesMut::new(), 0);
+        let mut received = BytesMut::new();
+        let mut reads = 0;
         while socket.read(&mut received).await.unwrap() > 0 {
             reads += 1;
             if reads % 4 == 0 {

@@ -107,7 +107,8 @@ mod tests {
     fn only_content_is_listed_and_what_people_have_made_is_no_clutter() {
         let clutter =
             ".DS_Store ._a.md Thumbs.db Desktop.ini __MACOSX .#a.md #a.md# a.md~ .a.md.swp";
-        let (others, folder) = (".git a.md.bak a.md", Folder::new("listing"));
+        let others = ".git a.md.bak a.md";
+        let folder = Folder::new("listing");
         assert!(clutter.split(' ').all(is_clutter) && !others.split(' ').any(is_clutter));
         for name in clutter.split(' ').chain(others.split(' ')) {
             fs::write(folder.join(name), "").unwrap();

@@ -357,8 +357,9 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
             return;
         };
         let fatal = FatalEntry::new::<S>(entry, &error.to_string());
-        let (id, what, folder) =
-            (fatal.id, &fatal.description, self.shared.layout.root().display());
+        let id = fatal.id;
+        let what = &fatal.description;
+        let folder = self.shared.layout.root().display();
         let advice = match fatal.write(&self.shared.layout) {
             Ok(()) => format!("`archipel doctor --dir {folder}` explains how to recover"),
             Err(error) => format!("this cannot be recorded in {folder}: {error}"),
@@ -436,11 +437,13 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
 
     fn begin_flush(&mut self, force: bool) {
         if let Some(flush) = self.applier.flush(force || self.must_force_flush()) {
-            (self.should_flush, self.flush_growth_bytes) = (false, flush.growth_bytes);
-            let (database, rewrite) =
-                (Arc::clone(&self.database), std::mem::take(&mut self.should_rewrite));
+            self.should_flush = false;
+            self.flush_growth_bytes = flush.growth_bytes;
+            let database = Arc::clone(&self.database);
+            let rewrite = std::mem::take(&mut self.should_rewrite);
             self.shared.queues.flushes.push(FlushWork { database, flush, rewrite });
-            (self.flush_start, self.unflushed_entry_bytes) = (Instant::now(), 0);
+            self.flush_start = Instant::now();
+            self.unflushed_entry_bytes = 0;
         }
         self.shared.has_held_flush.store(self.applier.has_waiting_flush(), Ordering::Relaxed);
     }

@@ -102,8 +102,8 @@ mod tests {
 
     #[test]
     fn polling_pauses_while_other_threads_need_the_processor() {
-        let (mut busy_poll, end) =
-            (after_short_waits(SHORT_WAITS_MIN), START.after(CONTENDED_TIME));
+        let mut busy_poll = after_short_waits(SHORT_WAITS_MIN);
+        let end = START.after(CONTENDED_TIME);
         busy_poll.record_polling(START, START.after(POLL_TIME));
         assert!(busy_poll.should_poll(end));
         busy_poll.record_polling(START, end);

@@ -130,10 +130,12 @@ impl<N: Hosted> ConsensusThread<N> {
     pub(crate) fn run(&mut self) -> End {
         let mut events = Events::with_capacity(EVENTS_MAX);
         let mut arrivals = Arrivals::default();
-        let (mut busy_poll, mut has_more) = (BusyPoll::default(), false);
+        let mut busy_poll = BusyPoll::default();
+        let mut has_more = false;
         loop {
             self.state.has_served |= self.transport.is_serving();
-            let (loop_start, earlier_deadline) = (self.shared.clock.now(), self.node_deadline());
+            let loop_start = self.shared.clock.now();
+            let earlier_deadline = self.node_deadline();
             let is_paused = self.is_paused();
             let wait = if has_more || !self.shared.inbox.try_sleep() {
                 Some(Duration::ZERO)
@@ -341,7 +343,8 @@ impl<N: Hosted> ConsensusThread<N> {
         if count < arrivals.requests.len() {
             self.shared.inbox.put_back(arrivals.requests.split_off(count));
         }
-        let (now, wall_ms) = (turn.start, kernel::wall_clock::of_request(wall_ms()));
+        let now = turn.start;
+        let wall_ms = kernel::wall_clock::of_request(wall_ms());
         for (ticket, request) in arrivals.requests.drain(..) {
             match self.node.limited_command(&request) {
                 Some((space, command)) if !space.admits((self.growth)(command)) => {

@@ -110,7 +110,8 @@ fn fill_with_zeros(path: &Path, bytes_len: u64, reserved_bytes: u64) -> io::Resu
     let file = create_private_file(path)?;
     allocate(&file, bytes_len + reserved_bytes)?;
     file.set_len(bytes_len)?;
-    let (zeros, mut sync) = ([0; PIECE_BYTES], PacedSync::default());
+    let zeros = [0; PIECE_BYTES];
+    let mut sync = PacedSync::default();
     for offset in (0..bytes_len).step_by(PIECE_BYTES) {
         let length = usize::try_from(bytes_len - offset).unwrap_or(usize::MAX).min(PIECE_BYTES);
         file.write_all_at(&zeros[..length], offset)?;

@@ -40,7 +40,8 @@ impl FatalEntry {
     pub(crate) fn new<S: StateMachine>(entry: &Entry, fault: &str) -> Self {
         let what = match entry.kind() {
             EntryKind::Command => {
-                let (name, bytes) = (S::describe(entry.data()), entry.data().len());
+                let name = S::describe(entry.data());
+                let bytes = entry.data().len();
                 let space = if name.is_empty() { "" } else { " " };
                 format!("a command{space}{name} of {bytes} bytes")
             }

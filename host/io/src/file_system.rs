@@ -27,7 +27,8 @@ pub(crate) fn allocated_bytes(metadata: &Metadata) -> u64 {
 
 /// How many bytes before `end` take no space on the disk yet.
 pub(crate) fn hole_bytes_before(file: &File, end: u64) -> u64 {
-    let (mut position, mut bytes) = (0, 0);
+    let mut position = 0;
+    let mut bytes = 0;
     while let Some(hole) = seek(file, SeekFrom::Hole(position)).ok().filter(|at| *at < end) {
         position = seek(file, SeekFrom::Data(hole)).map_or(end, |data| data.min(end));
         bytes += position - hole;

@@ -336,7 +336,8 @@ fn check_identity(
 
 /// Without an identity, a folder can be used only if the start mode may create it and it contains no unknown files.
 fn check_is_unused(root: &Path, begin: &StartMode) -> Result<(), StartError> {
-    let (folder, layout) = (root.to_path_buf(), Layout::of(root));
+    let folder = root.to_path_buf();
+    let layout = Layout::of(root);
     let has_log = layout.segments().is_ok_and(|found| !found.is_empty());
     if has_log || layout.generations().is_ok_and(|found| !found.is_empty()) {
         let what = String::from("the file is missing, but there is data of a node");

@@ -68,7 +68,8 @@ fn bucket(took: Duration) -> usize {
 
 /// The longest duration of a bucket, in microseconds.
 fn bound_us(bucket: usize) -> u64 {
-    let (doublings, part) = (bucket / PER_DOUBLING as usize, bucket % PER_DOUBLING as usize);
+    let doublings = bucket / PER_DOUBLING as usize;
+    let part = bucket % PER_DOUBLING as usize;
     ((5 + part as u64) << doublings).div_ceil(4) - 1
 }
 

@@ -182,7 +182,8 @@ impl ReactorThread {
     /// # Errors
     /// If the task panics, or the system cannot wait for sockets.
     pub fn run(mut self) -> Result<(), FatalError> {
-        let (clock, mut events) = (Clock::start(), Events::with_capacity(EVENTS_MAX));
+        let clock = Clock::start();
+        let mut events = Events::with_capacity(EVENTS_MAX);
         while self.task.poll(&Turn::begin(clock), Some(&events), true)? {
             self.waker.is_asleep.store(true, Ordering::SeqCst);
             let timeout = match self.waker.is_woken.swap(false, Ordering::SeqCst) {
@@ -230,7 +231,8 @@ mod tests {
     #[test]
     fn a_timeout_a_waker_and_a_socket_each_begin_a_turn() {
         let task = ReactorThread::new(|reactor| async move {
-            let (mut ready, waker) = (Vec::new(), reactor.waker.clone());
+            let mut ready = Vec::new();
+            let waker = reactor.waker.clone();
             reactor.next_turn(None, &mut ready).await;
             reactor.next_turn(Some(Duration::from_millis(1)), &mut ready).await;
             thread::spawn(|| waker.wake());

@@ -115,7 +115,8 @@ mod tests {
 
     #[test]
     fn a_disk_is_unresponsive_while_a_call_takes_too_long() {
-        let (disk, clock) = (DiskCall::default(), Clock::start());
+        let disk = DiskCall::default();
+        let clock = Clock::start();
         assert!(disk.is_responsive(clock));
         let start = std::time::Instant::now();
         disk.run(clock, || {

@@ -124,7 +124,8 @@ pub fn create_with_tables(
 ) -> Result<(), StartError> {
     let mut folder = Folder::open(config)?;
     if folder.is_complete() {
-        let (folder, found) = (config.folder.clone(), format!("the data of {}", config.name));
+        let folder = config.folder.clone();
+        let found = format!("the data of {}", config.name);
         return Err(StartError::NotEmpty { folder, found });
     }
     let incarnation = recover::create_with_tables(config, &folder, base, fill)?;

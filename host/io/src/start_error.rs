@@ -331,7 +331,8 @@ mod tests {
     #[test]
     fn only_transient_errors_are_worth_a_retry() {
         let listen_error = |kind: ErrorKind| {
-            let (address, error) = (String::from("192.0.2.1:3000"), Error::from(kind));
+            let address = String::from("192.0.2.1:3000");
+            let error = Error::from(kind);
             StartError::Address { address, error }.may_pass()
         };
         assert!(listen_error(ErrorKind::AddrInUse) && listen_error(ErrorKind::AddrNotAvailable));

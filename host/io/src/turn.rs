@@ -43,7 +43,8 @@ impl Turn {
     /// Counts the first requests, as many as belong into this turn, and returns their number. It is at least one if
     /// there are any.
     pub(crate) fn admit<N: Node>(&self, requests: &[(Ticket, N::Request)]) -> usize {
-        let (mut count, mut work) = (0, 0);
+        let mut count = 0;
+        let mut work = 0;
         while let Some((_, request)) = requests.get(count)
             && work < REQUESTS_WORK_MAX
         {

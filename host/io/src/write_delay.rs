@@ -19,12 +19,15 @@ mod tests {
 
     #[test]
     fn no_write_waits_long_during_a_flush_that_takes_twice_as_long_as_expected() {
-        let (expected, batch_bytes) = (Duration::from_secs(10), 100_000);
-        let (mut room_bytes, mut elapsed) = (64_000_000, Duration::ZERO);
+        let expected = Duration::from_secs(10);
+        let batch_bytes = 100_000;
+        let mut room_bytes = 64_000_000;
+        let mut elapsed = Duration::ZERO;
         while elapsed < 2 * expected {
             let delay = write_delay(batch_bytes, room_bytes, expected);
             assert!(delay < Duration::from_millis(150), "{delay:?} after {elapsed:?}");
-            (room_bytes, elapsed) = (room_bytes - batch_bytes, elapsed + delay);
+            room_bytes -= batch_bytes;
+            elapsed += delay;
         }
         assert!(room_bytes < 16_000_000, "most of the room is used: {room_bytes}");
     }

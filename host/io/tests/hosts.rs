@@ -306,7 +306,8 @@ fn a_second_process_and_a_used_port_are_refused() {
 
 #[test]
 fn a_full_disk_is_reported_and_does_not_stop_the_node() {
-    let (runtime, folder) = (runtime(), Folder::new("full"));
+    let runtime = runtime();
+    let folder = Folder::new("full");
     let mut config = config(&folder, 1, &[String::from("127.0.0.1:0")]);
     config.limits.reserve_bytes = 1 << 60;
     let running = start_host(config);
@@ -319,7 +320,8 @@ fn a_full_disk_is_reported_and_does_not_stop_the_node() {
 
 #[test]
 fn requests_over_the_limit_are_refused_as_busy() {
-    let (runtime, folder) = (runtime(), Folder::new("busy"));
+    let runtime = runtime();
+    let folder = Folder::new("busy");
     let mut config = config(&folder, 1, &[String::from("127.0.0.1:0")]);
     config.limits.requests_waiting_max = 10;
     let running = start_host(config);
@@ -346,7 +348,8 @@ fn requests_over_the_limit_are_refused_as_busy() {
 
 #[test]
 fn a_broken_invariant_stops_the_node_and_fails_its_requests() {
-    let (runtime, folder) = (runtime(), Folder::new("broken"));
+    let runtime = runtime();
+    let folder = Folder::new("broken");
     let running = start_single(&folder);
     let handle = running.handle();
     write(&runtime, &handle, 0, 10);

@@ -41,7 +41,8 @@ impl DeletionSpan {
         trees: &Trees,
         keys: impl Iterator<Item = &'k [u8]>,
     ) -> Result<Vec<Self>, FatalError> {
-        let (mut keys, mut spans) = (keys.peekable(), Vec::new());
+        let mut keys = keys.peekable();
+        let mut spans = Vec::new();
         while let Some(from) = keys.peek() {
             let mut span = Self { from: from.to_vec(), is_deleted: Vec::new() };
             let has_seen_all_pairs = span.extend(trees, &mut keys)?;

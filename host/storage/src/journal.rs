@@ -137,15 +137,16 @@ impl<P: DatabaseFile> TablesDatabase<P> {
     /// # Errors
     /// As [`TablesDatabase::commit`].
     pub fn commit_step(self: &Arc<Self>, space_bytes: u64) -> Result<bool, FatalError> {
-        let (rows_max, bytes_max) =
-            (1 + space_bytes / (2 * PAGE_BYTES), space_bytes / SPACE_PER_BYTE);
+        let rows_max = 1 + space_bytes / (2 * PAGE_BYTES);
+        let bytes_max = space_bytes / SPACE_PER_BYTE;
         let view = self.begin_read()?;
         let range = (&[JOURNAL.0][..], &[u8::MAX; 3][..]);
         let rows = view.scan_within(range, to_usize(rows_max), to_usize(bytes_max))?;
         if rows.is_empty() {
             return Ok(false);
         }
-        let (mut tables, mut last_meta) = (Tables::new(Arc::clone(&view), self.meta()?), None);
+        let mut tables = Tables::new(Arc::clone(&view), self.meta()?);
+        let mut last_meta = None;
         let mut left_bytes = space_bytes;
         for (key, row) in rows {
             let mut used_bytes = 2 * PAGE_BYTES;
@@ -182,7 +183,8 @@ impl<P: DatabaseFile> TablesDatabase<P> {
         span: &DeletionSpan,
         space_bytes: u64,
     ) -> Result<u64, FatalError> {
-        let (range, bytes_max) = ((&span.from[..], &[JOURNAL.0][..]), space_bytes / SPACE_PER_BYTE);
+        let range = (&span.from[..], &[JOURNAL.0][..]);
+        let bytes_max = space_bytes / SPACE_PER_BYTE;
         let pairs = view.scan_within(range, span.is_deleted.len(), to_usize(bytes_max))?;
         let (last, _) = pairs.last().ok_or_else(|| self.digest_mismatch())?;
         for ((key, _), _) in
@@ -236,7 +238,8 @@ impl<P: DatabaseFile> TablesDatabase<P> {
 /// with twice the size of the next stored pair, up to a page.
 fn padding_bytes(trees: &Trees, flush: &Flush) -> Result<u64, FatalError> {
     let puts = flush.changes.iter().filter(|write| write.value().is_some());
-    let (mut keys, mut bytes) = (puts.map(Write::key).peekable(), 0);
+    let mut keys = puts.map(Write::key).peekable();
+    let mut bytes = 0;
     while let Some(key) = keys.next() {
         let next = ReadableTable::range::<&[u8]>(&trees.main, key..).map_err(fatal_error)?.next();
         let Some((next_key, value)) = next.transpose().map_err(fatal_error)? else { break };

@@ -110,7 +110,8 @@ impl LeafIndex {
         key: &[u8],
         read_value: impl FnOnce(&[u8]) -> T,
     ) -> Result<Lookup<T>, FatalError> {
-        let (head, mut is_ambiguous) = (head_of(key), false);
+        let head = head_of(key);
+        let mut is_ambiguous = false;
         let leaf = loop {
             match self.children_of(subtree)? {
                 Some(Children::Branches(fences)) => subtree = fences.find(head, &mut is_ambiguous),
@@ -148,7 +149,8 @@ impl LeafIndex {
     }
 
     fn read_children(&self, page: Page) -> Result<Option<Children>, FatalError> {
-        let (mut buffer, mut child_buffer) = ([0; PAGE_BYTES], [0; PAGE_BYTES]);
+        let mut buffer = [0; PAGE_BYTES];
+        let mut child_buffer = [0; PAGE_BYTES];
         let Some(branch) = self.read(page, &mut buffer)?.filter(|node| !node.is_leaf()) else {
             return Ok(None);
         };
@@ -202,7 +204,8 @@ impl<T> Fences<T> {
 
     /// The first child that can have a key. Sets `is_ambiguous` if a later one can have it too.
     fn find(&self, head: u128, is_ambiguous: &mut bool) -> &T {
-        let (number, last) = (self.number_of(head), self.children.len() - 1);
+        let number = self.number_of(head);
+        let last = self.children.len() - 1;
         // Interpolation search: hashes are spread evenly, so this is usually in the right line of the cache.
         let mut index = usize::try_from(number / self.step).map_or(last, |guess| guess.min(last));
         while index > 0 && self.children[index - 1].0 >= number {
@@ -236,7 +239,8 @@ mod tests {
         bytes_max: usize,
         mut pair: impl FnMut(&mut Rng) -> (Vec<u8>, Vec<u8>),
     ) -> f64 {
-        let (file, rng) = (CheckedFile::created(Memory::default()), &mut Rng::new(7));
+        let file = CheckedFile::created(Memory::default());
+        let rng = &mut Rng::new(7);
         let database = Database::builder().create_with_backend(file.clone()).unwrap();
         let pairs: BTreeMap<_, _> = (0..20_000).map(|_| pair(rng)).collect();
         let names = || (0..TREES).map(|number| format!("run {number}"));
@@ -250,7 +254,8 @@ mod tests {
         }
         transaction.commit().unwrap();
 
-        let (index, mut unknown) = (LeafIndex::new(&file, names(), bytes_max).unwrap(), 0_u32);
+        let index = LeafIndex::new(&file, names(), bytes_max).unwrap();
+        let mut unknown = 0_u32;
         for (position, (key, value)) in pairs.iter().enumerate() {
             match index.get(TREES - 1, key).unwrap() {
                 Lookup::Found(found) if position % 2 == 0 => assert_eq!(found, value),

@@ -119,7 +119,8 @@ impl<'p> Node<'p> {
 
     /// The value of a key in a leaf.
     pub(crate) fn value_of(&self, key: &[u8]) -> Option<&'p [u8]> {
-        let (mut first, mut end) = (0, self.keys());
+        let mut first = 0;
+        let mut end = self.keys();
         while first < end {
             let middle = first.midpoint(end);
             match self.key(middle).cmp(key) {
@@ -163,15 +164,17 @@ impl Layout {
         page: &[u8],
         expected: ExpectedPage,
     ) -> Option<Vec<Reference>> {
-        let (tree, count) = (expected.tree, usize::from(u16::from_le_bytes(array_at(page, 2)?)));
+        let tree = expected.tree;
+        let count = usize::from(u16::from_le_bytes(array_at(page, 2)?));
         let check_up_to = |end: usize| {
             xxh3_128(page.get(..end)?).to_le_bytes().starts_with(&expected.checksum).then_some(())
         };
-        let (key_ends_bytes, value_ends_bytes) =
-            (ends_bytes(tree.key_bytes, count), ends_bytes(tree.value_bytes, count));
+        let key_ends_bytes = ends_bytes(tree.key_bytes, count);
+        let value_ends_bytes = ends_bytes(tree.value_bytes, count);
         match page[0] {
             BRANCH => {
-                let (numbers, key_ends) = (8 + 16 * (count + 1), 8 + 24 * (count + 1));
+                let numbers = 8 + 16 * (count + 1);
+                let key_ends = 8 + 24 * (count + 1);
                 let keys = key_ends + key_ends_bytes;
                 check_up_to(end_of_items(page, (key_ends, keys), tree.key_bytes, count)?)?;
                 let child = |index| self.reference(page, numbers + 8 * index, 8 + 16 * index, tree);

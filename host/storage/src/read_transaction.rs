@@ -57,7 +57,9 @@ impl OpenRun {
 
 impl Trees {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, FatalError> {
-        let (head, hash, runs) = (head_of(key), xxh3_64(key), self.runs_between(key, key));
+        let head = head_of(key);
+        let hash = xxh3_64(key);
+        let runs = self.runs_between(key, key);
         let index = self.index.as_ref().filter(|_| !runs.is_empty());
         for position in 0..=runs.len() {
             let tree = match runs.get(position) {
@@ -124,7 +126,8 @@ impl<P: DatabaseFile> TablesDatabase<P> {
     pub(crate) fn open_trees(&self) -> Result<Trees, FatalError> {
         let manifest = self.manifest();
         let transaction = self.engine().begin_read().map_err(fatal_error)?;
-        let (mut meta, mut runs) = (read_meta(&transaction, self.file())?, Vec::new());
+        let mut meta = read_meta(&transaction, self.file())?;
+        let mut runs = Vec::new();
         if let Some(manifest) = &*manifest {
             meta.digest = manifest.digest;
             for run in &manifest.runs {
@@ -199,7 +202,8 @@ impl<P: DatabaseFile> DurableView for ReadTransaction<P> {
             return Ok(Vec::new());
         }
         catch_panics(self.database.file(), || {
-            let (mut pairs, mut bytes) = (Vec::new(), 0);
+            let mut pairs = Vec::new();
+            let mut bytes = 0;
             for_each_version(self.trees.ranges(from, Some(to))?, |pair| {
                 if pair.is_newest {
                     bytes += pair.key.len() + pair.value.len();

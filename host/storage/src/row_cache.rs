@@ -100,7 +100,8 @@ impl RowCache {
         let Some(rows) = self.rows.try_lock().ok().filter(|rows| !rows.index.is_empty()) else {
             return;
         };
-        let (mut hashes, mut found) = ([0; PREFETCHED_KEYS_MAX], [&[][..]; PREFETCHED_KEYS_MAX]);
+        let mut hashes = [0; PREFETCHED_KEYS_MAX];
+        let mut found = [&[][..]; PREFETCHED_KEYS_MAX];
         let hashes = &mut hashes[..group.keys().len()];
         for (hash, key) in hashes.iter_mut().zip(group.keys()) {
             *hash = xxh3_64_with_seed(key, transaction);
@@ -137,7 +138,9 @@ impl Rows {
 
     fn get(&self, hash: u64, name: (u64, &[u8])) -> Option<&[u8]> {
         let mut row = self.log_from(hash)?;
-        let (transaction, key_bytes, value_bytes) = (row.get_u64(), row.get_u16(), row.get_u16());
+        let transaction = row.get_u64();
+        let key_bytes = row.get_u16();
+        let value_bytes = row.get_u16();
         let (key, rest) = row.split_at(key_bytes.into());
         ((transaction, key) == name).then(|| &rest[..value_bytes.into()])
     }
@@ -157,8 +160,8 @@ impl Rows {
             return;
         };
         *position = self.end;
-        let (start, length) =
-            (modulo(self.end, self.log_bytes), HEAD_BYTES + key.len() + value.len());
+        let start = modulo(self.end, self.log_bytes);
+        let length = HEAD_BYTES + key.len() + value.len();
         self.log.resize(self.log.len().max(start + length), 0);
         let mut row = &mut self.log[start..];
         row.put_u64(transaction);
@@ -214,7 +217,8 @@ mod tests {
     #[test]
     fn values_stay_right_while_the_log_wraps_around() {
         for bytes in [ROW_BYTES_MAX, 5_000, 20_000] {
-            let (cache, mut rng) = (RowCache::new(bytes), Rng::new(3));
+            let cache = RowCache::new(bytes);
+            let mut rng = Rng::new(3);
             let hits = (0..30_000).filter(|_| is_hit(&cache, rng.below(2), rng.below(60))).count();
             let rows = cache.rows.lock().unwrap();
             assert!(hits > 50 && rows.end > 50 * bytes as u64, "{hits} hits, {} bytes", rows.end);

@@ -61,7 +61,9 @@ impl<P: DatabaseFile> TablesDatabase<P> {
             return Ok(false);
         }
         let mut position = (free_bytes() < STEPS_FREE_BYTES).then(PackPosition::default);
-        while let Some(from) = position.filter(|_| free_bytes() >= 2 * TRANSACTION_BYTES) {
+        while let Some(from) = position
+            && free_bytes() >= 2 * TRANSACTION_BYTES
+        {
             position = self.pack(&from, PACK_STEP_BYTES)?;
             if position.is_none() || free_bytes() < 2 * TRANSACTION_BYTES {
                 self.compact_if_it_fits()?;
@@ -148,7 +150,8 @@ fn pack_pairs(
     first: &[u8],
     bytes: u64,
 ) -> Result<Option<Vec<u8>>, FatalError> {
-    let (mut pairs, mut next) = (PairList::default(), None);
+    let mut pairs = PairList::default();
+    let mut next = None;
     for pair in tree.range::<&[u8]>(first..).map_err(fatal_error)? {
         let (key, value) = pair.map_err(fatal_error)?;
         if pairs.bytes() as u64 > bytes {

@@ -200,7 +200,8 @@ impl<P: DatabaseFile> TablesDatabase<P> {
     /// A [`FatalError`] if it cannot be written. The generation must then be opened again before it is used.
     pub fn commit(&self, flush: &Flush) -> Result<(), FatalError> {
         let digest = self.meta()?.digest;
-        let (mut grown, mut manifest) = (self.size.grown(), self.manifest());
+        let mut grown = self.size.grown();
+        let mut manifest = self.manifest();
         let bytes = self.size.with_growth(flush.growth_bytes);
         let space = Space {
             live: self.size.with_growth(*grown).zip(bytes),
@@ -235,7 +236,8 @@ impl<P: DatabaseFile> TablesDatabase<P> {
     /// A [`FatalError`] if the transaction cannot be started.
     pub fn begin_bulk_load(&self) -> Result<BulkLoad<P>, FatalError> {
         let transaction = catch_panics(&*self.file, || self.begin_write())?;
-        let (file, size) = (Arc::clone(&self.file), Arc::clone(&self.size));
+        let file = Arc::clone(&self.file);
+        let size = Arc::clone(&self.size);
         let filter = Arc::clone(&self.filter);
         Ok(BulkLoad { transaction, file, size, filter, bytes: AtomicU64::new(0) })
     }
@@ -296,7 +298,8 @@ impl<P: DatabaseFile> BulkLoad<P> {
     /// # Errors
     /// A [`FatalError`] if the commit fails.
     pub fn commit(self, meta: &TablesMeta) -> Result<(), FatalError> {
-        let (size, bytes) = (Arc::clone(&self.size), self.bytes.load(Ordering::Relaxed));
+        let size = Arc::clone(&self.size);
+        let bytes = self.bytes.load(Ordering::Relaxed);
         let file = Arc::clone(&self.file);
         self.finish(meta, Some(bytes), None)?;
         size.set(bytes);

@@ -234,7 +234,8 @@ fn flush_random_changes(
 fn overwrite_page(bytes: &mut [u8], rng: &mut Rng) {
     let pages = (bytes.len() / PAGE_BYTES) as u64;
     let mut start = || to_usize(rng.below(pages)) * PAGE_BYTES;
-    let (page, other) = (start(), start());
+    let page = start();
+    let other = start();
     match rng.below(4) {
         0 => bytes[page..page + PAGE_BYTES].fill(0),
         1 => bytes[page..page + PAGE_BYTES].fill_with(|| rng.below(256).to_le_bytes()[0]),
@@ -253,7 +254,8 @@ fn an_overwritten_page_is_reported_as_corrupt_or_has_no_effect() {
     // With so small a cache, the file gets runs.
     let database =
         TablesDatabase::create(intact.clone(), CACHE_BYTES / 32, &TablesMeta::default()).unwrap();
-    let (mut rng, mut expected) = (Rng::new(1), Pairs::new());
+    let mut rng = Rng::new(1);
+    let mut expected = Pairs::new();
     for _ in 0..8 {
         flush_random_changes(&database, &mut rng, &mut expected).unwrap();
     }

@@ -30,7 +30,9 @@ impl<P: DatabaseFile> TablesDatabase<P> {
             let grown = self.size.grown();
             (self.open_trees()?, *grown)
         };
-        let (mut digest, mut bytes, mut count) = (0_u128, 0, 0);
+        let mut digest = 0_u128;
+        let mut bytes = 0;
+        let mut count = 0;
         let is_complete = for_each_version(trees.ranges(&[], None)?, |pair| {
             if count % PAIRS_PER_CHECK == 0 && !should_continue() {
                 return Ok(ControlFlow::Break(()));

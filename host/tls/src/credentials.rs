@@ -188,7 +188,8 @@ impl LoadedCredentials {
         let mut for_clients = server(client_verifier)?;
         for_clients.alpn_protocols = ALPN_PROTOCOLS.map(<[u8]>::to_vec).to_vec();
         let for_dialing = client_config(&files.authority, Some((&files.certificate, &files.key)))?;
-        let (for_nodes, for_clients) = (Arc::new(for_nodes), Arc::new(for_clients));
+        let for_nodes = Arc::new(for_nodes);
+        let for_clients = Arc::new(for_clients);
         Ok(Self { contents, own_certificate, for_dialing, for_nodes, for_clients })
     }
 }

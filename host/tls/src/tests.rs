@@ -23,8 +23,8 @@ impl Folder {
     }
 
     fn write(&self, name: &str, issued: &IssuedCertificate) -> (PathBuf, PathBuf) {
-        let (certificate, key) =
-            (self.0.join(format!("{name}.crt")), self.0.join(format!("{name}.key")));
+        let certificate = self.0.join(format!("{name}.crt"));
+        let key = self.0.join(format!("{name}.key"));
         fs::write(&certificate, &issued.certificate).unwrap();
         fs::write(&key, &issued.key).unwrap();
         (certificate, key)
@@ -87,7 +87,8 @@ fn nodes_with_certificates_of_one_authority_connect() {
 fn a_clock_before_1970_fails_the_handshake_without_a_panic() {
     let folder = Folder::new("1969");
     let node = Credentials::open(folder.node("node", &folder.authority("ca"), 1), false).unwrap();
-    let (mut client, server) = (ClientConfig::clone(&node.for_dialing()), node.for_nodes());
+    let mut client = ClientConfig::clone(&node.for_dialing());
+    let server = node.for_nodes();
     for clock in [&client.time_provider, &server.time_provider] {
         assert!(format!("{clock:?}").starts_with("Clock"), "{clock:?}");
     }
@@ -99,7 +100,8 @@ fn a_clock_before_1970_fails_the_handshake_without_a_panic() {
 #[test]
 fn foreign_expired_and_client_certificates_are_refused_among_nodes() {
     let folder = Folder::new("strangers");
-    let (authority, other) = (folder.authority("ca"), folder.authority("other"));
+    let authority = folder.authority("ca");
+    let other = folder.authority("other");
     let node = Credentials::open(folder.node("node", &authority, 1), false).unwrap();
     let old = Credentials::open(folder.node("old", &authority, 0), false).unwrap();
     let (client, server) = handshake(old.for_dialing(), node.for_nodes());

@@ -207,7 +207,8 @@ impl Client {
             _ => {}
         }
         if let Some(job) = reserved {
-            let (task, claim) = (TaskId(job), LeaseOwner::Connection(self.connection_id));
+            let task = TaskId(job);
+            let claim = LeaseOwner::Connection(self.connection_id);
             let release = Command::Release { task, claim, priority: None, delay_ms: 0 };
             let submitted = self.submit_once(&release);
             // If the release fails, the job is released when the connection closes.

@@ -52,7 +52,8 @@ impl ConnectionStats {
     pub(super) fn tube_names(&self) -> Vec<Bytes> {
         let mut names: Vec<Bytes> = Vec::new();
         loop {
-            let (count, totals) = (names.len(), self.totals());
+            let count = names.len();
+            let totals = self.totals();
             let from = names.last().cloned().map_or(Bound::Unbounded, Bound::Excluded);
             let next = totals.tubes.range((from, Bound::Unbounded)).take(NAMES_PER_LOCK);
             names.extend(next.map(|(name, _)| name.clone()));

@@ -48,13 +48,17 @@ impl Client {
 
     /// Makes buried or delayed jobs of the used tube ready, in batches.
     pub(super) async fn kick(&self, count: u32) -> Result<Reply, Reply> {
-        let (mut left, mut kicked, mut source) = (count, 0, KickSource::Any);
+        let mut left = count;
+        let mut kicked = 0;
+        let mut source = KickSource::Any;
         while left > 0 {
             let batch = left.min(TASKS_PER_ENTRY_MAX);
             let command = Command::Kick { queue: self.used_tube.clone(), source, count: batch };
             match self.execute(&command).await? {
                 Response::Kicked { source: next_source, count } => {
-                    (left, kicked, source) = (left - count, kicked + u64::from(count), next_source);
+                    left -= count;
+                    kicked += u64::from(count);
+                    source = next_source;
                     if count < batch {
                         break;
                     }
@@ -151,7 +155,8 @@ fn respond(view: &ReadView, query: &Query) -> Result<Response, Reply> {
 }
 
 fn tubes_with_jobs(view: &ReadView) -> Result<Vec<Bytes>, Reply> {
-    let (mut tubes, mut after) = (Vec::new(), None);
+    let mut tubes = Vec::new();
+    let mut after = None;
     loop {
         let Response::Names { names, more } = respond(view, &Query::Queues { after, limit: 0 })?
         else {

@@ -118,8 +118,8 @@ impl Server {
         let client = Arc::new(Mutex::new(client));
         let (stop_client, client_stopped) = watch::channel(false);
         {
-            let (mut client, socket) =
-                (Arc::clone(&client).lock_owned().await, Socket::new(stream));
+            let mut client = Arc::clone(&client).lock_owned().await;
+            let socket = Socket::new(stream);
             let own_socket = socket.clone();
             let task =
                 Box::pin(async move { drop(client.serve(&own_socket, client_stopped).await) });

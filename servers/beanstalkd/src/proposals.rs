@@ -79,11 +79,14 @@ impl Client {
                 (JobCommand::Delete(job), Command::Delete { task: TaskId(job), claim: Some(claim) })
             }
             Request::Release { job, priority, delay_s } => {
-                let (task, priority, delay_ms) = (TaskId(job), Some(priority), to_ms(delay_s));
+                let task = TaskId(job);
+                let priority = Some(priority);
+                let delay_ms = to_ms(delay_s);
                 (JobCommand::Release(job), Command::Release { task, claim, priority, delay_ms })
             }
             Request::Bury { job, priority } => {
-                let (task, priority) = (TaskId(job), Some(priority));
+                let task = TaskId(job);
+                let priority = Some(priority);
                 (
                     JobCommand::Bury(job),
                     Command::Bury { task, claim, priority, error: Default::default() },

@@ -90,7 +90,8 @@ impl Client {
 
     /// Reserves a job if one is ready.
     async fn reserve_now(&mut self, filter: &TakeFilter, otherwise: Reply) -> Reply {
-        let (service, lease_options) = (&self.server.service, self.lease_options());
+        let service = &self.server.service;
+        let lease_options = self.lease_options();
         let budget = RetryBudget::from(self.server.node_server.limits.request_timeout);
         match budget.run(service.node.clock(), || service.take_now(filter, lease_options, 1)).await
         {
@@ -202,7 +203,8 @@ impl Client {
 
     fn reserved_reply(&mut self, delivery: TimedDelivery) -> Reply {
         let deadline = Instant::now() + Duration::from_millis(delivery.lease_ms());
-        let (job, body): (u64, Bytes) = (delivery.task.task.0, delivery.task.payload);
+        let job: u64 = delivery.task.task.0;
+        let body: Bytes = delivery.task.payload;
         self.reserved_jobs.insert(job, deadline);
         Reply::Reserved(job, body)
     }

@@ -66,7 +66,8 @@ impl EtcdService {
             let member = kernel::Member { peer_address, ..current };
             self.change_membership(MembershipChange::AddLearner { node, member }).await?;
         }
-        let (header, members) = (self.cluster_header(), self.members());
+        let header = self.cluster_header();
+        let members = self.members();
         Ok(MemberUpdateResponse { header, members })
     }
 
@@ -78,7 +79,8 @@ impl EtcdService {
         if request.linearizable {
             self.read_view(false).await?;
         }
-        let (header, members) = (self.cluster_header(), self.members());
+        let header = self.cluster_header();
+        let members = self.members();
         Ok(MemberListResponse { header, members })
     }
 

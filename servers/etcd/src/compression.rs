@@ -65,7 +65,8 @@ impl Encoding {
         if self == Self::Identity {
             return Body::new(body);
         }
-        let (body, received) = (Body::new(body), BytesMut::new());
+        let body = Body::new(body);
+        let received = BytesMut::new();
         Body::new(DecompressedStream { body, received, encoding: self, message_bytes_max })
     }
 }

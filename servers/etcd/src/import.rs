@@ -131,7 +131,8 @@ impl EtcdSnapshot {
             ));
         }
         let bytes = length - HASH_BYTES;
-        let (mut hash, mut buffer) = (Sha256::new(), vec![0; 1 << 20]);
+        let mut hash = Sha256::new();
+        let mut buffer = vec![0; 1 << 20];
         let mut snapshot = (&mut file).take(bytes);
         loop {
             let count = snapshot.read(&mut buffer).map_err(unreadable)?;
@@ -253,7 +254,8 @@ impl EtcdSnapshot {
 /// Decodes a change. Its key has the revision, an underscore, the sub-revision, and a last byte only if it is a
 /// deletion.
 fn exported_change(revision_key: &[u8], value: &[u8]) -> Result<ExportedChange, FatalError> {
-    let (revision, rest) = (decode_u64(revision_key)?, revision_key.get(9..).unwrap_or_default());
+    let revision = decode_u64(revision_key)?;
+    let rest = revision_key.get(9..).unwrap_or_default();
     let sub_revision =
         u32::try_from(decode_u64(rest)?).map_err(|_| corrupt("a sub-revision is too large"))?;
     let KeyValue { key, value, create_revision, mod_revision, version, lease } =

@@ -98,7 +98,8 @@ impl EtcdService {
         &self,
         transaction: Transaction,
     ) -> Result<(u64, TxnResult), Status> {
-        let (command, budget) = (Command::Txn(transaction), self.node_server.retry_budget());
+        let command = Command::Txn(transaction);
+        let budget = self.node_server.retry_budget();
         txn_result(self.execute_with(command, self.session, budget).await?)
     }
 

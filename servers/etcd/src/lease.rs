@@ -132,7 +132,8 @@ impl EtcdService {
         responses: &mpsc::Sender<Result<LeaseKeepAliveResponse, Status>>,
     ) {
         // The rate limit has counted the first request with the stream.
-        let (mut is_first, mut is_batching) = (true, false);
+        let mut is_first = true;
+        let mut is_batching = false;
         let mut leases = Vec::new();
         loop {
             let renewed = tokio::select! {
@@ -199,13 +200,15 @@ impl EtcdService {
         if !self.accepts_time_left {
             return self.keep_alive_many(&requested).await;
         }
-        let (etcd, batch) = (self.clone(), requested.clone());
+        let etcd = self.clone();
+        let batch = requested.clone();
         let renewal = async move { etcd.keep_alive_many(&batch).await };
         let stalled = match self.renewals.unless_stalled(renewal).await {
             RenewalOutcome::Finished(result) => return result,
             RenewalOutcome::Stalled(stalled) => stalled,
         };
-        let (caller, mut responses) = (self.caller_at(&stalled.view)?, Vec::new());
+        let caller = self.caller_at(&stalled.view)?;
+        let mut responses = Vec::new();
         for lease in requested {
             let left = stalled.time_left(caller.as_ref(), lease);
             match left.map_err(|error| errors::fatal_error(&error))? {

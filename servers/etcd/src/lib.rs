@@ -104,7 +104,8 @@ impl EtcdService {
     /// The services of the node behind `server`. Must be called within a tokio runtime.
     #[must_use]
     pub fn new(server: &KvServer) -> Self {
-        let (node_server, watch_hub) = (&server.server, server.system.watch_hub(server));
+        let node_server = &server.server;
+        let watch_hub = server.system.watch_hub(server);
         node_server.traffic.calls.register(methods::METHODS.iter().map(|method| method.path));
         if let Some(retention) = node_server.limits.history_retention {
             auto_compaction::start(node_server.node.clone(), retention);

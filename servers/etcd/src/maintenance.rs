@@ -139,7 +139,8 @@ impl EtcdService {
         self.require_admin().await?;
         let view = self.read_view(true).await?;
         let revision = revision(&view).map_err(|error| errors::fatal_error(&error))?;
-        let (header, view) = (self.header(revision), self.node_server.node.backup_view(view));
+        let header = self.header(revision);
+        let view = self.node_server.node.backup_view(view);
         let (chunks, outgoing) = mpsc::channel(CHUNKS_WAITING_MAX);
         let counted = self.node_server.backups_in_progress.begin();
         tokio::task::spawn_blocking(move || {

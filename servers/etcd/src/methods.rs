@@ -170,7 +170,8 @@ mod tests {
         let mut declared = BTreeSet::new();
         for file in folder_listing::read_dir("messages/proto").unwrap() {
             let text = fs::read_to_string(file.unwrap().path()).unwrap();
-            let (mut package, mut service) = ("", "");
+            let mut package = "";
+            let mut service = "";
             for line in text.lines() {
                 match line.trim().split([' ', '(', ';']).collect::<Vec<_>>()[..] {
                     ["package", name, ..] => package = name,

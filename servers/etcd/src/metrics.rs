@@ -99,8 +99,8 @@ fn peers(node_server: &NodeServer, page: &mut MetricsPage) {
         page.histogram(name, &[("To", &peer)], &counts.round_trips);
     }
     let flow = &node_server.traffic.bytes;
-    let (received, sent) =
-        (flow.received.load(Ordering::Relaxed), flow.sent.load(Ordering::Relaxed));
+    let received = flow.received.load(Ordering::Relaxed);
+    let sent = flow.sent.load(Ordering::Relaxed);
     page.counter("network_client_grpc_received_bytes_total", "Bytes from clients.", received);
     page.counter("network_client_grpc_sent_bytes_total", "Bytes to clients.", sent);
 }

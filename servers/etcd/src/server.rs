@@ -41,7 +41,8 @@ enum GrpcResponse {
 
 /// Serves a connection until the client disconnects or `stop` becomes true.
 pub(crate) async fn serve(stream: Stream, etcd: EtcdService, stop: watch::Receiver<bool>) {
-    let (node_server, (pipe, hypers_end)) = (Arc::clone(&etcd.node_server), http2::pipe());
+    let node_server = Arc::clone(&etcd.node_server);
+    let (pipe, hypers_end) = http2::pipe();
     // A task of its own, so that direct calls do not poll it. It ends with the pipe.
     tokio::spawn(serve_with_hyper(hypers_end, etcd.clone(), stop));
     http2::serve(
@@ -57,9 +58,11 @@ async fn serve_with_hyper(pipe: DuplexStream, etcd: EtcdService, mut stop: watch
     let client_timeout = etcd.node_server.limits.client_timeout;
     let window = CONNECTION_BYTES_MIN + etcd.node_server.request_memory.unread_bytes_max();
     let stalled_responses = StalledResponses::default();
-    let (responses, watch_hub) = (stalled_responses.clone(), Arc::clone(&etcd.watch_hub));
+    let responses = stalled_responses.clone();
+    let watch_hub = Arc::clone(&etcd.watch_hub);
     let service = service_fn(move |request: Request<Incoming>| {
-        let (etcd, responses) = (etcd.clone(), responses.clone());
+        let etcd = etcd.clone();
+        let responses = responses.clone();
         // Boxed, because hyper moves the future several times, and it has many kilobytes.
         Box::pin(async move {
             let response = etcd.respond_http2(request).await;
@@ -97,8 +100,10 @@ impl DirectService for EtcdService {
         if needs_origin_check(&head) {
             return None;
         }
-        let (etcd, trace) = (self.clone().for_request(&head.headers), from_headers(&head.headers));
-        let (method, encoding) = (Method::find(head.uri.path()).ok()?, Encoding::of(&head.headers));
+        let etcd = self.clone().for_request(&head.headers);
+        let trace = from_headers(&head.headers);
+        let method = Method::find(head.uri.path()).ok()?;
+        let encoding = Encoding::of(&head.headers);
         let GrpcHandler::Unary(handle) = method.grpc else { return None };
         Some(Box::pin(async move {
             etcd.check_rate()?;
@@ -149,7 +154,8 @@ impl EtcdService {
     /// Responds with the caller's identity and trace, and counts the call.
     async fn respond_grpc(self, request: Request<Incoming>) -> Response<Body> {
         let call = CallInFlight::new(&self.node_server.traffic.calls, request.uri().path());
-        let (etcd, trace) = (self.for_request(request.headers()), from_headers(request.headers()));
+        let etcd = self.for_request(request.headers());
+        let trace = from_headers(request.headers());
         let respond = pin!(async {
             etcd.check_leader()?;
             etcd.dispatch(request).await

@@ -100,7 +100,8 @@ pub(super) async fn receive_body(
     let deadline = Instant::now() + node_server.limits.client_timeout;
     let too_slow = |_| Status::deadline_exceeded("the message did not arrive in time");
     let mut permit = node_server.request_memory_permit(SMALL_BYTES_MAX);
-    let (mut first, mut all) = (Bytes::new(), BytesMut::new());
+    let mut first = Bytes::new();
+    let mut all = BytesMut::new();
     while let Some(frame) = timeout_at(deadline, body.frame()).await.map_err(too_slow)? {
         let frame = frame.map_err(|error| Status::cancelled(error.to_string()))?;
         let Ok(chunk) = frame.into_data() else {

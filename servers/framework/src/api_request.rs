@@ -305,7 +305,8 @@ mod tests {
 
     #[test]
     fn an_error_names_the_field_and_its_valid_values_but_not_the_value() {
-        let (price, text) = ("a whole number from 1 to 70368744177664", "a text of 1 to 200 bytes");
+        let price = "a whole number from 1 to 70368744177664";
+        let text = "a text of 1 to 200 bytes";
         for (body, name, expected) in [
             (r#"{"species":"a","name":"b"}"#, "price", price),
             (r#"{"species":"a","name":"b","price":0}"#, "price", price),

@@ -40,7 +40,8 @@ pub async fn receive(
     deadline: Instant,
     memory: &Arc<MemoryPool>,
 ) -> Result<ReceivedBody, ApiError> {
-    let (hint, mut permit) = (body.size_hint(), memory.permit(SMALL_BYTES_MAX));
+    let hint = body.size_hint();
+    let mut permit = memory.permit(SMALL_BYTES_MAX);
     if hint.exact() == Some(0) {
         return Ok(ReceivedBody { bytes: Bytes::new(), permit });
     }

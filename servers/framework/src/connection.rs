@@ -77,7 +77,9 @@ pub(crate) async fn serve(
         HttpVersion::Http1 => Box::pin(converse(accepted, server, other_protocol, stop)).await,
         HttpVersion::Http2 => {
             // Until the server is open, the connection is closed and the client tries again.
-            if let Some(other_protocol) = other_protocol.filter(|_| server.is_open()) {
+            if let Some(other_protocol) = other_protocol
+                && server.is_open()
+            {
                 other_protocol.serve_http2(accepted, stop).await;
             }
         }
@@ -169,10 +171,12 @@ pub(crate) async fn serve_http1<F>(
         needs_open_stream.load(Ordering::Relaxed) && watched.is_at_end(context)
     };
     let stream = CountingStream::new(WriteTimeout::new(&watched, limits.client_timeout));
-    let (bytes_read, read_at_last_request) = (stream.bytes_read(), AtomicU64::new(0));
+    let bytes_read = stream.bytes_read();
+    let read_at_last_request = AtomicU64::new(0);
     // Boxed, so that an idle connection keeps no memory for a request.
     let service = service_fn(|request: Request<Incoming>| {
-        let (respond, upgrade) = (&respond, &upgrade);
+        let respond = &respond;
+        let upgrade = &upgrade;
         let is_abandoned = &is_abandoned;
         needs_open_stream.store(ends_at_half_close(request.uri().path()), Ordering::Relaxed);
         let bytes_read = bytes_read.load(Ordering::Relaxed);
@@ -229,7 +233,9 @@ pub(crate) async fn serve_http1<F>(
     let http1::Parts { read_buf, .. } = connection.into_parts();
     let mut stream = WriteTimeout::new(watched.into_inner(), limits.client_timeout);
     let continue_upgraded = upgrade.lock().unwrap_or_else(PoisonError::into_inner).take();
-    if let Some(continue_upgraded) = continue_upgraded.filter(|_| result.is_ok()) {
+    if let Some(continue_upgraded) = continue_upgraded
+        && result.is_ok()
+    {
         return continue_upgraded(stream, read_buf, stop).await;
     }
     let has_timed_out = result.is_err_and(|error| error.is_timeout());

@@ -134,7 +134,8 @@ impl ApiError {
     /// Converts the error to an HTTP response.
     pub fn into_api_response(self) -> ApiResponse {
         let mut body = self.details.unwrap_or_default();
-        (body.error, body.code) = (self.message.into(), self.code.into());
+        body.error = self.message.into();
+        body.code = self.code.into();
         let mut response = ApiResponse::json(self.status, &body);
         if let Some(seconds) = self.retry_after_s {
             response = response.header(RETRY_AFTER, HeaderValue::from(seconds));

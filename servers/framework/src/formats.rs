@@ -111,7 +111,8 @@ impl Formats {
             supports_proofs: AtomicBool::new(false),
             proofs_since: OnceLock::new(),
         });
-        let (updated, supervising_node) = (Arc::clone(&formats), node.clone());
+        let updated = Arc::clone(&formats);
+        let supervising_node = node.clone();
         supervise(&supervising_node, "the task that tracks member versions", async move {
             let mut had_old_members = false;
             for check in 0_u32.. {

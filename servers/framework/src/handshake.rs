@@ -121,7 +121,8 @@ mod tests {
 
     #[test]
     fn the_same_refusal_is_logged_once_a_minute() {
-        let (refusals, now) = (RefusalLog::default(), Instant::now());
+        let refusals = RefusalLog::default();
+        let now = Instant::now();
         let should_log = |sentence, now| refusals.should_log(sentence, now);
         assert!(should_log("a", now) && !should_log("a", now) && should_log("b", now));
         assert!(should_log("a", now + REPEAT_INTERVAL));

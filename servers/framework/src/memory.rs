@@ -42,7 +42,8 @@ impl MemoryPool {
     /// A pool with this budget in bytes. The reserves are in addition to it.
     #[must_use]
     pub fn new(budget: u32) -> Arc<Self> {
-        let (unread_bytes_max, budget) = (budget / 2, budget as usize);
+        let unread_bytes_max = budget / 2;
+        let budget = budget as usize;
         let part = |bytes, message_bytes_max| Part {
             free_bytes: Arc::new(Semaphore::new(bytes)),
             message_bytes_max,
@@ -103,7 +104,8 @@ impl MemoryPermit {
     /// Returns the memory above `bytes`, and the oversize slot if the share suffices.
     pub fn shrink(&mut self, bytes: usize) {
         if bytes <= self.small_bytes_max {
-            (self.share, self.oversize) = (None, None);
+            self.share = None;
+            self.oversize = None;
         } else if let Some((_, permit)) = &mut self.share
             && let Some(unused) = permit.num_permits().checked_sub(bytes)
         {
@@ -267,7 +269,8 @@ mod tests {
     #[test]
     fn one_message_at_a_time_may_exceed_the_budget() {
         let pool = pool();
-        let (mut one, mut other) = (holding(&pool, 10 * BUDGET), pool.permit(10));
+        let mut one = holding(&pool, 10 * BUDGET);
+        let mut other = pool.permit(10);
         assert!(!other.resize(BUDGET + 1) && other.resize(BUDGET), "the others share the budget");
         assert!(one.resize(0) && other.resize(BUDGET + 1));
     }
@@ -299,7 +302,8 @@ mod tests {
     #[test]
     fn a_waiting_message_is_overtaken_only_by_those_with_a_reserve() {
         let pool = pool();
-        let (half, _slot) = (holding(&pool, BUDGET / 2), holding(&pool, BUDGET));
+        let half = holding(&pool, BUDGET / 2);
+        let _slot = holding(&pool, BUDGET);
         let mut permit = pool.permit(10);
         let mut waiting = pin!(permit.wait_to_repeat(BUDGET));
         assert!(poll(waiting.as_mut()).is_pending());

@@ -29,8 +29,8 @@ pub async fn get(
             ApiError::bad_request("bad_header", "The header Authorization is not valid.")
         })?;
     }
-    let (own_id, mut members) =
-        (server.node.me().node, server.node.status().membership.members.clone());
+    let own_id = server.node.me().node;
+    let mut members = server.node.status().membership.members.clone();
     members.remove(&own_id);
     let entry = &entry;
     let requests = members.into_values().map(|member| async move {

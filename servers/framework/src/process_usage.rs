@@ -95,7 +95,8 @@ mod tests {
     #[test]
     fn the_processor_time_increases_with_work() {
         let total = || cpu_time().map(|time| time.user + time.system).unwrap();
-        let (before, started_at) = (total(), Instant::now());
+        let before = total();
+        let started_at = Instant::now();
         while started_at.elapsed() < Duration::from_secs(10) && total() == before {}
         assert!(total() > before);
     }

@@ -62,8 +62,9 @@ pub async fn serve(
         let Some(slot) = connection_slot(&server).or_else(|| reserved_slot(&server)) else {
             return refuse(stream, &server, &response, &refusal_slots);
         };
-        let (other_protocol, stop, server) =
-            (other_protocol.clone(), stop.clone(), Arc::clone(&server));
+        let other_protocol = other_protocol.clone();
+        let stop = stop.clone();
+        let server = Arc::clone(&server);
         tokio::spawn(async move {
             server.traffic.connections.fetch_add(1, Ordering::Relaxed);
             connection::serve(stream, &server, other_protocol.as_ref(), stop).await;

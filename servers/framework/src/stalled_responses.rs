@@ -142,7 +142,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_response_is_complete_and_stalled_only_while_it_is_not_read() {
-        let (stalled, sent) = (StalledResponses::default(), vec![7; 3 * CHUNK_BYTES + 1]);
+        let stalled = StalledResponses::default();
+        let sent = vec![7; 3 * CHUNK_BYTES + 1];
         let response = Response::new(Full::new(Bytes::from(sent.clone())).boxed_unsync());
         let mut body = stalled.watch(response, UnsyncBoxBody::new).into_body();
         let first = body.frame().await.unwrap().unwrap().into_data().unwrap();

@@ -56,7 +56,8 @@ impl StandaloneServer {
 
     /// Serves clients until `stop` becomes true or its sender is dropped, and then lets running requests finish.
     pub async fn serve(self, listener: TcpListener, stop: watch::Receiver<bool>) {
-        let (connections_max, server) = (self.limits.connections_max, Arc::new(self));
+        let connections_max = self.limits.connections_max;
+        let server = Arc::new(self);
         let converse = |stream, stop| {
             let server = Arc::clone(&server);
             async move { server.converse(stream, stop).await }
@@ -72,7 +73,8 @@ impl StandaloneServer {
         let per_second = self.limits.requests_per_second_max;
         let rate_limiter = per_second.map(|rate| self.rate_limiters.limiter_of(other.ip(), rate));
         let client = ClientInfo { address: Some(other.ip()), certificate: None, rate_limiter };
-        let (client, own) = (&Arc::new(client), &own.to_string());
+        let client = &Arc::new(client);
+        let own = &own.to_string();
         let respond = |request: Request<Incoming>| async move {
             let (head, body) = request.into_parts();
             let handle = |head| async move {

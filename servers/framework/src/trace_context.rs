@@ -14,7 +14,9 @@ pub async fn in_trace<T>(context: Option<TraceContext>, work: impl Future<Output
 /// The caller's trace context; `None` if the header is missing or the trace is not recorded.
 pub fn from_headers(headers: &HeaderMap) -> Option<TraceContext> {
     let mut parts = headers.get("traceparent")?.to_str().ok()?.split('-').skip(1);
-    let (trace, span, flags) = (parts.next()?, parts.next()?, parts.next()?);
+    let trace = parts.next()?;
+    let span = parts.next()?;
+    let flags = parts.next()?;
     let is_recorded = u8::from_str_radix(flags, 16).ok()? & 1 != 0;
     let trace = u128::from_str_radix(trace, 16).ok()?;
     let span = u64::from_str_radix(span, 16).ok()?;

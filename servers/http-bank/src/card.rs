@@ -25,9 +25,10 @@ pub(super) async fn open(
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let body: NewCard = card_body(request)?;
-    let (number, balance) =
-        (CardNumber::parse(&body.card_number).ok_or_else(bad_card)?, body.balance.0);
-    let (card, last_four) = (number.token(server).await?, number.last_four());
+    let number = CardNumber::parse(&body.card_number).ok_or_else(bad_card)?;
+    let balance = body.balance.0;
+    let card = number.token(server).await?;
+    let last_four = number.last_four();
     match execute(server, &Command::OpenCard { card, last_four, balance }).await? {
         Response::Card(stored_card) if stored_card.initial_balance == balance => {
             Ok(response::ApiResponse::json(StatusCode::CREATED, &card_json(card, &stored_card)))
@@ -48,7 +49,8 @@ pub(super) async fn token(
 ) -> Result<response::ApiResponse, ApiError> {
     let TokenRequest { card_number } = card_body(request)?;
     let number = CardNumber::parse(&card_number).ok_or_else(bad_card)?;
-    let (card, last_four) = (number.token(server).await?, number.last_four());
+    let card = number.token(server).await?;
+    let last_four = number.last_four();
     let body =
         TokenizedCard { card: format!("{:032x}", card.0), last_four: format!("{last_four:04}") };
     Ok(response::ApiResponse::ok(&body))

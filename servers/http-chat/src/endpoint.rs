@@ -93,8 +93,9 @@ impl SharedPortProtocol for ChatEndpoint {
         request: Request<Incoming>,
         client_info: &Arc<ClientInfo>,
     ) -> BoxFuture<'static, Response<StreamedBody>> {
-        let (server, client_info, subprotocol) =
-            (Arc::clone(&self.server), Arc::clone(client_info), self.subprotocol);
+        let server = Arc::clone(&self.server);
+        let client_info = Arc::clone(client_info);
+        let subprotocol = self.subprotocol;
         Box::pin(async move {
             let headers = request.headers();
             if is_requested(headers) {
@@ -124,7 +125,8 @@ impl SharedPortProtocol for ChatEndpoint {
             let requested = Arc::clone(&has_requested);
             let service = service_fn(move |request: Request<Incoming>| {
                 requested.store(true, Ordering::Relaxed);
-                let (server, client_info) = (Arc::clone(&server), Arc::clone(&client_info));
+                let server = Arc::clone(&server);
+                let client_info = Arc::clone(&client_info);
                 let response_watch = response_watch.clone();
                 async move {
                     if let Some(Err(wait)) =

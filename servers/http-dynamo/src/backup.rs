@@ -47,13 +47,14 @@ struct QuorumSource {
 impl QuorumSource {
     /// Reads a page from all replicas that respond, so that it also has writes that fewer than a majority stored.
     async fn read_page(&self, from: Cursor) -> Result<Page, ApiError> {
-        let (status, partition) = (self.store.node.status(), from.partition());
+        let status = self.store.node.status();
+        let partition = from.partition();
         let replicas = status.ring.replicas(partition, status.replicas);
         let minimum = if self.is_stale { 1 } else { replicas.len() / 2 + 1 };
         let reachable =
             status.members.iter().filter(|it| !it.is_suspected && replicas.contains(&it.node));
-        let (scan, mut needed) =
-            (Scan { prefix: Bytes::new(), from }, reachable.count().max(minimum));
+        let scan = Scan { prefix: Bytes::new(), from };
+        let mut needed = reachable.count().max(minimum);
         while needed >= minimum {
             let count = u8::try_from(needed).expect("a key has at most seven replicas");
             match self.store.request(Request::List(scan.clone(), count)).await? {

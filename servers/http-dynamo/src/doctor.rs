@@ -113,7 +113,8 @@ fn cut_links(serving: &[&StoreStatus]) -> BTreeSet<Link> {
     };
     let pairs = serving.iter().flat_map(|from| serving.iter().map(move |to| (*from, *to)));
     let cut = pairs.filter(|(from, to)| {
-        let (there, back) = (contact(from, to), contact(to, from));
+        let there = contact(from, to);
+        let back = contact(to, from);
         there != "silent" && back != "silent" && (there == "incoming" || back == "relayed")
     });
     cut.map(|(from, to)| (from.node.name.clone(), to.node.name.clone())).collect()

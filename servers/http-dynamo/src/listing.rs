@@ -48,7 +48,9 @@ pub(super) async fn list(
     let has_values = query.values.unwrap_or_default();
     let prefix = Bytes::copy_from_slice(prefix.as_bytes());
     let mut next = Some(decode_cursor(&query.cursor.unwrap_or_default())?);
-    let (started, mut keys, mut bytes) = (Instant::now(), Vec::new(), 0);
+    let started = Instant::now();
+    let mut keys = Vec::new();
+    let mut bytes = 0;
     let is_full =
         |keys: &[ListingItem], bytes| keys.len() as u64 >= limit || bytes >= PAGE_BYTES_MAX;
     while let Some(from) = next {

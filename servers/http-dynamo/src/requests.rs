@@ -40,7 +40,8 @@ pub(super) async fn get(
         let message = format!("There is no {kind} {:?}.", request.path_parameter);
         let error = ApiError::new(StatusCode::NOT_FOUND, "not_found", message).with(|body| {
             body.key = Some(request.path_parameter.clone());
-            (body.context, body.nodes) = (Some(context.clone()), Some(outcome.nodes));
+            body.context = Some(context.clone());
+            body.nodes = Some(outcome.nodes);
         });
         return Ok(with_context(error.into_api_response(), context));
     };
@@ -148,7 +149,8 @@ async fn execute(
             let message = format!("{answered} of the {needed} needed nodes responded. {advice}");
             Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "too_few_nodes", message).with(
                 |body| {
-                    (body.answered, body.needed) = (Some(answered), Some(needed));
+                    body.answered = Some(answered);
+                    body.needed = Some(needed);
                     body.nodes = Some(describe_nodes(&status, &nodes));
                 },
             ))
@@ -186,7 +188,9 @@ fn respond(
     nodes: Vec<RespondingNode>,
 ) -> ApiResponse {
     let Content { value, value_base64, siblings, elements, fields } = content;
-    let (kind, key, header) = (key.kind, api::text(&key.name), context.clone());
+    let kind = key.kind;
+    let key = api::text(&key.name);
+    let header = context.clone();
     let response = match kind {
         Kind::Register => {
             ApiResponse::ok(&RegisterReply { key, value, value_base64, siblings, context, nodes })

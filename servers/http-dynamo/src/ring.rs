@@ -97,8 +97,10 @@ fn describe_change(status: &Status, before: &Ring, after: &Ring, added: &[NodeId
 fn describe_movement(status: &Status, movement: &Movement) -> RingMovement {
     let RingPlan { moving, new_replicas, partitions } =
         describe_change(status, &movement.before, &movement.after, &[]);
-    let (joining, leaving) = (movement.joining.clone(), movement.leaving.clone());
-    let (copied, needed) = (movement.copied as u64, movement.needed as u64);
+    let joining = movement.joining.clone();
+    let leaving = movement.leaving.clone();
+    let copied = movement.copied as u64;
+    let needed = movement.needed as u64;
     RingMovement { moving, new_replicas, partitions, joining, leaving, copied, needed }
 }
 

@@ -31,7 +31,9 @@ pub(super) fn status(server: &DynamoServer) -> ApiResponse {
     let mut members = members(&status);
     for (member, node) in members.iter_mut().zip(sorted_members(&status)) {
         let link = link_json(node.node, &links);
-        (member.link, member.refusal, member.silent_ms) = (link.link, link.refusal, link.silent_ms);
+        member.link = link.link;
+        member.refusal = link.refusal;
+        member.silent_ms = link.silent_ms;
         member.old_copy |= node.is_suspected && is_refused_as_old(node.node, &links);
     }
     ApiResponse::ok(&StoreStatus {

@@ -21,8 +21,8 @@ pub(super) fn describe(value: &Value) -> Content {
                 .map(|bytes| Sibling { value: text(bytes), value_base64: base64_if_binary(bytes) });
             match <[Sibling; 1]>::try_from(Vec::from_iter(siblings)) {
                 Ok([only]) => {
-                    (content.value, content.value_base64) =
-                        (Some(only.value.into()), only.value_base64);
+                    content.value = Some(only.value.into());
+                    content.value_base64 = only.value_base64;
                 }
                 Err(siblings) => content.siblings = Some(siblings),
             }

@@ -24,8 +24,8 @@ pub(super) async fn history(
 ) -> Result<ApiResponse, ApiError> {
     let key = request.key()?;
     let query: HistoryQuery = request.query.read()?;
-    let (before, limit) =
-        (query.before.map(u64::from), query.limit.map_or(CHANGES, u64::from).max(1));
+    let before = query.before.map(u64::from);
+    let limit = query.limit.map_or(CHANGES, u64::from).max(1);
     let limit = usize::try_from(limit).expect("the limit of a page is small");
     let view = server.read().await.map_err(outcome::read_error)?;
     let (view, _) = check_permission(server, request, &KeyRange::One(key.clone()), view).await?;

@@ -10,7 +10,8 @@ use framework::error::ApiError;
 
 /// A key and its value.
 pub(super) fn pair(key: &[u8], value: &[u8]) -> Pair {
-    let (key_base64, value_base64) = (base64_if_binary(key), base64_if_binary(value));
+    let key_base64 = base64_if_binary(key);
+    let value_base64 = base64_if_binary(value);
     Pair { key: text(key), key_base64, value: text(value), value_base64 }
 }
 

@@ -40,8 +40,9 @@ pub(super) async fn list(
     let query = query.by(caller(server, request).await?);
     let page = read_page(read_view(server, request).await?, query).await?;
     let last = page.items.last().filter(|_| page.more).map(|item| &*item.key);
-    let (after, after_base64, items) =
-        (last.map(text), last.and_then(base64_if_binary), page.items.iter());
+    let after = last.map(text);
+    let after_base64 = last.and_then(base64_if_binary);
+    let items = page.items.iter();
     Ok(if keys_only {
         ApiResponse::ok(&KeyPage { items: items.map(key_item).collect(), after, after_base64 })
     } else {
@@ -71,6 +72,7 @@ fn key_item(item: &Item) -> KeyItem {
 
 fn pair_item(item: &Item) -> PairItem {
     let KeyItem { key, key_base64, version, value_bytes, revision } = key_item(item);
-    let (value, value_base64) = (text(&item.value), base64_if_binary(&item.value));
+    let value = text(&item.value);
+    let value_base64 = base64_if_binary(&item.value);
     PairItem { key, key_base64, value, value_base64, version, value_bytes, revision }
 }

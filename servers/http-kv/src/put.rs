@@ -17,7 +17,8 @@ pub(super) async fn put(
     request: &ApiRequest,
 ) -> Result<ApiResponse, ApiError> {
     let body: PutPair = request.parse_or(json::invalid_field)?;
-    let (key, value) = (Bytes::from(body.key), json::value_bytes(body.value, body.value_base64)?);
+    let key = Bytes::from(body.key);
+    let value = json::value_bytes(body.value, body.value_base64)?;
     let expect = expect::parse(body.expect);
     let command = match (body.keep_lease.unwrap_or_default(), body.ttl_seconds) {
         (false, None) => Command::Put { key: key.clone(), value: value.clone(), expect },

@@ -22,7 +22,8 @@ pub(super) async fn list(
         let message = format!("The name of a queue has 1 to {NAME_BYTES_MAX} characters.");
         return Err(ApiError::bad_request("bad_query", message));
     }
-    let (mut consumers, mut unreachable) = (local_consumers(server), Vec::new());
+    let mut consumers = local_consumers(server);
+    let mut unreachable = Vec::new();
     if query.local != Some(true) {
         for (name, body) in other_nodes::get(server, request, "/consumers?local=true").await? {
             match body {

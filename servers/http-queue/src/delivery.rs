@@ -14,7 +14,8 @@ pub(super) async fn complete(
     server: &QueueServer,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
-    let (task, body) = (task_id(request)?, request.parse_or::<CompleteTask>(fields::invalid)?);
+    let task = task_id(request)?;
+    let body = request.parse_or::<CompleteTask>(fields::invalid)?;
     let claim = Lease::of(&body.lease)?.verify(server, task).await?;
     let result = request.raw_field("result").unwrap_or_default();
     settle(server, request, task, &Command::Complete { task, claim, result }).await
@@ -25,7 +26,8 @@ pub(super) async fn fail(
     server: &QueueServer,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
-    let (task, body) = (task_id(request)?, request.parse_or::<FailTask>(fields::invalid)?);
+    let task = task_id(request)?;
+    let body = request.parse_or::<FailTask>(fields::invalid)?;
     let claim = Lease::of(&body.lease)?.verify(server, task).await?;
     let error = error_bytes(request, body.error.as_ref());
     settle(server, request, task, &Command::Fail { task, claim, error }).await
@@ -36,7 +38,8 @@ pub(super) async fn extend(
     server: &QueueServer,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
-    let (task, body) = (task_id(request)?, request.parse_or::<ExtendLease>(fields::invalid)?);
+    let task = task_id(request)?;
+    let body = request.parse_or::<ExtendLease>(fields::invalid)?;
     let claim = Lease::of(&body.lease)?.verify(server, task).await?;
     let lease_ms = body.lease_ms.map(u64::from);
     settle(server, request, task, &Command::Extend { task, claim, lease_ms }).await
@@ -47,7 +50,8 @@ pub(super) async fn release(
     server: &QueueServer,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
-    let (task, body) = (task_id(request)?, request.parse_or::<ReleaseTask>(fields::invalid)?);
+    let task = task_id(request)?;
+    let body = request.parse_or::<ReleaseTask>(fields::invalid)?;
     let claim = Lease::of(&body.lease)?.verify(server, task).await?;
     let delay_ms = body.delay_ms.map_or(0, u64::from);
     let priority = fields::priority(body.priority)?;
@@ -78,11 +82,13 @@ fn error_bytes(request: &ApiRequest, error: Option<&Value>) -> Bytes {
 
 /// The task's new state as JSON.
 fn state_json(task: TaskId, state: &State) -> SettledTask {
-    let (task_id, status) = (task.to_string(), json::status(state).into());
+    let task_id = task.to_string();
+    let status = json::status(state).into();
     let mut body = SettledTask { task_id, status, ..SettledTask::default() };
     match state {
         State::Reserved { lease_ms, deadline, .. } => {
-            (body.lease_ms, body.due_ns) = (Some(*lease_ms), Some(deadline.0.to_string()));
+            body.lease_ms = Some(*lease_ms);
+            body.due_ns = Some(deadline.0.to_string());
         }
         State::Delayed { until } => body.ready_ns = Some(until.0.to_string()),
         State::Completed { at, .. } => body.cluster_time_ns = Some(at.0.to_string()),

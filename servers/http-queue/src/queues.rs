@@ -25,7 +25,8 @@ pub(super) async fn list(
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let wanted: QueuesQuery = request.query.read()?;
-    let (limit, prefix) = (wanted.limit.map_or(0, u64::from), wanted.prefix.unwrap_or_default());
+    let limit = wanted.limit.map_or(0, u64::from);
+    let prefix = wanted.prefix.unwrap_or_default();
     let after = wanted.after.map(Bytes::from);
     let query = Query::Queues {
         after: after.or_else(|| last_before(prefix.as_bytes())),

@@ -87,7 +87,8 @@ impl SystemService for Shop {
 
     fn create_root(&self, password_hash: Bytes) -> BoxFuture<'_, Result<(), ApiError>> {
         Box::pin(async move {
-            let (customer, secret) = (Bytes::from(ROOT), access::random_key());
+            let customer = Bytes::from(ROOT);
+            let secret = access::random_key();
             let data = Command::AddCustomer { customer, password_hash, secret }.to_bytes();
             // The only refusal is that another node was faster.
             let response =

@@ -44,7 +44,8 @@ pub(super) async fn change(
     request: &ApiRequest,
     is_added: bool,
 ) -> Result<response::ApiResponse, ApiError> {
-    let (customer, animal) = (customer(server, request).await?, AnimalId(path_number(request)?));
+    let customer = customer(server, request).await?;
+    let animal = AnimalId(path_number(request)?);
     let command = if is_added {
         Command::AddToBasket { customer, animal }
     } else {
@@ -61,7 +62,8 @@ pub(super) async fn show(
     server: &ShopServer,
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
-    let (name, number) = (customer(server, request).await?, OrderId(path_number(request)?));
+    let name = customer(server, request).await?;
+    let number = OrderId(path_number(request)?);
     let view = server.read().await.map_err(outcome::read_error)?;
     order_response(server, number, &own_order(&view, &name, number)?).await
 }
@@ -72,10 +74,12 @@ pub(super) async fn order(
     request: &ApiRequest,
 ) -> Result<response::ApiResponse, ApiError> {
     let started_at = Instant::now();
-    let (name, order_id) = (customer(server, request).await?, OrderId(path_number(request)?));
+    let name = customer(server, request).await?;
+    let order_id = OrderId(path_number(request)?);
     let view = server.read().await.map_err(outcome::read_error)?;
     let body = bank::order_body(request)?;
-    let (order, expected) = (own_order(&view, &name, order_id)?, expected_basket(&body)?);
+    let order = own_order(&view, &name, order_id)?;
+    let expected = expected_basket(&body)?;
     if !expected.matches(&order) {
         return Err(super::refusal_error(Refusal::BasketChanged(order.amount)));
     }

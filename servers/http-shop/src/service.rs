@@ -60,8 +60,9 @@ impl OutboxDispatcher {
 
     async fn run(self: Arc<Self>) -> Result<(), FatalError> {
         let mut applied = self.node.applied();
-        let (mut changes, mut next, mut send_at) =
-            (OrderChanges::default(), OrderId(0), Instant::now());
+        let mut changes = OrderChanges::default();
+        let mut next = OrderId(0);
+        let mut send_at = Instant::now();
         loop {
             if let Ok(Err(_)) = timeout(RETRY_PAUSE, applied.changed()).await {
                 return Ok(());
@@ -100,7 +101,8 @@ impl OutboxDispatcher {
             *next = OrderId(message.order.0 + 1);
             let is_overdue = message.payment.is_none();
             if (bank.uses_dispatcher || is_overdue) && self.in_flight().insert(message.order) {
-                let (service, view) = (Arc::clone(self), view.clone());
+                let service = Arc::clone(self);
+                let view = view.clone();
                 tokio::spawn(async move {
                     if !service.deliver(&view, &message).await {
                         sleep(RETRY_PAUSE).await;

@@ -22,8 +22,10 @@ pub(super) async fn add(
 ) -> Result<response::ApiResponse, ApiError> {
     access::require_root(server, request).await?;
     let body: NewAnimal = request.parse()?;
-    let (species, name) = (body.species.0.into(), body.name.0.into());
-    let (price, picture) = (body.price.0, body.picture.unwrap_or_default().0.into());
+    let species = body.species.0.into();
+    let name = body.name.0.into();
+    let price = body.price.0;
+    let picture = body.picture.unwrap_or_default().0.into();
     let animal = Animal { species, name, price, picture, ..Animal::default() };
     let caller = access::authenticate(server, request).await?;
     let session = access::session_of_caller(server, request, caller.as_ref(), |_| true).await?;

@@ -32,8 +32,8 @@ impl WaitingCustomers {
 
     /// Wakes the requests for these orders, or all if it is unknown which have changed.
     pub(super) fn wake(&self, changed: Option<&[OrderId]>) {
-        let (by_order, wake) =
-            (self.by_order(), |sender: &watch::Sender<()>| sender.send_replace(()));
+        let by_order = self.by_order();
+        let wake = |sender: &watch::Sender<()>| sender.send_replace(());
         match changed {
             Some(orders) => orders.iter().filter_map(|order| by_order.get(order)).for_each(wake),
             None => by_order.values().for_each(wake),

@@ -48,7 +48,8 @@ pub(super) async fn change(
 
 /// The commands that a request stands for.
 pub(super) fn commands(request: &ApiRequest, action: Action) -> Result<Vec<CommandArgs>, ApiError> {
-    let (key, mut body) = (request.key()?, request.object()?);
+    let key = request.key()?;
+    let mut body = request.object()?;
     if action == Action::RemoveItem && body.is_empty() {
         return Ok(vec![command_args(&[b"del", &key])]);
     }

@@ -36,14 +36,16 @@ pub(super) async fn list(
     caller: Option<AuthenticatedUser>,
 ) -> Result<ApiResponse, ApiError> {
     let query: EntriesQuery = request.query.read()?;
-    let (pattern, kind) = (Bytes::from(query.pattern.unwrap_or_else(|| "*".into())), query.r#type);
+    let pattern = Bytes::from(query.pattern.unwrap_or_else(|| "*".into()));
+    let kind = query.r#type;
     let after = request.query.number("after", u64::MAX)?.unwrap_or(0);
-    let (limit, database) =
-        (query.limit.map_or(PAGE, u64::from).max(1) as usize, database(request)?);
+    let limit = query.limit.map_or(PAGE, u64::from).max(1) as usize;
+    let database = database(request)?;
     let system = &*server.system;
     let consistency = consistency(server, request, caller.as_ref())?;
     let view = read_view(server, request, consistency).await?;
-    let (users, now) = (system.users.clone(), system.service.cluster_time(&view));
+    let users = system.users.clone();
+    let now = system.service.cluster_time(&view);
     let counts_all = (users.as_ref().zip(caller.as_ref()))
         .is_none_or(|(users, caller)| may_count_keys(users, &caller.user));
     let (mut page, databases) = read_blocking(move || {
@@ -84,12 +86,13 @@ pub(super) async fn get(
     let key = request.key()?;
     let query: EntryQuery = request.query.read()?;
     let after = Cursor::parse(query.after.as_deref())?;
-    let (limit, database) =
-        (query.limit.map_or(PAGE, u64::from).max(1) as usize, database(request)?);
+    let limit = query.limit.map_or(PAGE, u64::from).max(1) as usize;
+    let database = database(request)?;
     let consistency = consistency(server, request, caller.as_ref())?;
     let view = read_view(server, request, consistency).await?;
     let now = server.system.service.cluster_time(&view);
-    let (name, start) = (key.clone(), after.clone());
+    let name = key.clone();
+    let start = after.clone();
     let found = read_blocking(move || {
         let (_, revision) = store::key_status(&view, database, &name)?;
         Ok((read_part(&view, (database, &name), &start, limit, now)?, revision))

@@ -26,7 +26,8 @@ pub(super) fn check_forward(server: &StoreServer, request: &ApiRequest) -> Resul
     let message = format!("This node is not the leader. Send the request to {address}.");
     let error = ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "not_leader", message);
     Err(error.with(|body| {
-        (body.current_role, body.leader) = (Some(status.role.name().into()), Some(address));
+        body.current_role = Some(status.role.name().into());
+        body.leader = Some(address);
     }))
 }
 

@@ -38,14 +38,17 @@ impl Cursor {
 
 /// The command that reads up to `count` items.
 pub(super) fn command(listed: &ListedKey, after: &Cursor, count: usize) -> CommandArgs {
-    let (key, from) = (&listed.key[..], after.position());
+    let key = &listed.key[..];
+    let from = after.position();
     let range = |count: u64| {
         let last = from.saturating_add(count - 1).min(i64::MAX.unsigned_abs());
         [from.min(i64::MAX.unsigned_abs()), last].map(|position| position.to_string())
     };
     let [first, last] = range(if listed.kind == "string" { STRING_BYTES } else { count as u64 });
-    let (first, last) = (first.as_bytes(), last.as_bytes());
-    let (cursor, number) = (from.to_string(), count.to_string());
+    let first = first.as_bytes();
+    let last = last.as_bytes();
+    let cursor = from.to_string();
+    let number = count.to_string();
     let scan = |name| command_args(&[name, key, cursor.as_bytes(), b"count", number.as_bytes()]);
     match listed.kind {
         "string" => command_args(&[b"getrange", key, first, last]),

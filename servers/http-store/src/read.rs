@@ -53,7 +53,8 @@ pub(super) async fn get(
         RespItem::Error(text) => return Err(refusal_error(text)),
         _ => return Err(missing_key(&request.path_parameter)),
     };
-    let (revision, last) = (next_integer(&mut rest), next_integer(&mut rest));
+    let revision = next_integer(&mut rest);
+    let last = next_integer(&mut rest);
     let is_chosen =
         request.query.get("consistency").is_some() || consistency != ReadConsistency::Strong;
     let body = StoredValue {

@@ -32,7 +32,8 @@ pub(super) async fn put(
     request: &ApiRequest,
     caller: Option<AuthenticatedUser>,
 ) -> Result<ApiResponse, ApiError> {
-    let (key, value) = (request.path_parameter.as_str(), request.body.trim_ascii());
+    let key = request.path_parameter.as_str();
+    let value = request.body.trim_ascii();
     let json: RawJson = serde_json::from_slice(value).map_err(|error| {
         ApiError::bad_request("bad_json", format!("The body is not valid JSON: {error}."))
     })?;

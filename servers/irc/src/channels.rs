@@ -137,7 +137,8 @@ impl Client {
     }
 
     fn part_channel(&mut self, room: &Bytes, reason: &str) {
-        let (source, target) = (source(&self.chat.user), self.target(room));
+        let source = source(&self.chat.user);
+        let target = self.target(room);
         let reason = short_text(reason);
         self.connection.put_line(&format!("{source} PART {target}{}", trailing(reason)));
         self.chat.give_reason(Some(room), reason);
@@ -155,9 +156,11 @@ impl Client {
     async fn load_members(&mut self, room: &Bytes) -> Result<(), ApiError> {
         let user = self.chat.user.clone();
         let people = self.read_members(room).await?;
-        let (operators, voices) = (self.read_operators(room).await?, self.read_voices(room).await?);
+        let operators = self.read_operators(room).await?;
+        let voices = self.read_voices(room).await?;
         if let Some(channel) = self.channels.get_mut(room) {
-            (channel.people, channel.voices) = (people, voices);
+            channel.people = people;
+            channel.voices = voices;
             if !channel.people.has(&user) {
                 channel.people.insert(&user, self.chat.subscription.status);
             }
@@ -240,7 +243,8 @@ impl Client {
     }
 
     fn reply_topic(&mut self, details: &RoomDetails) {
-        let (target, by) = (self.target(&details.room), text(&details.topic_by));
+        let target = self.target(&details.room);
+        let by = text(&details.topic_by);
         self.reply("332", &[&target, &text(&details.topic)]);
         self.reply("333", &[&target, &by, &(details.topic_ms / 1000).to_string()]);
     }
@@ -279,7 +283,8 @@ impl Client {
             if !self.require_membership(&room).await? {
                 continue;
             }
-            let (target, reason) = (Bytes::copy_from_slice(nick.as_bytes()), reason.clone().into());
+            let target = Bytes::copy_from_slice(nick.as_bytes());
+            let reason = reason.clone().into();
             match self.chat.change_room(&room, RoomChange::Kick { target, reason }).await {
                 Err(error) if error.code() == "not_found" => {
                     let nick = middle_parameter(nick);
@@ -310,7 +315,8 @@ impl Client {
         if !self.require_membership(&room).await? {
             return Ok(());
         }
-        let (target, user) = (self.target(&room), Bytes::copy_from_slice(nick.as_bytes()));
+        let target = self.target(&room);
+        let user = Bytes::copy_from_slice(nick.as_bytes());
         let Some((_, status)) = self.find_user(nick).await? else {
             self.reply("401", &[&middle_parameter(nick), "No such nick"]);
             return Ok(());

@@ -135,8 +135,8 @@ impl Client {
 
     async fn run(&mut self, mut stop: watch::Receiver<bool>) -> ServeResult {
         let connected_at = Instant::now();
-        let (mut last_received_at, mut isolated) =
-            (connected_at, self.chat.service.watch_isolation());
+        let mut last_received_at = connected_at;
+        let mut isolated = self.chat.service.watch_isolation();
         let mut ticks = interval(CHECK_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
@@ -334,8 +334,8 @@ impl Client {
                 Ok(())
             }
             "TIME" => {
-                let (server, now) =
-                    (self.server_name.clone(), crate::server_time::format(host_io::wall_ms()));
+                let server = self.server_name.clone();
+                let now = crate::server_time::format(host_io::wall_ms());
                 self.reply("391", &[&server, &now]);
                 Ok(())
             }
@@ -345,8 +345,8 @@ impl Client {
 
     /// `HELP` and `INFO`: where the documentation is, and what the server can do.
     fn reply_about(&mut self, message: &Message) {
-        let (commands, subject) =
-            (COMMANDS.join(" "), middle_parameter(message.param(0).unwrap_or("*")));
+        let commands = COMMANDS.join(" ");
+        let subject = middle_parameter(message.param(0).unwrap_or("*"));
         if message.command == "INFO" {
             self.reply(
                 "371",

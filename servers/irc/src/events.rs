@@ -143,7 +143,8 @@ impl Client {
     /// Sends the next messages of a room until none is missing. Returns true if one of them says that the client was
     /// kicked.
     pub(crate) async fn send_history(&mut self, room: &Bytes) -> Result<bool, ApiError> {
-        let (mut batch, mut was_kicked) = (None, false);
+        let mut batch = None;
+        let mut was_kicked = false;
         let target = self.displayed_target(room).await;
         loop {
             let page = self.chat.read_next(room).await?;
@@ -329,7 +330,8 @@ impl Client {
         if !self.channels.contains_key(room) {
             return Ok(());
         }
-        let (target, server_name) = (self.target(room), self.server_name.clone());
+        let target = self.target(room);
+        let server_name = self.server_name.clone();
         let details = match self.chat.local_room_details(room).await {
             Ok(details) => details,
             Err(error) if matches!(error.code(), "banned" | "private" | "key") => {

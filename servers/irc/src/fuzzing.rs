@@ -24,7 +24,9 @@ fn format_message(message: &Message) -> String {
 fn check_param(param: &str) {
     let time = param.strip_prefix("timestamp=").and_then(server_time::parse);
     // A leap second at the end of the year 9999 would be in a year of five digits.
-    if let Some(ms) = time.filter(|_| !param.contains("9999")) {
+    if let Some(ms) = time
+        && !param.contains("9999")
+    {
         assert_eq!(server_time::parse(&server_time::format(ms)), Some(ms), "a time is kept");
     }
     let mask = param.as_bytes();

@@ -20,7 +20,8 @@ type HistoryError = (&'static str, &'static str);
 impl Client {
     pub(crate) async fn chat_history(&mut self, message: &Message) -> Result<(), ApiError> {
         let subcommand = message.param(0).unwrap_or_default().to_ascii_uppercase();
-        let (target, params) = (message.param(1).unwrap_or_default(), message.params.as_slice());
+        let target = message.param(1).unwrap_or_default();
+        let params = message.params.as_slice();
         if subcommand == "TARGETS" {
             return self.send_targets(message).await;
         }
@@ -137,16 +138,15 @@ impl Client {
         else {
             return Ok(None);
         };
-        let (first, next) = (
-            self.first_message_since(room, time_ms).await?,
-            self.first_message_since(room, time_ms + 1).await?,
-        );
+        let first = self.first_message_since(room, time_ms).await?;
+        let next = self.first_message_since(room, time_ms + 1).await?;
         Ok(Some((first, next - 1)))
     }
 
     /// The number of the first message at or after a time.
     async fn first_message_since(&self, room: &Bytes, time_ms: u64) -> Result<u64, ApiError> {
-        let (room, user) = (room.clone(), self.chat.user.clone());
+        let room = room.clone();
+        let user = self.chat.user.clone();
         match self.chat.service.query_local(&Query::MessageAtTime { room, user, time_ms }).await? {
             Response::Number(number) => Ok(number),
             _ => Ok(1),

@@ -67,7 +67,8 @@ impl LineStream {
     /// A connection without WebSocket. Each line must arrive within `timeout`.
     pub(crate) fn plain(stream: Stream, timeout: Duration) -> Self {
         let stream = WriteTimeout::new(stream, timeout);
-        let (received, unsent) = (BytesMut::new(), Vec::new());
+        let received = BytesMut::new();
+        let unsent = Vec::new();
         Self::Plain { stream, received, is_skipping: false, unsent, timeout, line_started_at: None }
     }
 

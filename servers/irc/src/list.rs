@@ -19,7 +19,8 @@ impl<'a> ListFilter<'a> {
         let number_after = |condition: &str, sign| {
             condition.strip_prefix(sign).and_then(|number| number.parse::<u32>().ok())
         };
-        let (mut has_names, mut is_named) = (false, false);
+        let mut has_names = false;
+        let mut is_named = false;
         for condition in &self.0 {
             if let Some(number) = number_after(condition, '>') {
                 if users <= number {
@@ -45,7 +46,8 @@ impl<'a> ListFilter<'a> {
 impl Client {
     pub(crate) async fn reply_list(&mut self, conditions: &str) -> Result<(), ApiError> {
         let filter = ListFilter::parse(conditions);
-        let (user, mut after) = (self.chat.user.clone(), Bytes::new());
+        let user = self.chat.user.clone();
+        let mut after = Bytes::new();
         self.reply("321", &["Channel", "Users  Name"]);
         loop {
             let query = Query::Rooms { user: user.clone(), after, limit: 0 };

@@ -73,7 +73,8 @@ impl Client {
         };
         // If the channel does not exist, the client gets that error and no other.
         self.chat.room_details(room).await?;
-        let (mut modes, mut params) = (Vec::new(), message.params.iter().skip(2));
+        let mut modes = Vec::new();
+        let mut params = message.params.iter().skip(2);
         for (letter, is_set) in signed_modes(letters) {
             if let Some((_, flag)) = FLAGS.iter().find(|flag| flag.0 == letter) {
                 modes.push(Mode::Flag(*flag, is_set != (*flag == Flag::OpenToOutside)));
@@ -111,7 +112,8 @@ impl Client {
         (letter, is_set): (char, bool),
         param: &str,
     ) -> Result<Option<Mode>, ApiError> {
-        let (target, bytes) = (self.target(room), Bytes::copy_from_slice(param.as_bytes()));
+        let target = self.target(room);
+        let bytes = Bytes::copy_from_slice(param.as_bytes());
         let invalid = |reason| Err::<Option<Mode>, _>(("696", letter.to_string(), reason));
         let mode = match letter {
             'k' if param.is_empty() || param.len() > 32 || param.contains([' ', ',', ':']) => {
@@ -178,7 +180,9 @@ impl Client {
             None => (mask, "*@*"),
         };
         let (user, host) = rest.split_once('@').unwrap_or((rest, "*"));
-        let (nick, user, host) = (or_star(nick), or_star(user), or_star(host));
+        let nick = or_star(nick);
+        let user = or_star(user);
+        let host = or_star(host);
         let mask = Bytes::from(format!("{nick}!{user}@{host}"));
         if let Some(range) = addresses_of_mask(&mask) {
             return Ok(format!("*!*@{range}").into());

@@ -144,8 +144,8 @@ impl Client {
         message: &UnstoredMessage,
     ) {
         let is_own = user.eq_ignore_ascii_case(&self.chat.user);
-        let (has_tags, has_echo) =
-            (self.capabilities.has("message-tags"), self.capabilities.has("echo-message"));
+        let has_tags = self.capabilities.has("message-tags");
+        let has_echo = self.capabilities.has("echo-message");
         if is_own && !has_echo || message.command == UnstoredCommand::Tags && !has_tags {
             return;
         }

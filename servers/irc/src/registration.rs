@@ -189,7 +189,8 @@ impl Client {
     }
 
     async fn send_welcome(&mut self) -> Result<(), ApiError> {
-        let (nick, server) = (self.nick(), self.server_name.clone());
+        let nick = self.nick();
+        let server = self.server_name.clone();
         let version = format!("archipel-{}", env!("CARGO_PKG_VERSION"));
         self.reply("001", &[&format!("Welcome, {nick}")]);
         self.reply("002", &[&format!("Your host is {server}, running version {version}")]);
@@ -291,7 +292,8 @@ impl Client {
             && self.chat.subscription.has_password()
         {
             self.registration.is_authenticated = true;
-            let (mask, name) = (source(name.as_bytes()), middle_parameter(name));
+            let mask = source(name.as_bytes());
+            let name = middle_parameter(name);
             self.reply("900", &[&mask[1..], &name, &format!("You are now logged in as {name}")]);
             self.reply("903", &["SASL authentication successful"]);
             return Ok(());

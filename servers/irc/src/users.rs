@@ -120,7 +120,8 @@ impl Client {
             let profile = profile.unwrap_or_default();
             let (user_name, real_name) = names_of(&profile, &user);
             let prefix = prefix((operators.has(&user), voices.has(&user)), has_all);
-            let (user, flags) = (text(&user), format!("{}{prefix}", away_flag(status)));
+            let user = text(&user);
+            let flags = format!("{}{prefix}", away_flag(status));
             let host = shown_host(&user);
             let hops_and_name = format!("0 {real_name}");
             self.reply(
@@ -214,7 +215,8 @@ impl Client {
         let nodes = self.chat.server.node.status().membership.members.len();
         let (local_users, [local_max, users_max]) = self.chat.service.count_users(users);
         // The cluster does not know yet of those who have just connected.
-        let (users, users_max) = (users.max(local_users), users_max.max(local_users));
+        let users = users.max(local_users);
+        let users_max = users_max.max(local_users);
         self.reply(
             "251",
             &[&format!("There are {users} users and 0 invisible on {nodes} servers")],
@@ -251,8 +253,8 @@ impl Client {
             return Ok(());
         }
         let entries = users.map(|(user, status)| {
-            let (user, sign) =
-                (text(user), if *status == PresenceStatus::Away { '-' } else { '+' });
+            let user = text(user);
+            let sign = if *status == PresenceStatus::Away { '-' } else { '+' };
             format!("{user}={sign}{user}@{}", shown_host(&user))
         });
         let entries: Vec<String> = entries.take(5).collect();

@@ -113,8 +113,8 @@ impl Client {
                 self.pipeline.add_command((database, is_muted), spec, args);
             }
             Admission::Later(spec) => {
-                let (is_muted, content) =
-                    (self.mutes_next_reply(), Content::ServerCommand(spec, args));
+                let is_muted = self.mutes_next_reply();
+                let content = Content::ServerCommand(spec, args);
                 self.pipeline.add_part(Part { database, is_muted, content }, bytes);
             }
             Admission::AtOnce(spec) => {

@@ -53,7 +53,8 @@ fn next_reply<'r>(rest: &mut &'r [u8]) -> &'r [u8] {
 
 /// Replaces the replies that only confirm a write by an error with this text.
 pub(super) fn replace_confirmations(batch: &Batch, replies: &[u8], text: &str) -> Bytes {
-    let (mut rest, mut replaced) = (replies, Reply::new(batch.version));
+    let mut rest = replies;
+    let mut replaced = Reply::new(batch.version);
     if batch.is_transaction {
         let is_confirmation = |reply: &[u8]| matches!(reply[0], b'+' | b':');
         if returns_data(batch)
@@ -115,8 +116,8 @@ impl Client {
 
     /// Waits until `wanted` disks have all writes of this client. Returns how many have them and how many there are.
     pub(super) async fn wait_for_disks(&self, wanted: usize, timeout: Duration) -> (usize, usize) {
-        let (service, limit) =
-            (&self.server.service, self.server.node_server.limits.request_timeout);
+        let service = &self.server.service;
+        let limit = self.server.node_server.limits.request_timeout;
         // A busy node refuses views for a moment, which must not cost the client its reply.
         let view = service.node.timeout(limit, service.node.wait_for_local_view()).await;
         let last = view.flatten().map_or(u64::MAX, |view| view.meta().applied.index.0);

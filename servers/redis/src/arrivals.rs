@@ -103,7 +103,8 @@ impl ArrivalWaker {
         self: &Arc<Self>,
         mut read: impl Future<Output = T> + Unpin,
     ) -> (T, Option<Arrival>) {
-        let (_end, waker) = (EndOfRead(self), Waker::from(Arc::clone(self)));
+        let _end = EndOfRead(self);
+        let waker = Waker::from(Arc::clone(self));
         poll_fn(|task| {
             let waiting = Reading::Waiting(task.waker().clone());
             let arrival = match std::mem::replace(&mut *self.state(), waiting) {
@@ -129,7 +130,8 @@ impl Wake for ArrivalWaker {
     fn wake(self: Arc<Self>) {
         let mut state = self.state();
         let Reading::Waiting(task) = &*state else { return };
-        let (task, mut order) = (task.clone(), self.arrivals.order());
+        let task = task.clone();
+        let mut order = self.arrivals.order();
         order.last_number += 1;
         let number = order.last_number;
         order.unread.insert(number);
@@ -154,8 +156,8 @@ mod tests {
 
     #[test]
     fn requests_are_numbered_when_their_tasks_are_woken_and_later_ones_wait_for_them() {
-        let (arrivals, task) =
-            (Arc::<Arrivals>::default(), &mut Context::from_waker(Waker::noop()));
+        let arrivals = Arc::<Arrivals>::default();
+        let task = &mut Context::from_waker(Waker::noop());
         let wakers = [(); 3].map(|()| ArrivalWaker::new(Arc::clone(&arrivals)));
         let (senders, mut reads): (Vec<_>, Vec<_>) = (wakers.iter())
             .map(|waker| {

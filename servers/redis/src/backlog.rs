@@ -57,7 +57,8 @@ impl Stall {
         }
         // The system counts from when the client's buffer was full, which may be one timeout before the start.
         socket.set_idle_timeouts(self.started_at.elapsed() + 2 * self.client_timeout);
-        (self.received_bytes, self.is_extended) = (0, true);
+        self.received_bytes = 0;
+        self.is_extended = true;
         true
     }
 
@@ -115,7 +116,8 @@ impl Client {
         let limits = &self.server.node_server.limits;
         let bytes_max =
             limits.response_bytes_max.map_or(BACKLOG_BYTES_MAX, |bytes| bytes.max(64 << 20));
-        let (mut sent, mut reads_ahead) = (0, !self.must_authenticate());
+        let mut sent = 0;
+        let mut reads_ahead = !self.must_authenticate();
         let mut stall = Stall::begin(limits.client_timeout);
         loop {
             let memory = &mut self.usage.requests;

@@ -149,7 +149,8 @@ impl Client {
 
     /// Waits for an item that only this client gets.
     async fn pop(&mut self, mut call: BlockingCall<'_>) -> io::Result<Option<Interruption>> {
-        let (commands, started) = ([CommandArgs(call.args.clone())], Instant::now());
+        let commands = [CommandArgs(call.args.clone())];
+        let started = Instant::now();
         self.track_reads(&commands);
         self.control.take_unblock();
         let (pop, arrival) = match self.arrived_pop.take() {
@@ -203,7 +204,8 @@ impl Client {
         mut call: BlockingCall<'_>,
     ) -> io::Result<Option<Interruption>> {
         self.resolve_last_ids(&mut call.args).await?;
-        let (service, keys) = (Arc::clone(&self.server.service), call.spec.source_keys(&call.args));
+        let service = Arc::clone(&self.server.service);
+        let keys = call.spec.source_keys(&call.args);
         loop {
             let seen =
                 service.key_revisions(self.database, &keys).await.map_err(unknown_outcome)?;

@@ -256,7 +256,8 @@ impl Client {
         socket: &Socket,
         stop: &mut watch::Receiver<bool>,
     ) -> io::Result<()> {
-        let (waker, mut arrival) = (ArrivalWaker::new(Arc::clone(&self.server.arrivals)), None);
+        let waker = ArrivalWaker::new(Arc::clone(&self.server.arrivals));
+        let mut arrival = None;
         loop {
             let mut next_step = self.handle_requests(arrival.take(), decoder, socket, stop).await?;
             if next_step == NextStep::Continue {
@@ -435,7 +436,8 @@ impl Client {
             self.enqueue_at_once(spec, &args, arrival.take());
             let request = (spec, args, &mut time_slice);
             let next_step = self.dispatch(request, decoder, socket, stop).await?;
-            (self.has_open_request, self.arrived_pop) = (false, None);
+            self.has_open_request = false;
+            self.arrived_pop = None;
             if next_step == NextStep::Close || self.is_closing {
                 return Ok(NextStep::Close);
             }
@@ -457,7 +459,10 @@ impl Client {
             }
         }
         let is_over_rate = self.is_over_rate(spec).await;
-        if let Some(spec) = spec.filter(|_| self.arrived_pop.is_some() && !is_over_rate) {
+        if let Some(spec) = spec
+            && self.arrived_pop.is_some()
+            && !is_over_rate
+        {
             let next_step = self.handle_pop(spec, args, decoder, socket, stop).await?;
             if !event_loop::is_current() {
                 time_slice.yield_if_used().await;
@@ -481,7 +486,8 @@ impl Client {
             self.refuse_over_rate();
         } else if let Some(admission) = admission {
             self.admit(admission, args, bytes);
-            (self.key_requests, self.has_open_request) = (self.key_requests + 1, false);
+            self.key_requests += 1;
+            self.has_open_request = false;
             if self.pipeline.is_closed {
                 self.drain_pipeline(decoder, socket).await?;
             }
@@ -616,7 +622,8 @@ impl Client {
         if blocks {
             self.send(decoder, socket).await?;
         }
-        let (begin, started) = (self.reply.bytes.len(), Instant::now());
+        let begin = self.reply.bytes.len();
+        let started = Instant::now();
         let logged = Self::logged_args(spec, &args);
         let then = match spec {
             Some(spec) if blocks => self.run_blocking(spec, args, decoder, socket, stop).await?,
@@ -673,7 +680,8 @@ fn is_short(args: &[Bytes]) -> bool {
 async fn linger(socket: &Socket) -> io::Result<()> {
     socket.shutdown().await?;
     let drain = async {
-        let (mut buffer, mut total) = (BytesMut::with_capacity(READ_BYTES), 0);
+        let mut buffer = BytesMut::with_capacity(READ_BYTES);
+        let mut total = 0;
         while total < LINGER_BYTES_MAX
             && let Ok(count @ 1..) = socket.read(&mut buffer).await
         {

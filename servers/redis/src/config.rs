@@ -208,8 +208,8 @@ async fn evict_excess(service: Arc<StoreService>) {
 
 /// Parses a setting; nothing if it already has this value.
 fn setting(name: &[u8], value: &[u8]) -> Result<Option<Change>, String> {
-    let (name, value) =
-        (String::from_utf8_lossy(name).to_lowercase(), String::from_utf8_lossy(value));
+    let name = String::from_utf8_lossy(name).to_lowercase();
+    let value = String::from_utf8_lossy(value);
     let failure = |why: &str| {
         format!("ERR CONFIG SET failed (possibly related to argument '{name}') - {why}")
     };

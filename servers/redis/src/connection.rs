@@ -149,7 +149,8 @@ impl Client {
             self.server.stats.record_rejection(spec);
         }
         if spec.is_some_and(|spec| spec.name == "exec") {
-            (self.transaction, self.watched) = (None, Vec::new());
+            self.transaction = None;
+            self.watched = Vec::new();
             let text = text.strip_prefix(b"ERR ").unwrap_or(text);
             return self.reply.error(&[ABORTED, text].concat());
         }
@@ -226,9 +227,11 @@ impl Client {
         self.leave_channels();
         self.end_tracking();
         self.server.supervision.remove_monitor(self.number);
-        (self.is_monitor, self.last_seen) = (false, Index(0));
-        (self.database, self.reply.version, self.reply_mode) =
-            (0, ProtocolVersion::Resp2, ReplyMode::On);
+        self.is_monitor = false;
+        self.last_seen = Index(0);
+        self.database = 0;
+        self.reply.version = ProtocolVersion::Resp2;
+        self.reply_mode = ReplyMode::On;
         self.user = self.initial_user();
         self.level = self.default_level();
         let user = self.user.clone().unwrap_or_default();

@@ -87,7 +87,8 @@ impl Decoder {
         bytes.advance(last.start);
         args.push(bytes);
         self.decoded_bytes += self.position;
-        (self.position, self.started_at) = (0, None);
+        self.position = 0;
+        self.started_at = None;
         self.release_memory();
         Ok(Some(args))
     }
@@ -210,7 +211,8 @@ impl Decoder {
             return if is_long { Err("too big inline request".to_owned()) } else { Ok(None) };
         };
         let line = self.received.split_to(end + 1).freeze();
-        (self.position, self.started_at) = (0, None);
+        self.position = 0;
+        self.started_at = None;
         let line = line.strip_suffix(b"\r\n").or_else(|| line.strip_suffix(b"\n")).unwrap_or(&line);
         split_inline(line).map(Some).ok_or_else(|| "unbalanced quotes in request".to_owned())
     }
@@ -218,7 +220,8 @@ impl Decoder {
 
 /// Splits an inline command into arguments, with the quotes and escapes of Redis.
 fn split_inline(line: &[u8]) -> Option<Vec<Bytes>> {
-    let (mut args, mut rest) = (Vec::new(), line);
+    let mut args = Vec::new();
+    let mut rest = line;
     loop {
         rest = rest.trim_ascii_start();
         if rest.is_empty() {
@@ -286,7 +289,8 @@ mod tests {
 
     /// The requests that are decoded from `bytes` if these arrive in pieces of the given length.
     fn read(bytes: &[u8], piece: usize) -> Result<Vec<Vec<String>>, String> {
-        let (mut decoder, mut requests) = (Decoder::default(), Vec::new());
+        let mut decoder = Decoder::default();
+        let mut requests = Vec::new();
         for piece in bytes.chunks(piece) {
             decoder.received.extend_from_slice(piece);
             while let Some(args) = decoder.next(false)? {
@@ -331,7 +335,8 @@ mod tests {
 
     #[test]
     fn the_deadline_of_a_request_counts_from_its_first_byte() {
-        let (mut decoder, timeout) = (Decoder::default(), Duration::from_secs(30));
+        let mut decoder = Decoder::default();
+        let timeout = Duration::from_secs(30);
         assert_eq!(decoder.deadline(timeout), None);
         decoder.received.extend_from_slice(b"PING\nPI");
         decoder.next(false).unwrap().unwrap();

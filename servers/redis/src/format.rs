@@ -43,7 +43,8 @@ impl Client {
         if self.reply.bytes.trim_ascii_end().ends_with(NO_MAJORITY.as_bytes()) {
             return;
         }
-        let (node_server, has_disconnected) = (&self.server.node_server, &self.has_disconnected);
+        let node_server = &self.server.node_server;
+        let has_disconnected = &self.has_disconnected;
         let learning = async {
             while node_server.learn_format().await.is_err() {
                 sleep(POLL_INTERVAL).await;

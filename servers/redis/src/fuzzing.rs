@@ -11,7 +11,8 @@ pub fn requests(
     chunk_bytes: usize,
     is_unauthenticated: bool,
 ) -> (Vec<Vec<Bytes>>, Option<String>) {
-    let (mut decoder, mut requests) = (Decoder::default(), Vec::new());
+    let mut decoder = Decoder::default();
+    let mut requests = Vec::new();
     for chunk in data.chunks(chunk_bytes) {
         decoder.received.extend_from_slice(chunk);
         loop {

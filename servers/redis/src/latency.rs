@@ -82,7 +82,8 @@ impl LatencyEvent {
     /// The samples as bars, with how long ago they were below.
     fn graph(&self, name: &str, now_s: u64) -> String {
         let values = || self.samples.iter().map(|sample| sample.took_ms);
-        let (low, high) = (values().min().unwrap_or(0), values().max().unwrap_or(0));
+        let low = values().min().unwrap_or(0);
+        let high = values().max().unwrap_or(0);
         let mut graph = format!(
             "{name} - high {high} ms, low {low} ms (all time high {} ms)\n{}\n",
             self.longest_ms,
@@ -196,7 +197,8 @@ impl Client {
         };
         for (name, LatencyEvent { longest_ms, samples }) in events {
             let sum: u64 = samples.iter().map(|sample| sample.took_ms).sum();
-            let (count, average) = (samples.len(), sum / samples.len().max(1) as u64);
+            let count = samples.len();
+            let average = sum / samples.len().max(1) as u64;
             let _ = writeln!(
                 text,
                 "{name}: slow in {count} different seconds, for {average} ms on average and {longest_ms} ms at most."

@@ -34,7 +34,8 @@ impl Client {
         };
         match (ReadConsistency::of(&text), WriteConcern::of(&text), seen) {
             (Some(read), _, Some(seen)) if read == ReadConsistency::Session || rest.is_empty() => {
-                (self.level.read, self.last_seen) = (read, seen);
+                self.level.read = read;
+                self.last_seen = seen;
                 self.reply.ok();
             }
             (_, Some(WriteConcern::Leader), _) => {

@@ -193,7 +193,8 @@ impl Server {
         let peer = stream.peer_addr().ok();
         let address_text =
             |address: Option<SocketAddr>| address.map(|it| it.to_string()).unwrap_or_default();
-        let (address, local) = (address_text(peer), address_text(stream.local_addr().ok()));
+        let address = address_text(peer);
+        let local = address_text(stream.local_addr().ok());
         let Some((stream, client_info)) = self.accept(stream).await else {
             return;
         };

@@ -96,8 +96,10 @@ impl Server {
     /// Announces this node's address, tells clients when the master has changed or this node is cut off, and takes
     /// samples for the statistics.
     pub(super) async fn observe(self: Arc<Self>, port: u16, mut stop: watch::Receiver<bool>) {
-        let (mut announced, mut master) = (None, None);
-        let (mut known_leader, mut checked_at) = (None, None::<Instant>);
+        let mut announced = None;
+        let mut master = None;
+        let mut known_leader = None;
+        let mut checked_at = None::<Instant>;
         loop {
             tokio::select! {
                 () = sleep(SAMPLE_INTERVAL) => {}
@@ -127,7 +129,8 @@ impl Server {
                 checked_at = Some(Instant::now());
                 continue;
             };
-            (known_leader, checked_at) = (Some(leader), None);
+            known_leader = Some(leader);
+            checked_at = None;
             let previous = master.replace(address.clone());
             if let Some(previous) = previous.filter(|previous| *previous != address) {
                 self.announce_master(&previous, &address);
@@ -140,7 +143,8 @@ impl Server {
         else {
             return;
         };
-        let (previous, new) = (previous.seen_from(None), new.seen_from(None));
+        let previous = previous.seen_from(None);
+        let new = new.seen_from(None);
         for name in self.master_names.all() {
             let text =
                 format!("{name} {} {} {} {}", previous.host, previous.port, new.host, new.port);

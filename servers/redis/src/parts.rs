@@ -168,9 +168,12 @@ impl Pipeline {
 
     /// Puts parts back that the store has refused together, with a part for each command.
     pub(super) fn split(&mut self, refused: VecDeque<Part>) {
-        (self.is_split, self.is_long_running, self.has_writes) = (true, true, false);
+        self.is_split = true;
+        self.is_long_running = true;
+        self.has_writes = false;
         for part in refused {
-            let (database, is_muted) = (part.database, part.is_muted);
+            let database = part.database;
+            let is_muted = part.is_muted;
             let Content::Commands(Commands { calls, indexes }) = part.content else {
                 self.parts.push_back(part);
                 continue;

@@ -159,7 +159,8 @@ impl Client {
                 self.reply.error(NO_MEMORY_FOR_REPLY);
             }
             Content::ServerCommand(spec, args) => {
-                let (logged, started) = (Self::logged_args(Some(spec), &args), Instant::now());
+                let logged = Self::logged_args(Some(spec), &args);
+                let started = Instant::now();
                 self.run_server_command((spec, args), part.database).await?;
                 self.record_server_command((Some(spec), logged), started.elapsed(), begin);
             }
@@ -207,7 +208,8 @@ impl Client {
         Commands { mut calls, mut indexes }: Commands,
     ) -> io::Result<Option<Commands>> {
         let is_long_running = self.pipeline.is_long_running;
-        let (begin, mut started) = (self.reply.bytes.len(), Instant::now());
+        let begin = self.reply.bytes.len();
+        let mut started = Instant::now();
         let deadline = started + self.server.node_server.limits.request_timeout;
         let mut is_on_loop = event_loop::is_current();
         let (result, elapsed) = loop {
@@ -279,7 +281,8 @@ impl Client {
         // Other clients share this thread, so reads that turn out to be long are repeated on another one.
         let work_max = if is_long_running { TRIAL_WORK_MAX } else { TURN_WORK_MAX };
         let budget = event_loop::budget().unwrap_or_else(|| Budget::new(work_max));
-        let (short_view, mut short) = (view.with_budget(&budget), ReadResult::default());
+        let short_view = view.with_budget(&budget);
+        let mut short = ReadResult::default();
         for group in calls.chunks(count) {
             let begin = reply.bytes.len();
             let result = read_now(&short_view, database, group, now, (&mut reply, room));

@@ -34,7 +34,9 @@ impl Client {
         for (database, CommandArgs(args)) in &trace.calls {
             self.show_script_command(*database, args);
         }
-        if let Some(tracker) = self.tracker().filter(|_| is_tracked) {
+        if let Some(tracker) = self.tracker()
+            && is_tracked
+        {
             let keys_with = |flag| {
                 let calls =
                     trace.calls.iter().filter(move |(_, CommandArgs(args))| has_flag(args, flag));

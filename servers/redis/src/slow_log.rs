@@ -71,7 +71,9 @@ impl SlowLog {
     fn add(&self, args: &[Bytes], took: Duration, client: (String, String)) {
         let took_us = i64::try_from(took.as_micros()).unwrap_or(i64::MAX);
         let mut state = self.state();
-        let (id, at_s, args) = (state.next_id, host_io::wall_ms() / 1000, shorten(args));
+        let id = state.next_id;
+        let at_s = host_io::wall_ms() / 1000;
+        let args = shorten(args);
         state.next_id += 1;
         state.entries.push_front(SlowCommand { id, at_s, took_us, args, client });
         drop(state);

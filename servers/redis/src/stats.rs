@@ -104,7 +104,8 @@ impl Stats {
         let ns = u64::try_from(took.as_nanos()).unwrap_or(u64::MAX) / count;
         let bucket = (u64::BITS - (ns / 1000).leading_zeros()) as usize;
         for equal in commands.chunk_by(u16::eq) {
-            let (stats, calls) = (&self.commands[usize::from(equal[0])], equal.len() as u64);
+            let stats = &self.commands[usize::from(equal[0])];
+            let calls = equal.len() as u64;
             stats.calls.fetch_add(calls, Ordering::Relaxed);
             stats.ns.fetch_add(ns * calls, Ordering::Relaxed);
             stats.histogram[bucket.min(BUCKETS - 1)].fetch_add(calls, Ordering::Relaxed);
@@ -252,7 +253,9 @@ mod tests {
         let index =
             |name: &str| u16::try_from(index_of(lookup_command(name.as_bytes()).unwrap())).unwrap();
         assert!(COMMAND_TABLE.iter().enumerate().all(|(index, spec)| index_of(spec) == index));
-        let (stats, get, set) = (Stats::default(), index("get"), index("set"));
+        let stats = Stats::default();
+        let get = index("get");
+        let set = index("set");
         let replies = b"*1\r\n$2\r\n-a\r\n-WRONGTYPE no\r\n+OK\r\n";
         stats.record(&[get, get, set], Duration::from_micros(30), replies);
         stats.record(&[set], Duration::from_micros(100), b"-OOM full\r\n");

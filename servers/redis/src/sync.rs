@@ -80,7 +80,8 @@ impl Client {
             Ok(view) => view,
             Err(error) => return self.reply_error(&error, 1).map(|()| NextStep::Continue),
         };
-        let ((sender, mut chunks), options) = (mpsc::channel(1), self.sync.export);
+        let (sender, mut chunks) = mpsc::channel(1);
+        let options = self.sync.export;
         let counted = self.server.node_server.backups_in_progress.begin();
         let exporting = spawn_blocking(move || {
             let result = export(&view, options, &mut |chunk| {

@@ -167,7 +167,8 @@ impl Client {
         begin: usize,
     ) -> io::Result<()> {
         let of_store = self.reply.bytes.split_off(begin);
-        let (mut rest, mut copied) = (&of_store[..], 0);
+        let mut rest = &of_store[..];
+        let mut copied = 0;
         RespItem::next(&mut rest);
         self.reply.list(transaction.len() as u64);
         for (position, spec, args) in transaction.server_commands {

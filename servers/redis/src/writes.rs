@@ -35,7 +35,9 @@ impl Client {
     /// Executes parts of the pipeline in one entry, and writes their replies. If that is too much for the store, they
     /// return to the pipeline.
     pub(super) async fn write_parts(&mut self, parts: &mut VecDeque<Part>) -> io::Result<()> {
-        let (mut batches, mut are_tracked, started) = (Vec::new(), None, Instant::now());
+        let mut batches = Vec::new();
+        let mut are_tracked = None;
+        let started = Instant::now();
         for part in &mut *parts {
             let Some(mut batch) = self.take_batch(part) else { continue };
             // With `CLIENT CACHING` there is only one batch.
@@ -112,10 +114,12 @@ impl Client {
     ) -> io::Result<()> {
         let count = |batch: &Batch| u32::try_from(batch.commands.len()).unwrap_or(u32::MAX);
         let took_each = took / batches.iter().map(count).sum::<u32>().max(1);
-        let (mut batches, mut time_slice) = (batches.iter().enumerate(), TimeSlice::default());
+        let mut batches = batches.iter().enumerate();
+        let mut time_slice = TimeSlice::default();
         while let Some(part) = parts.pop_front() {
-            let (begin, is_muted, requests) =
-                (self.reply.bytes.len(), part.is_muted, part.requests());
+            let begin = self.reply.bytes.len();
+            let is_muted = part.is_muted;
+            let requests = part.requests();
             let is_in_entry = matches!(part.content, Content::Commands(_)) || part.has_writes();
             let Some((index, batch)) = is_in_entry.then(|| batches.next()).flatten() else {
                 let is_long = !matches!(part.content, Content::Replies { .. });

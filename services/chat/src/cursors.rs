@@ -72,8 +72,9 @@ impl Subscription {
             return Ok(Response::Page(Page::default()));
         };
         loop {
-            let (room, user, range) =
-                (room.clone(), self.user.clone(), HistoryRange::After(cursor.next - 1));
+            let room = room.clone();
+            let user = self.user.clone();
+            let range = HistoryRange::After(cursor.next - 1);
             let response =
                 Query::History { room, user, range, limit: MESSAGES_PER_READ }.respond(view)?;
             let Response::Page(page) = &response else {

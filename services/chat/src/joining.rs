@@ -184,7 +184,8 @@ impl Subscription {
         room: &Bytes,
         key: Option<&str>,
     ) -> Result<(RoomDetails, ReadView), ChatError> {
-        let (room, user) = (room.clone(), self.user.clone());
+        let room = room.clone();
+        let user = self.user.clone();
         let view = self.service.node.read_view(RetryBudget::LEADERSHIP_CHANGE).await;
         let view = view.map_err(ChatError::Read)?;
         let is_group = is_group_room(&room);

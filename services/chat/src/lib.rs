@@ -257,7 +257,8 @@ impl ChatService {
     /// Sends the events from `from` on to subscribers. Returns the number of the next event, and how many connections
     /// received something.
     fn broadcast(&self, view: &ReadView, mut from: u64) -> Result<(u64, usize), FatalError> {
-        let (end, mut recipients) = (feed::next_event(view)?, 0);
+        let end = feed::next_event(view)?;
+        let mut recipients = 0;
         while from < end {
             let Some(events) = feed::since(view, from, EVENTS_PER_READ)? else {
                 self.subscribers().mark_all_lagged();

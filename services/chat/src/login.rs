@@ -25,7 +25,8 @@ impl Subscription {
         mut claim: ClaimNick,
         has_modes: bool,
     ) -> Result<Vec<Bytes>, ChatError> {
-        let (name, password_hash) = (claim.name.clone(), claim.password_hash.clone());
+        let name = claim.name.clone();
+        let password_hash = claim.password_hash.clone();
         // The client may change the case of its nickname while it uses it.
         claim.allow_multiple |= self.is_nick_claimed && casefold(&name) == casefold(&self.user);
         let password_hash =
@@ -35,7 +36,8 @@ impl Subscription {
                 response => return Err(response.into()),
             };
         // A guest keeps what they may do in their rooms, but not a user who gives up a nickname with a password.
-        let (previous_nick, keeps_rights) = (self.user.clone(), !self.has_password() && has_modes);
+        let previous_nick = self.user.clone();
+        let keeps_rights = !self.has_password() && has_modes;
         self.set_user(&name, &password_hash);
         let mut inaccessible = Vec::new();
         if casefold(&previous_nick) != casefold(&self.user) {

@@ -103,7 +103,8 @@ impl PresenceTable {
             self.users += 1;
             self.users_max = self.users_max.max(self.users);
         }
-        (entry.user, entry.reason) = (user.clone(), None);
+        entry.user = user.clone();
+        entry.reason = None;
         *entry.count_mut(status) += 1;
         self.changes_made += 1;
         self.changed.insert(room_user);
@@ -355,7 +356,8 @@ mod tests {
 
     #[test]
     fn a_user_is_present_while_one_connection_is() {
-        let (mut presence, now) = (PresenceTable::default(), Instant::now());
+        let mut presence = PresenceTable::default();
+        let now = Instant::now();
         presence.enter(&ROOM, &ANNA, PresenceStatus::Online);
         presence.enter(&ROOM, &ANNA, PresenceStatus::Away);
         assert_eq!(report(&mut presence, now), [PresenceChange::Present(PresenceStatus::Online)]);
@@ -370,7 +372,8 @@ mod tests {
 
     #[test]
     fn a_user_whose_connection_broke_is_away_then_gone_unless_they_reconnect() {
-        let (mut presence, now) = (PresenceTable::default(), Instant::now());
+        let mut presence = PresenceTable::default();
+        let now = Instant::now();
         presence.enter(&ROOM, &ANNA, PresenceStatus::Online);
         report(&mut presence, now);
         presence.leave(&ROOM, &ANNA, PresenceStatus::Online, Disconnect::Lost, now);
@@ -384,7 +387,8 @@ mod tests {
 
     #[test]
     fn closing_more_connections_than_were_opened_changes_nothing() {
-        let (mut presence, now) = (PresenceTable::default(), Instant::now());
+        let mut presence = PresenceTable::default();
+        let now = Instant::now();
         presence.enter(&ROOM, &ANNA, PresenceStatus::Online);
         for disconnect in [Disconnect::Closed, Disconnect::Closed, Disconnect::Lost] {
             presence.leave(&ROOM, &ANNA, PresenceStatus::Online, disconnect, now);
@@ -394,7 +398,8 @@ mod tests {
 
     #[test]
     fn presence_is_reported_again_after_the_cluster_has_forgotten_the_node() {
-        let (mut presence, now) = (PresenceTable::default(), Instant::now());
+        let mut presence = PresenceTable::default();
+        let now = Instant::now();
         presence.enter(&ROOM, &ANNA, PresenceStatus::Online);
         report(&mut presence, now);
         assert!(presence.next_report(now).is_empty());
@@ -404,8 +409,9 @@ mod tests {
 
     #[test]
     fn what_a_renamed_user_says_is_reported_after_their_connection() {
-        let (mut presence, now, new) =
-            (PresenceTable::default(), Instant::now(), Bytes::from("ann"));
+        let mut presence = PresenceTable::default();
+        let now = Instant::now();
+        let new = Bytes::from("ann");
         for room in [LOBBY, ROOM] {
             presence.enter(&room, &ANNA, PresenceStatus::Online);
         }
@@ -429,7 +435,8 @@ mod tests {
 
     #[test]
     fn what_a_lost_report_said_only_once_is_reported_again_in_its_order() {
-        let (mut presence, now) = (PresenceTable::default(), Instant::now());
+        let mut presence = PresenceTable::default();
+        let now = Instant::now();
         let names = ["anna", "ann", "an"].map(Bytes::from);
         presence.rename(&ROOM, &names[0], &names[1]);
         let lost = presence.next_report(now);

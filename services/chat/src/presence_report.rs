@@ -23,7 +23,8 @@ const LEADERLESS_MAX: Duration = Duration::from_secs(4);
 pub(super) async fn run(service: Arc<ChatService>) -> Result<(), FatalError> {
     let node = &service.node;
     let mut check_at = node.now();
-    let (mut reported_at, mut leader_seen_at) = (node.now(), node.now());
+    let mut reported_at = node.now();
+    let mut leader_seen_at = node.now();
     // The users whom this node had before it was restarted are gone, and their nicknames should be free.
     let mut has_former_users = None;
     let mut has_reported = false;

@@ -233,7 +233,8 @@ impl ChatService {
     pub fn subscribe(self: &Arc<Self>, user: &Bytes) -> Subscription {
         let number = self.new_connection_number();
         let (sender, events) = mpsc::channel(self.node.capacity(EVENT_QUEUE_MAX));
-        let (name, lagged) = (casefold(user), Arc::<Lagged>::default());
+        let name = casefold(user);
+        let lagged = Arc::<Lagged>::default();
         let mut subscribers = self.subscribers();
         subscribers.by_name.entry(name.clone()).or_default().insert(number);
         let subscriber = Subscriber {
@@ -321,8 +322,10 @@ impl Subscription {
     /// Changes the connection's nickname. `password` is the hash of the password that was proven; empty if there was
     /// none.
     pub fn set_user(&mut self, user: &Bytes, password: &Bytes) {
-        (self.user, self.password_hash) = (user.clone(), password.clone());
-        let (mut subscribers, name) = (self.service.subscribers(), casefold(user));
+        self.user = user.clone();
+        self.password_hash = password.clone();
+        let mut subscribers = self.service.subscribers();
+        let name = casefold(user);
         if let Some(subscriber) = subscribers.all.get_mut(&self.number) {
             subscriber.password.clone_from(password);
             let before = std::mem::replace(&mut subscriber.name, name.clone());
@@ -370,14 +373,17 @@ mod tests {
 
     fn subscriber_with_one_slot() -> (Subscriber, mpsc::Receiver<Arc<[RoomEvent]>>) {
         let (events, received) = mpsc::channel(1);
-        let (name, password, rooms) = (Bytes::from("anna"), Bytes::new(), HashSet::new());
+        let name = Bytes::from("anna");
+        let password = Bytes::new();
+        let rooms = HashSet::new();
         (Subscriber { name, password, rooms, events, lagged: Arc::default() }, received)
     }
 
     #[test]
     fn a_full_queue_records_the_first_missed_message_of_each_direct_room() {
         let (subscriber, mut received) = subscriber_with_one_slot();
-        let (channel, direct) = (Bytes::from("den"), direct_room(b"anna", b"bo"));
+        let channel = Bytes::from("den");
+        let direct = direct_room(b"anna", b"bo");
         for (room, number) in [(&direct, 1), (&channel, 4), (&direct, 2), (&direct, 3)] {
             subscriber.send(&message_event(room, number));
         }

@@ -85,7 +85,8 @@ impl CandidateKey {
     }
 
     fn put_operation(&self, value: Bytes) -> Operation {
-        let (key, lease) = (self.key.clone(), self.lease);
+        let key = self.key.clone();
+        let lease = self.lease;
         Operation::Put(Put {
             key,
             value,
@@ -192,7 +193,8 @@ impl Elections {
         let success = vec![key.put_operation(value), Operation::Range(Range::of(key.keys()))];
         let registration = Command::Txn(Transaction { success, ..Transaction::default() });
         client.wait_until_writable().await?;
-        let (node, client) = (self.hub.node.clone(), client.clone());
+        let node = self.hub.node.clone();
+        let client = client.clone();
         // The transaction may be committed after the call has ended. Dropping the task's result then withdraws it.
         let (sender, registered) = oneshot::channel();
         self.hub.node.spawn(async move {
@@ -218,7 +220,8 @@ impl Elections {
             created: RevisionBounds { least: 0, greatest: created - 1 },
             ..candidates(name, Order::Descending)
         };
-        let (mut waiter, mut has_waited) = (ChangeWaiter::new(&self.hub), false);
+        let mut waiter = ChangeWaiter::new(&self.hub);
+        let mut has_waited = false;
         while let (revision, Some(item)) = first_item(client, earlier.clone()).await? {
             let filter =
                 WatchFilter { keys: KeyRange::One(item.key), puts: false, deletions: true };
@@ -260,7 +263,9 @@ impl<C: ElectionClient> Drop for Candidacy<C> {
         if !self.is_waiting {
             return;
         }
-        let (node, client, key) = (self.node.clone(), self.client.clone(), self.key.clone());
+        let node = self.node.clone();
+        let client = self.client.clone();
+        let key = self.key.clone();
         self.node.spawn(async move {
             let view = node.wait_for_local_view().await;
             if let Some(Ok(format)) = view.map(|view| FormatVersion::of_group(&view)) {

@@ -81,7 +81,8 @@ impl LongPoll {
 
     /// Reads changes where it delays no task, since there may be many.
     async fn read(&mut self, view: ReadView) -> Result<Vec<Event>, RequestFailure> {
-        let (from, count) = (self.through + 1, self.node.capacity(EVENTS_PER_READ));
+        let from = self.through + 1;
+        let count = self.node.capacity(EVENTS_PER_READ);
         let (sender, found) = oneshot::channel();
         self.node
             .run_blocking(Box::new(move || drop(sender.send(events_since(&view, from, count)))))

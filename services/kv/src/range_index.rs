@@ -45,10 +45,11 @@ impl<Id> Default for RangeIndex<Id> {
 impl<Id: Copy + Ord> RangeIndex<Id> {
     /// Adds a range with an id that is not in the index.
     pub(super) fn insert(&mut self, keys: &KeyRange, id: Id) {
-        let (position, end) =
-            ((keys.first().clone(), id), keys.end().map_or(End::Unbounded, End::Before));
+        let position = (keys.first().clone(), id);
+        let end = keys.end().map_or(End::Unbounded, End::Before);
         let (before, after) = split(self.root.take(), &position);
-        let (highest_end, priority) = (end.clone(), self.priorities.below(u64::MAX));
+        let highest_end = end.clone();
+        let priority = self.priorities.below(u64::MAX);
         let node = Node { position, end, highest_end, priority, left: None, right: None };
         self.root = merge(merge(before, Some(Box::new(node))), after);
     }
@@ -151,9 +152,12 @@ mod tests {
 
     #[test]
     fn the_index_finds_the_same_ranges_as_a_list() {
-        let (mut index, mut list, mut rng) = (RangeIndex::default(), BTreeMap::new(), Rng::new(1));
+        let mut index = RangeIndex::default();
+        let mut list = BTreeMap::new();
+        let mut rng = Rng::new(1);
         for _ in 0..3000 {
-            let (id, first) = (rng.below(60), random_key(&mut rng));
+            let id = rng.below(60);
+            let first = random_key(&mut rng);
             if let Some(keys) = list.remove(&id) {
                 index.remove(&keys, id);
             } else {

@@ -403,7 +403,8 @@ fn page(
     spec: &WatchSpec,
 ) -> Result<(Delivery, usize), FatalError> {
     let page = events_since(view, from, limit)?;
-    let (mut changes, mut bytes) = (Vec::new(), 0);
+    let mut changes = Vec::new();
+    let mut bytes = 0;
     for event in page.events {
         if spec.filter.includes(&event) {
             let previous = if spec.wants_previous { event.previous(view)? } else { None };

@@ -229,7 +229,8 @@ impl QueueService {
             lease_ms: lease_options.lease_ms,
             holder: lease_options.holder,
         });
-        let (response, service) = (self.submit(&command, None), Arc::clone(self));
+        let response = self.submit(&command, None);
+        let service = Arc::clone(self);
         async move {
             match response.await? {
                 Response::Delivered { cluster_time, tasks } => {
@@ -243,7 +244,8 @@ impl QueueService {
     }
 
     async fn run(self: Arc<Self>) -> Result<(), FatalError> {
-        let (mut applied, mut changes) = (self.node.applied(), ReadyChanges::default());
+        let mut applied = self.node.applied();
+        let mut changes = ReadyChanges::default();
         loop {
             // Entries concern only consumers without a take in flight. Whoever becomes one asks for a check.
             let has_idle = self.wait_queues().has_idle();
@@ -296,7 +298,8 @@ impl QueueService {
     /// they seldom race for the same task.
     fn turn_delay(&self, view: &ReadView) -> Duration {
         let meta = view.meta();
-        let (own_id, members) = (self.node.me().node, &meta.membership.members);
+        let own_id = self.node.me().node;
+        let members = &meta.membership.members;
         let position = members.keys().take_while(|node| **node < own_id).count() as u64;
         let members = members.len().max(1) as u64;
         let rank = (position + meta.applied.index.0) % members;
@@ -307,8 +310,8 @@ impl QueueService {
     fn submit_takes(self: &Arc<Self>, takes: Vec<BatchedTake>) {
         for take in takes {
             let count = u32::try_from(take.numbers.len()).expect("a batch is small");
-            let (taken, service) =
-                (self.take(&take.filter, take.lease_options, count), Arc::clone(self));
+            let taken = self.take(&take.filter, take.lease_options, count);
+            let service = Arc::clone(self);
             self.node.spawn_local(Box::pin(async move { service.finish_take(&take, taken.await) }));
         }
     }
@@ -337,7 +340,8 @@ impl QueueService {
 
     /// Returns a task whose consumer has disconnected. If that fails, the task is ready again when its lease expires.
     async fn return_task(self: Arc<Self>, delivery: TimedDelivery) {
-        let (task, claim) = (delivery.task.task, LeaseOwner::Token(delivery.task.token));
+        let task = delivery.task.task;
+        let claim = LeaseOwner::Token(delivery.task.token);
         let command = Command::Release { task, claim, priority: None, delay_ms: 0 };
         let budget = RetryBudget::from(RETURN_TIMEOUT).idempotent(true);
         let _ = self.execute(&command, None, budget).await;

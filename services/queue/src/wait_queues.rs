@@ -245,7 +245,8 @@ impl WaitQueues {
             self.due.extend((*count > 0).then(|| Arc::clone(filter)));
         }
         line.sort_by_key(|(number, ..)| *number);
-        let (mut decision, mut delayed) = (TakeDecision::default(), Vec::new());
+        let mut decision = TakeDecision::default();
+        let mut delayed = Vec::new();
         for (number, filter, count) in line {
             let is_behind_delay =
                 delayed.iter().any(|other: &&Arc<TakeFilter>| other.overlaps(filter));
@@ -260,7 +261,8 @@ impl WaitQueues {
             if wait_queue.hesitates_until.is_some_and(|until| now < until) {
                 delayed.push(filter);
             } else {
-                (wait_queue.hesitates_until, wait_queue.lost_race) = (None, false);
+                wait_queue.hesitates_until = None;
+                wait_queue.lost_race = false;
                 self.start_take(filter, number, &mut decision.takes);
             }
         }
@@ -416,7 +418,8 @@ mod tests {
 
     #[test]
     fn waiters_are_served_in_order_and_keep_their_position_after_an_empty_take() {
-        let (mut wait_queues, filter) = (WaitQueues::default(), filter());
+        let mut wait_queues = WaitQueues::default();
+        let filter = filter();
         let (first, mut got_first) = wait_queues.join(&filter, NO_HOLDER);
         let (second, mut got_second) = wait_queues.join(&filter, NO_HOLDER);
         assert_eq!(start_takes(&mut wait_queues, &filter, 1), [[first]]);
@@ -437,7 +440,8 @@ mod tests {
 
     #[test]
     fn waiters_without_a_holder_share_one_take() {
-        let (mut wait_queues, filter) = (WaitQueues::default(), filter());
+        let mut wait_queues = WaitQueues::default();
+        let filter = filter();
         let waiting: Vec<_> = (0..7).map(|_| wait_queues.join(&filter, NO_HOLDER)).collect();
         assert_eq!(start_takes(&mut wait_queues, &filter, 2), [[1, 2]]);
         assert_eq!(
@@ -450,7 +454,8 @@ mod tests {
 
     #[test]
     fn tasks_put_at_this_node_are_taken_without_a_read_until_a_race_is_lost() {
-        let (mut wait_queues, filter) = (WaitQueues::default(), filter());
+        let mut wait_queues = WaitQueues::default();
+        let filter = filter();
         let waiting: Vec<_> = (0..4).map(|_| wait_queues.join(&filter, NO_HOLDER)).collect();
         assert!(wait_queues.take_local_puts(&filter).is_empty());
         let queue = &filter.queues[0];
@@ -468,9 +473,11 @@ mod tests {
 
     #[test]
     fn a_queue_that_lost_a_race_waits_once_before_its_next_take() {
-        let (mut wait_queues, filter) = (WaitQueues::default(), filter());
+        let mut wait_queues = WaitQueues::default();
+        let filter = filter();
         let (number, _task) = wait_queues.join(&filter, NO_HOLDER);
-        let (now, delay) = (Instant::now(), Duration::from_millis(2));
+        let now = Instant::now();
+        let delay = Duration::from_millis(2);
         // How many takes begin, and whether a delay does.
         let decide = |wait_queues: &mut WaitQueues, ready, now| {
             let decision = wait_queues.decide(&[(Arc::clone(&filter), ready)], (delay, now));
@@ -487,7 +494,8 @@ mod tests {
 
     #[test]
     fn each_connection_has_a_take_of_its_own() {
-        let (mut wait_queues, filter) = (WaitQueues::default(), filter());
+        let mut wait_queues = WaitQueues::default();
+        let filter = filter();
         let options = |connection| LeaseOptions {
             lease_ms: None,
             holder: Some(ConnectionId { connection, ..ConnectionId::default() }),
@@ -500,7 +508,8 @@ mod tests {
 
     #[test]
     fn a_task_for_a_waiter_that_disconnected_is_returned() {
-        let (mut wait_queues, filter) = (WaitQueues::default(), filter());
+        let mut wait_queues = WaitQueues::default();
+        let filter = filter();
         let (number, receiver) = wait_queues.join(&filter, NO_HOLDER);
         start_takes(&mut wait_queues, &filter, 1);
         drop(receiver);
@@ -512,7 +521,8 @@ mod tests {
 
     #[test]
     fn a_waiter_that_leaves_during_a_take_still_receives_its_task() {
-        let (mut wait_queues, filter) = (WaitQueues::default(), filter());
+        let mut wait_queues = WaitQueues::default();
+        let filter = filter();
         let (number, mut receiver) = wait_queues.join(&filter, NO_HOLDER);
         start_takes(&mut wait_queues, &filter, 1);
         wait_queues.leave(&filter, number);
@@ -522,7 +532,8 @@ mod tests {
 
     #[test]
     fn a_waiter_that_leaves_while_idle_receives_nothing() {
-        let (mut wait_queues, filter) = (WaitQueues::default(), filter());
+        let mut wait_queues = WaitQueues::default();
+        let filter = filter();
         let (number, mut receiver) = wait_queues.join(&filter, NO_HOLDER);
         wait_queues.leave(&filter, number);
         assert!(receiver.try_recv().is_err());

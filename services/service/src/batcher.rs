@@ -103,7 +103,9 @@ impl<Req: Clone + Send + 'static, Resp: Send + 'static> Batcher<Req, Resp> {
         let execute: Arc<Execute<Req, Resp>> = Arc::new(move |batch| Box::pin(execute(batch)));
         let queues = std::array::from_fn(|_| {
             let state = State { waiting: Vec::new(), in_flight: 0, clients: 0, next_task: None };
-            let (node, policy, execute) = (node.clone(), policy.clone(), Arc::clone(&execute));
+            let node = node.clone();
+            let policy = policy.clone();
+            let execute = Arc::clone(&execute);
             Arc::new(Queue { node, policy, batch_size, execute, state: state.into() })
         });
         Arc::new(Self { node: node.clone(), queues })
@@ -153,7 +155,8 @@ impl<Req: Send + 'static, Resp: Send + 'static> Queue<Req, Resp> {
         let mut state = self.state();
         state.waiting.push((request, sender));
         state.clients = clients;
-        let (is_first, can_start) = (state.waiting.len() == 1, self.can_start_early(&state));
+        let is_first = state.waiting.len() == 1;
+        let can_start = self.can_start_early(&state);
         let next_task = state.next_task.take_if(|_| can_start);
         drop(state);
         next_task.into_iter().for_each(Waker::wake);
@@ -207,7 +210,8 @@ impl<Req: Send + 'static, Resp: Send + 'static> Queue<Req, Resp> {
 
     async fn wait_for_turn(&self) {
         // Let all clients that are ready add their requests first.
-        let (others, idle) = (self.node.yield_now(), self.wait_until(|state| state.in_flight == 0));
+        let others = self.node.yield_now();
+        let idle = self.wait_until(|state| state.in_flight == 0);
         if matches!(self.policy, BatchPolicy::Eager) {
             others.await;
             if self.state().in_flight > 0 {

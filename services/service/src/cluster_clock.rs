@@ -43,7 +43,8 @@ impl ClockState {
         let is_better =
             |(best, at): (i128, i128)| ahead > best - (local - at) / DRIFT || self.term != term;
         if self.ahead.is_none_or(is_better) {
-            (self.term, self.ahead) = (term, Some((ahead, local)));
+            self.term = term;
+            self.ahead = Some((ahead, local));
             self.last = cluster_time;
         }
     }
@@ -56,7 +57,9 @@ impl ClockState {
     }
 
     fn now(&mut self, local: i128, has_leader: bool) -> ClusterTime {
-        if let Some((ahead, _)) = self.ahead.filter(|_| has_leader) {
+        if let Some((ahead, _)) = self.ahead
+            && has_leader
+        {
             self.last = ClusterTime(u64::try_from(local + ahead).unwrap_or_default());
         }
         self.last
@@ -85,7 +88,8 @@ impl ClusterClock {
     /// The current cluster time, for a reader of `view`. It may be some milliseconds late, but is never before the time
     /// of the view.
     pub fn now(&self, view: &ReadView) -> ClusterTime {
-        let (local, status) = (self.local(), self.node.status());
+        let local = self.local();
+        let status = self.node.status();
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         let meta = view.meta();
         // The estimate of an earlier term is ahead by the time that was lost with its leader. So is one from
@@ -101,7 +105,8 @@ impl ClusterClock {
         while applied.changed().await.is_ok() {
             applied.borrow_and_update();
             self.node.sleep(OBSERVATION_INTERVAL).await;
-            let (status, local) = (self.node.status(), self.local());
+            let status = self.node.status();
+            let local = self.local();
             let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
             state.note_clock_set(status.clock_set_at);
             state.observe(status.term, status.cluster_time, local);

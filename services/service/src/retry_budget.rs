@@ -170,7 +170,8 @@ impl RetryBudget {
         attempt: impl Fn() -> F,
     ) -> Result<T, E> {
         let started_at = self.started_at.unwrap_or_else(|| clock.now());
-        let (mut deadline, mut busy_pause) = (started_at + self.time_limit, BUSY_PAUSE_MIN);
+        let mut deadline = started_at + self.time_limit;
+        let mut busy_pause = BUSY_PAUSE_MIN;
         let mut is_uncertain = false;
         loop {
             let result = match self.has_disconnected {
@@ -185,14 +186,16 @@ impl RetryBudget {
             is_uncertain |= error.is_unknown();
             let has_disconnected =
                 self.has_disconnected.as_ref().is_some_and(|flag| flag.load(Ordering::Relaxed));
-            let (now, mut pause) = (clock.now(), RETRY_PAUSE);
+            let now = clock.now();
+            let mut pause = RETRY_PAUSE;
             let backs_off = error.request_error() == Some(&RequestError::Refused(Refusal::Busy))
                 && now + busy_pause < started_at + self.backoff_limit;
             if has_disconnected || !(backs_off || self.covers(&error) && now < deadline) {
                 return Err(if is_uncertain { RequestError::Unknown.into() } else { error });
             }
             if backs_off {
-                (pause, busy_pause) = (busy_pause, (2 * busy_pause).min(BUSY_PAUSE_MAX));
+                pause = busy_pause;
+                busy_pause = (2 * busy_pause).min(BUSY_PAUSE_MAX);
                 deadline = now + pause + self.time_limit;
             }
             clock.sleep_until(now + pause).await;
@@ -257,7 +260,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_request_backs_off_from_a_busy_node_until_its_limit() {
-        let (budget, errors) = (RetryBudget::LEADERSHIP_CHANGE, vec![Refused(Busy); 100]);
+        let budget = RetryBudget::LEADERSHIP_CHANGE;
+        let errors = vec![Refused(Busy); 100];
         assert_eq!(run(&budget, &errors).await.0, 1);
         // The pauses are 5, 10, 20, 40 and 80 ms, and then five of 160 ms.
         assert_eq!(run(&budget.with_backoff(Duration::from_secs(1)), &errors).await.0, 11);

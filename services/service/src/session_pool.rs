@@ -146,8 +146,10 @@ mod tests {
     fn a_row_is_reused_with_a_higher_serial_and_only_after_its_request() {
         const IN_FLIGHT: usize = 100;
         let row = |key: &PooledSession| (key.session().client, key.session().serial % WINDOW);
-        let (pool, mut rng) = (SessionPool::new(u64::MAX), Rng::new(1));
-        let (mut in_flight, mut serials) = (Vec::new(), BTreeMap::new());
+        let pool = SessionPool::new(u64::MAX);
+        let mut rng = Rng::new(1);
+        let mut in_flight = Vec::new();
+        let mut serials = BTreeMap::new();
         for _ in 0..100 {
             while in_flight.len() < IN_FLIGHT {
                 let key = pool.take();

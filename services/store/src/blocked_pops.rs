@@ -152,7 +152,8 @@ impl BlockedPops {
         if !self.wakeups.has_keys() {
             return Vec::new();
         }
-        let (mut state, mut taken) = (self.state(), Vec::<SubmittedPop>::new());
+        let mut state = self.state();
+        let mut taken = Vec::<SubmittedPop>::new();
         batches.for_each(|batch| state.take_served_by(batch, &mut taken));
         // A pop such as BLMOVE can itself serve another one.
         let mut next = 0;
@@ -209,7 +210,9 @@ impl BlockedPops {
             Err(_) => false,
         };
         if is_served || state.pops.get(&number).is_some_and(|pop| pop.is_withdrawn) {
-            if let Some(pop) = self.remove(&mut state, number).filter(|_| is_served) {
+            if let Some(pop) = self.remove(&mut state, number)
+                && is_served
+            {
                 // The client may have just disconnected.
                 let _ = pop.sender.send(response);
             }
@@ -354,7 +357,8 @@ impl PopGuard {
     pub(super) fn block(&self) {
         let mut state = self.pops.state();
         let pop = state.pops.get_mut(&self.number).expect("only its guard removes a new pop");
-        (pop.stage, pop.is_blocked) = (Stage::Waiting, true);
+        pop.stage = Stage::Waiting;
+        pop.is_blocked = true;
         self.pops.blocked.fetch_add(1, Ordering::Relaxed);
         self.pops.wakeups.add(&pop.keys);
         // An item may have arrived since the command was executed.
@@ -534,7 +538,8 @@ mod tests {
 
     #[test]
     fn a_push_serves_a_pop_before_its_client_counts_as_blocked() {
-        let (pops, is_blocked) = (Arc::new(BlockedPops::new(Arc::default())), false.into());
+        let pops = Arc::new(BlockedPops::new(Arc::default()));
+        let is_blocked = false.into();
         let [first, second, third] = [0, 1, 2].map(|number| add(&pops, number, "blpop a 0"));
         [&first, &second, &third].into_iter().for_each(PopGuard::begin_trial);
         assert_eq!((taken_by(&pops, "rpush a 1"), pops.len()), (vec![0], 0));

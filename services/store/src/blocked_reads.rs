@@ -58,7 +58,9 @@ impl BlockedReads {
 
     /// Blocks a client until one of the keys has a later entry than the given one.
     pub(super) fn add(self: &Arc<Self>, database: u8, revisions: Vec<(Bytes, u64)>) -> ReadGuard {
-        let (mut state, wake, mut keys) = (self.state(), Arc::new(Notify::new()), Vec::new());
+        let mut state = self.state();
+        let wake = Arc::new(Notify::new());
+        let mut keys = Vec::new();
         state.last_number += 1;
         state.count += 1;
         let number = state.last_number;

@@ -75,8 +75,10 @@ impl StoreService {
         (spec, batch): (&CommandSpec, Batch),
         arrival: u64,
     ) -> ArrivedPop {
-        let (args, database) = (&batch.commands[0].0, batch.database);
-        let (keys, search_at) = (spec.source_keys(args), self.node.now());
+        let args = &batch.commands[0].0;
+        let database = batch.database;
+        let keys = spec.source_keys(args);
+        let search_at = self.node.now();
         let claim = spec.read_group(args).and_then(|(group, _)| {
             Some(Claim {
                 idle_ms: spec.claim_idle_ms(args)?,
@@ -228,7 +230,8 @@ impl Claim {
 
     async fn longest_idle_ms(self, service: &StoreService) -> Result<Option<u64>, RequestError> {
         let view = service.node.wait_for_local_view().await.ok_or(RequestError::Stopped)?;
-        let (now, (sender, longest)) = (service.cluster_time(&view), oneshot::channel());
+        let now = service.cluster_time(&view);
+        let (sender, longest) = oneshot::channel();
         let search = move || {
             self.keys.iter().try_fold(None, |longest, key| {
                 store::longest_idle_ms(&view, self.database, (key, &self.group), now)

@@ -73,7 +73,8 @@ async fn send_chunks(
     bytes: &Bytes,
     budget: &RetryBudget,
 ) -> Result<ChunkedArg, RequestError> {
-    let (mut upload, mut chunks) = (0, 0);
+    let mut upload = 0;
+    let mut chunks = 0;
     for first in (0..bytes.len()).step_by(CHUNK_BYTES) {
         let bytes = bytes.slice(first..bytes.len().min(first + CHUNK_BYTES));
         let response = service

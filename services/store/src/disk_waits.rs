@@ -89,7 +89,8 @@ impl StoreService {
             let voters = self.node.status().voters;
             return (voters / 2 + 1, voters);
         }
-        let (goal, deadline) = (Goal { entry, disks: wanted }, self.node.now() + timeout);
+        let goal = Goal { entry, disks: wanted };
+        let deadline = self.node.now() + timeout;
         let mut pause = FIRST_PAUSE;
         loop {
             let disks = Disks::ask(&self.node).await;
@@ -114,7 +115,8 @@ impl StoreService {
             is_first
         };
         if is_first {
-            let (node, waits) = (self.node.clone(), Arc::clone(&self.disk_waits));
+            let node = self.node.clone();
+            let waits = Arc::clone(&self.disk_waits);
             self.node.spawn(async move {
                 loop {
                     node.sleep(RETRY_PAUSE).await;

@@ -184,10 +184,8 @@ impl InvalidationTable {
         first: u64,
     ) -> (KeyTracker, InvalidationStream) {
         let number = self.next_number.fetch_add(1, Ordering::Relaxed);
-        let ((sender, receiver), has_overflowed) = (
-            mpsc::channel(service.node.capacity(INVALIDATIONS_MAX)),
-            Arc::new(AtomicBool::new(false)),
-        );
+        let (sender, receiver) = mpsc::channel(service.node.capacity(INVALIDATIONS_MAX));
+        let has_overflowed = Arc::new(AtomicBool::new(false));
         let progress = watch::Sender::default();
         let client = Client {
             sender,
@@ -203,7 +201,8 @@ impl InvalidationTable {
         }
         state.clients.insert(number, client);
         if state.next_change.is_none() {
-            (state.next_change, state.queued_entries) = (Some(first), self.concerning_entries());
+            state.next_change = Some(first);
+            state.queued_entries = self.concerning_entries();
         }
         self.has_clients.store(true, Ordering::SeqCst);
         drop(state);
@@ -416,7 +415,9 @@ impl KeyTracker {
         let mut state = self.service.waiters.invalidations.state();
         // If a key is no longer tracked, the client was already told.
         changed.retain(|key| state.forget_reader(key, self.number));
-        if let Some(client) = state.clients.get(&self.number).filter(|_| !changed.is_empty()) {
+        if let Some(client) = state.clients.get(&self.number)
+            && !changed.is_empty()
+        {
             client.invalidate(Invalidation::Keys(changed));
         }
         Ok(())
@@ -474,7 +475,8 @@ impl Drop for KeyTracker {
             self.service.waiters.invalidations.has_clients.store(false, Ordering::SeqCst);
             // Otherwise the keys that other clients have read would stay forever.
             state.readers.clear();
-            (state.recorded_since, state.next_change) = (None, None);
+            state.recorded_since = None;
+            state.next_change = None;
         }
     }
 }

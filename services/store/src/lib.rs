@@ -190,7 +190,8 @@ impl StoreService {
     ) -> Result<Vec<Bytes>, RequestError> {
         let mut batch = whole[0].clone();
         chunks::send_ahead(self, &mut batch, &budget).await?;
-        let (rest, whole) = (Arc::new(vec![batch]), [whole]);
+        let rest = Arc::new(vec![batch]);
+        let whole = [whole];
         let submit = || async {
             let pops = self.writer.take_served_by(&whole);
             let mut results = self.writer.submit_writes(vec![Arc::clone(&rest)], pops).await;

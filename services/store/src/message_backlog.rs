@@ -69,7 +69,8 @@ impl MessageBacklog {
     /// Notes that all messages before `next` are published. Those that were not added are lost.
     const fn advance(&mut self, next: u64) {
         if next > self.end {
-            (self.end, self.lost_end) = (next, next);
+            self.end = next;
+            self.lost_end = next;
         }
     }
 }

@@ -73,7 +73,8 @@ impl ReporterState {
     /// Removes changes from the list of what must be reported. Also returns the last change that other nodes can see
     /// after that.
     fn take_changes(&mut self) -> (Vec<(SubscriptionKind, Bytes, u32)>, u64) {
-        let (mut changes, mut bytes) = (Vec::new(), 0);
+        let mut changes = Vec::new();
+        let mut bytes = 0;
         while changes.len() < REPORT_MAX.0 && bytes < REPORT_MAX.1 {
             let Some((kind, name)) = self.unreported.pop_first() else {
                 return (changes, self.last_change);
@@ -103,7 +104,8 @@ impl NodeReporter {
 
     pub(super) fn set_address(&self, address: String) {
         let mut state = self.state();
-        (state.address, state.is_address_reported) = (address, false);
+        state.address = address;
+        state.is_address_reported = false;
         drop(state);
         self.changed.notify_one();
     }

@@ -142,8 +142,8 @@ impl Subscribers {
 
     pub(super) fn add(&self, service: Arc<StoreService>, first: u64) -> Subscription {
         let number = self.next_number.fetch_add(1, Ordering::Relaxed);
-        let ((sender, receiver), queued_bytes) =
-            (mpsc::unbounded_channel(), Arc::new(AtomicUsize::new(0)));
+        let (sender, receiver) = mpsc::unbounded_channel();
+        let queued_bytes = Arc::new(AtomicUsize::new(0));
         let subscriber = Subscriber {
             first,
             filters: BTreeSet::new(),
@@ -161,7 +161,8 @@ impl Subscribers {
         if self.is_empty() {
             return 0;
         }
-        let (channel, state) = (Bytes::copy_from_slice(channel), self.state());
+        let channel = Bytes::copy_from_slice(channel);
+        let state = self.state();
         if is_sharded {
             return state.by_filter.get(&ChannelFilter::Shard(channel)).map_or(0, BTreeSet::len);
         }
@@ -194,7 +195,8 @@ impl Subscribers {
             return Ok(());
         }
         self.marks_shards.store(FormatVersion::of_group(view)? >= NODES_REPORT, Ordering::Relaxed);
-        let (next, delivery) = (PubSubMessage::next(view)?, self.delivery());
+        let next = PubSubMessage::next(view)?;
+        let delivery = self.delivery();
         loop {
             let (entry, lost_end) = self.backlog().take(next);
             if lost_end > 0 {
@@ -205,7 +207,8 @@ impl Subscribers {
             };
             let mut messages = entry.numbers().zip(entry.copies()).peekable();
             while messages.peek().is_some() {
-                let (some, mut state) = (messages.by_ref().take(MESSAGES_PER_LOCK), self.state());
+                let some = messages.by_ref().take(MESSAGES_PER_LOCK);
+                let mut state = self.state();
                 some.for_each(|message| state.send(message, delivery));
             }
         }

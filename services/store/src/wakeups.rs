@@ -52,7 +52,8 @@ impl Wakeups {
     /// Notes that a client is blocked on these keys.
     pub(super) fn add(&self, keys: &[DatabaseKey]) {
         for key in keys {
-            let (hash, mut state) = (hash_of(key), self.state());
+            let hash = hash_of(key);
+            let mut state = self.state();
             *state.awaited.entry(hash).or_default().entry(key.clone()).or_default() += 1;
             self.has_keys.store(true, Ordering::SeqCst);
         }
@@ -61,7 +62,8 @@ impl Wakeups {
     /// Undoes [`Wakeups::add`].
     pub(super) fn remove(&self, keys: &[DatabaseKey]) {
         for key in keys {
-            let (hash, mut state) = (hash_of(key), self.state());
+            let hash = hash_of(key);
+            let mut state = self.state();
             let same_hash = state.awaited.get_mut(&hash).expect("the key was added");
             let clients = same_hash.get_mut(key).expect("the key was added");
             *clients -= 1;

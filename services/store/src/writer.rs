@@ -64,7 +64,8 @@ impl Writer {
         mut writes: Vec<Write>,
         pops: Vec<SubmittedPop>,
     ) -> impl Future<Output = Vec<WriteResult>> + Send + use<> {
-        let (count, invalidating) = (writes.len(), self.waiters.invalidations.concerning_entries());
+        let count = writes.len();
+        let invalidating = self.waiters.invalidations.concerning_entries();
         writes.extend(pops.iter().map(|(_, pop)| Arc::clone(pop)));
         let results = submit(&self.node, writes);
         if pops.is_empty() && !self.waiters.has_receivers() {
@@ -74,7 +75,8 @@ impl Writer {
             Either::Left(results)
         } else {
             // Blocked clients need their replies also if the client of the write has disconnected.
-            let (waiters, (sender, passing_on)) = (Arc::clone(&self.waiters), oneshot::channel());
+            let waiters = Arc::clone(&self.waiters);
+            let (sender, passing_on) = oneshot::channel();
             self.node.spawn_local(Box::pin(async move {
                 let mut results = results.await;
                 for ((number, _), result) in pops.into_iter().zip(results.split_off(count)) {
@@ -123,7 +125,8 @@ impl Writer {
     pub(super) fn submit_pops(&self, pops: &[SubmittedPop]) {
         for pops in pops.chunks(POPS_MAX) {
             let (numbers, writes): (Vec<_>, _) = pops.iter().cloned().unzip();
-            let (results, Self { node, waiters }) = (submit(&self.node, writes), self.clone());
+            let results = submit(&self.node, writes);
+            let Self { node, waiters } = self.clone();
             self.node.spawn(async move {
                 let results = results.await;
                 // Their items are still there, so refused pops would be submitted again at once.
@@ -177,7 +180,8 @@ fn submit(
     async move {
         match response.await {
             Err(error) if (is_too_much(&error) || error == NEEDS_SPACE) && writes.len() > 1 => {
-                let (mut results, mut reply_bytes) = (Vec::with_capacity(writes.len()), 0);
+                let mut results = Vec::with_capacity(writes.len());
+                let mut reply_bytes = 0;
                 for write in writes.chunks(1) {
                     let response = node.submit(request_of(write)).await;
                     reply_bytes += response.as_ref().map_or(0, Bytes::len);

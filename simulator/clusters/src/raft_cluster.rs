@@ -53,7 +53,8 @@ impl<S: System + Default> RaftCluster<S> {
     /// A cluster with the default configuration.
     #[must_use]
     pub fn with_defaults() -> Self {
-        let (config, system) = (Config::default(), S::default());
+        let config = Config::default();
+        let system = S::default();
         Self { config, redb_cache_bytes: None, announces_format: false, mutant: None, system }
     }
 }
@@ -115,7 +116,8 @@ impl<S: System> RaftCluster<S> {
     #[must_use]
     pub fn with_timers(mut self, [heartbeat, election_min]: [Duration; 2]) -> Self {
         let config = &mut self.config;
-        (config.heartbeat_interval, config.election_timeout_min) = (heartbeat, election_min);
+        config.heartbeat_interval = heartbeat;
+        config.election_timeout_min = election_min;
         config.election_timeout_max = 2 * election_min;
         self
     }

@@ -93,7 +93,8 @@ impl Search {
         let (sender, results) = mpsc::channel();
         let shared = Arc::new(Shared::new(self, started));
         for worker in 0..self.jobs.max(1) {
-            let (shared, sender) = (Arc::clone(&shared), sender.clone());
+            let shared = Arc::clone(&shared);
+            let sender = sender.clone();
             thread::spawn(move || shared.run_seeds(worker, &sender));
         }
         drop(sender);

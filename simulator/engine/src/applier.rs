@@ -133,7 +133,8 @@ impl<C: SimulatedSystem> Simulation<C> {
 
     fn compare_digest(&mut self, node: NodeId) -> Result<(), Finding> {
         let applier = &self.running_process(node).applier;
-        let (index, digest) = (applier.applied().index, applier.digest());
+        let index = applier.applied().index;
+        let digest = applier.digest();
         self.hash.mix_wide(digest);
         self.trace(|_| TraceEvent::Applied { node, through: index });
         self.oracle.applied(node, index, digest)
@@ -217,7 +218,8 @@ impl<C: SimulatedSystem> Simulation<C> {
             if self.merge_flush(node) {
                 return Ok(());
             }
-            let (peer, event) = (self.running_process(node).me, ProcessEvent::Flush);
+            let peer = self.running_process(node).me;
+            let event = ProcessEvent::Flush;
             self.events.plan(self.now_ns + ROOM_POLL_NS, Event::Process { peer, event });
             return Ok(());
         }
@@ -256,7 +258,8 @@ impl<C: SimulatedSystem> Simulation<C> {
             Err(error) => error,
         };
         let (process, tables) = self.computer(node).process_and_tables();
-        let (peer, had_failed) = (process.me, process.has_failed_tables);
+        let peer = process.me;
+        let had_failed = process.has_failed_tables;
         let has_failed = tables.take_injected_failure();
         // A flipped bit that is detected ends the process too: the disk has the right entry.
         if !has_failed && !process.has_flipped_bit && !had_failed {

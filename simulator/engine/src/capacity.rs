@@ -30,7 +30,8 @@ fn new_bytes(flush: &Flush) -> u64 {
 impl<C: SimulatedSystem> Simulation<C> {
     /// What a node's files use. `None` if disks have no capacity.
     pub fn disk_use(&self, node: NodeId) -> Option<DiskUse> {
-        let (disk, computer) = (&self.settings.disk, self.computers.get(node)?);
+        let disk = &self.settings.disk;
+        let computer = self.computers.get(node)?;
         let capacity_bytes = disk.capacity_bytes?;
         let segments = computer.log_disk.segments().len() as u64;
         let data_bytes = computer.tables_bytes;

@@ -119,7 +119,8 @@ impl<W: Workload> Clients<W> {
         self.list.iter().filter_map(|client| {
             let in_flight = client.in_flight.as_ref()?;
             let at = in_flight.final_call.as_ref().map(|(node, _)| format!(" at node {node}"));
-            let (process, call) = (client.process, self.workload.describe_call(&in_flight.call));
+            let process = client.process;
+            let call = self.workload.describe_call(&in_flight.call);
             Some(format!("client {process} calls {call}{}", at.unwrap_or_default()))
         })
     }
@@ -236,7 +237,8 @@ impl<C: SimulatedSystem> Simulation<C> {
             .or_else(|| self.rngs.clients.pick(&reachable).copied());
         let local_read =
             node.and_then(|node| Some((node, self.local_read_index(node, freshness)?)));
-        let (committed, query) = (self.oracle.committed_len(), client_request.query);
+        let committed = self.oracle.committed_len();
+        let query = client_request.query;
         self.trace(|_| TraceEvent::RequestSent { client, node });
         if let Some((node, index)) = local_read {
             let pending = PendingRequest::Client { client, query, committed: 0, asked_at: None };

@@ -186,8 +186,8 @@ impl<C: SimulatedSystem> Simulation<C> {
         };
         self.counters.unflushed_candidates += 1;
         let rng = &mut self.rngs.faults;
-        let (crash_ns, stall_ns) =
-            (rng.between(1, 150) * MILLISECOND, rng.between(300, 1_000) * MILLISECOND);
+        let crash_ns = rng.between(1, 150) * MILLISECOND;
+        let stall_ns = rng.between(300, 1_000) * MILLISECOND;
         self.trace_fault(
             "lost vote",
             &[node],

@@ -33,7 +33,8 @@ impl<C: SimulatedSystem> Simulation<C> {
             return;
         };
         let rng = &mut self.rngs.faults;
-        let (vanishes, crashes) = (rng.ratio(1, 8), rng.ratio(2, 3));
+        let vanishes = rng.ratio(1, 8);
+        let crashes = rng.ratio(2, 3);
         if vanishes || crashes {
             self.crash(victim);
             self.plan_start(victim);

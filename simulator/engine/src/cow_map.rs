@@ -77,7 +77,8 @@ impl DurableView for CowMap {
         to: &[u8],
         limit: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
-        let (from, to) = (KeyRef::new(from), KeyRef::new(to));
+        let from = KeyRef::new(from);
+        let to = KeyRef::new(to);
         let chunks = self.chunks.iter().skip(self.chunk_of(&from));
         let pairs = chunks.enumerate().flat_map(|(number, chunk)| {
             let is_before = |(key, _): &Pair| key.compare(&from).is_lt();
@@ -108,10 +109,12 @@ mod tests {
     #[test]
     fn the_map_equals_an_ordered_map_and_a_clone_stays_as_it_was() {
         let rng = &mut Rng::new(7);
-        let (mut pairs, mut model) = (CowMap::default(), BTreeMap::new());
+        let mut pairs = CowMap::default();
+        let mut model = BTreeMap::new();
         let mut snapshot = (pairs.clone(), model.clone());
         for step in 0..20_000_u32 {
-            let (at, value) = (key(rng), Bytes::copy_from_slice(&step.to_be_bytes()));
+            let at = key(rng);
+            let value = Bytes::copy_from_slice(&step.to_be_bytes());
             if rng.ratio(1, 2) {
                 pairs.insert(at.clone(), value.clone());
                 model.insert(at, value);
@@ -119,7 +122,9 @@ mod tests {
                 pairs.remove(&at);
                 model.remove(&at);
             }
-            let (from, to, limit) = (key(rng), key(rng), usize::try_from(rng.below(100)).unwrap());
+            let from = key(rng);
+            let to = key(rng);
+            let limit = usize::try_from(rng.below(100)).unwrap();
             for (pairs, model) in [(&pairs, &model), (&snapshot.0, &snapshot.1)] {
                 assert_eq!(pairs.get(&from).unwrap(), model.get(&from).cloned());
                 let expected: Vec<(Bytes, Bytes)> = match from <= to {

@@ -78,7 +78,8 @@ impl<C: SimulatedSystem> Simulation<C> {
     }
 
     pub(crate) fn timer_fired(&mut self, node: NodeId) -> Result<(), Finding> {
-        let (now_ns, now) = (self.now_ns, self.local_now(node));
+        let now_ns = self.now_ns;
+        let now = self.local_now(node);
         let process = self.running_process(node);
         process.timers_ns.retain(|at_ns| *at_ns > now_ns);
         if process.node.deadline().is_some_and(|deadline| deadline <= now) {
@@ -254,7 +255,9 @@ impl<C: SimulatedSystem> Simulation<C> {
         self.trace(|_| TraceEvent::RoleChanged { node: me, role, term, leader });
         let process = self.running_process(me.node);
         let previous = (process.role, process.term);
-        (process.role, process.term, process.leader) = (role, term, leader);
+        process.role = role;
+        process.term = term;
+        process.leader = leader;
         if previous == (role, term) {
             return Ok(());
         }

@@ -117,7 +117,8 @@ impl ExpectedLog {
                 if hard.term == self.term && votes.0.is_some() && votes.0 != votes.1 {
                     return Err("the vote of a term is changed");
                 }
-                (self.term, self.vote) = (hard.term, hard.vote);
+                self.term = hard.term;
+                self.vote = hard.vote;
             }
             LogChange::Truncate(from) => {
                 if *from <= self.base.index {

@@ -387,7 +387,9 @@ impl<C: SimulatedSystem> Simulation<C> {
         let request = self.system.transfer_request(to);
         let receiver = leader.filter(|_| is_cut_off).unwrap_or(node);
         self.send_request(receiver, request, PendingRequest::Trial)?;
-        if let Some(leader) = leader.filter(|_| is_cut_off) {
+        if let Some(leader) = leader
+            && is_cut_off
+        {
             let links = self.computers.nodes().filter(|other| *other != leader);
             let links: Vec<Link> = links.map(|other| (other, leader)).collect();
             self.counters.cuts += 1;

@@ -200,7 +200,8 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
         observer: Option<Box<dyn Observer>>,
         describe: fn(&N::Message) -> (&'static str, String),
     ) {
-        (self.observer, self.describe) = (observer, describe);
+        self.observer = observer;
+        self.describe = describe;
     }
 
     /// Records the inputs that nodes handle from now on.
@@ -265,8 +266,11 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
         assert!(!self.is_running(node), "the node does not run");
         let computer = self.computers.get_mut(&node).expect("the computer exists");
         let DiskCopy { incarnation, base, entries, membership, tables } = copy;
-        (computer.incarnation, computer.base, computer.entries) = (incarnation, base, entries);
-        (computer.membership, computer.tables) = (membership, tables);
+        computer.incarnation = incarnation;
+        computer.base = base;
+        computer.entries = entries;
+        computer.membership = membership;
+        computer.tables = tables;
         // These events of earlier processes would be taken for those of the next one.
         let is_own = |_, event: &PlannedEvent<_>| match event {
             PlannedEvent::Wake(peer)
@@ -420,7 +424,8 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
 
     /// From now on, the messages to `receivers` for which `is_lost` is true are lost. That replaces the last such rule.
     pub fn lose_messages(&mut self, receivers: Vec<NodeId>, is_lost: fn(&N::Message) -> bool) {
-        (self.lossy_receivers, self.is_lost) = (receivers, is_lost);
+        self.lossy_receivers = receivers;
+        self.is_lost = is_lost;
     }
 
     /// Ends all faults of the links.
@@ -482,7 +487,8 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
                 let bytes = message.to_bytes();
                 assert!(bytes.len() <= FRAME_BYTES_MAX, "a message fits into a frame");
                 self.hash.mix_bytes(&bytes);
-                let (is_received, describe) = (self.is_running(to), self.describe);
+                let is_received = self.is_running(to);
+                let describe = self.describe;
                 self.report(|| {
                     let text = describe(&message).1;
                     TraceEvent::MessageArrived { message: id, from, to, text, is_received }
@@ -519,7 +525,8 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
         while let Some(input) = inputs.pop_front() {
             let computer = self.computers.get_mut(&at);
             let Some(process) = computer.and_then(|it| it.process.as_deref_mut()) else { return };
-            let (me, mut effects) = (process.me, Vec::new());
+            let me = process.me;
+            let mut effects = Vec::new();
             let recorded = self.handled.is_some().then(|| input.clone());
             process.node.handle(Instant(self.now_ns), input, &mut effects);
             if let (Some(handled), Some(input)) = (&mut self.handled, recorded) {
@@ -579,14 +586,17 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
     }
 
     fn send(&mut self, from: PeerId, to: NodeId, message: N::Message) {
-        let (rng, counters) = (&mut self.rngs.network, &mut self.counters);
+        let rng = &mut self.rngs.network;
+        let counters = &mut self.counters;
         let mut transit = self.links.send((from.node, to), self.now_ns, rng, counters);
         if self.lossy_receivers.contains(&to) && (self.is_lost)(&message) {
             transit = Transit::Arrives([None, None]);
         }
-        let (id, describe) = (self.counters.messages, self.describe);
+        let id = self.counters.messages;
+        let describe = self.describe;
         self.report(|| {
-            let ((kind, text), fate) = (describe(&message), transit.for_observer());
+            let (kind, text) = describe(&message);
+            let fate = transit.for_observer();
             let layer = MessageSource::Node;
             TraceEvent::MessageSent { message: id, from, to, layer, kind, text, fate }
         });
@@ -599,7 +609,8 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
 
     /// Writes everything that waits, in one batch, unless a batch is being written.
     fn start_write(&mut self, me: PeerId) {
-        let (now_ns, wait) = (self.now_ns, wait_ns(&mut self.rngs.disk, 0, WRITE_MEAN_NS));
+        let now_ns = self.now_ns;
+        let wait = wait_ns(&mut self.rngs.disk, 0, WRITE_MEAN_NS);
         let process = self.process(me).expect("the node runs");
         if process.in_flight == 0 && !process.writes.is_empty() {
             process.in_flight = process.writes.len();

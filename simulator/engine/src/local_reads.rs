@@ -29,7 +29,8 @@ impl<C: SimulatedSystem> Simulation<C> {
     ) -> Result<(), Finding> {
         let process = self.running_process(node);
         process.tickets_issued += 1;
-        let (ticket, me) = (Ticket(process.tickets_issued), process.me);
+        let ticket = Ticket(process.tickets_issued);
+        let me = process.me;
         process.requests.insert(ticket, pending);
         self.plan_read_timeout(me, ticket);
         self.queue_work(node, ApplierWork::Read(ticket, index))

@@ -70,7 +70,8 @@ impl<C: SimulatedSystem> Simulation<C> {
             computer.log_disk.perform(operation);
         }
         let process = self.running_process(node);
-        let (me, through) = (process.me, process.log_writer.batch_done());
+        let me = process.me;
+        let through = process.log_writer.batch_done();
         for (to, envelope) in process.gate.open(through) {
             self.send(me, to, envelope);
         }

@@ -344,11 +344,13 @@ impl<N: Node<Message = Datagram>> OpenNetwork<N> {
     }
 
     fn send(&mut self, from: PeerId, to: NodeId, datagram: &Datagram) {
-        let (rng, counters) = (&mut self.rngs.network, &mut self.counters);
+        let rng = &mut self.rngs.network;
+        let counters = &mut self.counters;
         let fate = self.links.send((from.node, to), self.now_ns, rng, counters);
         let message = self.counters.messages;
         self.record(|| {
-            let (datagram, fate) = (datagram.clone(), fate.for_observer());
+            let datagram = datagram.clone();
+            let fate = fate.for_observer();
             NetworkEvent::Left { message, from, to, datagram, fate }
         });
         let Transit::Arrives(arrivals) = fate else {

@@ -176,8 +176,8 @@ impl<C: SimulatedSystem> Simulation<C> {
         recovered: &Recovered,
     ) -> Result<Option<Applier<C::Machine>>, Finding> {
         let machine = self.system.new_state_machine();
-        let (flush_bytes, small_bounds) =
-            (self.settings.flush_bytes, self.settings.small_bounds_one_in);
+        let flush_bytes = self.settings.flush_bytes;
+        let small_bounds = self.settings.small_bounds_one_in;
         let hot_bytes_max = self.settings.hot_bytes_max(me);
         let rng = &mut self.rngs.disk;
         let computer = &mut self.computers[me.node];
@@ -200,7 +200,8 @@ impl<C: SimulatedSystem> Simulation<C> {
                 }
                 computer.is_lost = true;
                 self.counters.lost_disks += 1;
-                let (node, text) = (me.node, format!("{misfit}"));
+                let node = me.node;
+                let text = format!("{misfit}");
                 self.trace(|_| TraceEvent::ReplicaLost { node, text });
                 Ok(None)
             }
@@ -344,7 +345,8 @@ fn describe(recovered: &Recovered) -> String {
         LogIntegrity::Torn { .. } => ", torn end removed",
         LogIntegrity::Uncertain { .. } => ", end uncertain",
     };
-    let (base, term) = (recovered.base.index, recovered.hard_state.term);
+    let base = recovered.base.index;
+    let term = recovered.hard_state.term;
     format!("term {term}, log {base} to {last}{trust}")
 }
 

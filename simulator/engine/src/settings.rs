@@ -306,7 +306,9 @@ fn draw_small_bounds(seed: u64) -> Option<u64> {
 impl NetworkSettings {
     fn draw(rng: &mut Rng) -> Self {
         let mut rate = |most: u64| if rng.ratio(1, 2) { rng.between(1, most) } else { 0 };
-        let (loss_per_mille, copy_per_mille, hold_per_mille) = (rate(200), rate(200), rate(20));
+        let loss_per_mille = rate(200);
+        let copy_per_mille = rate(200);
+        let hold_per_mille = rate(20);
         Self {
             delay_minimum_ns: rng.between(20, 1_000) * 1_000,
             delay_mean_ns: *rng.pick(&[100, 1_000, 10_000, 40_000]).expect("some delays") * 1_000,

@@ -337,7 +337,8 @@ impl<C: SimulatedSystem> Simulation<C> {
                 continue;
             };
             kernel::Node::check(&process.node);
-            let (applied, digest) = (process.applier.applied().index, process.applier.digest());
+            let applied = process.applier.applied().index;
+            let digest = process.applier.digest();
             self.oracle.applied(node, applied, digest)?;
             let checked = self.running_process(node).applier.check();
             self.tolerate_disk_failure(node, checked)?;

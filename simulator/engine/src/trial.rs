@@ -282,7 +282,8 @@ impl<C: SimulatedSystem> Simulation<C> {
         let deadline_ns = self.now_ns + self.settings.progress_ns_max;
         loop {
             if let Some(leader) = self.latest_leader().and_then(|leader| self.process(leader)) {
-                let (node, membership) = (leader.me.node, &leader.membership);
+                let node = leader.me.node;
+                let membership = &leader.membership;
                 if membership.is_joint() || membership.voters.len() == 1 {
                     return Ok(None);
                 }

@@ -212,7 +212,8 @@ impl Direction {
         connections.push(Arc::downgrade(&connection));
         drop(connections);
         let Connection { sender, receiver } = &*connection;
-        let (is_asked, is_silent) = (&AtomicBool::new(false), &AtomicBool::new(false));
+        let is_asked = &AtomicBool::new(false);
+        let is_silent = &AtomicBool::new(false);
         let inspector = self.tap.get().map(|tap| tap.open());
         let carry_one_way = |from, to: &TcpStream, is_response: bool| {
             let way = Way { is_response, is_asked, is_silent, inspector: inspector.as_deref() };
@@ -341,7 +342,8 @@ impl Direction {
     /// Waits until a new connection can pass, and returns what it has sent meanwhile. `None` if the node gives it up
     /// before.
     fn wait_for_link(&self, sender: &TcpStream) -> Option<Vec<u8>> {
-        let (mut connections, mut early) = (self.connections(), Vec::new());
+        let mut connections = self.connections();
+        let mut early = Vec::new();
         if self.is_cut() {
             self.record(Impact::Stopped);
         }
@@ -407,7 +409,8 @@ mod tests {
     #[test]
     fn what_is_sent_during_a_short_cut_arrives_after_it() {
         let direction = Arc::new(Direction::default());
-        let ((mut node1, sender), (receiver, mut node2)) = (pair(), pair());
+        let (mut node1, sender) = pair();
+        let (receiver, mut node2) = pair();
         let forwarding = Arc::clone(&direction);
         thread::spawn(move || forwarding.carry(Connection { sender, receiver }, &[]));
         let mut buffer = [0; 3];
@@ -441,10 +444,12 @@ mod tests {
     #[test]
     fn what_a_new_connection_sends_during_a_cut_arrives_after_it() {
         let direction = Direction::default();
-        let (listener, (mut node1, sender)) = (TcpListener::bind("127.0.0.1:0").unwrap(), pair());
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let (mut node1, sender) = pair();
         direction.set_cut(true);
         node1.write_all(b"hello").unwrap();
-        let (watched, mut received) = (sender.try_clone().unwrap(), [0; 5]);
+        let watched = sender.try_clone().unwrap();
+        let mut received = [0; 5];
         watched.peek(&mut [0]).unwrap();
         thread::scope(|scope| {
             scope.spawn(|| direction.forward(sender, listener.local_addr().unwrap()));

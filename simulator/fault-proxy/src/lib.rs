@@ -142,7 +142,8 @@ mod tests {
         let link = Link::open(listener.local_addr().unwrap().port()).unwrap();
         let mut sender = TcpStream::connect(("127.0.0.1", link.port)).unwrap();
         let (receiver, _) = listener.accept().unwrap();
-        let (delay, sent) = (Duration::from_millis(20), Instant::now());
+        let delay = Duration::from_millis(20);
+        let sent = Instant::now();
         link.direction.set_delay(delay);
         sender.write_all(b"one").unwrap();
         drop(sender);

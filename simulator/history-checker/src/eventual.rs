@@ -92,7 +92,8 @@ impl Key {
         let mut reads_to_compare = [first].into_iter().chain(reads);
         let other =
             reads_to_compare.clone().find(|read| facts.get(*read).reads != Some(first_value));
-        if let Some(change) = self.first_change.filter(|_| self.writers_of(NOTHING).is_empty())
+        if let Some(change) = self.first_change
+            && self.writers_of(NOTHING).is_empty()
             && let Some(empty_read) =
                 reads_to_compare.find(|read| facts.get(*read).reads == Some(NOTHING))
         {

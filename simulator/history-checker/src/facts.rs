@@ -119,7 +119,8 @@ impl Facts {
         }
         let keys_len = keys.len();
         let none = vec![Vec::new(); all.len()];
-        let (writer_groups, reader_groups) = (none.clone(), none);
+        let writer_groups = none.clone();
+        let reader_groups = none;
         let mut facts = Self { all, keys_len, groups: Vec::new(), writer_groups, reader_groups };
         facts.group();
         facts.find_sources();

@@ -121,7 +121,8 @@ impl<Input: OperationInput> OperationHistory<Input> {
             return Err(HistoryError::OperationInFlight(process));
         }
         self.in_flight.insert(process, self.operations.len());
-        let (invoked, end) = (self.events, OpEnd::Unknown);
+        let invoked = self.events;
+        let end = OpEnd::Unknown;
         self.operations.push(Operation { process, input, invoked, end });
         Ok(())
     }

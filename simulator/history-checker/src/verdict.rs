@@ -116,7 +116,8 @@ impl BrokenKey<'_> {
             })
             .collect();
         responses.sort_unstable();
-        let (mut explained, mut broken) = (0, responses.len());
+        let mut explained = 0;
+        let mut broken = responses.len();
         let mut prefix = Vec::new();
         let mut is_longest = true;
         while broken - explained > 1 {
@@ -124,7 +125,9 @@ impl BrokenKey<'_> {
             let scope = Scope { until: responses[middle - 1].0 + 1, ..Scope::default() };
             match linearize(self.operations, self.indexes, scope, &mut limits) {
                 SearchResult::Linearization(order) => {
-                    (explained, prefix, is_longest) = (middle, order, true);
+                    explained = middle;
+                    prefix = order;
+                    is_longest = true;
                 }
                 SearchResult::Impossible => broken = middle,
                 SearchResult::LimitReached(_) => (explained, is_longest) = (middle, false),

@@ -22,7 +22,8 @@ pub(crate) fn apply(patch: &str, path: &str, text: &str) -> Result<Option<String
             let lines = body.lines().filter(|line| !line.starts_with(removed));
             lines.map(|line| line.get(1..).unwrap_or_default()).collect()
         };
-        let (before, after) = (side('+'), side('-'));
+        let before = side('+');
+        let after = side('-');
         let places = lines.windows(before.len()).enumerate().filter(|(_, found)| *found == before);
         let place = places.map(|(at, _)| at).min_by_key(|at| at.abs_diff(line));
         let place = place.ok_or_else(|| {

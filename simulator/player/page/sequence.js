@@ -1,7 +1,7 @@
 // The sequence diagram of a lab's run, and of a system that `archipel lab up` runs. Each node has a lane, time runs
 // downwards, and a message is an arrow from the row that sends it to the row that handles it.
-// `black-box/node-tester/src/playback/sequence.rs` or `course/serve/page/rows.js` chooses the rows. They are HTML, so that
-// sentences wrap, and the arrows are drawn behind them. The texts come from somebody's program.
+// `black-box/node-tester/src/playback/sequence.rs` or `course/serve/page/rows.js` chooses the rows. They are HTML, so
+// that sentences wrap, and the arrows are drawn behind them. The texts come from somebody's program.
 
 import { element, svgElement } from "./elements.js";
 

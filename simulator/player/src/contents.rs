@@ -115,7 +115,8 @@ pub(crate) fn list_chat(view: &ReadView) -> Result<Vec<ContentsTable>, FatalErro
     let chat::Response::Rooms { rooms, .. } = rooms.respond(view)? else {
         return Ok(Vec::new());
     };
-    let (mut rows, mut present) = (Vec::new(), Vec::new());
+    let mut rows = Vec::new();
+    let mut present = Vec::new();
     for (room, ..) in rooms {
         let users = chat::Query::Users { room: room.clone(), user: reader.clone() };
         if let chat::Response::Users(users) = users.respond(view)? {
@@ -159,7 +160,8 @@ pub(crate) fn list_chat(view: &ReadView) -> Result<Vec<ContentsTable>, FatalErro
 }
 
 pub(crate) fn list_market(view: &ReadView) -> Result<Vec<ContentsTable>, FatalError> {
-    let (shop, bank) = (shop::ShopState::read(view)?, bank::BankState::read(view)?);
+    let shop = shop::ShopState::read(view)?;
+    let bank = bank::BankState::read(view)?;
     let format_cents = |amount: u64| format!("{}.{:02}", amount / 100, amount % 100);
     let orders = shop.orders.iter().rev().take(ROWS_MAX).map(|(order_id, order)| {
         let animals: Vec<String> = order.animals.iter().map(|id| id.0.to_string()).collect();

@@ -53,7 +53,8 @@ fn notable_events(mut player: Player, language: Language) -> impl Iterator<Item 
 
 fn describe_step(timeline: &Timeline, index: usize, language: Language) -> Vec<String> {
     // The captions of the queue's clients leave out tokens and attempts, which a mutant may get wrong.
-    let (step, details) = (&timeline.steps[index], timeline.requests.details_at(index));
+    let step = &timeline.steps[index];
+    let details = timeline.requests.details_at(index);
     let operations = details.map(|(client, it)| describe_operation(client, it, language));
     let notable = step.explanations_from(Importance::Notable).map(|one| one.text(language));
     operations.chain(notable).collect()

@@ -53,7 +53,8 @@ fn explain_vote(handled: &HandledInput) -> Option<Explanation> {
     else {
         return None;
     };
-    let (me, candidate) = (handled.after.me.node, from.node);
+    let me = handled.after.me.node;
+    let candidate = from.node;
     let is_pre_vote = matches!(message.body, MessageBody::PreVote { .. });
     let is_granted = sends_message(handled, |body| {
         matches!(
@@ -117,7 +118,8 @@ fn compare_logs(
     own_last: EntryId,
     candidate_last: EntryId,
 ) -> Explanation {
-    let (own, other) = (own_last, candidate_last);
+    let own = own_last;
+    let other = candidate_last;
     let values: [&dyn ToString; 6] =
         [*voter, *candidate, &own.index, &own.term, &other.index, &other.term];
     Explanation::new(sentence, &values)
@@ -267,7 +269,9 @@ fn explain_commit(
         explanations.push(Explanation::new(&sentences::COMMITS, &[&me, &after.commit]));
     }
     let is_new = after.uncommitted_quorum_index != before.uncommitted_quorum_index;
-    if let Some(index) = after.uncommitted_quorum_index.filter(|_| is_new) {
+    if let Some(index) = after.uncommitted_quorum_index
+        && is_new
+    {
         explanations.push(Explanation::new(&sentences::CANNOT_COMMIT, &[&me, &index]));
     }
     for effect in &handled.effects {

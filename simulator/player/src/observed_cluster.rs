@@ -136,8 +136,9 @@ impl ReplicaState {
             peers: progress,
             ..
         } = raft.status();
-        let (vote, uncommitted_quorum_index, is_log_uncertain) =
-            (raft.vote(), raft.uncommitted_quorum_index(), uncertain);
+        let vote = raft.vote();
+        let uncommitted_quorum_index = raft.uncommitted_quorum_index();
+        let is_log_uncertain = uncertain;
         let election_timeout = raft.election_timeout_at().since(now).as_nanos();
         let election_timeout_ns =
             u64::try_from(election_timeout).expect("an election timeout is far below 500 years");
@@ -212,7 +213,8 @@ impl ObservedNode {
 
     /// Writes to another event log from now on.
     pub(crate) fn log_to(&mut self, event_log: EventLog, now: Instant) {
-        (self.state, self.event_log) = (ReplicaState::from_raft(&self.raft, now), event_log);
+        self.state = ReplicaState::from_raft(&self.raft, now);
+        self.event_log = event_log;
     }
 }
 
@@ -236,7 +238,8 @@ impl Node for ObservedNode {
         };
         let step_down_reason =
             if matches!(input, Input::Timeout) { self.raft.step_down_reason(now) } else { None };
-        let (logged_input, first) = (input.clone(), effects.len());
+        let logged_input = input.clone();
+        let first = effects.len();
         self.raft.handle(now, input, effects);
         let before = mem::replace(&mut self.state, ReplicaState::from_raft(&self.raft, now));
         let effects = effects[first..].to_vec();
@@ -298,7 +301,8 @@ impl<S: System> SimulatedSystem for ObservedCluster<S> {
     }
 
     fn boot(&self, boot: Boot) -> ObservedNode {
-        let (now, entries) = (boot.now, boot.entries.clone());
+        let now = boot.now;
+        let entries = boot.entries.clone();
         let raft = self.cluster.boot(boot);
         #[cfg(test)]
         self.event_log.push(|| LoggedEvent::Booted(Box::new(raft.clone())));

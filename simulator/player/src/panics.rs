@@ -20,7 +20,8 @@ thread_local! {
 /// The response to a request that has panicked.
 #[must_use]
 pub fn panic_response(panic: &PanicHookInfo<'_>) -> String {
-    let (event, message) = (CURRENT_EVENT.get(), describe_panic(panic));
+    let event = CURRENT_EVENT.get();
+    let message = describe_panic(panic);
     json!({ "panic": { "event": event, "message": message } }).to_string()
 }
 
@@ -35,7 +36,8 @@ pub(crate) struct KnownPanic {
 impl KnownPanic {
     /// Reads the field of a request. `None` if there was no panic.
     pub(crate) fn from_json(panic: &Value) -> Option<Self> {
-        let (event, message) = (panic["event"].as_u64()?, panic["message"].as_str()?.to_owned());
+        let event = panic["event"].as_u64()?;
+        let message = panic["message"].as_str()?.to_owned();
         Some(Self { event, message })
     }
 }

@@ -174,7 +174,8 @@ fn simulate(
     ) -> Box<dyn ScenarioRun> {
         let cluster = ObservedCluster::<S>::new(scenario.cluster(), event_log.clone());
         let settings = scenario.settings();
-        let (end_ns, is_fault_free) = (settings.chaos_ns, scenario.is_fault_free);
+        let end_ns = settings.chaos_ns;
+        let is_fault_free = scenario.is_fault_free;
         let mut simulation = Simulation::new(cluster, settings, Some(observer));
         if let Some(KnownPanic { event, message }) = known_panic {
             simulation.expect_panic(*event, message.clone());
@@ -241,7 +242,8 @@ impl Player {
         let event_log = EventLog::enabled();
         let system = recording.system.clone();
         let cluster = RecordedCluster::new(recording, event_log.clone());
-        let (began_ns, members) = (cluster.began_ns, cluster.members.clone());
+        let began_ns = cluster.began_ns;
+        let members = cluster.members.clone();
         let mut player = Self::with_simulation(Box::new(cluster), event_log);
         player.recording = Some(RecordingSummary { system, began_ns, members });
         player.run(u64::MAX, u64::MAX);

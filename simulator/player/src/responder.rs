@@ -136,7 +136,8 @@ impl PlayResponder {
 
     fn run_to_end(&mut self, language: Language) -> Result<Value, RequestError> {
         let player = self.player()?;
-        let (scenario, known_panic) = (scenario_of(player)?, player.known_panic());
+        let scenario = scenario_of(player)?;
+        let known_panic = player.known_panic();
         let full_run = Player::run_to_panic(scenario, known_panic);
         let full_run = full_run.expect("the scenario is open in this build");
         Ok(json!({
@@ -149,7 +150,8 @@ impl PlayResponder {
     }
 
     fn open_story(&mut self, request: &Value, language: Language) -> Result<Value, RequestError> {
-        let (id, part) = (text_field(request, "id")?, index_field(request, "part")?);
+        let id = text_field(request, "id")?;
+        let part = index_field(request, "part")?;
         let (player, mut response) = story::play_part(id, part, language)
             .ok_or_else(|| format!("the story `{id}` has no part {}", part.saturating_add(1)))?;
         response["about"] = about(&player);
@@ -360,7 +362,8 @@ fn node(id: u64, view: Option<&NodeView>) -> Value {
         store,
     } = view;
     let peer = |(id, peer): (&NodeId, &PeerStatus)| {
-        let (matched, next) = (peer.matched.0, peer.next.0);
+        let matched = peer.matched.0;
+        let next = peer.next.0;
         json!({ "id": id.0, "matched": matched, "next": next })
     };
     let entry = |EntryView { index, term, text }: &EntryView| json!([index.0, term.0, &**text]);
@@ -447,7 +450,8 @@ fn requested_importance(request: &Value) -> Importance {
 
 /// Finds the next step that is important enough, or the previous one if `by` is -1.
 fn find_step(player: &Player, request: &Value) -> Result<Value, RequestError> {
-    let (steps, from) = (&player.timeline.steps, index_field(request, "step")?);
+    let steps = &player.timeline.steps;
+    let from = index_field(request, "step")?;
     let min = requested_importance(request);
     let is_important = |index: &usize| steps[*index].importance() >= min;
     let step = if request["by"].as_i64() == Some(-1) {
@@ -464,7 +468,8 @@ fn steps_around(
     request: &Value,
     language: Language,
 ) -> Result<Value, RequestError> {
-    let (steps, from) = (&player.timeline.steps, index_field(request, "step")?);
+    let steps = &player.timeline.steps;
+    let from = index_field(request, "step")?;
     let min = requested_importance(request);
     let count = index_field(request, "count")?.min(1_000);
     let is_listed = |index: &usize| *index == from || steps[*index].importance() >= min;

@@ -35,7 +35,8 @@ pub(crate) fn plan_split_vote(
     for attempt in 0..ATTEMPTS_MAX {
         let (leader, term) = run_until(&mut repaired, settled_leader)?;
         let mut voters: Vec<NodeId> = latest_nodes(&repaired).iter().map(|(id, _)| *id).collect();
-        let (mut plan, crash_ns) = (scenario.clone(), repaired.now_ns() + 1);
+        let mut plan = scenario.clone();
+        let crash_ns = repaired.now_ns() + 1;
         add_node_action(&mut plan, crash_ns, NodeAction::Kill, leader);
         match voters.len() {
             1 => return None,

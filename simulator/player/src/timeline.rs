@@ -276,7 +276,8 @@ impl Timeline {
         self.update_node(node, new_step.step, |view| {
             view.state = state;
             if state != ProcessState::Up {
-                (view.role, view.leader) = (Role::Follower, None);
+                view.role = Role::Follower;
+                view.leader = None;
             }
         });
     }
@@ -334,7 +335,8 @@ impl Timeline {
     }
 
     fn add_trace_event(&mut self, at_ns: u64, event: &TraceEvent, new_step: &mut NewStep) {
-        let (lines, answer) = (self.trace.add_event(at_ns, event), new_step.answer.take());
+        let lines = self.trace.add_event(at_ns, event);
+        let answer = new_step.answer.take();
         if new_step.lane.is_none() {
             new_step.lane = lines.first().map(|line| line.lane);
         }
@@ -393,7 +395,8 @@ impl Timeline {
                     self.in_flight.insert(*id, self.messages.len());
                 }
                 let text = without_padding(text);
-                let (from, sent_ns) = (from.node, at_ns);
+                let from = from.node;
+                let sent_ns = at_ns;
                 // A message to a node that is down is drawn as a lost one.
                 let receiver = self.nodes.get(index_of(*to)).and_then(Track::last);
                 let is_receiver_up = receiver.is_none_or(|view| view.state != ProcessState::Down);
@@ -401,7 +404,8 @@ impl Timeline {
                     None if !is_receiver_up => (Some(at_ns + LOST_MESSAGE_NS), SendOutcome::Lost),
                     _ => (end_ns, *fate),
                 };
-                let (id, to) = (*id, *to);
+                let id = *id;
+                let to = *to;
                 let message =
                     MessageInFlight { id, from, to, kind, text, sent_ns, end_ns, fate, answer };
                 self.messages.push(message);
@@ -410,7 +414,8 @@ impl Timeline {
                 // A duplicate that arrives later is not drawn.
                 if let Some(position) = self.in_flight.remove(id) {
                     let message = &mut self.messages[position];
-                    (message.end_ns, message.fate) = (Some(at_ns), SendOutcome::InFlight);
+                    message.end_ns = Some(at_ns);
+                    message.fate = SendOutcome::InFlight;
                 }
             }
             _ => {}
@@ -421,8 +426,8 @@ impl Timeline {
     fn lose_messages(&mut self, now_ns: u64, is_lost: impl Fn(&MessageInFlight) -> bool) {
         for message in &mut self.messages[self.first_in_flight..] {
             if message.end_ns.is_none() && is_lost(message) {
-                (message.end_ns, message.fate) =
-                    (Some(now_ns + LOST_MESSAGE_NS), SendOutcome::Lost);
+                message.end_ns = Some(now_ns + LOST_MESSAGE_NS);
+                message.fate = SendOutcome::Lost;
             }
         }
     }
@@ -461,7 +466,8 @@ impl Timeline {
         self.update_node(node, new_step.step, |view| {
             view.state = state;
             if state == ProcessState::Down {
-                (view.role, view.leader) = (Role::Follower, None);
+                view.role = Role::Follower;
+                view.leader = None;
             }
         });
     }
@@ -646,11 +652,16 @@ impl NodeView {
             ..
         } = *replica;
         self.progress.clone_from(&replica.progress);
-        (self.role, self.term, self.vote, self.leader) = (role, term, vote, leader);
+        self.role = role;
+        self.term = term;
+        self.vote = vote;
+        self.leader = leader;
         self.election_at_ns =
             (role != Role::Leader).then_some(now_ns + replica.election_timeout_ns);
-        (self.commit, self.applied, self.durable, self.is_log_uncertain) =
-            (commit, applied, durable, is_log_uncertain);
+        self.commit = commit;
+        self.applied = applied;
+        self.durable = durable;
+        self.is_log_uncertain = is_log_uncertain;
     }
 
     fn write_record(&mut self, record: &Record, new_step: &NewStep) {

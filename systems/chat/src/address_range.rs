@@ -140,7 +140,8 @@ impl Wire for AddressRange {
     }
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
-        let (first, prefix_bits) = (reader.take_u128()?, reader.take_u8()?);
+        let first = reader.take_u128()?;
+        let prefix_bits = reader.take_u8()?;
         if prefix_bits > 128 || first & !mask(prefix_bits) != 0 {
             return Err(DecodeError("an address range"));
         }

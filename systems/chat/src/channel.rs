@@ -146,8 +146,8 @@ pub fn would_takeover_delete(
     else {
         return Ok(false);
     };
-    let (settings, first) =
-        (rooms::settings(view, room)?, messages::find(view, room, stored_room.first)?);
+    let settings = rooms::settings(view, room)?;
+    let first = messages::find(view, room, stored_room.first)?;
     Ok(first.is_some_and(|message| message.cluster_time < owner.since)
         && rooms::role(view, room, &settings, &name)? == Role::Guest
         && readers::needs_mask(view, (room, settings.is_private), &name)?)

@@ -197,7 +197,8 @@ impl Wire for Row {
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
         let number = reader.take_u64()?;
-        let (kind, room) = (reader.take_u8()?, reader.take_bytes()?);
+        let kind = reader.take_u8()?;
+        let room = reader.take_bytes()?;
         let event = match kind {
             1 => Event::Message { room, number: reader.take_u64()? },
             2 => Event::Presence {

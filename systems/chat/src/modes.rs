@@ -221,7 +221,8 @@ impl MaskList {
 /// True if a mask with the wildcards `*` and `?` matches a text. Case is ignored.
 #[must_use]
 pub fn matches_mask(mask: &[u8], text: &[u8]) -> bool {
-    let (mut mask_index, mut text_index) = (0, 0);
+    let mut mask_index = 0;
+    let mut text_index = 0;
     // Where to continue if the rest does not match: after the last `*`, one byte later in the text.
     let mut retry: Option<(usize, usize)> = None;
     while text_index < text.len() {
@@ -232,7 +233,8 @@ pub fn matches_mask(mask: &[u8], text: &[u8]) -> bool {
                 continue;
             }
             Some(byte) if *byte == b'?' || byte.eq_ignore_ascii_case(&text[text_index]) => {
-                (mask_index, text_index) = (mask_index + 1, text_index + 1);
+                mask_index += 1;
+                text_index += 1;
                 continue;
             }
             _ => {}
@@ -240,7 +242,8 @@ pub fn matches_mask(mask: &[u8], text: &[u8]) -> bool {
         let Some((after_star, start)) = retry else {
             return false;
         };
-        (mask_index, text_index) = (after_star, start + 1);
+        mask_index = after_star;
+        text_index = start + 1;
         retry = Some((after_star, start + 1));
     }
     mask[mask_index..].iter().all(|byte| *byte == b'*')

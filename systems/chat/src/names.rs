@@ -74,7 +74,8 @@ pub fn is_room(name: &[u8]) -> bool {
 /// The room of a direct conversation between two users.
 #[must_use]
 pub fn direct_room(one: &[u8], other: &[u8]) -> Bytes {
-    let (one, other) = (casefold(one), casefold(other));
+    let one = casefold(one);
+    let other = casefold(other);
     let (first, second) = if one <= other { (one, other) } else { (other, one) };
     let mut name = Vec::with_capacity(2 + first.len() + second.len());
     for user in [first, second] {

@@ -367,8 +367,9 @@ fn details(view: &ReadView, room: &Bytes, user: &Bytes) -> Result<RoomDetails, A
         && readable.contains(hidden_topic)
         && let Some(message) = messages::find(view, room, hidden_topic)?
     {
-        (details.topic, details.topic_by, details.topic_ms) =
-            (message.text, message.user, message.time_ms);
+        details.topic = message.text;
+        details.topic_by = message.user;
+        details.topic_ms = message.time_ms;
     }
     Ok(details)
 }

@@ -55,8 +55,10 @@ impl Readable {
         user: &[u8],
         is_admitted: bool,
     ) -> Result<Self, FatalError> {
-        let (name, all) = (casefold(user), stored_room.first..stored_room.last + 1);
-        let (settings, state) = (rooms::settings(view, room)?, audiences::state(view, room)?);
+        let name = casefold(user);
+        let all = stored_room.first..stored_room.last + 1;
+        let settings = rooms::settings(view, room)?;
+        let state = audiences::state(view, room)?;
         let role = rooms::role(view, room, &settings, &name)?;
         let since = nick_owners::find(view, &name)?.map(|owner| owner.since);
         let first = if !is_admitted {
@@ -90,7 +92,9 @@ impl Readable {
             };
             ranges = ranges.into_iter().flat_map(around).filter(|part| !part.is_empty()).collect();
         }
-        if let Some(since) = since.filter(|_| state.hidden_last >= all.start) {
+        if let Some(since) = since
+            && state.hidden_last >= all.start
+        {
             let granted = audiences::grants(view, room, (&name, since))?;
             ranges.extend(clip(granted, state.purged_last + 1));
         }

@@ -41,7 +41,8 @@ impl Id {
     #[must_use]
     pub fn in_bucket(mut self, other: Self, bits: u32) -> Self {
         for bit in 0..=bits.min(ID_BITS - 1) {
-            let (byte, mask) = ((bit / 8) as usize, 0x80 >> (bit % 8));
+            let byte = (bit / 8) as usize;
+            let mask = 0x80 >> (bit % 8);
             let expected = other.0[byte] & mask ^ if bit == bits { mask } else { 0 };
             self.0[byte] = self.0[byte] & !mask | expected;
         }

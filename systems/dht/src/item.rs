@@ -142,7 +142,8 @@ mod tests {
     }
 
     fn vector(salt: &'static [u8], signature: &str) -> Item {
-        let (salt, signature) = (Bytes::from_static(salt), hex(signature));
+        let salt = Bytes::from_static(salt);
+        let signature = hex(signature);
         let signature = ItemSignature { key: key(), salt, sequence: 1, signature };
         Item { value: Bytes::from_static(VALUE), signature: Some(signature) }
     }
@@ -156,7 +157,8 @@ mod tests {
     fn the_test_vectors_of_bep_44_are_valid() {
         assert_eq!(signed_bytes(b"", 1, VALUE), b"3:seqi1e1:v12:Hello World!");
         assert_eq!(signed_bytes(b"foobar", 1, VALUE), b"4:salt6:foobar3:seqi1e1:v12:Hello World!");
-        let (plain, salted) = (vector(b"", PLAIN), vector(b"foobar", SALTED));
+        let plain = vector(b"", PLAIN);
+        let salted = vector(b"foobar", SALTED);
         assert!(plain.is_valid() && salted.is_valid());
         assert_eq!(plain.target().to_string(), "4a533d47ec9c7d95b1ad75f576cffc641853b750");
         assert_eq!(salted.target().to_string(), "411eba73b6f087ca51a3795d9c8c938d365e32c1");

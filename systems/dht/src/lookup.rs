@@ -71,7 +71,8 @@ impl Lookup {
     /// Starts a lookup from these nodes, along so many paths, at least one.
     #[must_use]
     pub fn new(target: Id, seeds: &[Contact], paths: usize) -> Self {
-        let (candidates, endpoints) = (BTreeMap::new(), BTreeSet::new());
+        let candidates = BTreeMap::new();
+        let endpoints = BTreeSet::new();
         let mut lookup = Self { target, paths, candidates, endpoints };
         for (number, seed) in seeds.iter().enumerate() {
             lookup.add_candidate(*seed, number % paths);
@@ -252,7 +253,8 @@ mod tests {
 
     #[test]
     fn a_node_that_replies_with_another_id_replaces_the_queried_one() {
-        let (queried, other) = (Contact::numbered(1), Contact::numbered(2));
+        let queried = Contact::numbered(1);
+        let other = Contact::numbered(2);
         let replacement = Contact { endpoint: queried.endpoint, ..Contact::numbered(3) };
         let mut lookup = Lookup::new(Id([0; 20]), &[queried, other], 1);
         assert_eq!(lookup.next_contacts().len(), 2);

@@ -109,7 +109,8 @@ impl JoinedTables {
     /// A [`FatalError`] if the tables cannot be read.
     pub fn next_page(&mut self) -> Result<Option<Vec<BackupRow>>, FatalError> {
         let Some(from) = self.next.take() else { return Ok(None) };
-        let (scan, mut pages) = (Scan { prefix: Bytes::new(), from }, vec![]);
+        let scan = Scan { prefix: Bytes::new(), from };
+        let mut pages = vec![];
         for (_, view) in &self.views {
             pages.push(scan.read(view)?);
         }

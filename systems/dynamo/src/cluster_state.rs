@@ -131,7 +131,8 @@ impl Wire for MemberRow {
     }
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
-        let (node, version) = (NodeId::decode(reader)?, reader.take_u64()?);
+        let node = NodeId::decode(reader)?;
+        let version = reader.take_u64()?;
         let state = match reader.take_u8()? {
             1 => MemberState::Active,
             2 => MemberState::Removed,
@@ -163,10 +164,12 @@ impl Wire for ClusterState {
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
         let members: Vec<MemberRow> = reader.take_list()?;
         let layout = Layout::decode(reader)?;
-        let (mut buckets, mut notes) = (BTreeMap::new(), Notes::default());
+        let mut buckets = BTreeMap::new();
+        let mut notes = Notes::default();
         for _ in 0..reader.take_u32()? {
             let bucket = reader.take_bytes()?;
-            let (version, is_last_write_wins) = (reader.take_u64()?, reader.take_u8()? == 1);
+            let version = reader.take_u64()?;
+            let is_last_write_wins = reader.take_u8()? == 1;
             if let Some(note) = Note::of_bucket(&bucket) {
                 notes.raise(note, version);
             } else {
@@ -206,7 +209,8 @@ mod tests {
             state(0, MemberState::Removed, "c"),
         ];
         for (left, right) in rows.iter().flat_map(|left| rows.iter().map(move |it| (left, it))) {
-            let (mut one, mut other) = (left.clone(), right.clone());
+            let mut one = left.clone();
+            let mut other = right.clone();
             one.join(right.clone());
             other.join(left.clone());
             assert_eq!(one, other);
@@ -216,8 +220,8 @@ mod tests {
 
     #[test]
     fn first_members_may_have_another_address_for_each_node() {
-        let (mut one, other) =
-            (state(0, MemberState::Active, "a"), state(0, MemberState::Active, "b"));
+        let mut one = state(0, MemberState::Active, "a");
+        let other = state(0, MemberState::Active, "b");
         assert!(!one.join(other.clone()));
         assert_ne!(one, other);
         assert_eq!(one.members_hash(), other.members_hash());

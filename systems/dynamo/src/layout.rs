@@ -97,8 +97,10 @@ impl Wire for Layout {
     }
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
-        let (version, nodes) = (reader.take_u64()?, reader.take_list()?);
-        let (stage, next) = (reader.take_u8()?, reader.take_list()?);
+        let version = reader.take_u64()?;
+        let nodes = reader.take_list()?;
+        let stage = reader.take_u8()?;
+        let next = reader.take_list()?;
         let stage = match stage {
             1 => Stage::Stable,
             2 => Stage::Copying { next },
@@ -123,7 +125,8 @@ mod tests {
 
     #[test]
     fn a_node_joins_in_three_steps() {
-        let (old, wanted) = (nodes(&[1, 2, 3]), nodes(&[1, 2, 3, 4]));
+        let old = nodes(&[1, 2, 3]);
+        let wanted = nodes(&[1, 2, 3, 4]);
         let stable = Layout { version: 7, nodes: old.clone(), stage: Stage::Stable };
         assert_eq!(stable.successor(&old, true), None);
         let copying = stable.successor(&wanted, false).unwrap();
@@ -139,7 +142,8 @@ mod tests {
 
     #[test]
     fn a_new_node_that_dies_does_not_block_the_others() {
-        let (old, wanted) = (nodes(&[1, 2, 3]), nodes(&[1, 2, 3, 4]));
+        let old = nodes(&[1, 2, 3]);
+        let wanted = nodes(&[1, 2, 3, 4]);
         let copying = Layout { version: 7, nodes: old.clone(), stage: Stage::Stable }
             .successor(&wanted, false)
             .unwrap();

@@ -215,7 +215,8 @@ impl Wire for Part {
     }
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
-        let (offset, is_last) = (reader.take_u64()?, reader.take_u8()? == 1);
+        let offset = reader.take_u64()?;
+        let is_last = reader.take_u8()? == 1;
         Ok(Self { offset, is_last, bytes: reader.take_bytes()? })
     }
 }

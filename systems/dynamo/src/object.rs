@@ -98,7 +98,9 @@ impl Object {
             assert!(!seen.updates.contains(dot), "a write is later than all that it replaces");
         }
         self.totals.remove_from(&mut self.value);
-        let (totals, deletions, path) = (&mut self.totals, &mut self.deletions, Path::default());
+        let totals = &mut self.totals;
+        let deletions = &mut self.deletions;
+        let path = Path::default();
         change.apply(&mut self.value, &mut Update { dot, seen, rules, totals, deletions, path });
         self.totals.insert_into(&mut self.value);
         self.changed_ms = self.changed_ms.max(now_ms);
@@ -142,7 +144,8 @@ impl Wire for Object {
     }
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
-        let (changed_ms, included) = (reader.take_u64()?, VersionVector::decode(reader)?);
+        let changed_ms = reader.take_u64()?;
+        let included = VersionVector::decode(reader)?;
         let (totals, deletions, kind) = match reader.take_u8()? {
             HAS_TOTALS_OR_DELETIONS => {
                 (Totals::decode(reader)?, Deletions::decode(reader)?, Kind::decode(reader)?)

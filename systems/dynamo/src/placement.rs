@@ -162,7 +162,8 @@ mod tests {
     }
 
     fn placements(old: &[NodeId], next: &[NodeId], removed: &BTreeSet<NodeId>) -> Vec<Placement> {
-        let (old, next) = (old.to_vec(), next.to_vec());
+        let old = old.to_vec();
+        let next = next.to_vec();
         let layout =
             |nodes: &Vec<NodeId>, stage| Layout { version: 1, nodes: nodes.clone(), stage };
         let layouts = [

@@ -77,7 +77,8 @@ impl Object {
         if self.is_tombstone() || (has_only_vector && self.included.len() < REMNANTS_MAX) {
             return Vec::new();
         }
-        let (mut remnants, mut in_use) = (Vec::new(), BTreeSet::new());
+        let mut remnants = Vec::new();
+        let mut in_use = BTreeSet::new();
         self.value.add_actors_to(&mut in_use);
         for (path, first, counter) in self.totals.deleted() {
             remnants.push((counter, Remnant::Total(path.clone(), first)));

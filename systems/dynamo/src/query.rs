@@ -130,7 +130,8 @@ impl Query {
 }
 
 fn tombstones(view: &ReadView, partitions: &[Partition]) -> Result<Vec<(Key, u128)>, FatalError> {
-    let (mut found, mut bytes) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut bytes = 0;
     for partition in partitions {
         for tombstone in store::tombstones_in(view, *partition, KEYS_MAX)? {
             if bytes >= OBJECTS_BYTES_MAX {
@@ -150,17 +151,20 @@ pub(crate) fn is_full_batch(found: &[(Key, u128)]) -> bool {
 }
 
 fn count_tombstones(view: &ReadView) -> Result<u64, FatalError> {
-    let (mut from, mut count) = (Bytes::new(), 0);
+    let mut from = Bytes::new();
+    let mut count = 0;
     while count < TOMBSTONES_COUNTED_MAX {
         let rows = view.scan(store::TOMBSTONES, &from, None, KEYS_MAX)?;
         let Some((last, _)) = rows.last() else { break };
-        (from, count) = (successor(last), count + rows.len());
+        from = successor(last);
+        count += rows.len();
     }
     Ok(count as u64)
 }
 
 fn purgeable(view: &ReadView, partitions: &[Partition]) -> Result<Vec<(Key, u128)>, FatalError> {
-    let (mut found, mut bytes) = (tombstones(view, partitions)?, 0);
+    let mut found = tombstones(view, partitions)?;
+    let mut bytes = 0;
     for partition in partitions {
         for prunable in store::prunable_in(view, *partition, KEYS_MAX)? {
             if bytes >= OBJECTS_BYTES_MAX {
@@ -205,7 +209,8 @@ fn objects_after(
     let start = || Bytes::copy_from_slice(&[partition.0]);
     let mut from = after.map_or_else(start, |key| successor(&store::place_of(key).2));
     let to = prefix_end(&[partition.0]);
-    let (mut objects, mut bytes) = (Vec::new(), 0);
+    let mut objects = Vec::new();
+    let mut bytes = 0;
     while bytes < OBJECTS_BYTES_MAX && objects.len() < KEYS_MAX {
         let rows = view.scan(store::OBJECTS, &from, to.as_deref(), 1)?;
         let Some((place, row)) = rows.into_iter().next() else { break };

@@ -142,7 +142,8 @@ mod tests {
     #[test]
     fn the_next_node_takes_its_share_and_nothing_else_moves() {
         for nodes in 3..12 {
-            let (before, after) = (ring(nodes), ring(nodes + 1));
+            let before = ring(nodes);
+            let after = ring(nodes + 1);
             let moves = before.moves_to(&after, 3);
             assert!(
                 moves.iter().all(|it| it.to == [NodeId(nodes + 1)]),

@@ -72,15 +72,18 @@ impl Scan {
     /// Reads the page from the tables of one node, tombstones included.
     pub(crate) fn read(&self, view: &impl ReadTables) -> Result<Page, FatalError> {
         let to = prefix_end(&[self.from.partition().0]);
-        let (mut from, mut objects) = (self.from.0.clone(), Vec::new());
-        let (mut page_bytes, mut read_bytes) = (0, 0);
+        let mut from = self.from.0.clone();
+        let mut objects = Vec::new();
+        let mut page_bytes = 0;
+        let mut read_bytes = 0;
         loop {
             let rows = view.scan(store::OBJECTS, &from, to.as_deref(), ROWS_AT_ONCE)?;
             if rows.is_empty() {
                 return Ok(Page { objects, next: to.map(|to| Cursor(to.into())) });
             }
             for (place, row) in rows {
-                let (key, bytes) = (store::key_at(&place)?, place.len() + row.len());
+                let key = store::key_at(&place)?;
+                let bytes = place.len() + row.len();
                 let leaf = place.slice(..2);
                 if read_bytes >= READ_BYTES_MAX && !from.starts_with(&leaf) {
                     return Ok(Page { objects, next: Some(Cursor(leaf)) });
@@ -103,7 +106,8 @@ impl Page {
     /// Joins the pages that several replicas have read for one scan. The result ends where the shortest one does:
     /// beyond that, a replica may have a newer version or a tombstone that it has not sent.
     pub(crate) fn join(pages: impl IntoIterator<Item = Self>) -> Self {
-        let (mut joined, mut next) = (BTreeMap::new(), None::<Cursor>);
+        let mut joined = BTreeMap::new();
+        let mut next = None::<Cursor>;
         for page in pages {
             next = next.into_iter().chain(page.next).min();
             for (key, object) in page.objects {

@@ -92,7 +92,8 @@ fn make_change(
     (actor, now_ms): (Actor, u64),
     (rules, object_bytes_max): (Rules, u32),
 ) -> Result<(), FatalError> {
-    let (old, number) = (store::get(tables, key)?, actor.row);
+    let old = store::get(tables, key)?;
+    let number = actor.row;
     // After a restart, the last updates of the old actor may be missing here, although others have them.
     let own = old.as_ref().and_then(|row| row.actor);
     let actor = own.filter(|own| own.row.is_of_same_incarnation(actor.row)).unwrap_or(actor);
@@ -105,7 +106,8 @@ fn make_change(
     object.change(change, seen, (actor, now_ms), rules);
     discarded += discard(&mut object);
     if let Some(old) = &old {
-        let (before, after) = (&old.object.included, &object.included);
+        let before = &old.object.included;
+        let after = &object.included;
         assert!(after.includes(before) && after != before, "a change advances the version vector");
     }
     let bytes = object.to_bytes().len();

@@ -178,7 +178,8 @@ pub(crate) fn leaf_hashes(
     view: &impl ReadTables,
     partition: Partition,
 ) -> Result<Vec<(u8, u128)>, FatalError> {
-    let (from, to) = ([partition.0, 0], prefix_end(&[partition.0]));
+    let from = [partition.0, 0];
+    let to = prefix_end(&[partition.0]);
     let rows = view.scan(HASHES, &from, to.as_deref(), usize::MAX)?;
     let leaves = rows.iter().map(|(at, hash)| {
         let leaf = at.last().copied().unwrap_or_default();

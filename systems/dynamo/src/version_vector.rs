@@ -177,7 +177,8 @@ mod tests {
 
     #[test]
     fn the_highest_number_that_is_accepted_does_not_block_later_writes() {
-        let (actor, now_ms) = (Actor { node: NodeId(1), row: RowNumber(1) }, 1_800_000_000_000);
+        let actor = Actor { node: NodeId(1), row: RowNumber(1) };
+        let now_ms = 1_800_000_000_000;
         let vector = |counter| VersionVector([(actor, counter)].into());
         let highest = (0..64).rev().fold(0, |found, bit| {
             found | u64::from(vector(found | 1 << bit).is_plausible(now_ms)) << bit
@@ -192,8 +193,10 @@ mod tests {
         let [a, b] = [1, 2].map(|node| Actor { node: NodeId(node), row: RowNumber(1) });
         let mut base = VersionVector::default();
         assert_eq!(base.add_next(a, 0), Dot { actor: a, counter: 1 });
-        let (mut left, mut right) = (base.clone(), base.clone());
-        let (of_a, of_b) = (left.add_next(a, 0), right.add_next(b, 0));
+        let mut left = base.clone();
+        let mut right = base.clone();
+        let of_a = left.add_next(a, 0);
+        let of_b = right.add_next(b, 0);
         assert!(left.includes(&base) && right.includes(&base));
         assert!(!left.includes(&right) && !right.includes(&left));
         left.join(&right);

@@ -124,7 +124,8 @@ pub fn tombstones_exceed(
     bytes_max: usize,
 ) -> Result<bool, FatalError> {
     let mut from = bytes::Bytes::copy_from_slice(&changes::row_key(revision, 0));
-    let (end, mut bytes) = (changes::row_key(revision, u32::MAX), 0);
+    let end = changes::row_key(revision, u32::MAX);
+    let mut bytes = 0;
     while bytes <= bytes_max {
         let rows = view.scan(CHANGES, &from, Some(&end), FIRST_ROWS)?;
         let Some((last, _)) = rows.last() else { return Ok(false) };
@@ -153,7 +154,8 @@ pub fn events_since(view: &ReadView, from: u64, limit: usize) -> Result<Events, 
     let mut events = Vec::new();
     let mut start = bytes::Bytes::copy_from_slice(&changes::row_key(from, 0));
     let current_revision = store::revision(view)?;
-    let (mut bytes, mut row_limit) = (0, limit.min(FIRST_ROWS));
+    let mut bytes = 0;
+    let mut row_limit = limit.min(FIRST_ROWS);
     loop {
         let rows = view.scan(CHANGES, &start, None, row_limit)?;
         let is_last = rows.len() < row_limit;

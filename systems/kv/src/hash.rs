@@ -30,7 +30,8 @@ pub struct StoreHash {
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.
 pub fn hash(view: &ReadView, revision: u64) -> Result<Result<StoreHash, Failure>, FatalError> {
-    let (current_revision, compacted) = (store::revision(view)?, store::compact_revision(view)?);
+    let current_revision = store::revision(view)?;
+    let compacted = store::compact_revision(view)?;
     if revision > 0 && compacted.is_some_and(|compacted| revision <= compacted) {
         return Ok(Err(Failure::Compacted));
     }

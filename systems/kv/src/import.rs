@@ -172,8 +172,9 @@ fn archive_or_drop(
 }
 
 fn checked_meta(exported: &ExportedChange, item: &crate::Item) -> Result<ItemMeta, FatalError> {
-    let (create_revision, mod_revision, version) =
-        (item.create_revision, item.mod_revision, item.version);
+    let create_revision = item.create_revision;
+    let mod_revision = item.mod_revision;
+    let version = item.version;
     let is_consistent = mod_revision == exported.revision
         && create_revision <= mod_revision
         && (1..=mod_revision - create_revision + 1).contains(&version)

@@ -30,7 +30,8 @@ pub struct LeaseInfo {
 pub fn all_leases(view: &ReadView) -> Result<Vec<LeaseInfo>, FatalError> {
     let mut leases = Vec::new();
     store::each_row(view, LEASES, (&[], None), |key, row| {
-        let (lease, row) = (leases::decode_id(&key)?, leases::decode(row)?);
+        let lease = leases::decode_id(&key)?;
+        let row = leases::decode(row)?;
         leases.push(LeaseInfo { lease, seconds: row.seconds, deadline: row.deadline });
         Ok::<_, FatalError>(())
     })?;

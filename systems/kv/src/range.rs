@@ -209,7 +209,8 @@ fn read_at_revision(
     revision: u64,
     collector: &mut RangeCollector,
 ) -> Result<(), FatalError> {
-    let (mut found, mut changed_since) = (BTreeMap::new(), Vec::new());
+    let mut found = BTreeMap::new();
+    let mut changed_since = Vec::new();
     for_each_meta(view, keys, |key, meta| {
         if meta.mod_revision <= revision {
             found.insert(key, meta);
@@ -318,8 +319,9 @@ impl Wire for Range {
     }
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
-        let (keys, limit, revision) =
-            (KeyRange::decode(reader)?, reader.take_u32()?, reader.take_u64()?);
+        let keys = KeyRange::decode(reader)?;
+        let limit = reader.take_u32()?;
+        let revision = reader.take_u64()?;
         let order = match reader.take_u8()? {
             0 => Order::Any,
             1 => Order::Ascending,

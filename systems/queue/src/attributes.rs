@@ -44,7 +44,8 @@ impl Wire for TaskAttributes {
     }
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
-        let (kind, present) = (reader.take_bytes()?, reader.take_u8()?);
+        let kind = reader.take_bytes()?;
+        let present = reader.take_u8()?;
         if present > 1 {
             return Err(DecodeError("0 or 1 for a flag"));
         }

@@ -202,7 +202,8 @@ fn dead_letters(
     from: u64,
     limit: usize,
 ) -> Result<Response, FatalError> {
-    let (mut tasks, mut bytes) = (Vec::new(), 0);
+    let mut tasks = Vec::new();
+    let mut bytes = 0;
     // One more row than requested shows whether more tasks follow.
     for (_, id) in waiting::buried_from(view, queue, from, limit + 1)? {
         let details = details(view, id)?.expect("the task of a dead letter must exist");

@@ -33,7 +33,8 @@ pub struct ReadyChanges {
 
 impl Default for ReadyChanges {
     fn default() -> Self {
-        let (queues, types) = (WriteCursor::new(QUEUES), WriteCursor::new(TYPED));
+        let queues = WriteCursor::new(QUEUES);
+        let types = WriteCursor::new(TYPED);
         Self { queues, types, paused: BTreeSet::new() }
     }
 }

@@ -101,7 +101,9 @@ pub fn list_tasks(
     mut from: ListPosition,
     limit: u32,
 ) -> Result<TaskPage, FatalError> {
-    let (limit, mut searched, mut bytes) = (page_limit(limit), 0, 0);
+    let limit = page_limit(limit);
+    let mut searched = 0;
+    let mut bytes = 0;
     let mut tasks = Vec::new();
     loop {
         let rows = rows_from(view, queue, state, from)?;

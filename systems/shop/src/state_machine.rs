@@ -114,8 +114,9 @@ impl StateMachine for ShopMachine {
     /// outbox message, and that the customers' lists have their orders.
     fn check(&self, view: &ReadView) -> Result<(), FatalError> {
         let ShopState { available, orders, .. } = ShopState::read(view)?;
-        let (mut owners, mut open_orders, mut deadlines) =
-            (BTreeMap::new(), Vec::new(), Vec::new());
+        let mut owners = BTreeMap::new();
+        let mut open_orders = Vec::new();
+        let mut deadlines = Vec::new();
         for (order_id, order) in &orders {
             if order.state.is_open() || order.state == OrderState::Ended(PaymentResult::Paid) {
                 for animal in &order.animals {

@@ -157,8 +157,8 @@ pub fn orders_of(
     let mut found = BTreeMap::from_iter(find_orders(view, after, unlisted, limit, |order| {
         order.customer == customer
     })?);
-    let (first, end) =
-        (successor(&list_key(customer, after)), list_key(customer, OrderId(u64::MAX)));
+    let first = successor(&list_key(customer, after));
+    let end = list_key(customer, OrderId(u64::MAX));
     for (row, _) in view.scan(ORDER_LISTS, &first, Some(&end), limit)? {
         let id = OrderId(read_number(&row)?);
         found.insert(id, order(view, id)?.expect("a listed order exists"));
@@ -174,7 +174,8 @@ fn find_orders(
     limit: usize,
     is_wanted: impl Fn(&Order) -> bool,
 ) -> Result<Vec<(OrderId, Order)>, FatalError> {
-    let (mut found, mut from) = (Vec::new(), successor(&key(after.0)));
+    let mut found = Vec::new();
+    let mut from = successor(&key(after.0));
     let end = successor(&key(last.0));
     while found.len() < limit && from < end {
         let rows = view.scan(ORDERS, &from, Some(&end), ROWS_AT_ONCE)?;

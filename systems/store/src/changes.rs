@@ -181,7 +181,8 @@ impl Wire for Invalidations {
         let mut invalidations =
             Self { cluster_time: ClusterTime::decode(reader)?, ..Self::default() };
         while reader.remaining() > 0 {
-            let (database, key) = (reader.take_u8()?, reader.take_bytes()?);
+            let database = reader.take_u8()?;
+            let key = reader.take_bytes()?;
             if database == WRITER {
                 let number = key.first_chunk().ok_or(DecodeError("the number of a writer"))?;
                 invalidations.writer = u64::from_le_bytes(*number);

@@ -42,7 +42,9 @@ pub(crate) fn check(view: &ReadView) -> Result<(), FatalError> {
         return Ok(());
     }
     let namespaces = &tables.metadata.namespaces;
-    let (mut keys, mut expiring, mut objects) = ([0; 16], 0_u64, BTreeMap::new());
+    let mut keys = [0; 16];
+    let mut expiring = 0_u64;
+    let mut objects = BTreeMap::new();
     each_row(view, KEYS, (&[], None), |name, row| {
         let stored = decode_row(row)?;
         let key = &name[9..];
@@ -130,7 +132,8 @@ fn check_overhead(view: &ReadView, tables: &StoreTables<'_>) -> Result<(), Fatal
     let used_bytes = tables.metadata.used_bytes;
     assert_eq!(used_bytes, data_bytes, "only keys and functions count towards maxmemory");
     assert_eq!(overhead.bytes, overhead::measure(view)?, "the size of the overhead is right");
-    let (now, tick) = (view.meta().cluster_time, overhead::next_deadline(view, tables)?);
+    let now = view.meta().cluster_time;
+    let tick = overhead::next_deadline(view, tables)?;
     let has_tick_within = |ns| tick.is_some_and(|tick| tick.0 <= now.0.saturating_add(ns));
     let invalidations = overhead.bytes_of(OverheadKind::Invalidations);
     assert!(invalidations <= INVALIDATIONS_BYTES_MAX, "invalidations are within their limit");
@@ -144,7 +147,8 @@ fn check_overhead(view: &ReadView, tables: &StoreTables<'_>) -> Result<(), Fatal
 
 fn check_broadcast_logs(view: &ReadView, tables: &StoreTables<'_>) -> Result<(), FatalError> {
     for log in BroadcastLog::ALL {
-        let (mut entries, (first, end)) = (0, log.retained(&tables.metadata));
+        let mut entries = 0;
+        let (first, end) = log.retained(&tables.metadata);
         each_row(view, log.table(), (&[], None), |_, _| {
             entries += 1;
             Ok::<_, FatalError>(())

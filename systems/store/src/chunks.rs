@@ -75,7 +75,8 @@ pub(crate) fn reassemble(
 ) -> Result<Option<Vec<CommandArgs>>, FatalError> {
     let mut calls = calls.to_vec();
     for chunked in chunked_args {
-        let (table, mut bytes) = (table_of(tables, chunked.object)?, Vec::new());
+        let table = table_of(tables, chunked.object)?;
+        let mut bytes = Vec::new();
         for number in 0..chunked.chunks {
             match tables.get(table, &node_key(chunked.object, number))? {
                 Some(chunk) => bytes.extend_from_slice(&chunk),

@@ -240,7 +240,8 @@ impl Wire for Batch {
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
         let version =
             if reader.take_u8()? == 0 { ProtocolVersion::Resp2 } else { ProtocolVersion::Resp3 };
-        let (database, flags) = (reader.take_u8()?, reader.take_u8()?);
+        let database = reader.take_u8()?;
+        let flags = reader.take_u8()?;
         Ok(Self {
             version,
             database,

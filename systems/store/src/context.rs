@@ -133,7 +133,8 @@ impl<'r> CommandContext<'r, '_> {
         let Some((name, arity)) = known.iter().find(|(name, _)| is(arg, name)) else {
             return self.unknown_subcommand();
         };
-        let (count, wanted) = (self.args.len(), arity.unsigned_abs() as usize);
+        let count = self.args.len();
+        let wanted = arity.unsigned_abs() as usize;
         if count == wanted || *arity < 0 && count > wanted {
             return Ok(name);
         }
@@ -142,14 +143,16 @@ impl<'r> CommandContext<'r, '_> {
     }
 
     pub(crate) fn unknown_subcommand<T>(&self) -> Result<T, CommandError> {
-        let (command, arg) = (self.name().to_uppercase(), &self.args[1]);
+        let command = self.name().to_uppercase();
+        let arg = &self.args[1];
         let arg = String::from_utf8_lossy(&arg[..arg.len().min(128)]);
         refuse_with(format!("ERR unknown subcommand '{arg}'. Try {command} HELP."))
     }
 
     /// Refuses a subcommand with options that it does not have.
     pub(crate) fn wrong_subcommand<T>(&self) -> Result<T, CommandError> {
-        let (command, arg) = (self.name().to_uppercase(), &self.args[1]);
+        let command = self.name().to_uppercase();
+        let arg = &self.args[1];
         let arg = String::from_utf8_lossy(&arg[..arg.len().min(128)]);
         refuse_with(format!(
             "ERR unknown subcommand or wrong number of arguments for '{arg}'. Try {command} HELP."
@@ -257,7 +260,8 @@ pub(crate) fn index_range(first: i64, last: i64, length: u64) -> core::ops::Rang
     let signed_length = i64::try_from(length).unwrap_or(i64::MAX);
     let from_start =
         |index: i64| if index < 0 { index.saturating_add(signed_length) } else { index };
-    let (start, end) = (from_start(first).max(0), from_start(last).min(signed_length - 1));
+    let start = from_start(first).max(0);
+    let end = from_start(last).min(signed_length - 1);
     if start > end { 0..0 } else { start.unsigned_abs()..end.unsigned_abs() + 1 }
 }
 

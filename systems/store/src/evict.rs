@@ -28,12 +28,13 @@ pub const USED_BYTES_MIN: u64 = 48;
 /// Frees memory until the store is below its limit. False if that was not possible.
 pub(crate) fn make_room(keyspace: &mut Keyspace<'_>, rng: &mut Rng) -> Result<bool, FatalError> {
     let settings = &keyspace.tables.metadata.settings;
-    let (max, eviction) = (settings.memory_bytes_max, settings.eviction);
+    let max = settings.memory_bytes_max;
+    let eviction = settings.eviction;
     if max == 0 || used_bytes(keyspace)? <= max {
         return Ok(true);
     }
-    let (original_database, collects_garbage_first) =
-        (keyspace.database, keyspace.tables.collects_garbage_first());
+    let original_database = keyspace.database;
+    let collects_garbage_first = keyspace.tables.collects_garbage_first();
     let mut collected = 0;
     for _ in 0..EVICTED_MAX {
         // Deleted keys may still have nodes.

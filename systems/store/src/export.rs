@@ -68,7 +68,8 @@ pub fn export(
     send: &mut dyn FnMut(Vec<u8>) -> Exported,
 ) -> Exported {
     let mut tables = StoreTables::read_only(view)?;
-    let (libraries, keys) = (Library::all(&mut tables)?, tables.metadata.keys);
+    let libraries = Library::all(&mut tables)?;
+    let keys = tables.metadata.keys;
     let databases =
         (0..DATABASES).zip(keys).filter(|(_, keys)| *keys > 0 && !options.has_only_functions);
     let mut header = if libraries.is_empty() { Header::REDIS_5 } else { Header::REDIS_7_0 };
@@ -110,7 +111,8 @@ fn each_key(
     database: u8,
     mut visit: impl FnMut(&[u8], &StoredValue) -> Exported,
 ) -> Exported {
-    let (mut keyspace, mut next) = (Keyspace::read_only(view, database)?, Some(0));
+    let mut keyspace = Keyspace::read_only(view, database)?;
+    let mut next = Some(0);
     while let Some(position) = next {
         let keys;
         (keys, next) = keyspace.keys_from(position, KEYS_PER_PAGE)?;
@@ -138,7 +140,8 @@ impl RdbWriter<'_> {
     }
 
     fn write_key(&mut self, name: &[u8], stored: &StoredValue) -> Exported {
-        let (tables, length) = (self.tables, stored.value.length());
+        let tables = self.tables;
+        let length = stored.value.length();
         let expires_ms = stored.expires.map(|expiry| expiry.wall_ms(&tables.metadata));
         let mut begin = |mut value: Encoder| {
             value.length(length);
@@ -229,7 +232,8 @@ impl RdbWriter<'_> {
         stream: &Stream,
         mut write: impl FnMut(&mut Encoder, StreamId, &[u8], bool),
     ) -> Exported {
-        let (mut bytes, mut left) = (0, stream.entries.len());
+        let mut bytes = 0;
+        let mut left = stream.entries.len();
         self.each_item(&stream.entries, |encoder, key, fields| {
             bytes += key.len() + fields.len();
             left -= 1;
@@ -242,7 +246,9 @@ impl RdbWriter<'_> {
     }
 
     fn write_stream(&mut self, stream: &Stream) -> Exported {
-        let (mut listpacks, mut first_id, mut entries) = (0, None, Vec::new());
+        let mut listpacks = 0;
+        let mut first_id = None;
+        let mut entries = Vec::new();
         self.each_entry(stream, |_, _, _, is_last| listpacks += u64::from(is_last))?;
         self.encoder.length(listpacks);
         self.each_entry(stream, |encoder, id, fields, is_last| {

@@ -77,7 +77,8 @@ impl Keyspace<'_> {
         }
         self.notify(PubSubMessage::HASH, "hexpired", key)?;
         self.update(key, previous, Value::Hash(hash.clone()))?;
-        (hash.timers, stored.revision) = (hash.first, self.revision);
+        hash.timers = hash.first;
+        stored.revision = self.revision;
         Ok(())
     }
 }

@@ -98,7 +98,8 @@ impl Position {
         if half_width == 0.0 {
             return self.distance_in_latitude(other);
         }
-        let (from, to) = (self.latitude.to_radians(), other.latitude.to_radians());
+        let from = self.latitude.to_radians();
+        let to = other.latitude.to_radians();
         let half_height = libm::sin((to - from) / 2.0);
         let square =
             half_height * half_height + libm::cos(from) * libm::cos(to) * half_width * half_width;
@@ -159,7 +160,8 @@ impl Cell {
 
     /// The scores of all positions in the cell.
     fn scores(self) -> Range<f64> {
-        let (bits, shift) = (self.bits(), 2 * (STEPS_MAX - self.steps));
+        let bits = self.bits();
+        let shift = 2 * (STEPS_MAX - self.steps);
         (bits << shift) as f64..((bits + 1) << shift) as f64
     }
 }
@@ -184,12 +186,14 @@ impl SearchArea {
         /// Each with its distance in columns and rows.
         const NEIGHBOURS: [(i64, i64); 9] =
             [(0, 0), (0, 1), (0, -1), (1, 0), (-1, 0), (1, 1), (-1, 1), (1, -1), (-1, -1)];
-        let (bounds, mut steps) = (self.bounds(), self.estimate_steps());
+        let bounds = self.bounds();
+        let mut steps = self.estimate_steps();
         let cell = |steps| Cell::of(self.centre, LATITUDE_MAX, steps);
         if steps > 1 && !is_covered(cell(steps), &bounds) {
             steps -= 1;
         }
-        let (centre, mut cells) = (cell(steps), Vec::<Cell>::new());
+        let centre = cell(steps);
+        let mut cells = Vec::<Cell>::new();
         let own = centre.bounds();
         for (columns, rows) in NEIGHBOURS {
             let is_needed = steps < 2
@@ -278,7 +282,8 @@ mod tests {
             let area = SearchArea { centre: CATANIA, shape: Shape::Circle { radius } };
             let ranges = area.scores();
             for number in 0..400_u32 {
-                let (column, row) = (f64::from(number % 20) - 9.5, f64::from(number / 20) - 9.5);
+                let column = f64::from(number % 20) - 9.5;
+                let row = f64::from(number / 20) - 9.5;
                 let degrees = radius / 111_000.0 / 10.0;
                 let position = Position {
                     longitude: CATANIA.longitude + column * degrees,

@@ -3,7 +3,8 @@
 /// True if the pattern matches the whole text. Takes at most the length of the text times that of the pattern.
 #[must_use]
 pub fn matches(pattern: &[u8], text: &[u8]) -> bool {
-    let (mut pattern_at, mut text_at) = (0, 0);
+    let mut pattern_at = 0;
+    let mut text_at = 0;
     // The last star in the pattern, and from where on in the text it matches more than nothing.
     let mut last_star: Option<(usize, usize)> = None;
     while text_at < text.len() {
@@ -26,7 +27,8 @@ pub fn matches(pattern: &[u8], text: &[u8]) -> bool {
             return false;
         };
         last_star = Some((star_at, from + 1));
-        (pattern_at, text_at) = (star_at + 1, from + 1);
+        pattern_at = star_at + 1;
+        text_at = from + 1;
     }
     pattern[pattern_at..].iter().all(|byte| *byte == b'*')
 }
@@ -49,7 +51,8 @@ fn match_one(pattern: &[u8], byte: u8) -> Option<usize> {
 /// pattern.
 fn class_contains(class: &[u8], byte: u8) -> (bool, usize) {
     let is_negated = class.first() == Some(&b'^');
-    let (mut at, mut matches) = (usize::from(is_negated), false);
+    let mut at = usize::from(is_negated);
+    let mut matches = false;
     loop {
         match &class[at..] {
             [] => break,
@@ -107,7 +110,8 @@ mod tests {
 
     #[test]
     fn many_stars_match_quickly() {
-        let (pattern, text) = ("a*".repeat(200) + "b", "a".repeat(5000));
+        let pattern = "a*".repeat(200) + "b";
+        let text = "a".repeat(5000);
         assert!(!matches(pattern.as_bytes(), text.as_bytes()));
     }
 }

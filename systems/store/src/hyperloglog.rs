@@ -68,7 +68,8 @@ impl Run {
                 Some((Self { value: 0, length: length + 1 }, 2))
             }
             [byte, ..] if *byte >= 0x80 => {
-                let (value, length) = (*byte >> 2 & 0x1f, *byte as usize & 3);
+                let value = *byte >> 2 & 0x1f;
+                let length = *byte as usize & 3;
                 Some((Self { value: value + 1, length: length + 1 }, 1))
             }
             _ => None,
@@ -134,9 +135,10 @@ impl HyperLogLog {
         }
         let is_lower = self.dense_register(index) < value;
         if is_lower {
-            let (byte, shift) =
-                (HEADER_BYTES + index * REGISTER_BITS / 8, index * REGISTER_BITS % 8);
-            let (mask, new) = (0x3f_u16 << shift, u16::from(value) << shift);
+            let byte = HEADER_BYTES + index * REGISTER_BITS / 8;
+            let shift = index * REGISTER_BITS % 8;
+            let mask = 0x3f_u16 << shift;
+            let new = u16::from(value) << shift;
             let [low_mask, high_mask] = mask.to_le_bytes();
             let [low, high] = new.to_le_bytes();
             self.bytes[byte] = self.bytes[byte] & !low_mask | low;
@@ -148,7 +150,8 @@ impl HyperLogLog {
     }
 
     fn dense_register(&self, index: usize) -> u8 {
-        let (byte, shift) = (HEADER_BYTES + index * REGISTER_BITS / 8, index * REGISTER_BITS % 8);
+        let byte = HEADER_BYTES + index * REGISTER_BITS / 8;
+        let shift = index * REGISTER_BITS % 8;
         let high = self.bytes.get(byte + 1).copied().unwrap_or(0);
         let bits = u16::from_le_bytes([self.bytes[byte], high]) >> shift;
         bits.to_le_bytes()[0] & 0x3f
@@ -161,18 +164,23 @@ impl HyperLogLog {
             self.make_dense()?;
             return self.raise(index, value);
         }
-        let (mut previous, mut at, mut first) = (HEADER_BYTES, HEADER_BYTES, 0);
+        let mut previous = HEADER_BYTES;
+        let mut at = HEADER_BYTES;
+        let mut first = 0;
         let (run, run_bytes) = loop {
             let (run, run_bytes) = Run::decode(&self.bytes[at..]).ok_or(Corrupt)?;
             if index < first + run.length {
                 break (run, run_bytes);
             }
-            (previous, at, first) = (at, at + run_bytes, first + run.length);
+            previous = at;
+            at += run_bytes;
+            first += run.length;
         };
         if run.value >= value {
             return Ok(false);
         }
-        let (before, behind) = (index - first, first + run.length - 1 - index);
+        let before = index - first;
+        let behind = first + run.length - 1 - index;
         let mut new = Vec::with_capacity(5);
         for (value, length) in [(run.value, before), (value, 1), (run.value, behind)] {
             if length > 0 {
@@ -226,7 +234,8 @@ impl HyperLogLog {
 
     /// The runs of a sparse sketch as `PFDEBUG DECODE` writes them; `None` for a dense one.
     pub(crate) fn runs_text(&self) -> Result<Option<String>, Corrupt> {
-        let (mut at, mut runs) = (HEADER_BYTES, Vec::new());
+        let mut at = HEADER_BYTES;
+        let mut runs = Vec::new();
         while !self.is_dense() && at < self.bytes.len() {
             let (run, run_bytes) = Run::decode(&self.bytes[at..]).ok_or(Corrupt)?;
             runs.push(match (run.value, run_bytes) {
@@ -252,12 +261,14 @@ impl HyperLogLog {
             }
             return Ok(());
         }
-        let (mut at, mut first) = (HEADER_BYTES, 0);
+        let mut at = HEADER_BYTES;
+        let mut first = 0;
         while at < self.bytes.len() {
             let (run, run_bytes) = Run::decode(&self.bytes[at..]).ok_or(Corrupt)?;
             let covered = registers.get_mut(first..first + run.length).ok_or(Corrupt)?;
             covered.iter_mut().for_each(|register| *register = run.value.max(*register));
-            (at, first) = (at + run_bytes, first + run.length);
+            at += run_bytes;
+            first += run.length;
         }
         if first == REGISTERS { Ok(()) } else { Err(Corrupt) }
     }
@@ -280,7 +291,8 @@ impl HyperLogLog {
 pub(crate) fn passes_self_test() -> Result<bool, Corrupt> {
     /// Redis allows six standard errors, each 1.04 / 128.
     const ERRORS_MAX: f64 = 6.0 * 1.04 / 128.0;
-    let (mut sparse, mut dense) = (HyperLogLog::new(), HyperLogLog::new());
+    let mut sparse = HyperLogLog::new();
+    let mut dense = HyperLogLog::new();
     dense.make_dense()?;
     let mut next_check = 1;
     for number in 1..=100_000_u32 {
@@ -322,14 +334,16 @@ fn sigma(mut share: f64) -> f64 {
     if share == 1.0 {
         return f64::INFINITY;
     }
-    let (mut sum, mut factor) = (share, 1.0);
+    let mut sum = share;
+    let mut factor = 1.0;
     loop {
         share *= share;
         let next = sum + share * factor;
         if next == sum {
             return sum;
         }
-        (sum, factor) = (next, factor + factor);
+        sum = next;
+        factor = factor + factor;
     }
 }
 
@@ -338,7 +352,8 @@ fn tau(mut share: f64) -> f64 {
     if share == 0.0 || share == 1.0 {
         return 0.0;
     }
-    let (mut sum, mut factor) = (1.0 - share, 1.0);
+    let mut sum = 1.0 - share;
+    let mut factor = 1.0;
     loop {
         share = libm::sqrt(share);
         factor *= 0.5;
@@ -390,7 +405,8 @@ mod tests {
 
     #[test]
     fn both_encodings_have_the_same_registers() {
-        let (mut sparse, mut dense) = (HyperLogLog::new(), HyperLogLog::new());
+        let mut sparse = HyperLogLog::new();
+        let mut dense = HyperLogLog::new();
         dense.make_dense().unwrap();
         for number in 0..900 {
             let element = format!("element {number}");

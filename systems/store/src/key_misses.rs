@@ -71,7 +71,8 @@ pub fn miss_events(
     database: u8,
     reads: &[CommandArgs],
 ) -> Result<Vec<CommandArgs>, FatalError> {
-    let (mut keyspace, mut commands) = (Keyspace::read_only(view, database)?, Vec::new());
+    let mut keyspace = Keyspace::read_only(view, database)?;
+    let mut commands = Vec::new();
     let enabled = keyspace.tables.metadata.settings.events;
     for CommandArgs(args) in reads {
         let Some(spec) = lookup_command(&args[0]) else { continue };

@@ -248,7 +248,8 @@ impl<'t> Keyspace<'t> {
             )?;
         }
         self.tables.memory.keep(self.changed_keys.add(self.database, key));
-        let (row_key, row) = (self.last_row_key.of(namespace, key), stored.to_row());
+        let row_key = self.last_row_key.of(namespace, key);
+        let row = stored.to_row();
         if stored.value.is_collection() {
             self.tables.put_key(row_key, row.into())
         } else {
@@ -294,7 +295,8 @@ impl<'t> Keyspace<'t> {
         let previous = match old {
             Some(old) => {
                 self.tables.mark_value_garbage(&old.value)?;
-                let (namespace, change) = (self.namespace(), (old.value.field_timers(), [0; 2]));
+                let namespace = self.namespace();
+                let change = (old.value.field_timers(), [0; 2]);
                 timers::change_field_timers(&mut self.tables, namespace, key, change)?;
                 old.previous()
             }
@@ -351,9 +353,10 @@ impl<'t> Keyspace<'t> {
         limit: usize,
         zero_bits: u32,
     ) -> Result<KeyPage, FatalError> {
-        let (omitted, namespace) = ((1 << zero_bits) - 1, self.namespace());
-        let (mut keys, mut from) =
-            (Vec::new(), [&[namespace][..], &position.to_be_bytes()].concat());
+        let omitted = (1 << zero_bits) - 1;
+        let namespace = self.namespace();
+        let mut keys = Vec::new();
+        let mut from = [&[namespace][..], &position.to_be_bytes()].concat();
         loop {
             let rows = self.tables.scan(KEYS, (&from, Some(&[namespace + 1])), limit.max(1))?;
             let Some((last, _)) = rows.last() else {
@@ -453,7 +456,8 @@ mod tests {
             let value = StringValue::new(&mut keyspace.tables, b"x").unwrap();
             keyspace.overwrite(format!("key{key}").as_bytes(), Value::String(value), None).unwrap();
         }
-        let (mut found, mut position) = (BTreeSet::new(), Some(0));
+        let mut found = BTreeSet::new();
+        let mut position = Some(0);
         while let Some(from) = position {
             let (keys, next) = keyspace.keys_from_aligned(from, 5, ZERO_BITS).unwrap();
             assert!(next.is_none_or(|next| next.trailing_zeros() >= ZERO_BITS && next > from));

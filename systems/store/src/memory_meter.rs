@@ -135,7 +135,8 @@ impl MemoryMeter {
         filter.resize(FILTER_BITS / 8, 0);
         let bit = pair_hash(key, &[table.0]) % FILTER_BITS as u128;
         let bit = usize::try_from(bit).expect("it is a position in the filter");
-        let (byte, mask) = (&mut filter[bit / 8], 1 << (bit % 8));
+        let byte = &mut filter[bit / 8];
+        let mask = 1 << (bit % 8);
         core::mem::replace(byte, *byte | mask) & mask == 0
     }
 }

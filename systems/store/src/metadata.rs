@@ -256,7 +256,8 @@ impl Wire for Setting {
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
         const WRONG: DecodeError = DecodeError("a setting");
-        let (kind, value) = (reader.take_u8()?, reader.take_u64()?);
+        let kind = reader.take_u8()?;
+        let value = reader.take_u64()?;
         match kind {
             1 => Ok(Self::MemoryBytesMax(value)),
             2 => Ok(Self::Eviction(Eviction::from_tag(u8::try_from(value).map_err(|_| WRONG)?)?)),

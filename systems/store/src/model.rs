@@ -368,7 +368,8 @@ fn index_range(length: usize, first: &[u8], last: &[u8]) -> core::ops::Range<usi
         let index = number(arg).expect("an index is a number");
         if index < 0 { index + length } else { index }
     };
-    let (first, end) = (index(first).max(0), (index(last) + 1).min(length));
+    let first = index(first).max(0);
+    let end = (index(last) + 1).min(length);
     let usize_of = |index: i64| usize::try_from(index).expect("it is not negative");
     if first < end { usize_of(first)..usize_of(end) } else { 0..0 }
 }

@@ -83,7 +83,8 @@ impl Keyspace<'_> {
         if self.len() <= SMALL_KEYS_MAX || !self.tables.writes_format(REPLACES_NAMESPACES) {
             return false;
         }
-        let (metadata, database) = (&mut self.tables.metadata, usize::from(self.database));
+        let metadata = &mut self.tables.metadata;
+        let database = usize::from(self.database);
         let namespaces = &mut metadata.namespaces;
         let Some(unused) = namespaces.unused() else {
             return false;
@@ -97,7 +98,8 @@ impl Keyspace<'_> {
 
     /// Swaps two databases by exchanging their namespaces. False if their keys have to be moved one by one.
     pub(crate) fn swap_namespaces(&mut self, one: u8, other: u8) -> bool {
-        let (one, other) = (usize::from(one), usize::from(other));
+        let one = usize::from(one);
+        let other = usize::from(other);
         let keys = self.tables.metadata.keys;
         // The repair of sorted sets goes through the databases in order, and would miss one.
         if keys[one] + keys[other] <= SMALL_KEYS_MAX

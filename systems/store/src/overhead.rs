@@ -115,7 +115,8 @@ impl OverheadUsage {
     /// # Errors
     /// A [`FatalError`] if the tables cannot be read.
     pub fn of(view: &ReadView) -> Result<Self, FatalError> {
-        let (overhead, loaded) = (Overhead::of(view)?.unwrap_or_default(), ScriptClass::Loaded);
+        let overhead = Overhead::of(view)?.unwrap_or_default();
+        let loaded = ScriptClass::Loaded;
         Ok(Self {
             chunks: (overhead.bytes_of(OverheadKind::Chunks), CHUNKS_BYTES_MAX),
             subscriptions: (
@@ -196,7 +197,8 @@ pub(crate) fn rows_bytes(
     table: TableId,
     prefix: &[u8],
 ) -> Result<u64, FatalError> {
-    let (mut bytes, end) = (0, kernel::tables::prefix_end(prefix));
+    let mut bytes = 0;
+    let end = kernel::tables::prefix_end(prefix);
     each_row(view, table, (prefix, end.as_deref()), |key, row| {
         bytes += 1 + kernel::tables::pair_bytes(&key, &row);
         Ok::<_, FatalError>(())

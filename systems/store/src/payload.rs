@@ -103,7 +103,8 @@ fn encode_hash(tables: &StoreTables<'_>, hash: &Hash) -> Result<Vec<u8>, TreeErr
     let layout = hash
         .first_deadline_ms(&tables.metadata)
         .map_or(rdb::HashLayout::Plain, |earliest_ms| rdb::HashLayout::Redis { earliest_ms });
-    let (mut encoder, mut result) = (Encoder::of_hash(layout), Ok(()));
+    let mut encoder = Encoder::of_hash(layout);
+    let mut result = Ok(());
     encoder.length(hash.len());
     hash.walk(tables, &mut |key, value| {
         result = hash.expiry(tables, member(key)).map(|expiry| {
@@ -128,7 +129,8 @@ const fn continue_below_limit(length: usize) -> ControlFlow<()> {
 }
 
 fn encode_stream(tables: &StoreTables<'_>, stream: &Stream) -> Result<Option<Vec<u8>>, TreeError> {
-    let (mut entries, mut length) = (Vec::new(), 0);
+    let mut entries = Vec::new();
+    let mut length = 0;
     stream.entries.walk(tables, 0..stream.entries.len(), Direction::Forward, |item| {
         let fields = unpack(item.value).into_iter().map(Bytes::copy_from_slice).collect();
         entries.push(rdb::StreamEntry { id: StreamId::of_key(item.key).into(), fields });
@@ -154,7 +156,8 @@ fn encode_groups(
 ) -> Result<Vec<rdb::Group>, TreeError> {
     let mut encoded = Vec::new();
     for (name, group) in groups.groups(tables)? {
-        let (mut consumers, mut pending) = (Vec::new(), Vec::new());
+        let mut consumers = Vec::new();
+        let mut pending = Vec::new();
         for (name, consumer) in groups.consumers(tables, &group)? {
             for id in groups.pending_from(tables, &consumer, (StreamId::default(), u64::MAX))? {
                 let entry = groups.pending_entry(tables, &group, id)?.ok_or(TreeError::Damaged)?;
@@ -168,7 +171,8 @@ fn encode_groups(
             consumers.push(rdb::Consumer { name, seen_ms: consumer.seen_ms, active_ms: None });
         }
         pending.sort_unstable_by_key(|entry| entry.id);
-        let (last_id, entries_read) = (group.last_id.into(), group.entries_read);
+        let last_id = group.last_id.into();
+        let entries_read = group.entries_read;
         encoded.push(rdb::Group { name, last_id, entries_read, consumers, pending });
     }
     Ok(encoded)
@@ -202,7 +206,8 @@ pub(crate) fn decode(
             Value::List(build_tree(tables, items)?)
         }
         rdb::Value::Set(members) => {
-            let (members, nothing) = (sort(members, |member| member)?, Bytes::new());
+            let members = sort(members, |member| member)?;
+            let nothing = Bytes::new();
             let items = members.iter().map(|(hash, name)| (tree_key(*hash, name), &nothing));
             Value::Set(build_tree(tables, items)?)
         }

@@ -48,7 +48,9 @@ impl Keyspace<'_> {
 
     fn prefetch_keys(&self, keys: &mut dyn Iterator<Item = &[u8]>) {
         let mut rows = Vec::with_capacity(PREFETCHED_KEYS_MAX * USUAL_ROW_KEY_BYTES);
-        let (mut ends, mut count, mut previous) = ([0; 1 + PREFETCHED_KEYS_MAX], 0, None);
+        let mut ends = [0; 1 + PREFETCHED_KEYS_MAX];
+        let mut count = 0;
+        let mut previous = None;
         for key in keys.take(PREFETCHED_KEYS_MAX) {
             if key.len() <= KEY_BYTES_MAX && previous.replace(key) != Some(key) {
                 rows.push(KEYS.0);

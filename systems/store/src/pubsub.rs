@@ -73,7 +73,8 @@ impl PublishedMessages {
 
     /// Adds a message of a channel, which may be sharded.
     pub fn push(&mut self, (channel, is_sharded): (&[u8], bool), payload: &[u8]) {
-        let (channel_bytes, payload_bytes) = (length_of(channel), length_of(payload));
+        let channel_bytes = length_of(channel);
+        let payload_bytes = length_of(payload);
         self.shapes.push(MessageShape { channel_bytes, payload_bytes, is_sharded });
         self.buffer.extend_from_slice(channel);
         self.buffer.extend_from_slice(payload);
@@ -166,7 +167,8 @@ impl PubSubMessage {
         (channel, is_sharded): (&[u8], bool),
         payload: &[u8],
     ) -> Result<(), FatalError> {
-        let (tables, now) = (&mut keyspace.tables, keyspace.now.cluster_time);
+        let tables = &mut keyspace.tables;
+        let now = keyspace.now.cluster_time;
         if tables.writes_format(SEPARATES_OVERHEAD) {
             let bytes = (SHAPE_BYTES + channel.len() + payload.len()) as u64;
             tables.add_work(1 + bytes / BYTES_PER_WORK)?;

@@ -145,7 +145,8 @@ pub fn list_keys(
 ) -> Result<KeyList, FatalError> {
     let mut keyspace = keyspace_at(view, database, now)?;
     let now = keyspace.reported_now();
-    let (mut keys, mut searched) = (Vec::new(), 0);
+    let mut keys = Vec::new();
+    let mut searched = 0;
     loop {
         let page_limit = (limit - keys.len()).max(KEYS_AT_ONCE_MIN);
         let (found, next) = keyspace.keys_from(position, page_limit)?;
@@ -236,7 +237,8 @@ pub fn store_info(view: &ReadView) -> Result<StoreInfo, FatalError> {
 /// # Errors
 /// A [`FatalError`] if the tables cannot be read.
 pub fn cached_scripts(view: &ReadView) -> Result<(u64, u64), FatalError> {
-    let (mut count, mut bytes) = (0, 0);
+    let mut count = 0;
+    let mut bytes = 0;
     each_row(view, SCRIPTS, (&[], None), |_, script| {
         count += 1;
         bytes += script.len() as u64;

@@ -307,7 +307,8 @@ impl Reply {
 }
 
 fn put_decimal(bytes: &mut Vec<u8>, mut number: u64) {
-    let (mut digits, mut start) = ([0; 20], 20);
+    let mut digits = [0; 20];
+    let mut start = 20;
     loop {
         start -= 1;
         digits[start] =

@@ -78,7 +78,8 @@ pub fn run_read_only_within(
     }
     let mut rng = Rng::new(conditions.seed);
     let mut result = ReadResult::default();
-    let (budget, bytes_max) = (view.budget(), limits.reply_bytes_max.unwrap_or(usize::MAX));
+    let budget = view.budget();
+    let bytes_max = limits.reply_bytes_max.unwrap_or(usize::MAX);
     for CommandArgs(args) in calls {
         assert!(
             lookup_command(&args[0]).is_some_and(|spec| !spec.has(CommandSpec::WRITE)),

@@ -35,7 +35,8 @@ static TABLES: [[u16; 256]; 4] = {
     let mut tables = [[0; 256]; 4];
     let mut byte = 0;
     while byte < 256 {
-        let (mut crc, mut bit) = ((byte as u16) << 8, 0);
+        let mut crc = (byte as u16) << 8;
+        let mut bit = 0;
         while bit < 32 {
             crc = if crc & 0x8000 == 0 { crc << 1 } else { (crc << 1) ^ 0x1021 };
             tables[bit / 8][byte] = crc;

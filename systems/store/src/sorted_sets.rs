@@ -90,10 +90,11 @@ impl SortedSet {
     ) -> Result<(), TreeError> {
         // `-0` becomes `0`.
         let score = if score == 0.0 { 0.0 } else { score };
-        let (value, key) =
-            (score.to_bits().to_be_bytes(), [&encode_ordered(score), member].concat());
+        let value = score.to_bits().to_be_bytes();
+        let key = [&encode_ordered(score), member].concat();
         if !tables.writes_format(CHANGES_WITH_ONE_SEARCH) {
-            let (name, index) = (entry.name.clone(), entry.position.index);
+            let name = entry.name.clone();
+            let index = entry.position.index;
             self.remove_at(tables, entry, member)?;
             self.members.splice(tables, index..index, &[(&name, &value)])?;
             return self.change_order(tables, |order, tables| {
@@ -214,7 +215,8 @@ impl SortedSet {
 
     /// True if both trees have the same members and scores. Reads all of both.
     pub(crate) fn is_intact(&self, tables: &StoreTables<'_>) -> Result<bool, FatalError> {
-        let (mut members, mut ordered) = (0_u128, 0_u128);
+        let mut members = 0_u128;
+        let mut ordered = 0_u128;
         self.members.verify(tables, |item| {
             members = members.wrapping_add(pair_hash(member(item.key), item.value));
         })?;

@@ -133,12 +133,11 @@ impl StateMachine for StoreMachine {
         tables.garbage_cursor = core::mem::take(&mut self.volatile.garbage_cursor);
         // Timers must fire, whatever that takes.
         tables.memory.is_limited &= command.is_some();
-        let (before, grown) = ((tables.metadata.clone(), tables.overhead), tables.grown()?);
+        let before = (tables.metadata.clone(), tables.overhead);
+        let grown = tables.grown()?;
         wall_clock::set_by_command(&mut tables, entry, command.as_ref());
-        let (now, tracked_until) = (
-            Now::new(entry.cluster_time(), tables.metadata.wall_ahead_ns),
-            tables.metadata.tracking.1,
-        );
+        let now = Now::new(entry.cluster_time(), tables.metadata.wall_ahead_ns);
+        let tracked_until = tables.metadata.tracking.1;
         let mut keyspace = Keyspace {
             script_cache: core::mem::take(&mut self.volatile.script_cache),
             revision: entry.id().index.0,
@@ -171,7 +170,9 @@ impl StateMachine for StoreMachine {
 
     fn confirm_entry(&mut self) {
         let messages = core::mem::take(&mut self.volatile.messages);
-        if let Some(listener) = self.listener.get().filter(|_| !messages.numbers().is_empty()) {
+        if let Some(listener) = self.listener.get()
+            && !messages.numbers().is_empty()
+        {
             listener.note_messages(messages);
         }
     }
@@ -221,7 +222,9 @@ impl StateMachine for StoreMachine {
     /// The tables may be those of a snapshot, with other scripts.
     fn rebuild(&mut self, view: &ReadView) -> Result<(), FatalError> {
         let is_rollback = view.meta().applied.index.0 < self.last_begun;
-        if let Some(listener) = self.listener.get().filter(|_| !is_rollback) {
+        if let Some(listener) = self.listener.get()
+            && !is_rollback
+        {
             listener.note_new_tables();
         }
         self.volatile = Volatile::default();
@@ -252,7 +255,9 @@ fn store_metadata(
     tables: &mut StoreTables<'_>,
     before: &(StoreMetadata, Option<Overhead>),
 ) -> Result<(), FatalError> {
-    if let Some(overhead) = tables.overhead.filter(|_| tables.overhead != before.1) {
+    if let Some(overhead) = tables.overhead
+        && tables.overhead != before.1
+    {
         overhead.store(tables)?;
     }
     if tables.metadata != before.0 {
@@ -318,7 +323,8 @@ fn configure(
 
 /// Executes the batches of one or several clients in their order. Returns their replies, each with its length.
 fn execute_each(keyspace: &mut Keyspace<'_>, batches: &[Batch]) -> Result<Vec<u8>, FatalError> {
-    let (mut rng, mut replies) = (Rng::new(keyspace.revision), Writer::with_capacity(256));
+    let mut rng = Rng::new(keyspace.revision);
+    let mut replies = Writer::with_capacity(256);
     replies.put_count(batches.len());
     for (index, batch) in batches.iter().enumerate() {
         check_reply_bytes(keyspace, replies.as_slice().len())?;
@@ -565,8 +571,8 @@ mod tests {
             origin: Some(Origin { peer: PeerId::default(), ticket: Ticket(1) }),
             session: None,
         };
-        let (entry, mut outcome) =
-            (Entry::new(head, &command.to_bytes()), AppliedResponses::default());
+        let entry = Entry::new(head, &command.to_bytes());
+        let mut outcome = AppliedResponses::default();
         machine.apply(&entry, tables, &mut outcome).unwrap();
         tables.advance(entry.id(), entry.cluster_time());
         outcome.take().remove(0).1
@@ -574,7 +580,8 @@ mod tests {
 
     #[test]
     fn eviction_stops_when_there_is_room() {
-        let (machine, tables) = (&mut StoreMachine::default(), &mut tables());
+        let machine = &mut StoreMachine::default();
+        let tables = &mut tables();
         tables.put(FORMATS, &[], &FormatVersion::LATEST.to_bytes()).unwrap();
         for setting in [Setting::MemoryBytesMax(300_000), Setting::Eviction(Eviction::AnyRandom)] {
             apply(machine, tables, &Command::Configure(setting));
@@ -595,12 +602,14 @@ mod tests {
     /// During an upgrade, replicas of both versions must store the same bytes and refuse the same entries.
     #[test]
     fn collections_of_format_12_have_the_bytes_and_the_work_of_that_version() {
-        let (machine, tables) = (&mut StoreMachine::default(), &mut tables());
+        let machine = &mut StoreMachine::default();
+        let tables = &mut tables();
         tables.put(FORMATS, &[], &FormatVersion(12).to_bytes()).unwrap();
         let mut rng = kernel::Rng::new(1);
         for _ in 0..200 {
             let command = |_| {
-                let (number, member) = (rng.below(500), format!("{:0100}", rng.below(2000)));
+                let number = rng.below(500);
+                let member = format!("{:0100}", rng.below(2000));
                 let text = match rng.below(14) {
                     0..4 => format!("zadd z {number} {member}"),
                     4 => format!("zrem z {member}"),
@@ -623,7 +632,9 @@ mod tests {
 
     #[test]
     fn cached_scripts_never_outlive_the_tables() {
-        let (mut machine, mut before, mut after) = (StoreMachine::default(), tables(), tables());
+        let mut machine = StoreMachine::default();
+        let mut before = tables();
+        let mut after = tables();
         let digest = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
         run(&mut machine, &mut before, &["script", "load", "return 1"]);
         assert_eq!(run(&mut machine, &mut before, &["evalsha", digest, "0"]), &b":1\r\n"[..]);

@@ -109,7 +109,8 @@ pub(crate) fn store(
 
 /// Moves a script to the end of the order of eviction.
 pub(crate) fn record_use(keyspace: &mut Keyspace<'_>, digest: &Digest) -> Result<(), FatalError> {
-    let (tables, entry) = (&mut keyspace.tables, keyspace.revision);
+    let tables = &mut keyspace.tables;
+    let entry = keyspace.revision;
     if (ScriptClass::Evaluated.records_uses(tables) || ScriptClass::Loaded.records_uses(tables))
         && let Some(last) = ScriptUse::find(tables, digest)?
         && last.entry < entry
@@ -150,7 +151,9 @@ pub(crate) fn flush(keyspace: &mut Keyspace<'_>) -> Result<(), FatalError> {
 
 /// Records the scripts of earlier formats as loaded ones, and deletes those beyond the limit.
 pub(crate) fn adopt_all(tables: &mut Tables) -> Result<[ClassUsage; 2], FatalError> {
-    let (class, mut usage, mut from) = (ScriptClass::Loaded, ClassUsage::default(), Bytes::new());
+    let class = ScriptClass::Loaded;
+    let mut usage = ClassUsage::default();
+    let mut from = Bytes::new();
     while let Some((digest, text)) = tables.scan(SCRIPTS, &from, None, 1)?.pop() {
         let first = ScriptUse { class, entry: 0, bytes: ROWS_BYTES + text.len() as u64 };
         if usage.bytes + first.bytes > class.bytes_max() {

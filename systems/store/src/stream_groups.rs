@@ -186,7 +186,8 @@ impl StreamGroups {
         tables: &StoreTables<'_>,
         owner: u64,
     ) -> Result<Vec<(Bytes, T)>, TreeError> {
-        let (mut found, range) = (Vec::new(), self.range(tables, owner, NAMES)?);
+        let mut found = Vec::new();
+        let range = self.range(tables, owner, NAMES)?;
         self.rows.walk(tables, range, Direction::Forward, |item| {
             found.push((
                 Bytes::copy_from_slice(name_of(item.key)),
@@ -401,7 +402,8 @@ impl StreamGroups {
         group: &Group,
         (clock, idle_ms_min): (IdleClock, u64),
     ) -> Result<BinaryHeap<Reverse<(u64, StreamId)>>, TreeError> {
-        let (mut found, range) = (BinaryHeap::new(), self.range(tables, group.number, PENDING)?);
+        let mut found = BinaryHeap::new();
+        let range = self.range(tables, group.number, PENDING)?;
         self.rows.walk(tables, range, Direction::Forward, |item| {
             let ms = u64::from_le_bytes(
                 *item.value[8..].first_chunk().expect("the time follows the consumer"),
@@ -504,7 +506,8 @@ impl StreamGroups {
         self.rows.verify(tables, |_| {})?;
         let mut rows = self.count(tables)?;
         for (_, group) in self.groups(tables)? {
-            let (mut of_consumers, consumers) = (0, self.consumers(tables, &group)?);
+            let mut of_consumers = 0;
+            let consumers = self.consumers(tables, &group)?;
             rows += 2 * consumers.len() as u64 + 2 * self.count_pending(tables, &group)?;
             for (name, consumer) in consumers {
                 let row = self.rows.get(tables, &key(consumer.number, NAMES, &[]))?;
@@ -567,7 +570,8 @@ impl Wire for Consumer {
     }
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
-        let (number, seen_ms) = (reader.take_u64()?, reader.take_u64()?);
+        let number = reader.take_u64()?;
+        let seen_ms = reader.take_u64()?;
         let active_ms = if reader.remaining() > 0 {
             Some(reader.take_u64()?).filter(|ms| *ms != UNKNOWN)
         } else {

@@ -152,8 +152,8 @@ impl Stream {
         group: &Group,
         (clock, idle_ms_min, count): (IdleClock, u64, u64),
     ) -> Result<Vec<(StreamId, PendingEntry)>, TreeError> {
-        let (mut candidates, mut found) =
-            (self.groups.idle_for(tables, group, (clock, idle_ms_min))?, Vec::new());
+        let mut candidates = self.groups.idle_for(tables, group, (clock, idle_ms_min))?;
+        let mut found = Vec::new();
         while (found.len() as u64) < count
             && let Some(core::cmp::Reverse((_, id))) = candidates.pop()
         {

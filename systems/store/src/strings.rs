@@ -77,7 +77,8 @@ impl StringValue {
         offset: u64,
         bytes: &[u8],
     ) -> Result<Self, FatalError> {
-        let (end, length) = (offset + bytes.len() as u64, self.len());
+        let end = offset + bytes.len() as u64;
+        let length = self.len();
         let (object, parts) = match self {
             Self::Whole(ref whole) if end.max(length) <= PART_BYTES => {
                 let mut bytes_after = whole.to_vec();
@@ -104,10 +105,8 @@ impl StringValue {
             };
             let part_end = end.max(length).min(part_start + PART_BYTES) - part_start;
             part.resize(usize_of(part_end), 0);
-            let (from, to) = (
-                offset.clamp(part_start, part_start + part_end),
-                end.clamp(part_start, part_start + part_end),
-            );
+            let from = offset.clamp(part_start, part_start + part_end);
+            let to = end.clamp(part_start, part_start + part_end);
             if from < to {
                 let new = &bytes[usize_of(from - offset)..usize_of(to - offset)];
                 part[usize_of(from - part_start)..usize_of(to - part_start)].copy_from_slice(new);

@@ -131,7 +131,8 @@ fn timer_key((kind, time): (u8, u64), namespace: u8, key: &[u8]) -> Vec<u8> {
 
 /// Fires due timers. For each kind about `limit` expired keys, fields or chunks are deleted.
 pub(crate) fn run_due_timers(keyspace: &mut Keyspace<'_>, limit: usize) -> Result<(), FatalError> {
-    let (cluster_time, wall_ms) = (keyspace.now.cluster_time.0, keyspace.now.wall_ms);
+    let cluster_time = keyspace.now.cluster_time.0;
+    let wall_ms = keyspace.now.wall_ms;
     for (kind, now) in [
         (CLUSTER_EXPIRY, cluster_time),
         (WALL_EXPIRY, wall_ms),
@@ -201,7 +202,8 @@ fn fire(
         // A batch may have used them already.
         return chunks::delete(&mut keyspace.tables, u64::from_be_bytes(*object)).map(|()| 1);
     }
-    let (namespace, key) = (timer[9], &timer[10..]);
+    let namespace = timer[9];
+    let key = &timer[10..];
     let Some(database) = keyspace.tables.metadata.namespaces.database_of(namespace) else {
         return keyspace.tables.delete_dropped_key(namespace, key).map(|()| 1);
     };

@@ -221,7 +221,8 @@ impl Wire for StoredValue {
     }
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
-        let (kind, expires) = (reader.take_u8()?, reader.take_u8()?);
+        let kind = reader.take_u8()?;
+        let expires = reader.take_u8()?;
         let revision = reader.take_u64()?;
         let expires = match expires {
             0 => None,

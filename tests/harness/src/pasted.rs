@@ -42,7 +42,8 @@ pub fn paste_problem(command: &str) -> Option<&'static str> {
 
 /// Hides what is escaped, or is between one of these kinds of quotes.
 fn mask(command: &str, quotes: &[char]) -> String {
-    let (mut open, mut is_escaped) = (None, false);
+    let mut open = None;
+    let mut is_escaped = false;
     let hide = |character| {
         let is_hidden = is_escaped || open.is_some_and(|quote| quotes.contains(&quote));
         match character {

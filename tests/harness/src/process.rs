@@ -87,7 +87,8 @@ impl Process {
     #[track_caller]
     pub fn watch(command: &mut Command) -> Self {
         let mut process = Self::start(command.stdout(Stdio::piped()).stderr(Stdio::piped()));
-        let (stdout, stderr) = (process.take_stdout(), process.take_stderr());
+        let stdout = process.take_stdout();
+        let stderr = process.take_stderr();
         process.readers = vec![process.collect(stdout), process.collect(stderr)];
         process
     }

@@ -122,8 +122,8 @@ fn three_laptops_form_a_raft_cluster_and_name_the_wrong_program() {
     wait_for_quote(&first, "a firewall blocks the port");
     class.laptops[2].0.run("ip rule delete sport 4001 blackhole");
 
-    let (write, read) =
-        (|value| json!({ "key": "colour", "value": value }), json!({ "key": "colour" }));
+    let write = |value| json!({ "key": "colour", "value": value });
+    let read = json!({ "key": "colour" });
     class.laptops[0].wait_for("write", &write("blue"), "/type", "write_ok");
     class.laptops.iter().for_each(|laptop| laptop.wait_for("read", &read, "/value", "blue"));
     let stranger =
@@ -165,7 +165,8 @@ fn a_shop_pays_once_at_a_bank_on_another_laptop() {
     class.write_solution(0, "shop", "--python");
     class.write_solution(1, "bank", "--typescript");
     let nodes = [class.serve(0, "shop", &[]), class.serve(1, "bank", &[("main.py", "main.ts")])];
-    let ([shop, bank, _], nothing) = (&class.laptops, json!({}));
+    let [shop, bank, _] = &class.laptops;
+    let nothing = json!({});
     let buy =
         |animal| shop.ask("order", &json!({ "order": animal, "card": "ada", "animals": [animal] }));
     buy("cat");
@@ -214,7 +215,9 @@ fn race_for(laptop: &Host, animal: &str) {
 #[test]
 #[ignore = "needs root and Node: `cargo xtask ci --only pages` runs it"]
 fn two_pet_shops_and_a_bank_share_a_store_that_loses_each_node_in_turn() {
-    let (class, bank, teacher) = (Class::<4>::new(), 2, 3);
+    let class = Class::<4>::new();
+    let bank = 2;
+    let teacher = 3;
     fs::create_dir(class.folder.join(format!("n{teacher}"))).unwrap();
     let cluster = Process::watch(&mut class.typed(teacher, "archipel up ", &[]));
     cluster.wait_for_line("All nodes are up");

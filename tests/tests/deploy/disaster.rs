@@ -128,7 +128,8 @@ fn recover_with_login(system: &str, options: &str, [before, after]: [&str; 2]) {
 }
 
 async fn write_forever(system: &str, cluster: Cluster, writes: Writes) {
-    let (mut chat, mut pace) = (None, tokio::time::interval(Duration::from_millis(20)));
+    let mut chat = None;
+    let mut pace = tokio::time::interval(Duration::from_millis(20));
     pace.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     for number in 0.. {
         pace.tick().await;

@@ -33,7 +33,8 @@ impl Load {
         let rounds = Arc::new(AtomicU64::new(0));
         let start = |number| {
             let rounds = Arc::clone(&rounds);
-            let (addresses, is_over) = (addresses.clone(), Arc::clone(&is_over));
+            let addresses = addresses.clone();
+            let is_over = Arc::clone(&is_over);
             let client = Client { number, addresses, current: number, serial: 0 };
             thread::spawn(move || client.work(&is_over, &rounds))
         };

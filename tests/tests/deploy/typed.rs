@@ -112,7 +112,8 @@ impl Reader {
         let mut shell =
             Process::watch(shell.arg("--net").args(shell_command).stdin(Stdio::piped()));
         let keyboard = shell.take_stdin();
-        let (page, terminals) = (page.to_owned(), Vec::new());
+        let page = page.to_owned();
+        let terminals = Vec::new();
         let mut reader = Self {
             page,
             terminals,

@@ -31,7 +31,9 @@ fn aria2(folder: &Folder, node: u16, port: u16) -> Process {
 #[test]
 #[ignore = "needs aria2c: `cargo xtask ci --only foreign` runs it"]
 fn aria2_contacts_the_announced_peer_and_its_announcement_is_found() {
-    let (network, folder, port) = (Network::up(10), Folder::new("aria2"), free_port());
+    let network = Network::up(10);
+    let folder = Folder::new("aria2");
+    let port = free_port();
     let peer = TcpListener::bind("127.0.0.1:0").unwrap();
     peer.set_nonblocking(true).unwrap();
     network.run_dht(2, &["announce", HASH, &peer.local_addr().unwrap().port().to_string()]);

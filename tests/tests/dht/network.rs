@@ -13,7 +13,8 @@ pub(crate) struct Network {
 impl Network {
     pub(crate) fn up(count: u16) -> Self {
         let port = free_ports(count);
-        let (count, first) = (count.to_string(), port.to_string());
+        let count = count.to_string();
+        let first = port.to_string();
         let arguments = ["dht", "up", "--nodes", &count, "--port", &first];
         let nodes = Process::watch(archipel().args(arguments));
         nodes.wait_for_line("nodes are up");

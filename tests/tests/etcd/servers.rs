@@ -67,7 +67,8 @@ impl Cluster {
         for args in [vec!["node", "all", "127.0.0.1"]].into_iter().chain(users) {
             run(archipel().arg("certs").args(&args).arg("--dir").arg(&certs)).success();
         }
-        let (authority, cert) = (cluster.cert_file("ca.crt"), cluster.cert_file("all.crt"));
+        let authority = cluster.cert_file("ca.crt");
+        let cert = cluster.cert_file("all.crt");
         cluster.start_with(&["--cacert", &authority, "--cert", &cert])
     }
 
@@ -160,7 +161,8 @@ impl Cluster {
 
     fn etcd_command(&self, index: usize) -> Command {
         require_program("etcd");
-        let (member, url) = (&self.nodes[index], self.url(index));
+        let member = &self.nodes[index];
+        let url = self.url(index);
         let peer = |member: &Node| format!("http://127.0.0.1:{}", member.peer_port);
         let cluster: Vec<String> =
             self.nodes.iter().map(|member| format!("{}={}", member.name, peer(member))).collect();

@@ -63,14 +63,16 @@ fn restore(kind: &Kind, packed: &Path) {
 
 fn start(kind: &Kind, data: &Path, node_options: &[&str]) -> Up {
     let port = free_ports(kind.nodes);
-    let (first, nodes) = (port.to_string(), kind.nodes.to_string());
+    let first = port.to_string();
+    let nodes = kind.nodes.to_string();
     let options = ["--system", kind.system, "--port", &first, "--nodes", &nodes, "--"];
     Up::start_on_fixed_ports(data, port, kind.nodes, &[&options, node_options].concat())
 }
 
 /// Packs a backup of this build with the responses of its cluster.
 fn create(kind: &Kind, packed: &Path) {
-    let (data, files) = (Folder::new("backup-source"), Folder::new("backup-made"));
+    let data = Folder::new("backup-source");
+    let files = Folder::new("backup-made");
     let up = start(kind, &data, &[]);
     let lines = (kind.fill)(&up.addresses()[0]).into_iter().filter(|line| *line != "GET /members");
     let respond = |line| without_epochs(without_varying_fields(request(&up.addresses()[0], line)));

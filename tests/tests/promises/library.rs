@@ -36,10 +36,12 @@ fn a_program_written_against_b6905e9_works() {
 async fn talk(cluster: &Cluster) -> Result<(), Error> {
     let known: &[String] = cluster.addresses();
     let same = Cluster::new(known.to_vec()).with_patience(WAIT).with_entry(Entry::default());
-    let (patience, entry): (Duration, &Entry) = (same.patience(), same.entry());
+    let patience: Duration = same.patience();
+    let entry: &Entry = same.entry();
     assert!(patience == WAIT && !entry.is_secure());
     let reply: Reply = same.ask(&Request { method: "GET", path: "/status", body: "" }).await?;
-    let (status, revision): (u16, Option<u64>) = (reply.status, reply.revision);
+    let status: u16 = reply.status;
+    let revision: Option<u64> = reply.revision;
     assert_eq!((status, revision), (200, None));
     let body: Value = reply.done()?.body;
     assert_eq!(body["system"], "queue");
@@ -78,13 +80,15 @@ async fn produce_and_take(queue: &Queue) -> Result<(), Error> {
         .key("a b");
     let id: String = queue.put(&task).await?;
     let task: Task = queue.take(&wants).await?.expect("it was put");
-    let (kind, payload, from): (Option<String>, Value, String) =
-        (task.kind.clone(), task.payload.clone(), task.queue.clone());
+    let kind: Option<String> = task.kind.clone();
+    let payload: Value = task.payload.clone();
+    let from: String = task.queue.clone();
     assert_eq!(
         (kind.as_deref(), &payload["to"], from.as_str()),
         (Some("email"), &json!("ada"), "jobs")
     );
-    let (retries, lease): (u64, Duration) = (task.retries, task.lease);
+    let retries: u64 = task.retries;
+    let lease: Duration = task.lease;
     assert_eq!((&task.id, retries, lease), (&id, 0, WAIT));
     let () = queue.extend(&task).await?;
     let held: Option<i32> = queue.hold(&task, async { 7 }).await;
@@ -125,11 +129,13 @@ async fn enter(node: &str) -> io::Result<()> {
     drop(stream);
 
     let mut connection = Connection::open(node, &entry, WAIT).await?;
-    let (mut bytes, mut response) = (Vec::new(), Response::default());
+    let mut bytes = Vec::new();
+    let mut response = Response::default();
     Request::get("/health").write("", &mut bytes);
     connection.exchange(&bytes, &mut response).await?;
-    let (status, revision, body): (u16, Option<u64>, &Vec<u8>) =
-        (response.status, response.revision, &response.body);
+    let status: u16 = response.status;
+    let revision: Option<u64> = response.revision;
+    let body: &Vec<u8> = &response.body;
     assert!(status == 200 && revision.is_none() && !body.is_empty());
 
     let _: fn(Entry, Arc<_>) -> Entry = Entry::with_config;

@@ -80,7 +80,8 @@ fn check(system: &str) {
         let offered = table.rows.iter().filter(|row| row.outcomes[column] != NOT_OFFERED);
         let server = Server::start(system);
         for Row { outcomes, case } in offered {
-            let (before, now) = (&outcomes[column], server.outcome(case));
+            let before = &outcomes[column];
+            let now = server.outcome(case);
             let is_known = |change: &Change| {
                 case.contains(change.case) && change.before == before && change.now == now
             };
@@ -188,7 +189,9 @@ impl Server {
     fn send(&self, case: &str) -> String {
         let mut words = case.split(' ').peekable();
         let mut word = || words.next().expect("a request has a method and a path");
-        let (method, path, mut headers) = (word(), word(), String::new());
+        let method = word();
+        let path = word();
+        let mut headers = String::new();
         while let Some(header) = words.next_if(|word| word.starts_with('+')) {
             headers += &format!("{}\r\n", header[1..].replace('~', " "));
         }

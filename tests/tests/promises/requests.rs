@@ -51,7 +51,9 @@ pub(crate) fn talk(address: &str, (above, echo): Protocol, lines: &str) -> Strin
 fn request_with(address: &str, headers: &str, line: &str) -> Value {
     let mut parts = line.splitn(3, ' ');
     let mut part = || parts.next().unwrap_or_default();
-    let (method, path, body) = (part(), part(), part());
+    let method = part();
+    let path = part();
+    let body = part();
     let request = text_of(method, path, &format!("host: localhost\r\n{headers}\r\n"), body);
     let response = wait_for(line, || {
         let response = exchange(address, request.as_bytes(), TIMEOUT).expect("the node responds");

@@ -68,7 +68,8 @@ fn withdraw_from_lock(address: &str) {
     ] {
         request(address, line);
     }
-    let (mut call, body) = (TcpStream::connect(address).unwrap(), r#"{"name":"bA==","lease":"9"}"#);
+    let mut call = TcpStream::connect(address).unwrap();
+    let body = r#"{"name":"bA==","lease":"9"}"#;
     let head =
         format!("POST /v3/lock/lock HTTP/1.1\r\nhost: localhost\r\ncontent-length: {}", body.len());
     write!(call, "{head}\r\n\r\n{body}").unwrap();
@@ -241,7 +242,8 @@ fn send_json(address: &str, messages: &[Value]) {
         let frame = [&[0x81, 0x80 | length, 0, 0, 0, 0], text.as_bytes()].concat();
         stream.write_all(&frame).expect("the node takes it");
     }
-    let (mut received, mut part) = (String::new(), [0; 4096]);
+    let mut received = String::new();
+    let mut part = [0; 4096];
     while !received.contains("\"pong\"") {
         let count = stream.read(&mut part).expect("the node replies");
         assert!(count > 0, "the node closed the connection: {received}");

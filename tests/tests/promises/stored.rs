@@ -118,7 +118,8 @@ fn expected_responses(format: u16, kind: &Kind) -> Option<String> {
 fn create(format: u16, kind: &Kind) {
     let folder = Folder::new(&format!("{}-{format}-made", kind.system));
     let data = folder.join("data");
-    let (port, nodes) = (kind.port.to_string(), kind.nodes.to_string());
+    let port = kind.port.to_string();
+    let nodes = kind.nodes.to_string();
     // With so small a cache, the keys of the store are in a sorted run.
     let args =
         ["--system", kind.system, "--port", &port, "--nodes", &nodes, "--", "--cache-mib", "1"];

@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 fn what_is_written_through_any_node_is_read_from_every_node() {
     let cluster = Cluster::start_steady("basic", 3, &[]);
     for writer in 0..3 {
-        let (key, value) = (format!("key{writer}"), format!("value of {writer}"));
+        let key = format!("key{writer}");
+        let value = format!("value of {writer}");
         let pair = json!({ "key": key, "value": value });
         let response = cluster.client(writer).put(&key, &value).unwrap();
         assert_eq!(response.status_and_body(), (200, pair.clone()));

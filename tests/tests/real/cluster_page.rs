@@ -83,7 +83,8 @@ fn a_hundred_viewers_cost_the_other_nodes_no_more_than_one() {
         assert_eq!(client.get("/cluster/report").unwrap().status, 200);
         assert_eq!(client.get("/cluster/metrics").unwrap().status, 200);
     };
-    let (started_at, before) = (Instant::now(), answered());
+    let started_at = Instant::now();
+    let before = answered();
     thread::scope(|scope| {
         for _ in 0..VIEWERS {
             scope.spawn(|| (0..LOOKS).for_each(|_| look()));

@@ -23,7 +23,8 @@ impl Prometheus {
     /// Scrapes these nodes every second, and otherwise uses the settings in `deploy/`.
     fn start(cluster: &Cluster, nodes: &[String]) -> Self {
         let folder = &cluster.folder;
-        let (first, last) = (SETTINGS.find('[').unwrap(), SETTINGS.rfind(']').unwrap());
+        let first = SETTINGS.find('[').unwrap();
+        let last = SETTINGS.rfind(']').unwrap();
         let settings = format!("{}{}{}", &SETTINGS[..first], json!(nodes), &SETTINGS[last + 1..]);
         let file = folder.join("prometheus.yml");
         fs::write(&file, settings.replace("5s", "1s")).unwrap();

@@ -28,7 +28,8 @@ fn a_delay_that_begins_with_a_new_leader_does_not_end_early() {
     cluster.nodes.iter_mut().for_each(harness::Node::start);
     wait_for("the node listens", || cluster.status(0));
     let mut client = cluster.client(0);
-    let (start_ms, task) = (now_ms(), json!({ "type": "email", "payload": 1, "delayMs": 1500 }));
+    let start_ms = now_ms();
+    let task = json!({ "type": "email", "payload": 1, "delayMs": 1500 });
     assert_eq!(client.post("/task", &task).unwrap().status, 202);
     wait_until("the task arrives", || client.get("/dequeue?wait=1").unwrap().status == 200);
     let waited_ms = now_ms() - start_ms;

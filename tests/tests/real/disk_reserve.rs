@@ -63,7 +63,8 @@ impl SmallCluster {
     /// Fills the disk of a store. Its ballast can still have room for one segment, which the store then uses up itself.
     fn leave_only_the_reserve(&self) {
         self.disks[0].fill();
-        let (mut redis, value) = (self.redis(0), large_value());
+        let mut redis = self.redis(0);
+        let value = large_value();
         assert!((1000..3000).any(|number| !set(&mut redis, number..number + 1, &value)));
     }
 
@@ -180,7 +181,8 @@ fn scattered_deletions_end_the_refusal_of_a_leader_with_smaller_followers() {
 fn deleting_a_quarter_of_the_keys_needs_no_second_copy_of_the_tables() {
     const KEYS: u64 = 800_000;
     let mut nodes = SmallCluster::start("store", &[480], &[]);
-    let (mut redis, value) = (nodes.redis(0), "x".repeat(250));
+    let mut redis = nodes.redis(0);
+    let value = "x".repeat(250);
     for first in (0..KEYS).step_by(1000) {
         assert!(set(&mut redis, first..first + 1000, &value), "key {first}");
     }
@@ -203,7 +205,8 @@ fn deleting_a_quarter_of_the_keys_needs_no_second_copy_of_the_tables() {
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]
 fn a_backup_is_ended_before_clients_are_refused() {
     let nodes = SmallCluster::start("store", &[200], &[]);
-    let (mut redis, mut client) = (nodes.redis(0), nodes.cluster.client(0));
+    let mut redis = nodes.redis(0);
+    let mut client = nodes.cluster.client(0);
     let mut write = |first: u64, round: u64| {
         let value = round.to_string().repeat(10_000)[..10_000].to_owned();
         assert!(set(&mut redis, first..first + 20, &value), "round {round}, key {first}");

@@ -64,8 +64,10 @@ impl Customers {
         let acknowledged = Arc::new(Mutex::new(BTreeSet::new()));
         let numbers = Arc::new(AtomicU64::new(0));
         let customer = |seed| {
-            let (acknowledged, numbers) = (Arc::clone(&acknowledged), Arc::clone(&numbers));
-            let (ports, mut random) = (ports.to_vec(), Rng::new(seed));
+            let acknowledged = Arc::clone(&acknowledged);
+            let numbers = Arc::clone(&numbers);
+            let ports = ports.to_vec();
+            let mut random = Rng::new(seed);
             move || {
                 let port = *random.pick(&ports).expect("there are nodes");
                 let number = numbers.fetch_add(1, Ordering::Relaxed);
@@ -216,7 +218,8 @@ impl Faults {
             let both = [first, (first + 2) % NODES];
             both[..if random.ratio(1, 3) { 2 } else { 1 }].to_vec()
         };
-        let (cut_off, victims) = (pick(), pick());
+        let cut_off = pick();
+        let victims = pick();
         let fault = random.below(5);
         if fault == 2 {
             // A signal that comes while the process begins to listen for signals can be lost.
@@ -256,7 +259,8 @@ fn no_acknowledged_item_is_lost_from_a_cart_after_kills() {
     let options = &["--system", "dynamo", "--segment-mib", "8"];
     let mut cluster = Cluster::start_with_network("dynamo-kills", NODES, options);
     let customers = Customers::start("item", &cluster.client_ports(), 4);
-    let (start, mut faults) = (Instant::now(), Faults::default());
+    let start = Instant::now();
+    let mut faults = Faults::default();
     while faults.kills < kills || start.elapsed().as_secs() < seconds {
         customers.wait_for(20);
         faults.inject(&mut cluster, &mut random);
@@ -279,8 +283,8 @@ fn both_sides_of_a_cut_accept_writes_and_later_have_all_of_them() {
     let cluster = Cluster::start_with_network("dynamo-cut", NODES, &["--system", "dynamo"]);
     cluster.network().cut_off(&[0, 1]);
     let ports = cluster.client_ports();
-    let (small, large) =
-        (Customers::start("small", &ports[..2], 1), Customers::start("large", &ports[2..], 1));
+    let small = Customers::start("small", &ports[..2], 1);
+    let large = Customers::start("large", &ports[2..], 1);
     small.wait_for(50);
     large.wait_for(50);
     for (index, color) in [(0, "red"), (4, "blue")] {
@@ -300,7 +304,8 @@ fn both_sides_of_a_cut_accept_writes_and_later_have_all_of_them() {
     assert!(refused.iter().all(|body| body["code"] == "too_few_nodes" && body["needed"] == 3));
 
     cluster.network().heal();
-    let (mut one, other) = (small.stop(), large.stop());
+    let mut one = small.stop();
+    let other = large.stop();
     let counts = (one.len(), other.len());
     one.extend(other);
     let found = total(&cluster, &one);

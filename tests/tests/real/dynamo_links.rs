@@ -30,7 +30,8 @@ fn write_at_both_ends(cluster: &Cluster, prefix: &str) {
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn doctor_names_a_cut_link_and_writes_go_around_it() {
     let cluster = Cluster::start_with_network("dynamo-link", 5, &["--system", "dynamo"]);
-    let (one, other) = (&cluster.nodes[0].name, &cluster.nodes[1].name);
+    let one = &cluster.nodes[0].name;
+    let other = &cluster.nodes[1].name;
     cluster.network().cut(0, 1);
     wait_for_doctor(&cluster, &format!("The link from {one} to {other} is cut"));
     write_at_both_ends(&cluster, "one-way");

@@ -30,7 +30,8 @@ fn wait_for_finding(addresses: &str, text: &str) {
 
 /// Starts the last node, and waits until the others have stored the checkpoint of this start.
 fn start_last(cluster: &mut Cluster) {
-    let (ports, name) = (cluster.client_ports(), cluster.nodes[2].name.clone());
+    let ports = cluster.client_ports();
+    let name = cluster.nodes[2].name.clone();
     let checkpoint = |port: &u16| member(*port, &name)["checkpoint"].as_u64().unwrap_or_default();
     cluster.nodes[2].start();
     wait_for_role(ports[2], "replica");
@@ -46,8 +47,10 @@ fn start_last(cluster: &mut Cluster) {
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_node_on_an_old_copy_of_its_folder_is_noticed_and_returns_as_a_new_member() {
     let mut cluster = Cluster::start("dynamo-old-copy", 3, SYSTEM);
-    let (ports, name) = (cluster.client_ports(), cluster.nodes[2].name.clone());
-    let (folder, backups) = (cluster.nodes[2].folder.clone(), Folder::new("dynamo-backups"));
+    let ports = cluster.client_ports();
+    let name = cluster.nodes[2].name.clone();
+    let folder = cluster.nodes[2].folder.clone();
+    let backups = Folder::new("dynamo-backups");
     let write = || Client::new(ports[0]).request("PUT", "/key/milk?w=3", &[], br#"{"value":"1"}"#);
     wait_until("a write", || write().is_ok_and(|it| it.status == 200));
     // A node that was killed serves again. Each copy lacks the checkpoint of the next start.
@@ -95,9 +98,11 @@ fn a_node_on_an_old_copy_of_its_folder_is_noticed_and_returns_as_a_new_member() 
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_removed_node_that_still_runs_is_shown_as_removed_and_holds_up_no_fault() {
-    let (folder, port) = (Folder::new("dynamo-removed"), free_ports(5));
+    let folder = Folder::new("dynamo-removed");
+    let port = free_ports(5);
     let up = Up::start_with(SYSTEM, folder.path(), port, 5, &[]);
-    let (addresses, dir) = (up.cluster(), folder.path().to_str().unwrap());
+    let addresses = up.cluster();
+    let dir = folder.path().to_str().unwrap();
     up.ports().for_each(|port| wait_for_role(port, "replica"));
     archipel(&["dynamo", "remove", "node4", "--cluster", &port.to_string()]).success();
     wait_for_role(port + 3, "removed");

@@ -18,7 +18,8 @@ fn send(client: &mut Client, method: &str, path: &str, body: &Value) -> Value {
 
 /// All pages of a listing, each from another one of `nodes`.
 fn list(cluster: &Cluster, nodes: &[usize], query: &str) -> Vec<Vec<Value>> {
-    let (mut pages, mut next) = (Vec::new(), Some(String::new()));
+    let mut pages = Vec::new();
+    let mut next = Some(String::new());
     while let Some(cursor) = next {
         let mut client = cluster.client_without_retries(nodes[pages.len() % nodes.len()]);
         let page =
@@ -48,7 +49,8 @@ fn the_chosen_number_of_replicas_holds_after_a_restart_and_for_a_node_that_joins
     assert_eq!((refused.status, &refused.json()["code"]), (400, &json!("bad_quorum")));
 
     cluster.nodes[1].kill();
-    let (name, folder) = (cluster.nodes[1].name.clone(), cluster.nodes[1].folder.clone());
+    let name = cluster.nodes[1].name.clone();
+    let folder = cluster.nodes[1].folder.clone();
     let node = ["node", "--check", "--system=dynamo", "--replicas=3", "--name", &name, "--dir"];
     let changed = archipel(&[&node[..], &[folder.to_str().unwrap()]].concat());
     assert!(changed.stderr.contains("created with --replicas 2"), "{changed:?}");
@@ -71,7 +73,8 @@ fn a_listing_has_each_key_once_while_a_node_is_down_and_the_metrics_show_the_rep
     let mut client = cluster.client_without_retries(0);
     let mut expected = BTreeMap::new();
     for number in 0..30 {
-        let (key, value) = (format!("a/{number}"), number.to_string());
+        let key = format!("a/{number}");
+        let value = number.to_string();
         send(
             &mut client,
             "PUT",

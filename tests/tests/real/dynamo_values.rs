@@ -30,7 +30,8 @@ fn a_key_that_has_grown_by_merging_is_read_and_repaired() {
         get(index, "/hashes").is_none_or(|it| !it["hashes"][at(&ring["partition"])].is_null())
     };
 
-    let (body, mut written) = (json!({ "value": "x".repeat(VALUE_BYTES) }).to_string(), 0);
+    let body = json!({ "value": "x".repeat(VALUE_BYTES) }).to_string();
+    let mut written = 0;
     while written < VALUES {
         cluster.network().cut_off(&stand_ins[..1]);
         cluster.network().cut_off(&stand_ins[1..]);

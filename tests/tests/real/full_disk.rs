@@ -181,7 +181,8 @@ pub(crate) fn start_on_a_full_disk(cluster: &mut Cluster) -> bool {
     if is_refused {
         // Another start may succeed, because file systems free blocks in the background.
         let node = &mut cluster.nodes[0];
-        let (status, lines) = (node.wait_for_end(), node.lines());
+        let status = node.wait_for_end();
+        let lines = node.lines();
         assert_eq!(status.code(), Some(RETRY_LATER), "{}", node.last_lines());
         let last_line = lines.lines().last().unwrap_or_default();
         assert!(last_line.contains("no free disk space"), "{}", node.last_lines());

@@ -35,7 +35,9 @@ impl Drop for Frozen {
 /// time without an acknowledged write.
 fn write_beside_hanging_disk(cluster: &Cluster) -> Duration {
     let start = Instant::now();
-    let (mut last, mut longest, mut number) = (start, Duration::ZERO, 0);
+    let mut last = start;
+    let mut longest = Duration::ZERO;
+    let mut number = 0;
     wait_until("writes are acknowledged while a disk hangs", || {
         number += 1;
         let response =
@@ -126,7 +128,8 @@ fn hang_disk_of_first_node(start: fn(&mut Cluster)) -> Duration {
     drop(frozen);
     cluster.wait_until_replicas_agree();
 
-    let (leader, before) = (cluster.wait_for_leader_among(&[1, 2]), term());
+    let leader = cluster.wait_for_leader_among(&[1, 2]);
+    let before = term();
     let frozen = Frozen::freeze(&disk.path);
     let pause_beside_follower = write_beside_hanging_disk(&cluster);
     assert_eq!((cluster.wait_for_leader_among(&[1, 2]), term()), (leader, before), "no election");

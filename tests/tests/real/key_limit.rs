@@ -15,7 +15,8 @@ fn the_limit_of_keys_is_reported_and_stops_neither_deletions_nor_the_command_lin
     let _disk = SmallDisk::mount(&mut cluster, 127);
     cluster.start_all_steady(&OPTIONS);
     cluster.wait_for_latest_format();
-    let (mut reader, mut client) = (cluster.client(0), cluster.client_without_retries(0));
+    let mut reader = cluster.client(0);
+    let mut client = cluster.client_without_retries(0);
     let mut send_as = |name: &str, method, path, body: &Value| {
         let key = [("X-Client-Id", name), ("X-Serial", "1")];
         client.request(method, path, &key, body.to_string().as_bytes()).unwrap()
@@ -30,7 +31,8 @@ fn the_limit_of_keys_is_reported_and_stops_neither_deletions_nor_the_command_lin
 
     assert_eq!(cluster.metric(0, r#"archipel_limit_reached{limit="idempotency_key_bytes"}"#), 1);
     assert_eq!(reader.get("/ready").unwrap().status, 200);
-    let (sentence, addresses) = ("idempotency_key_bytes has been reached", cluster.addresses());
+    let sentence = "idempotency_key_bytes has been reached";
+    let addresses = cluster.addresses();
     wait_until("a warning in the log", || cluster.nodes[0].lines().contains(sentence));
     let doctor = archipel(&["doctor", "--cluster", &addresses]);
     assert!(doctor.stdout.contains(sentence), "{doctor:?}");

@@ -104,7 +104,8 @@ async fn connect(address: &str) -> Channel {
 fn grant(client: &LeaseClient<Channel>, count: i64, ttl: i64) -> mpsc::UnboundedReceiver<i64> {
     let (there, granted) = mpsc::unbounded_channel();
     for first in 1..=GRANTS_AT_ONCE {
-        let (mut client, there) = (client.clone(), there.clone());
+        let mut client = client.clone();
+        let there = there.clone();
         tokio::spawn(async move {
             for id in (first..=count).step_by(usize::try_from(GRANTS_AT_ONCE).unwrap()) {
                 // A grant may meet an election. If it has taken effect all the same, the lease exists.
@@ -139,7 +140,8 @@ async fn keep(
     let mut deadlines: BTreeMap<i64, Instant> = BTreeMap::new();
     let mut requested_at: BTreeMap<i64, Instant> = BTreeMap::new();
     let mut last: BTreeMap<i64, Instant> = BTreeMap::new();
-    let (mut slowest, mut ticks) = (Duration::ZERO, interval(CHECK_INTERVAL));
+    let mut slowest = Duration::ZERO;
+    let mut ticks = interval(CHECK_INTERVAL);
     while !progress.is_over.load(Ordering::Relaxed) {
         tokio::select! {
             id = granted.recv(), if !are_all_granted => match id {

@@ -155,7 +155,8 @@ fn read_until(stream: &mut TcpStream, expected: &str) -> String {
 
 /// Reads until the text is enough, or until the connection ends. Returns everything received.
 fn read_enough(stream: &mut TcpStream, is_enough: impl Fn(&str) -> bool) -> String {
-    let (mut received, mut piece) = (Vec::new(), vec![0; 64 << 10]);
+    let mut received = Vec::new();
+    let mut piece = vec![0; 64 << 10];
     loop {
         let text = String::from_utf8_lossy(&received).into_owned();
         if is_enough(&text) {
@@ -209,10 +210,12 @@ fn cpu_time(cluster: &Cluster) -> Duration {
 
 /// Waits for a second in which the node uses hardly any CPU time.
 fn wait_until_idle(cluster: &Cluster) {
-    let (mut since, mut used) = (Instant::now(), cpu_time(cluster));
+    let mut since = Instant::now();
+    let mut used = cpu_time(cluster);
     wait_until("the node uses no CPU time without requests", || {
         if cpu_time(cluster) - used >= Duration::from_millis(200) {
-            (since, used) = (Instant::now(), cpu_time(cluster));
+            since = Instant::now();
+            used = cpu_time(cluster);
         }
         since.elapsed() >= Duration::from_secs(1)
     });
@@ -221,7 +224,8 @@ fn wait_until_idle(cluster: &Cluster) {
 /// Checks the limits with half-sent requests, unread responses and too many clients. Returns how long the node has
 /// waited for the rest of the half-sent requests.
 fn check_resource_limits(system: &str, option: Option<&str>, protocol: &Protocol) -> Duration {
-    let (mib, connections) = (MEMORY_MIB.to_string(), CONNECTIONS_MAX.to_string());
+    let mib = MEMORY_MIB.to_string();
+    let connections = CONNECTIONS_MAX.to_string();
     let timeout = CLIENT_TIMEOUT.as_millis().to_string();
     let options =
         ["--memory-mib", &mib, "--connections-max", &connections, "--client-timeout-ms", &timeout];
@@ -233,7 +237,8 @@ fn check_resource_limits(system: &str, option: Option<&str>, protocol: &Protocol
     if !setup.is_empty() {
         // On a busy machine this request may itself exceed the client timeout.
         wait_until("the large value is sent in time", || {
-            let (begin, mut stream) = (Instant::now(), connect(port));
+            let begin = Instant::now();
+            let mut stream = connect(port);
             let _ = stream.write_all(&setup);
             let received = read_until(&mut stream, "\r\n");
             assert!(received == expected || begin.elapsed() >= CLIENT_TIMEOUT, "{received:.200}");
@@ -263,7 +268,8 @@ fn check_resource_limits(system: &str, option: Option<&str>, protocol: &Protocol
 /// Connects clients until one is refused, while one other client is connected. Each sends a request, because the node
 /// would close a silent connection after the client timeout.
 fn check_connection_limit(port: u16, protocol: &Protocol) {
-    let ((request, response), refusal) = (protocol.request, protocol.full_response);
+    let (request, response) = protocol.request;
+    let refusal = protocol.full_response;
     let mut served = Vec::new();
     while served.len() < CONNECTIONS_MAX {
         let mut stream = connect(port);
@@ -298,7 +304,8 @@ fn check_rate_limit(system: &str, option: Option<&str>, protocol: &Protocol) {
     match protocol.over_limit {
         // Earlier requests may have used up the limit, and a slow node may not reach it.
         OverLimit::Refused(refusal) => wait_until("a part of a burst is refused", || {
-            let (begin, received) = (Instant::now(), burst(&|text| text.contains(refusal)));
+            let begin = Instant::now();
+            let received = burst(&|text| text.contains(refusal));
             if !received.contains(refusal) {
                 assert_eq!(received.matches(response).count(), BURST, "{system} {port_name}");
                 assert!(begin.elapsed() >= least, "{system} {port_name}: {:?}", begin.elapsed());

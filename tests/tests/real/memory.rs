@@ -56,14 +56,16 @@ impl Tally {
     /// The load lasts for some time, and then until there were results of both kinds.
     fn is_over(&self) -> bool {
         let least = Duration::from_secs(if is_long() { 120 } else { 8 });
-        let ((done, refused), elapsed) = (self.counts(), self.start.elapsed());
+        let (done, refused) = self.counts();
+        let elapsed = self.start.elapsed();
         elapsed >= least && (done > 0 && refused > 0 || elapsed >= least + TIMEOUT)
     }
 }
 
 /// Starts a node with limits for memory and connections, runs the load, and checks the node's peak memory.
 fn check_memory_under(test: &str, load: impl FnOnce(&Cluster, &Tally)) {
-    let (mib, seats) = (MEMORY_MIB.to_string(), CONNECTIONS_MAX.to_string());
+    let mib = MEMORY_MIB.to_string();
+    let seats = CONNECTIONS_MAX.to_string();
     let options = ["--memory-mib", &mib, "--connections-max", &seats, "--history", "1"];
     let cluster = Cluster::start(test, 1, &options);
     let tally = Tally::new();
@@ -71,7 +73,8 @@ fn check_memory_under(test: &str, load: impl FnOnce(&Cluster, &Tally)) {
     wait_until("the node serves on", || {
         cluster.client(0).put("after", "all").is_ok_and(|it| it.status == 200)
     });
-    let (peak_mib, (done, refused)) = (peak_kib(&cluster) / 1024, tally.counts());
+    let peak_mib = peak_kib(&cluster) / 1024;
+    let (done, refused) = tally.counts();
     report(&format!(
         "{test}: {done} requests were done and {refused} refused within {peak_mib} MiB"
     ));

@@ -121,7 +121,8 @@ fn a_follower_that_was_cut_off_does_not_disturb_the_leader() {
     let mut cluster = Cluster::with_network("return", 3);
     cluster.start_all_steady(&SHORT_REQUEST_TIMEOUT);
     // The first node has the short election timeout.
-    let (leader, follower) = (cluster.wait_for_leader(), 0);
+    let leader = cluster.wait_for_leader();
+    let follower = 0;
     put(&cluster, leader, "a", "1");
     let term = |index: usize| cluster.status(index).expect("the node answers")["term"].as_u64();
     let before = term(leader);

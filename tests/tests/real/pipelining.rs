@@ -16,8 +16,10 @@ const REQUESTS_PER_TURN_MAX: u64 = 300;
 fn assert_clients_take_turns(port: u16, request: &str, counter: &str) {
     let connect = || TcpStream::connect(("127.0.0.1", port)).unwrap();
     let start_pipelining = |()| {
-        let (stream, requests) = (connect(), request.repeat(1000));
-        let (mut writer, mut reader) = (stream.try_clone().unwrap(), stream.try_clone().unwrap());
+        let stream = connect();
+        let requests = request.repeat(1000);
+        let mut writer = stream.try_clone().unwrap();
+        let mut reader = stream.try_clone().unwrap();
         thread::spawn(move || while writer.write_all(requests.as_bytes()).is_ok() {});
         thread::spawn(move || io::copy(&mut reader, &mut io::sink()));
         stream

@@ -34,7 +34,8 @@ impl Collector {
 
     fn take_one(&self, mut stream: &TcpStream) -> io::Result<()> {
         let mut reader = BufReader::new(stream);
-        let (mut line, mut length) = (String::new(), 0);
+        let mut line = String::new();
+        let mut length = 0;
         while reader.read_line(&mut line)? > 2 {
             if let Some(text) = line.strip_prefix("content-length: ") {
                 length = text.trim().parse().unwrap();

@@ -7,7 +7,8 @@ use serde_json::json;
 
 /// Makes a program that runs a node with a shifted wall clock.
 fn shifted_program(cluster: &Cluster, years: i32) -> PathBuf {
-    let (library, script) = (cluster.folder.join("clock.so"), cluster.folder.join("shifted"));
+    let library = cluster.folder.join("clock.so");
+    let script = cluster.folder.join("shifted");
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/real/wrong_clock.c");
     run(command("cc")
         .args(["-shared", "-fPIC", &format!("-DSHIFT_YEARS={years}"), source, "-o"])

@@ -44,7 +44,8 @@ fn a_blocked_client_that_disconnects_behind_a_long_pipeline_takes_no_item() {
 #[test]
 fn waiting_clients_are_served_in_their_order_and_pass_items_on() {
     let server = Server::archipel(1);
-    let (mut clients, mut other) = ([(); 4].map(|()| server.open(0)), server.open(0));
+    let mut clients = [(); 4].map(|()| server.open(0));
+    let mut other = server.open(0);
     let requests: [&[&str]; 4] = [
         &["blmove", "q", "done", "left", "right", "0"],
         &["blpop", "done", "0"],
@@ -77,7 +78,8 @@ fn waiting_clients_are_served_in_their_order_and_pass_items_on() {
 #[test]
 fn an_item_from_another_node_reaches_a_waiting_client() {
     let server = Server::archipel(3);
-    let (mut waiting, mut other) = (server.open(0), server.open(1));
+    let mut waiting = server.open(0);
+    let mut other = server.open(1);
     waiting.send(&["blpop", "q", "0"]).unwrap();
     server.open(0).wait_until_blocked(1);
     assert_eq!(other.execute(&["rpush", "q", "x"]).unwrap(), Reply::Integer(1));
@@ -160,7 +162,8 @@ fn a_wait_on_the_event_loop_ends_in_every_way() {
     drop(block(&mut other, "0"));
     other.wait_until_blocked(0);
 
-    let ((mut client, _), long) = (block(&mut other, "3600"), "x".repeat(3_000_000));
+    let (mut client, _) = block(&mut other, "3600");
+    let long = "x".repeat(3_000_000);
     client.send(&["llen", "q"]).unwrap();
     assert_eq!(other.execute(&["rpush", "q", &long, "y"]).unwrap(), Reply::Integer(2));
     assert!(client.read().unwrap() == Reply::List(vec![text("q"), text(&long)]));

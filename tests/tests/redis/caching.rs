@@ -30,7 +30,8 @@ fn open_tracking(server: &Server) -> Connection {
 #[test]
 fn a_client_that_changes_its_tracking_forgets_what_it_has_read() {
     let server = Server::archipel(1);
-    let (mut client, mut receiver) = (open_tracking(&server), open(&server));
+    let mut client = open_tracking(&server);
+    let mut receiver = open(&server);
     receiver.execute(&["hello", "3"]).unwrap();
     client.execute(&["get", "a"]).unwrap();
     assert_eq!(client.execute(&["client", "tracking", "on", "noloop"]).unwrap(), ok());
@@ -48,7 +49,8 @@ fn a_client_that_changes_its_tracking_forgets_what_it_has_read() {
 #[test]
 fn keys_are_tracked_that_a_script_reads_without_naming_them() {
     let server = Server::archipel(1);
-    let (mut client, mut writer) = (open_tracking(&server), open(&server));
+    let mut client = open_tracking(&server);
+    let mut writer = open(&server);
     writer.execute(&["set", "a", "1"]).unwrap();
     let read = ["eval", "return redis.call('get', 'a')", "0"];
     for value in ["2", "3"] {

@@ -23,7 +23,9 @@ fn bulk(reply: Reply) -> String {
 #[test]
 fn clients_can_be_listed_and_disconnected() {
     let server = Server::archipel(1);
-    let (mut client, mut subscriber, mut busy) = (open(&server), open(&server), open(&server));
+    let mut client = open(&server);
+    let mut subscriber = open(&server);
+    let mut busy = open(&server);
     let ids = [subscriber.id(), busy.id()];
     subscriber.execute(&["subscribe", "news"]).unwrap();
     // This client is served by an event loop.
@@ -59,7 +61,8 @@ fn clients_can_be_listed_and_disconnected() {
 #[test]
 fn a_blocked_client_can_be_unblocked() {
     let server = Server::archipel(1);
-    let (mut client, mut blocked) = (open(&server), open(&server));
+    let mut client = open(&server);
+    let mut blocked = open(&server);
     let blocked_id = blocked.id();
     let unblock = ["client", "unblock", &blocked_id];
     assert_eq!(client.execute(&unblock).unwrap(), Reply::Integer(0), "it is not blocked");
@@ -84,7 +87,8 @@ fn a_blocked_client_can_be_unblocked() {
 #[test]
 fn paused_clients_wait() {
     let server = Server::archipel(1);
-    let (mut client, mut paused) = (open(&server), open(&server));
+    let mut client = open(&server);
+    let mut paused = open(&server);
     for _ in 0..20 {
         paused.execute(&["set", "a", "1"]).unwrap();
     }
@@ -127,7 +131,8 @@ fn invalidations_can_be_redirected_to_a_client_of_the_older_protocol() {
 #[test]
 fn a_client_can_do_without_invalidations_for_its_own_writes() {
     let server = Server::archipel(1);
-    let (mut client, mut other) = (open(&server), open(&server));
+    let mut client = open(&server);
+    let mut other = open(&server);
     client.execute(&["hello", "3"]).unwrap();
     let args = ["client", "tracking", "on", "bcast", "prefix", "a", "noloop"];
     assert_eq!(client.execute(&args).unwrap(), ok());
@@ -184,7 +189,8 @@ fn commands_about_the_connection_can_be_part_of_a_transaction() {
 #[test]
 fn subscriptions_are_confirmed_although_replies_are_off() {
     let server = Server::archipel(1);
-    let (mut client, mut other) = (open(&server), open(&server));
+    let mut client = open(&server);
+    let mut other = open(&server);
     client.send(&["client", "reply", "off"]).unwrap();
     client.send(&["ping"]).unwrap();
     let confirmation = vec![text("subscribe"), text("news"), Reply::Integer(1)];
@@ -197,7 +203,8 @@ fn subscriptions_are_confirmed_although_replies_are_off() {
 #[test]
 fn a_monitor_sees_the_commands_of_all_clients() {
     let server = Server::archipel(1);
-    let (mut monitor, mut client) = (open(&server), open(&server));
+    let mut monitor = open(&server);
+    let mut client = open(&server);
     for _ in 0..20 {
         client.execute(&["set", "a", "1"]).unwrap();
     }

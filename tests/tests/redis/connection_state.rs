@@ -26,8 +26,8 @@ fn tracking(server: &Server, how: &str) -> Connection {
 #[test]
 fn a_blocked_client_receives_pushed_messages() {
     let server = Server::archipel(1);
-    let (mut client, mut other) =
-        (tracking(&server, "bcast"), Connection::open(server.ports[0]).unwrap());
+    let mut client = tracking(&server, "bcast");
+    let mut other = Connection::open(server.ports[0]).unwrap();
     client.execute(&["subscribe", "news"]).unwrap();
     client.send(&["blpop", "list", "0"]).unwrap();
     other.wait_until_blocked(1);
@@ -46,8 +46,8 @@ fn a_blocked_client_receives_pushed_messages() {
 #[test]
 fn client_caching_no_applies_to_one_read() {
     let server = Server::archipel(1);
-    let (mut client, mut other) =
-        (tracking(&server, "optout"), Connection::open(server.ports[0]).unwrap());
+    let mut client = tracking(&server, "optout");
+    let mut other = Connection::open(server.ports[0]).unwrap();
     let [caching, a, b] = [&["client", "caching", "no"][..], &["get", "a"], &["get", "b"]];
     client.send(caching).unwrap();
     client.send(a).unwrap();
@@ -76,8 +76,8 @@ fn client_reply_skip_suppresses_one_reply() {
 #[test]
 fn an_aborted_transaction_does_not_change_the_selected_database() {
     let server = Server::archipel(1);
-    let (mut client, mut other) =
-        (Connection::open(server.ports[0]).unwrap(), Connection::open(server.ports[0]).unwrap());
+    let mut client = Connection::open(server.ports[0]).unwrap();
+    let mut other = Connection::open(server.ports[0]).unwrap();
     client.execute(&["watch", "k"]).unwrap();
     other.execute(&["set", "k", "1"]).unwrap();
     for args in [&["multi"][..], &["select", "1"], &["set", "x", "1"]] {
@@ -149,8 +149,8 @@ fn a_disconnected_clients_commands_are_not_read() {
 #[test]
 fn a_key_that_a_script_reads_is_invalidated() {
     let server = Server::archipel(1);
-    let (mut reader, mut writer) =
-        (tracking(&server, "optout"), Connection::open(server.ports[0]).unwrap());
+    let mut reader = tracking(&server, "optout");
+    let mut writer = Connection::open(server.ports[0]).unwrap();
     writer.execute(&["set", "read", "1"]).unwrap();
     let read = "return redis.call('get', KEYS[1])";
     assert_eq!(reader.execute(&["eval", read, "1", "read"]).unwrap(), text("1"));

@@ -56,8 +56,10 @@ pub(super) fn is_of_redis_8(redis: &Server, name: &str) -> bool {
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn every_command_is_described_as_in_redis() {
-    let (server, archipel) = (Server::release(Release::Redis8, &[]), Server::archipel(1));
-    let (redis, archipel) = (descriptions(&server), descriptions(&archipel));
+    let server = Server::release(Release::Redis8, &[]);
+    let archipel = Server::archipel(1);
+    let redis = descriptions(&server);
+    let archipel = descriptions(&archipel);
     for (name, description) in &redis {
         match archipel.get(name) {
             Some(ours) => assert_eq!(ours, description, "{name}"),

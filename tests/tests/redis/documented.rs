@@ -137,7 +137,8 @@ fn every_documented_difference_is_known() {
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn every_documented_difference_exists() {
-    let (redis, archipel) = (Server::release(Release::Redis8, &[]), Server::archipel(1));
+    let redis = Server::release(Release::Redis8, &[]);
+    let archipel = Server::archipel(1);
     for (row, requests) in VISIBLE {
         let replies = [&redis, &archipel].map(|server| {
             let mut client = Connection::open(server.ports[0]).unwrap();

@@ -37,8 +37,8 @@ pub(crate) fn connect_to_event_loop(server: &Server) -> Connection {
 #[test]
 fn a_client_can_mix_all_kinds_of_commands() {
     let server = Server::archipel(1);
-    let (mut client, mut other) =
-        (Connection::open(server.ports[0]).unwrap(), Connection::open(server.ports[0]).unwrap());
+    let mut client = Connection::open(server.ports[0]).unwrap();
+    let mut other = Connection::open(server.ports[0]).unwrap();
     for round in 0..3 {
         enter_event_loop(&mut client);
         // Some of these requests move the client to its own task.
@@ -75,7 +75,8 @@ fn split_and_pipelined_requests_get_replies_in_order() {
     let mut client = Connection::open(server.ports[0]).unwrap();
     enter_event_loop(&mut client);
     // Each reply, with the number of bytes up to the end of its request.
-    let (mut all, mut replies) = (Vec::new(), VecDeque::new());
+    let mut all = Vec::new();
+    let mut replies = VecDeque::new();
     let mut add = |args: &[&str], reply| {
         all.extend(encode(args));
         replies.push_back((all.len(), reply));
@@ -229,7 +230,8 @@ fn clients_of_a_node_without_a_majority_get_an_error() {
 #[test]
 fn a_client_on_the_loop_watches_keys_and_reads_collections_of_any_size() {
     let mut server = Server::archipel(1);
-    let (mut client, mut other) = (connect_to_event_loop(&server), server.open(0));
+    let mut client = connect_to_event_loop(&server);
+    let mut other = server.open(0);
     assert_eq!(client.execute(&["watch", "list", "other"]).unwrap(), ok());
     let is_listed = |other: &mut Connection| {
         let reply = other.execute(&["client", "list"]).unwrap();

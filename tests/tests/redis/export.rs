@@ -30,7 +30,8 @@ fn load(release: Release, folder: &Folder, header: &str) -> Server {
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn an_export_has_the_oldest_version_that_holds_the_data() {
-    let (folder, archipel) = (Folder::new("export"), Server::archipel(1));
+    let folder = Folder::new("export");
+    let archipel = Server::archipel(1);
     let port = archipel.ports[0];
     fill(&mut archipel.open(0));
     for release in [Release::Redis7, Release::Redis8, Release::Valkey9] {
@@ -51,7 +52,8 @@ fn an_export_has_the_oldest_version_that_holds_the_data() {
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn an_export_is_of_one_moment_after_all_acknowledged_writes() {
-    let (folder, archipel) = (Folder::new("export-moment"), Server::archipel(3));
+    let folder = Folder::new("export-moment");
+    let archipel = Server::archipel(3);
     let mut client = archipel.open(0);
     execute_all(&mut client, &["select 1", "setrange between 8000000 x", "expire between 9000"]);
     let mut increment =
@@ -75,7 +77,8 @@ fn an_export_is_of_one_moment_after_all_acknowledged_writes() {
 fn only_root_exports_and_a_refusal_keeps_the_earlier_file() {
     const PASSWORD: &str = "a-long-password";
     let folder = Folder::new("export-users");
-    let (users, file) = (folder.join("users").display().to_string(), folder.join("dump.rdb"));
+    let users = folder.join("users").display().to_string();
+    let file = folder.join("dump.rdb");
     for args in [["role", "readers", "read:*"], ["add", "ann", "readers"], ["add", "root", "root"]]
     {
         let mut user = harness::archipel();

@@ -36,7 +36,8 @@ fn texts(args: &[&str]) -> Vec<String> {
 
 /// A command that creates a key of one type, with up to thousands of items, in any encoding of Redis.
 pub(super) fn random_key(rng: &mut Rng, number: usize) -> Vec<String> {
-    let (kind, name) = (number % 6, format!("key{number}"));
+    let kind = number % 6;
+    let name = format!("key{number}");
     let count = [1, 5, 100, 600, 3000][usize::try_from(rng.below(5)).unwrap()];
     let longest = [3, 20, 70, 300][usize::try_from(rng.below(4)).unwrap()];
     let only_numbers = rng.ratio(1, 3);
@@ -106,13 +107,15 @@ pub(super) fn content(server: &mut Connection, key: &str) -> Reply {
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn payloads_travel_to_our_store_and_back() {
-    let (redis, archipel) = (Server::redis(), Server::archipel(1));
+    let redis = Server::redis();
+    let archipel = Server::archipel(1);
     let mut theirs = Connection::open(redis.ports[0]).unwrap();
     let mut ours = Connection::open(archipel.ports[0]).unwrap();
     let mut rng = Rng::new(1);
     for number in 0..180 {
         let command = random_key(&mut rng, number);
-        let (key, copy) = (&command[1], format!("copy{number}"));
+        let key = &command[1];
+        let copy = format!("copy{number}");
         assert!(!matches!(theirs.execute(&command).unwrap(), Reply::Error(_)));
         if number % 6 == 5 {
             for _ in 0..rng.below(300) {
@@ -156,7 +159,8 @@ impl Writer {
             let mut round = 0_i64;
             while !stop.load(Ordering::Relaxed) {
                 round += 1;
-                let (number, account) = (round.to_string(), format!("account{}", round % 5));
+                let number = round.to_string();
+                let account = format!("account{}", round % 5);
                 for command in [
                     &["incr", "counter"][..],
                     &["lpush", "pushed", &number],
@@ -276,7 +280,8 @@ fn assert_complete(client: &mut Connection, rounds: i64) {
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn nothing_is_lost_or_doubled_when_clients_switch() {
-    let (redis, archipel) = (Server::redis(), Server::archipel(3));
+    let redis = Server::redis();
+    let archipel = Server::archipel(3);
     let mut source = Connection::open(redis.ports[0]).unwrap();
     let mut rng = Rng::new(2);
     for number in 0..600 {
@@ -329,7 +334,8 @@ fn nothing_is_lost_or_doubled_when_clients_switch() {
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn an_interrupted_import_continues_where_it_was() {
-    let (redis, archipel) = (Server::redis(), Server::archipel(1));
+    let redis = Server::redis();
+    let archipel = Server::archipel(1);
     // By default the source keeps about a second of these changes, and the import may be further behind.
     let backlog = ["config", "set", "repl-backlog-size", "1gb"];
     assert_eq!(Connection::open(redis.ports[0]).unwrap().execute(&backlog).unwrap(), ok());
@@ -361,10 +367,14 @@ fn an_interrupted_import_continues_where_it_was() {
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn an_import_until_idle_continues_while_the_source_changes() {
-    let (redis, archipel) = (Server::redis(), Server::archipel(1));
-    let (mut source, mut target) = (redis.open(0), archipel.open(0));
+    let redis = Server::redis();
+    let archipel = Server::archipel(1);
+    let mut source = redis.open(0);
+    let mut target = archipel.open(0);
     let mut import = import(&redis, &archipel, &["--until-idle", "2"]);
-    let (mut written_at, mut was_idle, mut count) = (Instant::now(), false, 0);
+    let mut written_at = Instant::now();
+    let mut was_idle = false;
+    let mut count = 0;
     holds_for(Duration::from_secs(4), "the import continues", || {
         let has_ended = import.exit_status().is_some();
         count = integer(&mut source, &["incr", "count"]);
@@ -383,7 +393,8 @@ fn an_import_until_idle_continues_while_the_source_changes() {
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn a_store_with_keys_is_not_overwritten() {
-    let (redis, archipel) = (Server::redis(), Server::archipel(1));
+    let redis = Server::redis();
+    let archipel = Server::archipel(1);
     let mut source = Connection::open(redis.ports[0]).unwrap();
     let mut target = Connection::open(archipel.ports[0]).unwrap();
     source.execute(&["set", "both", "new"]).unwrap();
@@ -410,7 +421,8 @@ fn a_store_with_keys_is_not_overwritten() {
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn a_source_that_does_not_list_its_keys_is_not_taken_for_empty() {
-    let (redis, archipel) = (Server::redis(), Server::archipel(1));
+    let redis = Server::redis();
+    let archipel = Server::archipel(1);
     let mut source = Connection::open(redis.ports[0]).unwrap();
     for command in [
         &["set", "key", "1"][..],

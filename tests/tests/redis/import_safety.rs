@@ -70,7 +70,8 @@ fn wait_for_a_lock_to_expire(target: &mut Connection) {
 fn writes_after_the_switch_survive_and_are_no_difference() {
     for method in METHODS {
         let (redis, archipel) = servers();
-        let (mut source, mut target) = (redis.open(0), archipel.open(0));
+        let mut source = redis.open(0);
+        let mut target = archipel.open(0);
         execute_all(&mut source, &["mset set 1 extended 1 kept 1 deleted 1 changed 1 unused 1"]);
         execute_all(&mut source, &["hset hash a 1", "xadd s 1 a 1", "xgroup create s g 0"]);
         execute_all(&mut source, &["xreadgroup group g ann streams s >"]);
@@ -101,7 +102,8 @@ fn writes_after_the_switch_survive_and_are_no_difference() {
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn a_late_change_of_the_source_is_added_or_named_but_overwrites_nothing() {
     let (redis, archipel) = servers();
-    let (mut source, mut target) = (redis.open(0), archipel.open(0));
+    let mut source = redis.open(0);
+    let mut target = archipel.open(0);
     execute_all(&mut source, &["mset a old b old gone old count 1"]);
     let import = import_until_switch(&redis, &archipel, &[]);
     // Swaps give keys new revisions, which are not those of clients.
@@ -129,7 +131,8 @@ fn a_late_change_of_the_source_is_added_or_named_but_overwrites_nothing() {
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn keys_expire_after_an_import_was_killed_and_it_continues_without_a_loss() {
     let (redis, archipel) = servers();
-    let (mut source, mut target) = (redis.open(0), archipel.open(0));
+    let mut source = redis.open(0);
+    let mut target = archipel.open(0);
     execute_all(&mut source, &["mset before old during old unused old", "hset session a 1"]);
     let mut first = import_until_switch(&redis, &archipel, &[]);
     execute_all(&mut target, &["set before new"]);
@@ -150,7 +153,8 @@ fn keys_expire_after_an_import_was_killed_and_it_continues_without_a_loss() {
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn a_source_that_refuses_or_breaks_off_leaves_the_store_as_it_was() {
     let (redis, archipel) = servers();
-    let (mut source, mut target) = (redis.open(0), archipel.open(0));
+    let mut source = redis.open(0);
+    let mut target = archipel.open(0);
     execute_all(&mut source, &["mset a 1 b 2"]);
     execute_all(&mut target, &["set mine 1"]);
     load_library(&mut target, "mine", 1);
@@ -194,7 +198,8 @@ fn a_source_that_refuses_or_breaks_off_leaves_the_store_as_it_was() {
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn an_import_that_fails_removes_an_incomplete_copy_and_keeps_a_complete_one() {
     let (redis, archipel) = servers();
-    let (mut source, mut target) = (redis.open(0), archipel.open(0));
+    let mut source = redis.open(0);
+    let mut target = archipel.open(0);
     for number in 0..30 {
         execute_all(&mut source, &[&format!("set key{number} {}", "x".repeat(10_000))]);
     }
@@ -222,7 +227,8 @@ fn one_shard_of_a_cluster_is_not_taken_for_all_data() {
     let bus_port = free_port().to_string();
     let redis = Server::redis_with(&["--cluster-enabled", "yes", "--cluster-port", &bus_port]);
     let archipel = Server::archipel(1);
-    let (mut source, mut target) = (redis.open(0), archipel.open(0));
+    let mut source = redis.open(0);
+    let mut target = archipel.open(0);
     execute_all(&mut source, &["config set cluster-require-full-coverage no"]);
     execute_all(&mut source, &["cluster addslotsrange 0 8000"]);
     wait_until("the shard serves", || !matches!(reply(&mut source, "set b 1"), Reply::Error(_)));
@@ -240,7 +246,8 @@ fn one_shard_of_a_cluster_is_not_taken_for_all_data() {
 fn streams_and_functions_arrive_with_all_that_a_client_can_read() {
     for method in METHODS {
         let (redis, archipel) = servers();
-        let (mut source, mut target) = (redis.open(0), archipel.open(0));
+        let mut source = redis.open(0);
+        let mut target = archipel.open(0);
         execute_all(&mut source, &["xadd s 1 a 1", "xadd s 2 a 1", "xgroup create s g 0"]);
         execute_all(&mut source, &["xreadgroup group g ann count 1 streams s >"]);
         load_library(&mut source, "old", 1);
@@ -295,7 +302,8 @@ fn interrupt_import(redis: &Server, archipel: &Server, options: &[&str], meanwhi
 fn the_same_command_continues_an_import_whatever_it_says_about_existing_keys() {
     for existing in ["delete", "replace"] {
         let (redis, archipel) = servers();
-        let (mut source, mut target) = (redis.open(0), archipel.open(0));
+        let mut source = redis.open(0);
+        let mut target = archipel.open(0);
         execute_all(&mut source, &["set both 1"]);
         execute_all(&mut target, &["set both 0"]);
         let options = ["--existing", existing, "--once"];
@@ -328,7 +336,8 @@ fn the_same_command_continues_an_import_whatever_it_says_about_existing_keys() {
 fn a_flush_of_the_source_spares_the_keys_that_the_store_had() {
     for options in [&["--existing", "replace"][..], &["--existing", "replace", "--one-shard"]] {
         let (redis, archipel) = servers();
-        let (mut source, mut target) = (redis.open(0), archipel.open(0));
+        let mut source = redis.open(0);
+        let mut target = archipel.open(0);
         execute_all(&mut target, &["set earlier 1"]);
         let changes = ["flushdb", "flushall", "swapdb 0 1"];
         interrupt_import(&redis, &archipel, options, || execute_all(&mut source, &changes));
@@ -346,7 +355,8 @@ fn a_flush_of_the_source_spares_the_keys_that_the_store_had() {
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn an_import_that_continues_tells_old_writes_of_clients_from_its_own() {
     let (redis, archipel) = servers();
-    let (mut source, mut target) = (redis.open(0), archipel.open(0));
+    let mut source = redis.open(0);
+    let mut target = archipel.open(0);
     execute_all(&mut source, &["set session 1"]);
     interrupt_import(&redis, &archipel, &[], || {
         execute_all(&mut source, &["set unused 1"]);
@@ -367,7 +377,8 @@ fn an_import_that_continues_tells_old_writes_of_clients_from_its_own() {
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn a_deleted_key_is_not_brought_back_because_another_has_expired() {
     let (redis, archipel) = servers();
-    let (mut source, mut target) = (redis.open(0), archipel.open(0));
+    let mut source = redis.open(0);
+    let mut target = archipel.open(0);
     execute_all(&mut source, &["set deleted 1", "set later 1 ex 9000"]);
     let import = import_until_switch(&redis, &archipel, &[]);
     execute_all(&mut target, &["del deleted later", "set lock 1 px 1"]);
@@ -395,7 +406,8 @@ fn functions_that_were_not_compared_are_not_called_equal() {
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn keys_that_were_evicted_before_an_import_continues_are_differences() {
     let (redis, archipel) = servers();
-    let (mut source, mut target) = (redis.open(0), archipel.open(0));
+    let mut source = redis.open(0);
+    let mut target = archipel.open(0);
     for number in 0..30 {
         execute_all(&mut source, &[&format!("set key{number} {}", "x".repeat(10_000))]);
     }
@@ -423,7 +435,8 @@ fn keys_that_were_evicted_before_an_import_continues_are_differences() {
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn shards_that_get_the_same_functions_are_imported_at_once() {
-    let (shards, archipel) = ([Server::redis(), Server::redis()], Server::archipel(1));
+    let shards = [Server::redis(), Server::redis()];
+    let archipel = Server::archipel(1);
     let options = ["--one-shard", "--existing", "replace"];
     let imports = shards.each_ref().map(|shard| import_until_switch(shard, &archipel, &options));
     let mut target = archipel.open(0);

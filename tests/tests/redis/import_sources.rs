@@ -51,7 +51,8 @@ pub(super) fn expire_fields(client: &mut Connection) {
 
 /// Asserts that two servers have the same keys, and the same details of what [`fill`] writes.
 pub(super) fn assert_same(one: &Server, other: &Server, has_deadlines: bool) {
-    let (mut one, mut other) = (one.open(0), other.open(0));
+    let mut one = one.open(0);
+    let mut other = other.open(0);
     let Reply::List(keys) = reply(&mut one, "keys *") else { panic!("KEYS returns a list") };
     for key in keys {
         let Reply::Bulk(key) = key else { panic!("{key:?}") };
@@ -114,11 +115,10 @@ fn the_newest_redis_and_valkey_are_copied_and_followed() {
         [(Release::Redis8, &NEW_IN_REDIS[..]), (Release::Valkey9, &["delifeq b 2"])]
     {
         for method in METHODS {
-            let (redis, archipel) = (
-                Server::release(release, &["--notify-keyspace-events", "AE"]),
-                Server::archipel(1),
-            );
-            let (mut source, mut target) = (redis.open(0), archipel.open(0));
+            let redis = Server::release(release, &["--notify-keyspace-events", "AE"]);
+            let archipel = Server::archipel(1);
+            let mut source = redis.open(0);
+            let mut target = archipel.open(0);
             fill(&mut source);
             expire_fields(&mut source);
             if release == Release::Redis8 {
@@ -149,7 +149,8 @@ fn what_cannot_be_copied_is_named_before_the_store_changes() {
     let redis =
         Server::release(Release::Redis8, &["--notify-keyspace-events", "AE", "--databases", "20"]);
     let archipel = Server::archipel(1);
-    let (mut source, mut target) = (redis.open(0), archipel.open(0));
+    let mut source = redis.open(0);
+    let mut target = archipel.open(0);
     execute_all(
         &mut source,
         &["set plain 1", "vadd vectors values 2 1 1 e", "arinsert array a 1 1.5 a-longer-text"],
@@ -178,7 +179,8 @@ fn what_cannot_be_copied_is_named_before_the_store_changes() {
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn files_are_imported_plain_or_compressed_and_damaged_ones_change_nothing() {
-    let (folder, archipel) = (Folder::new("import-files"), Server::archipel(1));
+    let folder = Folder::new("import-files");
+    let archipel = Server::archipel(1);
     let path = folder.join("dump.rdb").display().to_string();
     for (release, compresses) in
         [(Release::Redis7, "no"), (Release::Redis8, "yes"), (Release::Valkey9, "yes")]
@@ -241,7 +243,8 @@ fn start_cluster() -> [Server; 3] {
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn all_shards_of_a_cluster_are_copied_followed_and_resumed_by_one_command() {
-    let (shards, archipel) = (start_cluster(), Server::archipel(1));
+    let shards = start_cluster();
+    let archipel = Server::archipel(1);
     let mut target = archipel.open(0);
     let increment = || {
         let counts = shards

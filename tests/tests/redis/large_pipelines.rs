@@ -60,7 +60,8 @@ fn begin_set(server: &Server, bytes: usize) -> Connection {
 #[test]
 fn large_writes_wait_for_the_memory_of_a_backlog() {
     let server = Server::archipel_with(1, &["--memory-mib", "256"]);
-    let (mut first, value) = (server.open(0), "x".repeat(1_000_000));
+    let mut first = server.open(0);
+    let value = "x".repeat(1_000_000);
     for _ in 0..50 {
         first.send(&["set", "a", &value]).unwrap();
         first.send(&["get", "a"]).unwrap();
@@ -98,7 +99,8 @@ fn a_pipeline_without_memory_gets_an_error_for_each_request() {
     // This request is above the budget, and may take a minute to arrive.
     let _incomplete = begin_set(&server, 50_000_000);
     let mut client = server.open(0);
-    let (value, large) = ("x".repeat(VALUE_BYTES), "x".repeat(30_000_000));
+    let value = "x".repeat(VALUE_BYTES);
+    let large = "x".repeat(30_000_000);
     for _ in 0..200 {
         client.send(&["set", "a", &value]).unwrap();
         client.send(&["get", "a"]).unwrap();
@@ -112,7 +114,8 @@ fn a_pipeline_without_memory_gets_an_error_for_each_request() {
 #[ignore = "measures time: `cargo xtask soak` runs it"]
 fn benchmark_a_pipeline_may_take_longer_to_send_than_the_client_timeout() {
     let mut server = Server::archipel_with(1, &["--client-timeout-ms", "2000"]);
-    let (mut client, value) = (server.open(0), "x".repeat(2_000_000));
+    let mut client = server.open(0);
+    let value = "x".repeat(2_000_000);
     for _ in 0..30 {
         client.send(&["set", "a", &value]).unwrap();
         client.send(&["get", "a"]).unwrap();

@@ -99,7 +99,8 @@ fn load(client: &mut Connection, script: &str) -> String {
 #[test]
 fn a_worker_runs_the_scripts_of_its_queue() {
     let cluster = Cluster::start("queue", 3);
-    let (mut one, mut other) = (cluster.client("worker", 1), cluster.client("worker", 2));
+    let mut one = cluster.client("worker", 1);
+    let mut other = cluster.client("worker", 2);
     let [add, take, finish] = [ADD, TAKE, FINISH].map(|script| load(&mut one, script));
     let digests = ["script", "exists", &add, &take, &finish];
     assert_eq!(other.execute(&digests).unwrap(), Reply::List(vec![Reply::Integer(1); 3]));
@@ -137,7 +138,8 @@ fn bullmq_needs_the_keys_of_its_queues_and_nothing_else() {
 #[test]
 fn a_script_does_not_extend_a_workers_permissions() {
     let cluster = Cluster::start("others", 1);
-    let (mut root, mut worker) = (cluster.client("root", 0), cluster.client("worker", 0));
+    let mut root = cluster.client("root", 0);
+    let mut worker = cluster.client("worker", 0);
     assert_eq!(root.execute(&["set", "secret1", "42"]).unwrap(), ok());
     let get = "return redis.call('get', 'secret1')";
     let set = "return redis.call('set', 'secret1', '1')";

@@ -176,7 +176,9 @@ fn the_replies_of_a_mixed_pipeline_keep_their_order() {
 #[test]
 fn reads_whose_replies_are_sent_in_parts_see_one_moment() {
     let server = Server::archipel(1);
-    let (mut reader, mut writer, long) = (server.open(0), server.open(0), "x".repeat(1 << 20));
+    let mut reader = server.open(0);
+    let mut writer = server.open(0);
+    let long = "x".repeat(1 << 20);
     assert_eq!(writer.execute(&["mset", "long", &long, "a", "old"]).unwrap(), ok());
     // More than the buffers of the sockets hold.
     let requests = [&["get long"; 24][..], &["select 0", "keys b", "get a"]].concat();
@@ -190,9 +192,11 @@ fn reads_whose_replies_are_sent_in_parts_see_one_moment() {
 #[test]
 fn a_pipeline_with_too_long_replies_is_executed_request_by_request() {
     let server = Server::archipel(1);
-    let (mut client, long) = (server.open(0), "x".repeat(8 << 20));
+    let mut client = server.open(0);
+    let long = "x".repeat(8 << 20);
     assert_eq!(client.execute(&["rpush", "long", &long]).unwrap(), Reply::Integer(1));
-    let (first, last) = (["incr a", "revision"], ["multi", "incr a", "exec", "revision"]);
+    let first = ["incr a", "revision"];
+    let last = ["multi", "incr a", "exec", "revision"];
     let replies = pipeline(&mut client, &[&first[..], &["lrange long 0 -1"; 9], &last].concat());
     assert!(replies[2..11].iter().all(|reply| *reply == Reply::List(vec![text(&long)])));
     assert_eq!(replies[0], Reply::Integer(1));

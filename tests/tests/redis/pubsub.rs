@@ -15,7 +15,8 @@ fn push(kind: &str, channel: &str, last: Reply) -> Reply {
 #[test]
 fn sharded_channels_have_their_own_messages_and_subscriptions() {
     let server = Server::archipel(1);
-    let (mut client, mut other) = (server.open(0), server.open(0));
+    let mut client = server.open(0);
+    let mut other = server.open(0);
     let one = || Reply::Integer(1);
     assert_eq!(client.execute(&["subscribe", "a"]).unwrap(), push("subscribe", "a", one()));
     assert_eq!(client.execute(&["ssubscribe", "a"]).unwrap(), push("ssubscribe", "a", one()));

@@ -40,7 +40,8 @@ impl Times {
         let [left_ms, left_s, expires_at_ms] = ["pttl", "ttl", "pexpiretime"]
             .map(|name| number(client.execute(&[name, "a"]).unwrap()));
         assert!((90_000..=100_001).contains(&left_s), "{left_s} seconds are left");
-        let (answered_at, now_s) = (Instant::now(), number(time[0].clone()));
+        let answered_at = Instant::now();
+        let now_s = number(time[0].clone());
         Self { asked_at, answered_at, left_ms, left_s, expires_at_ms, now_s }
     }
 }
@@ -55,7 +56,8 @@ fn check_times_follow_the_clock(client: &mut Connection) {
         (client.info("replication", "master_repl_offset") == applied).then_some((first, last))
     });
     let passed = Duration::from_millis(first.left_ms.abs_diff(last.left_ms));
-    let (least, most) = (last.asked_at - first.answered_at, last.answered_at - first.asked_at);
+    let least = last.asked_at - first.answered_at;
+    let most = last.answered_at - first.asked_at;
     let tolerance = Duration::from_millis(200);
     assert!(passed + tolerance >= least && passed <= most + tolerance, "{first:?}\n{last:?}");
     assert!(last.left_s < first.left_s && last.now_s > first.now_s, "{first:?}\n{last:?}");
@@ -80,7 +82,8 @@ fn a_cursor_is_exact_as_a_float_and_valid_on_every_node() {
     all.extend((0..3000).flat_map(|key| [format!("{{tag}}{key}"), "x".to_owned()]));
     all.extend((0..3000).flat_map(|key| [format!("key{key}"), "x".to_owned()]));
     assert_eq!(clients[0].execute(&all).unwrap(), ok());
-    let (mut found, mut cursor) = (BTreeSet::new(), "0".to_owned());
+    let mut found = BTreeSet::new();
+    let mut cursor = "0".to_owned();
     for round in 0.. {
         let Reply::List(page) =
             clients[round % 3].execute(&["scan", &cursor, "count", "50"]).unwrap()

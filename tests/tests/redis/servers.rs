@@ -77,7 +77,8 @@ impl Server {
 
     /// A release of Redis or Valkey with additional options.
     pub(crate) fn release(release: Release, options: &[&str]) -> Self {
-        let (port, folder) = (free_port(), Folder::new("redis-server"));
+        let port = free_port();
+        let folder = Folder::new("redis-server");
         let mut redis = command(release.program("redis-server"));
         redis.args(["--bind", "127.0.0.1", "--save", "", "--repl-diskless-sync-delay", "0"]);
         redis.args(["--port", &port.to_string(), "--dir"]).arg(folder.path());

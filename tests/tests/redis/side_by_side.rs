@@ -9,7 +9,8 @@ const SCRIPT: &str = include_str!("side_by_side.txt");
 /// Returns each line of the script that has a reply, with the reply.
 fn run(server: &Server) -> Vec<(&'static str, String)> {
     let open = || server.open(0);
-    let (mut control, mut clients) = (open(), BTreeMap::new());
+    let mut control = open();
+    let mut clients = BTreeMap::new();
     let mut replies = Vec::new();
     for line in SCRIPT.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
         if let Some(count) = line.strip_prefix("= ") {
@@ -31,8 +32,8 @@ fn run(server: &Server) -> Vec<(&'static str, String)> {
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn clients_that_block_watch_and_subscribe_get_the_replies_of_redis() {
-    let (redis, archipel) =
-        (run(&Server::release(Release::Redis8, &[])), run(&Server::archipel(1)));
+    let redis = run(&Server::release(Release::Redis8, &[]));
+    let archipel = run(&Server::archipel(1));
     let different: Vec<String> = redis
         .iter()
         .zip(&archipel)

@@ -56,7 +56,8 @@ fn benchmark_a_request_waits_for_its_timeout_only_once() {
 #[test]
 fn an_abandoned_request_is_not_executed() {
     let mut server = Server::archipel_with(3, &["--request-timeout-ms", "600000"]);
-    let (mut control, mut again) = (server.open(0), server.open(0));
+    let mut control = server.open(0);
+    let mut again = server.open(0);
     let mut clients = [server.open(0), server.open(0)];
     let ids = clients.each_mut().map(Connection::id);
     enter_event_loop(&mut clients[0]);

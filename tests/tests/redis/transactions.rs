@@ -10,7 +10,8 @@ fn open(server: &Server) -> Connection {
 }
 
 fn check_watch_of_a_deleted_key(server: &Server) {
-    let (mut client, mut other) = (open(server), open(server));
+    let mut client = open(server);
+    let mut other = open(server);
     for (request, undone) in
         [(["set", "lock", "1"], ["del", "lock"]), (["rpush", "lock", "1"], ["lpop", "lock"])]
     {

@@ -44,7 +44,8 @@ fn assert_unknown(server: &Server, next: &[usize]) {
             Reply::Error(text) => text,
             other => panic!("{args:?} at node {node}: {other:?}"),
         };
-        let (put, set) = (error(&PUT), error(&SET));
+        let put = error(&PUT);
+        let set = error(&SET);
         if next.contains(&node) {
             assert!(put.contains("earlier version") && set.contains("earlier version"), "{put}");
         } else {

@@ -56,8 +56,10 @@ fn of_lines(text: &str) -> Option<Packages> {
         let mut fields = line.split('\t');
         let depth: usize = fields.next()?.parse().ok()?;
         let mut words = fields.next()?.split(' ');
-        let (name, version) = (words.next()?, words.next()?.strip_prefix('v')?);
-        let (licence, repository) = (fields.next()?, fields.next()?.trim_end_matches(" (*)"));
+        let name = words.next()?;
+        let version = words.next()?.strip_prefix('v')?;
+        let licence = fields.next()?;
+        let repository = fields.next()?.trim_end_matches(" (*)");
         let id = format!("{name}@{version}");
         above.truncate(depth);
         if let Some(user) = above.last().and_then(|user| packages.get_mut(user)) {

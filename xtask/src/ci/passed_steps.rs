@@ -69,7 +69,8 @@ mod tests {
 
     #[test]
     fn a_step_has_passed_only_for_the_sources_and_the_command_that_it_ran_with() {
-        let (root, target) = (Folder::new("sources"), Folder::new("target"));
+        let root = Folder::new("sources");
+        let target = Folder::new("target");
         run(command("git").arg("init").current_dir(root.path())).success();
         let open = |text, tests| {
             fs::write(root.join("lib.rs"), text).unwrap();

@@ -54,14 +54,17 @@ pub(super) fn run(
         println!("== {}: {}", step.name, Outcome::PassedEarlier);
         reports.push(Report::without_run(step.name, Outcome::PassedEarlier, Duration::ZERO));
     }
-    let (mut schedule, steps) = (Schedule::new(&steps), &steps);
+    let mut schedule = Schedule::new(&steps);
+    let steps = &steps;
     let (sender, receiver) = mpsc::channel();
     thread::scope(|scope| {
         loop {
             while let Some(step) = schedule.begin_next() {
                 let began = start.elapsed();
                 println!("== {} begins after {} s", step.name, began.as_secs());
-                let (sender, log, folder) = (sender.clone(), log(step), &folder);
+                let sender = sender.clone();
+                let log = log(step);
+                let folder = &folder;
                 scope.spawn(move || {
                     let command = command(xtask, step, steps, tests, &log.with_extension("times"));
                     let status = execute(command, root, folder, &log);
@@ -77,13 +80,15 @@ pub(super) fn run(
             let outcome = outcome(status, &output);
             println!("\n== {}: {}\n{output}== {}: {outcome}", step.name, step.holds, step.name);
             schedule.end(step, outcome == Outcome::Passed);
-            if let Some(passed_steps) = passed_steps.filter(|_| outcome == Outcome::Passed)
+            if let Some(passed_steps) = passed_steps
+                && outcome == Outcome::Passed
                 && let Err(reason) = passed_steps.record(step.name)
             {
                 println!("The next run will repeat {}: {reason}", step.name);
             }
             let times = fs::read_to_string(log(step).with_extension("times")).unwrap_or_default();
-            let (ended, cpu) = (start.elapsed(), cpu_time(&times));
+            let ended = start.elapsed();
+            let cpu = cpu_time(&times);
             reports.push(Report { name: step.name, outcome, began, ended, cpu });
         }
     });

@@ -94,7 +94,8 @@ mod tests {
 
     #[test]
     fn test_crate_has_the_features_of_cargo_test() {
-        let (all, unified) = (features(&[]), features(&["--package", "archipel-features"]));
+        let all = features(&[]);
+        let unified = features(&["--package", "archipel-features"]);
         assert!(all.iter().any(|line| line.starts_with("bytes ")), "{all:#?}");
         let missing: Vec<_> = all.difference(&unified).collect();
         assert!(missing.is_empty(), "tests/features/Cargo.toml must enable exactly {missing:#?}");

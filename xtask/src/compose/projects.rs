@@ -45,8 +45,8 @@ pub(super) fn check(learner: &Learner) {
 
 /// Returns the port that replaces the first one.
 pub(super) fn move_ports(file: &Path) -> u16 {
-    let (first, text) =
-        (free_ports(PORT_COUNT), fs::read_to_string(file).expect("a solution has a Compose file"));
+    let first = free_ports(PORT_COUNT);
+    let text = fs::read_to_string(file).expect("a solution has a Compose file");
     let published = |port| format!("127.0.0.1:{port}:");
     let moved = (0..PORT_COUNT).fold(text, |text, index| {
         text.replace(&published(FIRST_PORT + index), &published(first + index))
@@ -66,7 +66,8 @@ fn curl(port: u16, path: &str, options: &[&str]) -> String {
 
 fn two_shops_sell_through_the_bank(first: u16) {
     let post = |index: u16, path, token: &str, body: Value| -> Value {
-        let (login, body) = (format!("Authorization: Bearer {token}"), body.to_string());
+        let login = format!("Authorization: Bearer {token}");
+        let body = body.to_string();
         let response = curl(
             first + index,
             path,

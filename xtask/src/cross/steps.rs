@@ -139,7 +139,8 @@ impl Emulated {
         let cluster = ports.map(|port| port.to_string()).join(",");
         let with_nodes = |request: &[&str]| {
             let nodes = ports.map(|port| {
-                let (name, port) = (format!("node{port}"), port.to_string());
+                let name = format!("node{port}");
+                let port = port.to_string();
                 let mut node = self.command(&["node", "--name", &name, "--port", &port]);
                 // An emulated node is slow.
                 node.args(["--min-election-timeout=2s", "--max-election-timeout=4s"]);
@@ -179,7 +180,8 @@ mod tests {
 
     #[test]
     fn a_program_for_a_mac_is_signed_and_needs_only_libraries_of_the_system() {
-        let (system, other) = (library("/usr/lib/libSystem.B.dylib"), library("/opt/libz.dylib"));
+        let system = library("/usr/lib/libSystem.B.dylib");
+        let other = library("/opt/libz.dylib");
         assert_eq!(check(&[&system, SIGNATURE]), Ok(()));
         assert!(check(&[&system]).unwrap_err().contains("no signature"));
         assert!(check(&[&system, &other, SIGNATURE]).unwrap_err().contains("/opt/libz.dylib"));

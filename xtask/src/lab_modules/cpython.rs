@@ -60,7 +60,8 @@ pub(super) fn build(root: &Path) -> Result<Python, String> {
         compile(&folder, &sources)
     })?;
 
-    let (module, library) = (folder.join("python.wasm"), folder.join("python-library.bin"));
+    let module = folder.join("python.wasm");
+    let library = folder.join("python-library.bin");
     let ours = root.join("xtask/src/lab_modules");
     let mut words = COMPILER.split_whitespace();
     let mut link = Command::new(words.next().unwrap_or_default());

@@ -87,7 +87,8 @@ pub(crate) fn build(root: &Path) -> Result<Vec<(&'static str, Vec<u8>)>, String>
     ];
     let licences =
         licences.map(|(name, text)| format!("\n{}\n\n{name}\n\n{}\n", "=".repeat(80), text.trim()));
-    let (licences, of_rust) = (licences.concat(), bom::licences_of_modules(root)?);
+    let licences = licences.concat();
+    let of_rust = bom::licences_of_modules(root)?;
     Ok(vec![
         ("python.wasm.gz", pack(&python.module)?),
         ("python-library.bin.gz", pack(&python.library)?),
@@ -103,7 +104,8 @@ pub(crate) fn build(root: &Path) -> Result<Vec<(&'static str, Vec<u8>)>, String>
 
 /// Returns the folder that has [`NODE_SCRIPTS`] and their licences.
 fn node_scripts(root: &Path) -> Result<PathBuf, String> {
-    let (folder, environment) = (python::folder(root, "amaro"), python::folder(root, "amaro-node"));
+    let folder = python::folder(root, "amaro");
+    let environment = python::folder(root, "amaro-node");
     python::create_once(&folder, &[NODE, AMARO_HASH, ACORN_HASH], || {
         conda::install(root, "amaro-node", &[NODE])?;
         for (file, name, hash) in NODE_SCRIPTS {
@@ -183,10 +185,8 @@ mod tests {
     #[test]
     fn a_file_with_another_hash_is_refused() {
         let folder = Folder::new("hash");
-        let (file, empty) = (
-            folder.join("file"),
-            "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855",
-        );
+        let file = folder.join("file");
+        let empty = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
         std::fs::write(&file, "").expect("there is room");
         assert_eq!(check_hash(&file, empty), Ok(()));
         std::fs::write(&file, "changed").expect("there is room");

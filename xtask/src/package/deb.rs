@@ -25,7 +25,8 @@ pub(super) fn write(
     into: &Path,
 ) -> Result<PathBuf, String> {
     let wrong = |error: io::Error| format!("{}: {error}", work.display());
-    let (data, control) = (work.join("data"), work.join("control"));
+    let data = work.join("data");
+    let control = work.join("control");
     move_files(tree, &data).map_err(wrong)?;
     let pages = data.join("usr/share/man/man1");
     succeed(Command::new("gzip").args(["--no-name", "--recursive"]).arg(pages))?;

@@ -61,7 +61,8 @@ pub(super) fn write(
     time: u64,
     into: &Path,
 ) -> Result<[PathBuf; 2], String> {
-    let (work, target) = (Folder::new("learners-package"), program.target);
+    let work = Folder::new("learners-package");
+    let target = program.target;
     let tree = work.join("package");
     let wrong = |error: io::Error| format!("{}: {error}", tree.display());
     let bin = format!("bin/{}", target.program_name());

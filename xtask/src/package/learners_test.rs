@@ -28,7 +28,8 @@ pub(super) fn needs(root: &Path) -> Result<(), String> {
 /// # Panics
 /// If an installation or a command fails.
 pub(super) fn check(root: &Path, program: &Program, packages: &Path) -> Result<(), String> {
-    let (installers, wheel) = (python::installers(root)?, packages.join(wheel_file(program)));
+    let installers = python::installers(root)?;
+    let wheel = packages.join(wheel_file(program));
     let node = python::folder(root, "node/bin/node").canonicalize();
     let node = node.map_err(|error| format!("Node is not installed: {error}"))?;
     let learner = || Learner { home: Folder::new("learner"), node: node.clone() };

@@ -161,7 +161,9 @@ fn write(
     let local = find(programs, Target::linux_of_this_machine()).ok();
     for (program, linux) in pairs {
         files.extend(learners::write(root, (program, linux), time, into)?);
-        if let Some(local) = local.filter(|_| program.target == linux.target) {
+        if let Some(local) = local
+            && program.target == linux.target
+        {
             files.extend(write_for_servers(root, (program, local), time, into)?);
         }
     }

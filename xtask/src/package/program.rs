@@ -70,7 +70,8 @@ fn elf(bytes: &[u8]) -> Option<(Target, String)> {
         183 => (Target::LinuxArm, "aarch64"),
         _ => return None,
     };
-    let (size, count) = (number(bytes, 0x36, 2)?, number(bytes, 0x38, 2)?);
+    let size = number(bytes, 0x36, 2)?;
+    let count = number(bytes, 0x38, 2)?;
     let table = bytes.get(number(bytes, 0x20, 8)?..)?;
     let kinds: Option<Vec<usize>> =
         (0..count).map(|index| number(table, index * size, 4)).collect();
@@ -101,7 +102,8 @@ fn mach_o(bytes: &[u8]) -> Option<(Target, String)> {
                 continue;
             }
         };
-        let (major, minor) = (number(command, offset + 2, 2)?, number(command, offset + 1, 1)?);
+        let major = number(command, offset + 2, 2)?;
+        let minor = number(command, offset + 1, 1)?;
         // From macOS 11 on, installers know only tags with the minor version 0.
         let (major, minor) = if major > 10 && minor > 0 { (major + 1, 0) } else { (major, minor) };
         return Some((target, format!("macosx_{major}_{minor}_{processor}")));

@@ -68,7 +68,8 @@ pub(super) fn check_written(
         file.ok_or_else(|| format!("no package ends with {end}"))
     };
     let (processor, for_debian) = processor_names(program.target);
-    let (archive, deb) = (find(format!("{processor}.tar.gz"))?, find(format!("{for_debian}.deb"))?);
+    let archive = find(format!("{processor}.tar.gz"))?;
+    let deb = find(format!("{for_debian}.deb"))?;
     let folder = Folder::new("unpacked");
     succeed(Command::new("tar").arg("-xzf").arg(archive).current_dir(folder.path()))?;
     let unpacked = folder.join(format!("archipel-{VERSION}-{processor}"));

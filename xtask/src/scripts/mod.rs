@@ -77,7 +77,8 @@ fn check_files(root: &Path, folder: &Path, paths: &[&str]) -> Result<(), String>
             |path: &&str| path.rsplit_once('.').is_some_and(|(_, end)| extensions.contains(&end));
         paths.iter().copied().filter(matches).collect()
     };
-    let (python, javascript) = (with_extension(PYTHON), with_extension(JAVASCRIPT));
+    let python = with_extension(PYTHON);
+    let javascript = with_extension(JAVASCRIPT);
     println!("{} files in Python, {} in TypeScript or JavaScript", python.len(), javascript.len());
     let in_go = with_extension(&["go"]);
     let checks = Checks { root, folder };
@@ -209,8 +210,8 @@ mod tests {
             let paths: Vec<&str> = files.iter().map(|(path, _)| *path).collect();
             check_files(&workspace_root(), &folder, &paths)
         };
-        let (python, javascript) =
-            ("def same(x):\n    return x\n", "export const same = (x) => x;\n");
+        let python = "def same(x):\n    return x\n";
+        let javascript = "export const same = (x) => x;\n";
         let clean = [
             ("one/node.py", "def same(x: int) -> int:\n    return x\n"),
             ("two/node.py", "ONE: int = 1\n"),

@@ -145,7 +145,9 @@ impl Repository {
             let is_test = test_folders
                 .iter()
                 .any(|folder| stem == folder || file.path.starts_with(&format!("{folder}/")));
-            if let Some(rust) = file.rust.as_mut().filter(|_| is_test) {
+            if let Some(rust) = file.rust.as_mut()
+                && is_test
+            {
                 rust.is_test_file = true;
             }
         }

@@ -36,7 +36,8 @@ pub(crate) fn carry(root: &Path, commit: &str, names: Option<&str>) -> Result<()
     let scratch = crate::target_folder(root).join("zoo/carry");
     let moved = moved_files(root, commit)?;
     let carrier = Carrier { root, commit, names: &names, moved: &moved, scratch };
-    let (mut carried, mut conflicts) = (0, Vec::new());
+    let mut carried = 0;
+    let mut conflicts = Vec::new();
     for path in patches(root)? {
         match carrier.carry(&path) {
             Ok(false) => {}

@@ -99,7 +99,8 @@ impl fmt::Display for Row {
                 (false, true) => "HAD TOO LITTLE TIME and is not caught",
                 (false, false) => "IS NOT CAUGHT",
             };
-            let (name, seeds) = (&self.name, self.seeds);
+            let name = &self.name;
+            let seeds = self.seeds;
             let seconds = self.run.as_secs();
             return write!(formatter, "{name:<35} {verdict} in {seeds} seeds, {seconds} s");
         };
@@ -157,7 +158,8 @@ mod tests {
         assert!(
             !read("b08_x", "seeds 9\n").is_right() && read("unmutated", "seeds 9\n").is_right()
         );
-        let (late, broken) = (read("b08_x", "seeds 8\n"), Row::build_failure("b08_x", "no"));
+        let late = read("b08_x", "seeds 8\n");
+        let broken = Row::build_failure("b08_x", "no");
         assert!(!late.is_right() && !late.is_wrong(), "nobody can say yet");
         assert!(!broken.is_right() && broken.is_wrong() && read("b08_x", "seeds 9\n").is_wrong());
         assert!(read("b08_x", caught).to_string().ends_with("two lead"));

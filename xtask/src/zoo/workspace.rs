@@ -66,7 +66,9 @@ impl MutantWorkspace {
         for file in repository.files {
             let is_needed = file.crate_folder().is_some_and(|folder| folders.contains(folder))
                 || matches!(file.path.as_str(), "Cargo.lock");
-            if let Some(text) = file.text.filter(|_| is_needed) {
+            if let Some(text) = file.text
+                && is_needed
+            {
                 files.insert(file.path, text);
             }
         }

@@ -106,7 +106,8 @@ impl Contestant {
         options: &[&str],
     ) -> Result<Self, String> {
         let folder = create_empty_folder(&plan.shared.folder, system[0])?;
-        let (members, program) = (vec![new_member(&folder, 1)?], plan.shared.archipel.clone());
+        let members = vec![new_member(&folder, 1)?];
+        let program = plan.shared.archipel.clone();
         let mut commands = archipel_commands(&program, &members, system)?;
         commands[0].args(options);
         let mut node = Self { kind: ContestantKind::Archipel, members, program, folder };

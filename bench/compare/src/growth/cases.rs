@@ -97,7 +97,8 @@ fn start_kv(plan: &Plan) -> Result<(Runtime, Contestant), String> {
 
 fn store_keys(plan: &Plan, keys: u64) -> Result<Vec<Cost>, String> {
     let (node, port) = start_store(plan)?;
-    let (memory, mut client) = (MemoryMeter::start(&node), redis_commands::connect(port)?);
+    let memory = MemoryMeter::start(&node);
+    let mut client = redis_commands::connect(port)?;
     let value = "x".repeat(VALUE_BYTES);
     let set = |number| format!("set key:{number:012} {value}");
     let strlen = |number| format!("strlen key:{:012}", number * 7919 % keys);
@@ -120,7 +121,8 @@ fn kv_keys(plan: &Plan, keys: u64) -> Result<Vec<Cost>, String> {
 
 fn set_members(plan: &Plan, members: u64) -> Result<Vec<Cost>, String> {
     let (node, port) = start_store(plan)?;
-    let (memory, mut client) = (MemoryMeter::start(&node), redis_commands::connect(port)?);
+    let memory = MemoryMeter::start(&node);
+    let mut client = redis_commands::connect(port)?;
     let add = |number| format!("sadd set member:{number:012}");
     let find = |number| format!("sismember set member:{:012}", number * 7919 % members);
     Ok(vec![
@@ -136,7 +138,8 @@ fn cluster_members(plan: &Plan, members: u64) -> Result<Vec<Cost>, String> {
     let (runtime, cluster) = start_kv(&plan)?;
     let idle_bytes: u64 = cluster.resident_bytes().iter().sum();
     let cpu_time = || cluster.cpu_times().iter().sum::<Duration>();
-    let (before, puts) = (cpu_time(), Load::new(LoadKind::Puts, 256));
+    let before = cpu_time();
+    let puts = Load::new(LoadKind::Puts, 256);
     let measured = runtime.block_on(load::run(&cluster.addresses()[..1], puts, &plan))?;
     let cpu_us = (cpu_time() - before).as_secs_f64() * 1e6 / measured.all_requests as f64;
     Ok(vec![
@@ -172,7 +175,8 @@ fn watchers(plan: &Plan, count: u64) -> Result<Vec<Cost>, String> {
 
 fn rooms(plan: &Plan, count: u64) -> Result<Vec<Cost>, String> {
     let (node, port) = start_node(plan, ["chat", "--irc-address"])?;
-    let (memory, mut users) = (MemoryMeter::start(&node), Vec::new());
+    let memory = MemoryMeter::start(&node);
+    let mut users = Vec::new();
     let create = time_each("us to create and join one", count, || {
         for user in 0..count.div_ceil(ROOMS_PER_CONNECTION) {
             users.push(join_new_rooms(port, user)?);

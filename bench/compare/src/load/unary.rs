@@ -114,7 +114,8 @@ impl Connection {
         mut socket: TcpStream,
         mut calls: mpsc::UnboundedReceiver<Call>,
     ) -> io::Result<()> {
-        let (mut input, mut new_calls) = (BytesMut::new(), Vec::new());
+        let mut input = BytesMut::new();
+        let mut new_calls = Vec::new();
         loop {
             socket.write_all(&self.output).await?;
             self.output.clear();
@@ -193,7 +194,8 @@ mod tests {
             connection.start((vec![0; 5], sender));
             outcome
         });
-        let (head, trailers) = ((HEADERS, END_HEADERS), (HEADERS, END_HEADERS | END_STREAM));
+        let head = (HEADERS, END_HEADERS);
+        let trailers = (HEADERS, END_HEADERS | END_STREAM);
         for (kind, stream) in [(head, 1), ((DATA, 0), 1), (trailers, 3), (head, 5), (trailers, 1)] {
             let mut frame = Vec::new();
             put_frame(&mut frame, kind, stream, &[0; 5]);

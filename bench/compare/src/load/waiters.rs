@@ -41,9 +41,11 @@ pub(crate) async fn wait_for_lock(
         return Err("a free lock was refused".to_owned());
     }
     let calls = start_calls(addresses, path, &requests[..count]).await?;
-    let (key, range_end) = ([&NAME[..], b"/"].concat().into(), [&NAME[..], b"0"].concat().into());
+    let key = [&NAME[..], b"/"].concat().into();
+    let range_end = [&NAME[..], b"0"].concat().into();
     let keys = RangeRequest { key, range_end, count_only: true, ..RangeRequest::default() };
-    let (mut kv, deadline) = (KvClient::new(channel), Instant::now() + START_TIMEOUT);
+    let mut kv = KvClient::new(channel);
+    let deadline = Instant::now() + START_TIMEOUT;
     while Instant::now() < deadline {
         let response =
             kv.range(keys.clone()).await.map_err(|status| format!("a range: {status}"))?;
@@ -81,7 +83,8 @@ async fn start_calls(
     for requests in requests.chunks(CALLS_PER_CONNECTION) {
         let connection = open(addresses, path).await?;
         for request in requests {
-            let (connection, request) = (connection.clone(), request.clone());
+            let connection = connection.clone();
+            let request = request.clone();
             calls.spawn(async move { connection.call(&request).await });
         }
     }

@@ -28,7 +28,8 @@ impl Client {
         self.connection.send(b"reserve\r\n").await?;
         let line = self.connection.line().await?;
         let mut fields = expect("RESERVED ", &line)?.split(' ');
-        let (job, bytes) = (fields.next().unwrap_or_default(), fields.next().unwrap_or_default());
+        let job = fields.next().unwrap_or_default();
+        let bytes = fields.next().unwrap_or_default();
         self.connection.body(bytes.parse().map_err(|_| line.clone())?).await?;
         Ok(job.to_owned())
     }

@@ -76,9 +76,11 @@ async fn measure(engine: &Engine, load: Load, plan: &Plan) -> Result<Work, Strin
     let workers: JoinSet<_> =
         clients.into_iter().map(|client| client.work(running.clone())).collect();
     sleep_until(running.measure_from.into()).await;
-    let (before, cpu_before) = (process::flushes(&plan.shared.folder), engine.cpu_time());
+    let before = process::flushes(&plan.shared.folder);
+    let cpu_before = engine.cpu_time();
     sleep_until((running.measure_from + plan.duration).into()).await;
-    let (after, cpu_after) = (process::flushes(&plan.shared.folder), engine.cpu_time());
+    let after = process::flushes(&plan.shared.folder);
+    let cpu_after = engine.cpu_time();
     workers.join_all().await.into_iter().collect::<Result<(), _>>()?;
     let flushes = after.zip(before).map_or(0, |(after, before)| after - before);
     let cpu_time = cpu_after.saturating_sub(cpu_before);

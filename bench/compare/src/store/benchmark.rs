@@ -138,8 +138,8 @@ pub(super) fn run(server: &Server, load: &Load, duration: Duration) -> Result<Sp
     let before = server.cpu_time();
     let cpu_time = || server.cpu_time().saturating_sub(before);
     let speed = if let Some(mix) = load.mix {
-        let (speed, steps) =
-            (Speed::of(&mix.run(server.port(), duration)?, cpu_time()), mix.pipeline as f64);
+        let speed = Speed::of(&mix.run(server.port(), duration)?, cpu_time());
+        let steps = mix.pipeline as f64;
         Speed { per_second: speed.per_second * steps, cpu_us: speed.cpu_us / steps, ..speed }
     } else if load.waits_for_replica {
         Speed::of(&write_and_wait(server.port(), load.clients, duration)?, cpu_time())
@@ -153,7 +153,8 @@ pub(super) fn run(server: &Server, load: &Load, duration: Duration) -> Result<Sp
             }
         }
     };
-    let (Load { test, clients, pipeline, .. }, Speed { per_second, cpu_us, .. }) = (load, speed);
+    let Load { test, clients, pipeline, .. } = load;
+    let Speed { per_second, cpu_us, .. } = speed;
     eprintln!(
         "  {test}, {clients} clients, {pipeline} at a time: {per_second:.0} a second, {cpu_us:.1} µs of CPU"
     );
@@ -217,7 +218,8 @@ fn write_and_wait(port: u16, clients: usize, duration: Duration) -> Result<Measu
     let client = |number: usize| {
         let load = load.clone();
         move || {
-            let (mut connection, value) = (connect(port)?, "x".repeat(VALUE_BYTES));
+            let mut connection = connect(port)?;
+            let value = "x".repeat(VALUE_BYTES);
             for count in 0u64.. {
                 let Some(sent_at) = load.next_request() else { break };
                 let key = format!("key:{}", (count * 256 + number as u64) % KEYS);
@@ -251,7 +253,8 @@ mod tests {
 
     #[test]
     fn a_load_that_outruns_its_trial_is_repeated() {
-        let (mut rates, mut counts) = ([10.0, 100.0, 110.0].into_iter(), Vec::new());
+        let mut rates = [10.0, 100.0, 110.0].into_iter();
+        let mut counts = Vec::new();
         let speed = run_at_least(Duration::from_secs(20), 5, |requests| {
             counts.push(requests);
             Ok(Speed { per_second: rates.next().unwrap(), p50_ms: 0.0, p99_ms: 0.0, cpu_us: 0.0 })

@@ -34,8 +34,10 @@ pub(crate) fn write_beside_pops(plan: &Plan, is_ours: bool, count: usize) -> Res
     let _blocked = (0..count).map(block).collect::<Result<Vec<_>, String>>()?;
     wait_until_blocked(&server, count)?;
 
-    let (mut writer, value) = (connect(server.port())?, "x".repeat(VALUE_BYTES));
-    let (before, load) = (server.cpu_time(), ClosedLoop::start(WARM_UP, plan.duration));
+    let mut writer = connect(server.port())?;
+    let value = "x".repeat(VALUE_BYTES);
+    let before = server.cpu_time();
+    let load = ClosedLoop::start(WARM_UP, plan.duration);
     for number in (0..10_000).cycle() {
         let Some(sent_at) = load.next_request() else { break };
         let reply = writer.call(&["set", &format!("key:{number}"), &value]);
@@ -50,7 +52,8 @@ pub(crate) fn write_beside_pops(plan: &Plan, is_ours: bool, count: usize) -> Res
 }
 
 fn wait_until_blocked(server: &Server, count: usize) -> Result<(), String> {
-    let (deadline, expected) = (Instant::now() + START_TIMEOUT, format!("blocked_clients:{count}"));
+    let deadline = Instant::now() + START_TIMEOUT;
+    let expected = format!("blocked_clients:{count}");
     while !send_command(server.port(), "info clients")?.lines().any(|line| line == expected) {
         if Instant::now() > deadline {
             return Err(format!("the server does not report {expected}"));

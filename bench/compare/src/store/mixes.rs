@@ -118,7 +118,8 @@ impl Client {
     }
 
     async fn run(mut self, pipeline: u64, load: ClosedLoop) -> io::Result<()> {
-        let (mut request, mut steps) = (Vec::new(), 0..pipeline);
+        let mut request = Vec::new();
+        let mut steps = 0..pipeline;
         while let Some(sent_at) = load.next_request() {
             let now_ms = Step::now_ms();
             for packet in &self.template.packets {

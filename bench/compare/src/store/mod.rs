@@ -57,7 +57,8 @@ pub(crate) fn mix_names() -> Vec<&'static str> {
 }
 
 fn measure(plan: &Plan) -> Result<Outcome, String> {
-    let (loads, mut outcome) = (plan.loads()?, Outcome::default());
+    let loads = plan.loads()?;
+    let mut outcome = Outcome::default();
     for round in 1..=plan.rounds {
         for kind in &plan.contestants {
             crate::report_round(round, plan.rounds, kind.name());

@@ -57,8 +57,8 @@ impl Plan {
             return self.choose(&MIXES.each_ref().map(Load::of_mix), |load| load.test);
         }
         if let Some(keys) = self.filled {
-            let (tests, mut loads) =
-                (self.choose(&["set", "get"], |test| test)?, Load::filled(keys));
+            let tests = self.choose(&["set", "get"], |test| test)?;
+            let mut loads = Load::filled(keys);
             loads.retain(|load| load.test == Load::FILL || tests.contains(&load.test));
             return Ok(loads);
         }
@@ -70,7 +70,8 @@ impl Plan {
                 .filter(|load| chosen.contains(load))
                 .collect());
         }
-        let (tests, mut loads) = (self.choose(&Load::TESTS, |test| test)?, Vec::new());
+        let tests = self.choose(&Load::TESTS, |test| test)?;
+        let mut loads = Vec::new();
         for pipeline in &self.pipelines {
             for clients in &self.clients {
                 loads.extend(tests.iter().map(|test| Load::new(test, *clients, *pipeline)));

@@ -72,7 +72,8 @@ impl Template {
                     template.subscriptions.push((role, channel));
                 }
                 (mark @ (">" | ">>" | "<"), role) => {
-                    let (role, replies) = (template.index_of(role), u64::from(mark == "<"));
+                    let role = template.index_of(role);
+                    let replies = u64::from(mark == "<");
                     template.packets.push(Packet {
                         role,
                         replies,
@@ -105,7 +106,8 @@ impl Packet {
         let args: Vec<_> = line.split(' ').collect();
         self.bytes.extend(format!("*{}\r\n", args.len()).bytes());
         for arg in args {
-            let (mut text, mut placeholders) = (String::new(), Vec::new());
+            let mut text = String::new();
+            let mut placeholders = Vec::new();
             let mut rest = if arg == "\"\"" { "" } else { arg };
             while let Some((before, after)) = rest.split_once('{') {
                 let name;

@@ -75,7 +75,8 @@ const SHARED_TABLES: [&[&str]; 2] =
 /// # Errors
 /// If a server cannot be measured, or a rate has fallen.
 pub(crate) fn run(settings: &Settings) -> Result<(), String> {
-    let (mut all_rows, mut errors) = (Vec::new(), Vec::new());
+    let mut all_rows = Vec::new();
+    let mut errors = Vec::new();
     let share_table = |part: &&str, next: &&str| {
         SHARED_TABLES.iter().any(|parts| parts.contains(part) && parts.contains(next))
     };
@@ -105,7 +106,8 @@ pub(crate) fn run(settings: &Settings) -> Result<(), String> {
 
 /// Measures all rounds of a case.
 fn measure(case: Case, settings: &Settings) -> Result<Vec<Row>, String> {
-    let (mut rows, mut sides) = (Vec::new(), vec![Side::Peer, Side::Ours]);
+    let mut rows = Vec::new();
+    let mut sides = vec![Side::Peer, Side::Ours];
     sides.extend(settings.earlier.as_ref().map(|_| Side::Earlier));
     sides.extend(matches!(case, Case::Pipelines).then_some(Side::Valkey));
     for round in 1..=settings.rounds {

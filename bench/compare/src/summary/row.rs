@@ -86,7 +86,8 @@ impl Row {
     pub(super) fn describe_fall(&self) -> Option<String> {
         self.has_fallen().then(|| {
             let [before, now] = [Side::Earlier, Side::Ours].map(|side| self.rate_with_range(side));
-            let (system, load) = (self.system, self.name());
+            let system = self.system;
+            let load = self.name();
             format!("{system}, {load}: the rate has fallen by more than its range, from {before} to {now}.")
         })
     }

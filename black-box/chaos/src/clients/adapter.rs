@@ -50,7 +50,8 @@ impl Adapters {
         logs: &Path,
         began: Instant,
     ) -> Result<Self, String> {
-        let (ports, waiting) = (&context.addresses.ports, Waiting::default());
+        let ports = &context.addresses.ports;
+        let waiting = Waiting::default();
         let mut adapters = Vec::new();
         for (node, port) in ports.iter().enumerate() {
             let value_of =
@@ -59,12 +60,13 @@ impl Adapters {
                 template::fill(word, value_of).expect("every placeholder has a value")
             };
             let words: Vec<String> = context.config.adapter.iter().map(fill).collect();
-            let (mut command, name) =
-                (cluster::command(&words, folder)?, format!("adapter-{}", node_name(node)));
+            let mut command = cluster::command(&words, folder)?;
+            let name = format!("adapter-{}", node_name(node));
             let start = || {
-                let ((input, mut stdin), (stdout, output)) = (io::pipe()?, io::pipe()?);
-                let (mut log, (lines, unsent)) =
-                    (Log::create(logs, &name, began)?, mpsc::channel::<String>());
+                let (input, mut stdin) = io::pipe()?;
+                let (stdout, output) = io::pipe()?;
+                let mut log = Log::create(logs, &name, began)?;
+                let (lines, unsent) = mpsc::channel::<String>();
                 command.stdin(input).stdout(output).stderr(log.open_pipe()?);
                 let process = Process::start_command(command)?;
                 // An adapter that does not read must not block a request beyond its deadline.
@@ -97,7 +99,8 @@ impl Adapter {
 }
 
 fn pass_replies(stdout: PipeReader, waiting: &Waiting) {
-    let (mut reader, mut line) = (BufReader::new(stdout), Vec::new());
+    let mut reader = BufReader::new(stdout);
+    let mut line = Vec::new();
     while reader
         .by_ref()
         .take(RESPONSE_BYTES_MAX as u64)
@@ -117,7 +120,8 @@ fn pass_replies(stdout: PipeReader, waiting: &Waiting) {
 
 impl Client for Adapters {
     fn call(&self, call: &Call) -> Response {
-        let ((sender, receiver), id) = (mpsc::channel(), call.number as u64 + 1);
+        let (sender, receiver) = mpsc::channel();
+        let id = call.number as u64 + 1;
         let mut body = call.request.clone();
         body["msg_id"] = id.into();
         // In `[ready]` and `[leader]`, the `request` is the type of the message.

@@ -21,10 +21,8 @@ impl Client for Http {
         let respond = || {
             let (method, rest) = first_word(self.0.template(call));
             let (path, body) = first_word(rest);
-            let (path, body) = (
-                self.0.fill(path, call, percent::encode)?,
-                self.0.fill(body, call, escape_for_json)?,
-            );
+            let path = self.0.fill(path, call, percent::encode)?;
+            let body = self.0.fill(body, call, escape_for_json)?;
             let (call, received) = exchange(&self.0, call, Request::new(method, path).body(body))?;
             Ok(self.0.interpret(&call, &received))
         };
@@ -58,7 +56,8 @@ pub(super) fn exchange(
         let sent = stream.write_all(encode(context, &call, request.clone()).as_bytes());
         let response = sent.and_then(|()| http::Response::read(TimedReader(&stream, &call)));
         let response = response.map_err(|error| call.fail(&error))?;
-        let (status, location) = (response.status, response.header("location").map(str::to_owned));
+        let status = response.status;
+        let location = response.header("location").map(str::to_owned);
         let is_error = !(200..300).contains(&status);
         let received = Received { status: Some(status), is_error, body: response.body };
         let Some(location) = location.filter(|_| matches!(status, 301 | 302 | 307 | 308)) else {

@@ -20,7 +20,8 @@ impl Client for Lines {
 impl Lines {
     fn exchange(&self, call: &Call) -> Result<Response, Response> {
         let request = self.0.fill(self.0.template(call), call, escape_for_json)? + "\n";
-        let (mut stream, mut body) = (self.0.connect(call)?, String::new());
+        let mut stream = self.0.connect(call)?;
+        let mut body = String::new();
         stream.write_all(request.as_bytes()).map_err(|error| call.fail(&error))?;
         let reader = TimedReader(&stream, call).take(RESPONSE_BYTES_MAX as u64);
         BufReader::new(reader).read_line(&mut body).map_err(|error| call.fail(&error))?;

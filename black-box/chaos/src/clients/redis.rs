@@ -35,8 +35,8 @@ impl Redis {
             };
             let elsewhere =
                 || call.end(Outcome::NotDone, format!("{error}, which is no node of this cluster"));
-            (call.node, is_asked) =
-                (self.0.addresses.node_at(address).ok_or_else(elsewhere)?, kind == "ASK");
+            call.node = self.0.addresses.node_at(address).ok_or_else(elsewhere)?;
+            is_asked = kind == "ASK";
         }
         Err(call.end(Outcome::NotDone, "too many redirects"))
     }
@@ -101,7 +101,8 @@ impl Redis {
 
 fn ask(stream: &mut TcpStream, command: &[String], call: &Call) -> io::Result<Reply> {
     stream.write_all(&resp::encode(command))?;
-    let (mut bytes, mut buffer) = (Vec::new(), [0; 4096]);
+    let mut bytes = Vec::new();
+    let mut buffer = [0; 4096];
     loop {
         if let Ok(reply) = resp::take_reply(&mut &bytes[..])? {
             return Ok(reply);

@@ -69,7 +69,9 @@ impl Context {
                 let result = extract(&self.config, call, &parsed());
                 let plain = serde_json::from_str(body).unwrap_or_else(|_| body.into());
                 let doubt = result.as_ref().ok().and_then(|it| doubts::find(call, &plain, it));
-                if let Some(doubt) = doubt.filter(|_| !self.is_trusted) {
+                if let Some(doubt) = doubt
+                    && !self.is_trusted
+                {
                     return call.doubt(&received.text(), doubt);
                 }
                 result

@@ -67,7 +67,8 @@ impl WebSockets {
     }
 
     fn open(&self, call: &Call, joins: bool) -> Result<Socket, Response> {
-        let (context, config) = (&self.context, &self.context.config);
+        let context = &self.context;
+        let config = &self.context.config;
         let refused =
             |reason: String| call.end(Outcome::NotDone, format!("no WebSocket: {reason}"));
         let path = context.fill(&config.path, call, percent::encode)?;
@@ -122,8 +123,10 @@ impl WebSockets {
 
     /// The error is a response too, after which the reader must join again.
     fn collect_pushes(&self, socket: &mut Socket, call: &Call) -> Result<Response, Response> {
-        let (config, deadline) = (&self.context.config, Instant::now() + READ_TIME);
-        let (mut pushes, mut last) = (Vec::new(), String::from("no message"));
+        let config = &self.context.config;
+        let deadline = Instant::now() + READ_TIME;
+        let mut pushes = Vec::new();
+        let mut last = String::from("no message");
         let is_open = loop {
             match receive(socket, deadline) {
                 Ok(received) => {
@@ -191,7 +194,8 @@ mod tests {
 
     /// The port of a node, and a client for it.
     fn listen() -> (TcpListener, Arc<dyn Client>) {
-        let (listener, folder) = (TcpListener::bind("127.0.0.1:0").unwrap(), Path::new("."));
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let folder = Path::new(".");
         let ports = vec![listener.local_addr().unwrap().port()];
         let config = Config::parse(ROOM, folder).unwrap();
         let addresses = Addresses { ports, aliases: Vec::new() };

@@ -48,7 +48,8 @@ impl Writer {
     fn add(&mut self, text: &str) -> io::Result<()> {
         if self.bytes > FILE_BYTES_MAX {
             fs::rename(&self.path, self.path.with_added_extension("old"))?;
-            (self.file, self.bytes) = (File::create(&self.path)?, 0);
+            self.file = File::create(&self.path)?;
+            self.bytes = 0;
         }
         let line = format!("{:7.3}  {}\n", self.began.elapsed().as_secs_f64(), text.trim_end());
         self.bytes += line.len();
@@ -77,11 +78,13 @@ impl Log {
 
     /// A pipe whose lines go to the file.
     pub(crate) fn open_pipe(&mut self) -> io::Result<PipeWriter> {
-        let ((reader, pipe), (is_open, end)) = (io::pipe()?, mpsc::channel());
+        let (reader, pipe) = io::pipe()?;
+        let (is_open, end) = mpsc::channel();
         let writer = Arc::clone(&self.writer);
         writer.lock().unwrap_or_else(PoisonError::into_inner).recent.clear();
         thread::Builder::new().spawn(move || {
-            let (mut reader, mut line) = (BufReader::new(reader), Vec::new());
+            let mut reader = BufReader::new(reader);
+            let mut line = Vec::new();
             while reader
                 .by_ref()
                 .take(LINE_BYTES_MAX)

@@ -91,8 +91,9 @@ impl Cluster {
     /// # Errors
     /// If there are no free ports, or a folder cannot be written.
     pub fn new(config: ClusterConfig, logs: &Path, began: Instant) -> io::Result<Self> {
-        let (count, data, senders) =
-            (config.nodes.len(), ScratchFolder::new()?, Senders::default());
+        let count = config.nodes.len();
+        let data = ScratchFolder::new()?;
+        let senders = Senders::default();
         let ports = Ports::reserve(config.ports.len(), &config.preferred_ports)?;
         let for_peers = |node| {
             ports.get(if config.has_peer_port(node) { FOR_PEERS } else { FOR_CLIENTS }, node)
@@ -280,8 +281,8 @@ impl Cluster {
         let commands =
             commands.map(|words| self.command(node, words)).collect::<Result<Vec<_>, _>>()?;
         for (mut command, line) in commands {
-            let (Node { processes, log, disk, supervisor }, program) =
-                (&mut self.nodes[node], command.get_program().to_owned());
+            let Node { processes, log, disk, supervisor } = &mut self.nodes[node];
+            let program = command.get_program().to_owned();
             log.note(&format!("starts: {line}"));
             let spawn = |output: PipeWriter| {
                 command.stdout(output.try_clone()?).stderr(output);

@@ -102,7 +102,9 @@ impl Ports {
 
     /// In a block, its last digit is the node's number.
     pub(super) fn get(&self, kind: usize, node: usize) -> u16 {
-        if let Some(port) = self.preferred.get(node).filter(|_| kind == FOR_CLIENTS) {
+        if let Some(port) = self.preferred.get(node)
+            && kind == FOR_CLIENTS
+        {
             return *port;
         }
         self.blocks[kind / 2].first + (kind % 2) as u16 * BLOCK_SIZE / 2 + 1 + node as u16

@@ -54,7 +54,8 @@ mod tests {
 
     #[test]
     fn a_connection_belongs_to_the_node_whose_process_has_its_socket() {
-        let (senders, listener) = (Senders::default(), TcpListener::bind("127.0.0.1:0").unwrap());
+        let senders = Senders::default();
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let _sender = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
         let (accepted, _) = listener.accept().unwrap();
         assert_eq!(senders.find(&accepted), None);

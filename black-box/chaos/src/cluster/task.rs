@@ -34,7 +34,8 @@ impl Task {
 
     /// What it has printed so far. It is not escaped.
     pub(crate) fn output(&self) -> String {
-        let (path, mut bytes) = (self.folder.path().join(OUTPUT), Vec::new());
+        let path = self.folder.path().join(OUTPUT);
+        let mut bytes = Vec::new();
         let mut read = || {
             let mut file = File::open(&path)?;
             file.seek(SeekFrom::Start(

@@ -138,7 +138,8 @@ impl ClusterConfig {
                 template::placeholders(peer.get_ref()).any(|it| it == "peer_port");
             config.peer.clone_from(peer.get_ref());
         }
-        let (allowed, default) = (config.placeholders_of_node(), Node::default());
+        let allowed = config.placeholders_of_node();
+        let default = Node::default();
         for (node, name) in config.nodes.iter_mut().zip(&names) {
             let own = file.node.iter().find(|(key, _)| key.get_ref() == name);
             *node = read_node(file, own.map_or(&default, |(_, own)| own), folder, &allowed)?;

@@ -147,7 +147,9 @@ impl Config {
     fn of(file: &File, folder: &Path, cluster: Option<ClusterConfig>) -> Checked<Self> {
         let workload = choose(file.workload.as_ref(), &WorkloadKind::ALL)?;
         let models = Consistency::ALL.map(|model| (model.name(), model));
-        if let Some(model) = file.model.as_ref().filter(|_| workload != WorkloadKind::Registers) {
+        if let Some(model) = file.model.as_ref()
+            && workload != WorkloadKind::Registers
+        {
             return Err(at(model, "Only the workload \"registers\" has a `model`."));
         }
         if workload == WorkloadKind::Queue && file.lease.is_none() {

@@ -71,7 +71,8 @@ fn of_cluster(warnings: &mut Warnings, file: &File, config: &Config) {
     let reason = "nothing uses {peers} or {cluster}";
     warnings.add(!has_list, "separator", span(file.separator.as_ref()), reason);
     for name in file.ports.iter().filter(|name| name.get_ref() != "peer") {
-        let (key, prefix) = (name.get_ref(), format!("{}_", name.get_ref()));
+        let key = name.get_ref();
+        let prefix = format!("{}_", name.get_ref());
         let is_used = used.iter().flat_map(|it| it.split('.')).any(|it| it.starts_with(&prefix));
         warnings.add(!is_used, key, Some(name.span()), &format!("nothing uses {{{prefix}port}}"));
     }
@@ -135,7 +136,8 @@ fn of_protocol(warnings: &mut Warnings, client: &Client, config: &Config) {
 }
 
 fn of_responses(warnings: &mut Warnings, client: &Client, config: &Config) {
-    let (protocol, requests) = (config.client.protocol, &config.client.requests);
+    let protocol = config.client.protocol;
+    let requests = &config.client.requests;
     for (key, written, request) in [
         ("not-done", &client.not_done, None),
         ("unknown", &client.unknown, None),
@@ -171,8 +173,8 @@ fn of_responses(warnings: &mut Warnings, client: &Client, config: &Config) {
     };
     for name in client.fields.keys() {
         let is_read = fields.iter().any(|it| it.eq_ignore_ascii_case(name.get_ref().trim()));
-        let (key, reason) =
-            (format!("fields.{name}"), "this `workload` and `protocol` read no such field");
+        let key = format!("fields.{name}");
+        let reason = "this `workload` and `protocol` read no such field";
         warnings.add(!is_read, &key, Some(name.span()), reason);
     }
 }

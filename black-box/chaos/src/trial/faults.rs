@@ -83,7 +83,8 @@ impl Trial<'_> {
     /// Ends the open faults that are chosen, and returns their nodes.
     fn end(&mut self, is_chosen: impl Fn(&Fault) -> bool) -> Vec<usize> {
         self.note_effects();
-        let (now, mut nodes) = (self.began.elapsed(), Vec::new());
+        let now = self.began.elapsed();
+        let mut nodes = Vec::new();
         for fault in self.faults.iter_mut().filter(|it| it.ended.is_none() && is_chosen(it)) {
             fault.ended = Some(now);
             nodes.extend(&fault.nodes);

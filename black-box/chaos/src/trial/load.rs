@@ -200,7 +200,8 @@ impl Trial<'_> {
         else {
             return;
         };
-        let (own, others) = (operation.node, self.all_but(&[operation.node]));
+        let own = operation.node;
+        let others = self.all_but(&[operation.node]);
         let node = self.rng.pick(&others).copied().filter(|_| is_elsewhere).unwrap_or(own);
         self.try_send(node, request);
     }
@@ -297,7 +298,8 @@ impl Trial<'_> {
             return Err(Stop::Misconfigured(problem));
         }
         let Some((node, status)) = self.cluster.find_ended() else { return Ok(()) };
-        let (name, ended) = (node_name(node), describe_exit(status, Language::English));
+        let name = node_name(node);
+        let ended = describe_exit(status, Language::English);
         let lines = log_excerpt(self.folder, &name, Duration::MAX, 25);
         let advice = match status.success() {
             true => " A node must stay in the foreground.",
@@ -325,8 +327,8 @@ impl Trial<'_> {
                 "Something else has killed {name}, perhaps for lack of memory."
             )));
         }
-        let (summary, crash) =
-            (format!("{name} {ended}.{advice}"), Some((node, self.began.elapsed())));
+        let summary = format!("{name} {ended}.{advice}");
+        let crash = Some((node, self.began.elapsed()));
         Err(Stop::Violated(Violation {
             rule: BrokenRule::Crash,
             summary,

@@ -159,7 +159,8 @@ impl Trial<'_> {
             node_name(cut.node)
         );
         for operation in crossing {
-            let (time, node) = (operation.began.as_secs_f64(), node_name(operation.node));
+            let time = operation.began.as_secs_f64();
+            let node = node_name(operation.node);
             text += &format!("\n  {time:7.3}    at {node}, {}", operation.describe());
         }
         text += "\n";
@@ -178,7 +179,8 @@ impl Trial<'_> {
         began: Duration,
         ended: Option<Duration>,
     ) -> impl Iterator<Item = &Operation> {
-        let (operations, ended) = (&self.recorder.operations, ended.unwrap_or(Duration::MAX));
+        let operations = &self.recorder.operations;
+        let ended = ended.unwrap_or(Duration::MAX);
         let later = operations[operations.partition_point(|it| it.began <= began)..].iter();
         later
             .take_while(move |it| it.began < ended)

@@ -353,7 +353,8 @@ impl<'a> Trial<'a> {
     /// The episodes whose faults can be injected. The others leave a note.
     fn possible_episodes(&mut self) -> Step<Vec<Episode>> {
         let scenario = self.scenario;
-        let (mut possible, mut reason) = (Vec::new(), "it needs more nodes".to_owned());
+        let mut possible = Vec::new();
+        let mut reason = "it needs more nodes".to_owned();
         for episode in scenario
             .episodes(self.config.cuts_power(), &mut self.rng)
             .into_iter()
@@ -425,15 +426,20 @@ impl<'a> Trial<'a> {
         let recovery =
             if self.config.is_trusted { self.config.recovery } else { self.service_limit() };
         let limit = recovery.max(2 * self.pace.takeover()) + self.config.lease;
-        let (began, mut requests) = (Instant::now(), self.workload.review());
+        let began = Instant::now();
+        let mut requests = self.workload.review();
         // The time counts from the last progress, so a review that is merely slow misses nothing.
-        let (mut progress, mut progress_at, mut idle_rounds) = (self.workload.progress(), began, 0);
+        let mut progress = self.workload.progress();
+        let mut progress_at = began;
+        let mut idle_rounds = 0;
         while !requests.is_empty() && progress_at.elapsed() < limit && began.elapsed() < 3 * limit {
             self.send_all(requests)?;
-            (requests, idle_rounds) = (self.workload.review(), idle_rounds + 1);
+            requests = self.workload.review();
+            idle_rounds += 1;
             if self.workload.progress() != progress {
-                (progress, progress_at, idle_rounds) =
-                    (self.workload.progress(), Instant::now(), 0);
+                progress = self.workload.progress();
+                progress_at = Instant::now();
+                idle_rounds = 0;
             }
             self.wait(if requests.is_empty() { 0 } else { 40 })?;
         }

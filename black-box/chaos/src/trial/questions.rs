@@ -99,8 +99,8 @@ impl<'a> Trial<'a> {
                 .map_err(|error| format!("{line} cannot be started: {error}."))?;
             return Ok(Asked::Command(Box::new(task)));
         }
-        let (number, deadline) =
-            (self.recorder.next_number(), Instant::now() + self.config.timeout);
+        let number = self.recorder.next_number();
+        let deadline = Instant::now() + self.config.timeout;
         let call = Call { node, number, request: json!({ "type": topic.name() }), deadline };
         let client = Arc::clone(&self.recorder.client);
         let thread = thread::Builder::new().spawn(move || client.call(&call));
@@ -109,7 +109,8 @@ impl<'a> Trial<'a> {
 
     /// Waits until each node has said that it is ready.
     pub(super) fn wait_until_ready(&mut self, limit: Duration) -> Step {
-        let (until, mut nodes) = (Instant::now() + limit, self.all_but(&[]));
+        let until = Instant::now() + limit;
+        let mut nodes = self.all_but(&[]);
         loop {
             let mut answers = self.ask(Topic::Ready, &nodes)?;
             answers.retain(|answer| !answer.is_yes);

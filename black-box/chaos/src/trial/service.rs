@@ -51,7 +51,8 @@ impl Trial<'_> {
 
     /// Judges by the operations from `first` on.
     pub(super) fn wait_for_service(&mut self, since: &str, first: usize, limit: Duration) -> Step {
-        let (until, fair_end) = (Instant::now() + limit, self.cluster.fair_time() + limit);
+        let until = Instant::now() + limit;
+        let fair_end = self.cluster.fair_time() + limit;
         while let Some(problem) = self.find_problem(first) {
             if self.config.is_trusted && self.cluster.fair_time() >= fair_end {
                 return Err(self.unavailable(first));

@@ -24,7 +24,8 @@ const OUTPUT_LINES: usize = 15;
 impl Trial<'_> {
     /// Starts the nodes, and waits until they serve.
     pub(super) fn warm_up(&mut self) -> Step {
-        let (config, limit) = (self.config, START_TIME + self.service_limit());
+        let config = self.config;
+        let limit = START_TIME + self.service_limit();
         for (node, own) in config.cluster.nodes.iter().enumerate() {
             (self.on_step)("starting the nodes");
             self.cluster.write_files(node).map_err(Stop::Misconfigured)?;
@@ -76,7 +77,8 @@ impl Trial<'_> {
             while task.exit_status().is_none() && Instant::now() < attempt_end {
                 self.wait(10)?;
             }
-            let (status, output) = (task.exit_status(), task.output());
+            let status = task.exit_status();
+            let output = task.output();
             let repeats =
                 may_repeat && status.is_some_and(|it| !it.success()) && Instant::now() < until;
             // The errors of attempts that came too early would crowd out the node's own lines.
@@ -117,7 +119,8 @@ impl Trial<'_> {
     }
 
     fn send_first_requests(&mut self, limit: Duration) -> Step {
-        let (until, mut node) = (Instant::now() + limit, 0);
+        let until = Instant::now() + limit;
+        let mut node = 0;
         let setup =
             self.config.client.requests.contains_key("setup").then(|| json!({ "type": "setup" }));
         for request in setup.into_iter().chain(self.workload.first_request()) {

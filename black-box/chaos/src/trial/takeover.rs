@@ -186,7 +186,9 @@ impl Trial<'_> {
         let Some(fault) = self.fault_on(leader).filter(|_| self.config.node_count() > 1) else {
             return Ok(true);
         };
-        let (kind, began, first) = (fault.kind, fault.began, self.recorder.operations.len());
+        let kind = fault.kind;
+        let began = fault.began;
+        let first = self.recorder.operations.len();
         let baseline = Baseline::of(self.recent_operations(), leader);
         self.leader_faults.push(LeaderFault {
             kind,
@@ -221,9 +223,11 @@ impl Trial<'_> {
     }
 
     fn hold(&mut self, leader: usize, baseline: &Baseline) -> Step<Effect> {
-        let (began, until) = (self.began.elapsed(), Instant::now() + self.takeover_limit());
+        let began = self.began.elapsed();
+        let until = Instant::now() + self.takeover_limit();
         let interval = PROBE_INTERVAL_MIN.max(Duration::from_secs(2) / self.config.rate);
-        let (mut first, mut shown_s) = (self.recorder.operations.len(), 1_u64);
+        let mut first = self.recorder.operations.len();
+        let mut shown_s = 1_u64;
         while Instant::now() < until {
             for node in self.all_but(&[leader]) {
                 let request = self.workload.probe(baseline.keys.first().map(String::as_str));

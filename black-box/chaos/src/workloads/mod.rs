@@ -177,7 +177,8 @@ fn convert_history<Input: OperationInput>(
     operations: &[Operation],
     convert: impl Fn(&Operation) -> Vec<(Input, Option<Input::Output>)>,
 ) -> (OperationHistory<Input>, Vec<usize>) {
-    let (mut history, mut origins) = (OperationHistory::default(), Vec::new());
+    let mut history = OperationHistory::default();
+    let mut origins = Vec::new();
     let mut open = std::collections::BTreeMap::new();
     for (index, is_end) in events(operations, 0..operations.len()) {
         let operation = &operations[index];
@@ -219,9 +220,11 @@ mod tests {
         (0..20).for_each(|_| drop(workload.requests(0, &mut rng)));
         let mut operations = Vec::new();
         for (index, (request, result)) in steps.iter().cloned().enumerate() {
-            let (began, positions) =
-                (Duration::from_secs(index as u64), (2 * index, Some(2 * index + 1)));
-            let (outcome, response, ended) = (Outcome::Done(result), String::new(), Some(began));
+            let began = Duration::from_secs(index as u64);
+            let positions = (2 * index, Some(2 * index + 1));
+            let outcome = Outcome::Done(result);
+            let response = String::new();
+            let ended = Some(began);
             operations.push(Operation {
                 client: 1,
                 node: 0,

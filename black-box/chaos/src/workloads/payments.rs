@@ -78,8 +78,9 @@ impl Payments {
         let mut records = AccountRecords::default();
         records.cards.push(Card { id: 0, initial_balance: START, balance: START - change });
         for (number, payment) in self.payments.iter().enumerate() {
-            let (amount, number, is_paid) =
-                (amount(number), number as u64, payment.is_paid == Some(true));
+            let amount = amount(number);
+            let number = number as u64;
+            let is_paid = payment.is_paid == Some(true);
             let status = if is_paid { OrderStatus::Paid } else { OrderStatus::Unpaid };
             records.payments.push(Charge { order: number, card: 0, amount, is_paid });
             records.orders.push(Order { number, animals: Vec::new(), amount, status });
@@ -94,7 +95,9 @@ impl Workload for Payments {
     }
 
     fn requests(&mut self, _: usize, rng: &mut Rng) -> Vec<Value> {
-        if let Some(number) = self.unresolved().next().filter(|_| rng.ratio(1, 2)) {
+        if let Some(number) = self.unresolved().next()
+            && rng.ratio(1, 2)
+        {
             return vec![self.pay(number)];
         }
         if rng.ratio(1, 2) {

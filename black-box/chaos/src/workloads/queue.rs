@@ -34,7 +34,8 @@ pub(super) struct Queue {
 
 impl Queue {
     pub(super) fn new(node_count: usize, lease: Duration, tag: String) -> Self {
-        let (accepted, completed) = (BTreeSet::new(), BTreeSet::new());
+        let accepted = BTreeSet::new();
+        let completed = BTreeSet::new();
         Self {
             node_count,
             lease,

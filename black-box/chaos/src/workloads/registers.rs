@@ -77,7 +77,8 @@ impl Registers {
     fn write(&mut self, key: usize, may_compare: bool) -> Value {
         self.last_value += 1;
         self.keys[key].is_changed = true;
-        let (name, value) = (format!("{}{key}", self.prefix), self.last_value.to_string());
+        let name = format!("{}{key}", self.prefix);
+        let value = self.last_value.to_string();
         match self.keys[key].value.as_ref().filter(|_| self.has_cas && may_compare) {
             Some(from) => json!({ "type": "cas", "key": name, "from": from, "to": value }),
             None => json!({ "type": "write", "key": name, "value": value }),
@@ -226,14 +227,16 @@ impl Workload for Registers {
         if !operation.is_acknowledged_write() {
             return None;
         }
-        (key.value, key.is_acknowledged) = (operation.stored().map(str::to_owned), true);
+        key.value = operation.stored().map(str::to_owned);
+        key.is_acknowledged = true;
         // Replication that lags shows only to a read right after the write.
         rng.ratio(1, 3)
             .then(|| FollowUp { request: self.read(number), is_elsewhere: rng.ratio(3, 4) })
     }
 
     fn begin_review(&mut self, first: usize, is_last: bool) {
-        (self.review_first, self.review_rounds) = (first, 0);
+        self.review_first = first;
+        self.review_rounds = 0;
         let is_due = |(_, key): &(usize, &Key)| {
             is_last || (key.is_changed && self.model != Consistency::Eventual)
         };
@@ -283,7 +286,8 @@ impl Workload for Registers {
         for index in judged {
             keys.entry(operations[index].text("key")).or_default().push(index);
         }
-        let (mut findings, mut undecided) = (Vec::new(), Ok(()));
+        let mut findings = Vec::new();
+        let mut undecided = Ok(());
         for indexes in keys.values() {
             match self.find_evidence(operations, indexes) {
                 Ok(evidence) => findings
@@ -349,7 +353,8 @@ fn explain(
     }
     // What the read should have seen: an operation before it that wrote or returned another value.
     let is_newer = |it: &&usize| {
-        let (operation, seen) = (&all[**it], found(&all[**it]).or_else(|| all[**it].stored()));
+        let operation = &all[**it];
+        let seen = found(&all[**it]).or_else(|| all[**it].stored());
         operation.precedes(&all[read])
             && operation.result().is_some()
             && seen.is_some()
@@ -384,7 +389,8 @@ fn explain(
 }
 
 fn to_history(operations: &[Operation], indexes: &[usize]) -> History {
-    let (mut history, mut time_ns) = (History::default(), 0);
+    let mut history = History::default();
+    let mut time_ns = 0;
     for (index, is_end) in events(operations, indexes.iter().copied()) {
         let operation = &operations[index];
         let bytes = |field| operation.text(field).as_bytes().to_vec();

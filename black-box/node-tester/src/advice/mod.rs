@@ -94,7 +94,8 @@ fn for_missing_field(
     language: Language,
 ) -> Option<String> {
     let key = error.strip_prefix("KeyError: '")?.strip_suffix('\'')?;
-    let (body, source) = (input["body"].as_object()?, source.replace('\'', "\""));
+    let body = input["body"].as_object()?;
+    let source = source.replace('\'', "\"");
     if !source.contains(&format!("[\"{key}\"]")) {
         return None;
     }
@@ -151,8 +152,12 @@ pub(crate) fn explain_warnings<'a>(
     language: Language,
 ) -> Vec<String> {
     let title = language.choose(["This may be the cause:", "Voici peut-être la cause :"]);
-    let (mut log, mut given, mut paragraphs) = (log.peekable(), Vec::new(), Vec::new());
-    while let Some(line) = log.next().filter(|_| given.len() < WARNINGS_MAX) {
+    let mut log = log.peekable();
+    let mut given = Vec::new();
+    let mut paragraphs = Vec::new();
+    while let Some(line) = log.next()
+        && given.len() < WARNINGS_MAX
+    {
         let Some(advice) = for_warning(line, language).filter(|advice| !given.contains(advice))
         else {
             continue;
@@ -183,7 +188,8 @@ pub(crate) fn is_misspelling(one: &str, other: &str) -> bool {
     };
     // `gossip_ok` is the reply to `gossip`.
     let is_reply = |reply: &str, request: &str| reply.strip_suffix("_ok") == Some(request);
-    let (first, second) = (letters(one), letters(other));
+    let first = letters(one);
+    let second = letters(other);
     let edits_max = if first.len().min(second.len()) < 5 { 1 } else { 2 };
     one != other
         && !is_reply(one, other)

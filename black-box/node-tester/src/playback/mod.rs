@@ -124,8 +124,8 @@ impl LabResponder {
     }
 
     fn open(&mut self, scenario: &str, language: Language) -> Result<Value, String> {
-        let (mut options, mut seed) =
-            (Options { actions: Vec::new(), language, ..self.options.clone() }, self.seed);
+        let mut options = Options { actions: Vec::new(), language, ..self.options.clone() };
+        let mut seed = self.seed;
         for pair in scenario.split_whitespace().collect::<Vec<_>>().chunks(2) {
             match pair {
                 ["--seed", text] => seed = text.parse().map_err(|_| "the seed must be a number")?,

@@ -14,7 +14,8 @@ const LISTED_MAX: usize = 3;
 
 /// What happens in the step with this number.
 pub(crate) fn describe_event(report: &Report, number: usize, language: Language) -> String {
-    let (step, messages) = (&report.trace.steps[number], &report.trace.messages);
+    let step = &report.trace.steps[number];
+    let messages = &report.trace.messages;
     // The disk's replies are planned in the step of their request.
     let is_of_actor = |sent: &&SentMessage| sent.from != Party::Service(disk::NAME);
     let sent: Vec<&SentMessage> = messages[step.sent.clone()].iter().filter(is_of_actor).collect();
@@ -22,8 +23,9 @@ pub(crate) fn describe_event(report: &Report, number: usize, language: Language)
     match step.event {
         Event::Start(node) => translate!(language, "n{node} starts.", "n{node} démarre."),
         Event::Turn(_, Some(input)) | Event::Service(input) => {
-            let (from, to, text) =
-                (messages[input].from, messages[input].to, messages[input].text());
+            let from = messages[input].from;
+            let to = messages[input].to;
+            let text = messages[input].text();
             let gets = translate!(
                 language,
                 "{to} gets {text} from {from}",
@@ -47,8 +49,9 @@ pub(crate) fn describe_event(report: &Report, number: usize, language: Language)
         Event::Crash(node, 0) => translate!(language, "n{node} is down.", "n{node} est en panne."),
         Event::Request(index) => {
             let operation = &report.history[index];
-            let (client, node, body) =
-                (operation.client + 1, operation.node, format_body(&operation.request));
+            let client = operation.client + 1;
+            let node = operation.node;
+            let body = format_body(&operation.request);
             translate!(
                 language,
                 "c{client} sends {body} to n{node}.",
@@ -68,8 +71,9 @@ pub(crate) fn describe_event(report: &Report, number: usize, language: Language)
 
 fn describe_response(report: &Report, index: usize, language: Language) -> String {
     let operation = &report.history[index];
-    let (client, node, outcome) =
-        (operation.client + 1, operation.node, operation.describe_outcome(language));
+    let client = operation.client + 1;
+    let node = operation.node;
+    let outcome = operation.describe_outcome(language);
     let gets =
         translate!(language, "c{client} {outcome} from n{node}", "c{client} {outcome} de n{node}");
     match report.remark(index).unwrap_or_default().trim_end_matches('.') {
@@ -85,7 +89,9 @@ fn list_messages(messages: &[&SentMessage], language: Language) -> String {
         let mut receivers: Vec<String> =
             group.iter().filter(|sent| !sent.is_copy).map(|sent| sent.to.to_string()).collect();
         receivers.dedup();
-        let (kind, count, receivers) = (&group[0].kind, receivers.len(), receivers.join(", "));
+        let kind = &group[0].kind;
+        let count = receivers.len();
+        let receivers = receivers.join(", ");
         if count > 4 {
             translate!(language, "{kind} to {count} receivers", "{kind} à {count} destinataires")
         } else {

@@ -37,7 +37,8 @@ pub(super) struct Routes {
 
 impl Routes {
     pub(super) fn new(report: &Report) -> Self {
-        let (mut routes, mut replies) = (Self::default(), BTreeMap::new());
+        let mut routes = Self::default();
+        let mut replies = BTreeMap::new();
         let messages = &report.trace.messages;
         for (number, message) in messages.iter().enumerate() {
             match (message.to, message.fate) {
@@ -76,7 +77,8 @@ struct Diagram<'a> {
 
 /// The lanes, rows and arrows for these steps, which are in order.
 pub(super) fn diagram(timeline: &Timeline, steps: &[usize]) -> Value {
-    let (arrivals, departures) = (BTreeMap::new(), BTreeMap::new());
+    let arrivals = BTreeMap::new();
+    let departures = BTreeMap::new();
     let mut diagram = Diagram { timeline, rows: Vec::new(), arrivals, departures };
     steps.iter().for_each(|step| diagram.add_step(*step));
     let nodes = (0..timeline.report.options.node_count).map(|node| Party::Node(node).to_string());
@@ -120,8 +122,10 @@ impl Diagram<'_> {
 
     fn add_step(&mut self, number: usize) {
         let timeline = self.timeline;
-        let (report, routes) = (&timeline.report, &timeline.routes);
-        let (step, messages) = (&report.trace.steps[number], &report.trace.messages);
+        let report = &timeline.report;
+        let routes = &timeline.routes;
+        let step = &report.trace.steps[number];
+        let messages = &report.trace.messages;
         match step.event.input() {
             Some(input) if !routes.has_origin.contains(&input) => {
                 self.add_messages(number, &[input]);

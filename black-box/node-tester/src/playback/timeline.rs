@@ -84,8 +84,8 @@ impl Timeline {
             landed_ns: Vec::new(),
             report: Arc::clone(&report),
         };
-        let (mut network, is_routine) =
-            (Network::new(&report.options, 0), report.trace.routine_steps());
+        let mut network = Network::new(&report.options, 0);
+        let is_routine = report.trace.routine_steps();
         for message in &report.trace.messages {
             let landed_ns = timeline.landed_ns.last().copied().unwrap_or_default();
             timeline.landed_ns.push(landed_ns.max(timeline.flight_end_ns(message)));

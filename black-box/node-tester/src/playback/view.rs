@@ -39,7 +39,8 @@ pub(super) fn summary(timeline: &Timeline, step: usize) -> Value {
 /// The cluster at a step.
 pub(super) fn moment(timeline: &Timeline, number: usize) -> Value {
     let report = &timeline.report;
-    let (steps, messages) = (&report.trace.steps, &report.trace.messages);
+    let steps = &report.trace.steps;
+    let messages = &report.trace.messages;
     let step = &steps[number];
     let input = step.event.input();
     let line = |number: usize| {
@@ -100,7 +101,8 @@ pub(super) fn shown_state(timeline: &Timeline, id: usize, step: usize) -> (Value
         Some(serde_json::from_str(text).unwrap_or_else(|_| json!(text)))
     };
     let mut states = timeline.shown[id].back_from(step);
-    let (shown_at, before_at) = (states.next().unwrap_or(&None), states.next().unwrap_or(&None));
+    let shown_at = states.next().unwrap_or(&None);
+    let before_at = states.next().unwrap_or(&None);
     let shown: Value = parse(shown_at).unwrap_or_default();
     let before = (*shown_at == Some(step)).then(|| parse(before_at).unwrap_or_else(|| json!({})));
     (shown, before)
@@ -160,8 +162,8 @@ fn client(timeline: &Timeline, id: usize, step: usize) -> Value {
             (timeline.language.choose(["timeout", "sans réponse"]).to_owned(), "unknown")
         }
     };
-    let (request, outcome) =
-        (format_body(&operation.request), operation.describe_outcome(timeline.language));
+    let request = format_body(&operation.request);
+    let outcome = operation.describe_outcome(timeline.language);
     json!({
         "id": id,
         "name": name,

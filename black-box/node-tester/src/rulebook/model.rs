@@ -193,7 +193,9 @@ impl RuleViolation {
     /// Begins the sentence with the message that the node has sent.
     #[must_use]
     pub fn about_sent(self, at: &Moment, message: &Message) -> Self {
-        let (sent, dest, reason) = (format_body(&message.body), &message.dest, &self.sentence);
+        let sent = format_body(&message.body);
+        let dest = &message.dest;
+        let reason = &self.sentence;
         let sentence = translate!(
             at.language,
             "You sent {sent} to {dest}. {reason}",

@@ -159,7 +159,9 @@ impl Referee {
         else {
             return;
         };
-        (at.now_ns, at.event, at.setting) = (turn.now_ns, self.common.event, self.common.setting);
+        at.now_ns = turn.now_ns;
+        at.event = self.common.event;
+        at.setting = self.common.setting;
         at.appended = turn.disk.record_count();
         at.durable = at.appended - turn.disk.unflushed();
         appended_ns.resize(at.appended, at.now_ns);

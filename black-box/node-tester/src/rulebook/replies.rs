@@ -57,7 +57,9 @@ fn outcome(reply: &Message, request_kind: &str) -> Option<Value> {
 impl Model for Replies {
     fn receive(&mut self, at: &Moment, message: &Message) {
         let is_judged = self.includes_peers || !at.names.contains(&message.src);
-        if let Some(msg_id) = message.body["msg_id"].as_u64().filter(|_| is_judged) {
+        if let Some(msg_id) = message.body["msg_id"].as_u64()
+            && is_judged
+        {
             let exchange = self.exchanges.entry((message.src.clone(), msg_id)).or_default();
             message.kind().clone_into(&mut exchange.kind);
             exchange.arrivals.push(at.event);
@@ -78,7 +80,9 @@ impl Model for Replies {
             replies.push((at.event, outcome));
             return Ok(());
         };
-        let (src, first, second) = (&message.dest, format_body(first), format_body(&outcome));
+        let src = &message.dest;
+        let first = format_body(first);
+        let second = format_body(&outcome);
         let violation = violation!(
             at,
             ONE_REPLY,

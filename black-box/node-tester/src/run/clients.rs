@@ -101,7 +101,9 @@ impl Run {
         let clients = &self.clients.clients;
         let mut own = (node..clients.len()).step_by(self.nodes.len());
         let free = own.find(|client| clients[*client].open.is_none());
-        if let Some(client) = free.filter(|_| self.options.requests.contains(number)) {
+        if let Some(client) = free
+            && self.options.requests.contains(number)
+        {
             self.begin_numbered_request(client, number, rng);
         }
     }
@@ -130,7 +132,8 @@ impl Run {
         if self.phase != Phase::Requests {
             return;
         }
-        let (number, mut rng) = (self.clients.next.0, self.clients.rng.fork());
+        let number = self.clients.next.0;
+        let mut rng = self.clients.rng.fork();
         self.clients.next.0 += 1;
         let first = self.offer_request(&mut rng);
         self.plan_request();
@@ -151,9 +154,10 @@ impl Run {
 
     /// The client that gets the planned request if it is free: any, or in a burst the next one of the same node.
     fn offer_request(&mut self, rng: &mut Rng) -> usize {
-        let (clients, node_count) = (&mut self.clients, self.nodes.len());
-        let (any, next) =
-            (rng.below(clients.clients.len() as u64) as usize, clients.last_client + node_count);
+        let clients = &mut self.clients;
+        let node_count = self.nodes.len();
+        let any = rng.below(clients.clients.len() as u64) as usize;
+        let next = clients.last_client + node_count;
         clients.last_client = match clients.continues_burst {
             true if next < clients.clients.len() => next,
             true => next % node_count,
@@ -168,7 +172,8 @@ impl Run {
     }
 
     fn begin_operation(&mut self, client: usize, request: Value, number: Option<u64>) {
-        let (index, node) = (self.clients.history.len(), client % self.nodes.len());
+        let index = self.clients.history.len();
+        let node = client % self.nodes.len();
         let timeout_ns = self.now_ns + self.workload.timeout_ns();
         self.plan(timeout_ns, Planned::RequestTimeout { operation: index });
         let state = &mut self.clients.clients[client];
@@ -177,7 +182,8 @@ impl Run {
         let from = Party::Client(client + 1);
         let message =
             Self::numbered(&from.to_string(), &self.names[node], request.clone(), state.msg_id);
-        let (start, is_final) = (self.clients.moment(self.now_ns), self.phase > Phase::Draining);
+        let start = self.clients.moment(self.now_ns);
+        let is_final = self.phase > Phase::Draining;
         let outcome = Outcome::Timeout;
         self.clients.history.push(Operation {
             client,
@@ -225,7 +231,8 @@ impl Run {
         self.events.remove(&timeout);
         let end = self.clients.moment(self.now_ns);
         let operation = &mut self.clients.history[index];
-        (operation.outcome, operation.end) = (outcome, end);
+        operation.outcome = outcome;
+        operation.end = end;
         self.trace.add_step(self.now_ns, Event::Response(index));
         if let Some(request) = self.workload.follow_up(operation) {
             return self.begin_operation(client, request, self.clients.origins[index].number);

@@ -67,7 +67,8 @@ impl Run {
             (_, to) => {
                 let (field, name) =
                     if to.is_none() { ("dest", message.dest) } else { ("src", message.src) };
-                let (name, last) = (abbreviate(&name.into(), 40), self.nodes.len() - 1);
+                let name = abbreviate(&name.into(), 40);
+                let last = self.nodes.len() - 1;
                 let offered =
                     services::NAMES.into_iter().filter(|it| self.options.services.contains(it));
                 let services = offered.chain([disk::NAME]).collect::<Vec<_>>().join(", ");
@@ -203,14 +204,17 @@ impl Run {
             Party::Node(node) => request.incarnation != Some(self.nodes[node].incarnation),
             _ => false,
         };
-        if let Some(to) = self.party(&reply.dest).filter(|_| !is_caller_gone) {
+        if let Some(to) = self.party(&reply.dest)
+            && !is_caller_gone
+        {
             self.send((request.to, to), reply, Some(request.number));
         }
     }
 
     /// The disk is part of the node's machine: it gets requests at once and in order, and no fault cuts it off.
     fn use_disk(&mut self, index: usize, request: &Message, cause: Option<usize>) {
-        let (node_party, disk_party) = (Party::Node(index), Party::Service(disk::NAME));
+        let node_party = Party::Node(index);
+        let disk_party = Party::Service(disk::NAME);
         let (number, _) =
             self.trace.add_message((node_party, disk_party), request, self.now_ns, cause);
         self.trace.messages[number].fate = Fate::Delivered(self.now_ns);
@@ -221,7 +225,8 @@ impl Run {
             DiskReply::Flush { through, reply } => {
                 node.flushed_at_ns =
                     node.flushed_at_ns.max(self.now_ns + Disk::flush_ns(&mut node.rng));
-                let (at_ns, incarnation) = (node.flushed_at_ns, node.incarnation);
+                let at_ns = node.flushed_at_ns;
+                let incarnation = node.incarnation;
                 self.plan(at_ns, Planned::Flushed { node: index, incarnation, through });
                 (reply, at_ns)
             }

@@ -71,7 +71,9 @@ impl Run {
     /// The referee's violation, as the failure of the run.
     pub(super) fn broken_rule(&self) -> Option<Violation> {
         let (at, violation) = self.referee.found()?;
-        let (name, time, sentence) = (&at.name, format_time(at.now_ns), &violation.sentence);
+        let name = &at.name;
+        let time = format_time(at.now_ns);
+        let sentence = &violation.sentence;
         let node = self.names.iter().position(|other| other == name)?;
         let citations = violation.citations.clone();
         let is_now = |step: usize| self.trace.steps[step].at_ns == at.now_ns;
@@ -104,7 +106,8 @@ impl Run {
 
     fn fact(&self, event: usize, text: Option<String>) -> Option<Fact> {
         let JudgedMessage { node, step, number, is_input } = *self.judged.get(event)?;
-        let (message, language) = (self.trace.messages.get(number)?, self.options.language);
+        let message = self.trace.messages.get(number)?;
+        let language = self.options.language;
         let describe = || match is_input {
             true => message.describe_arrival(language),
             false => message.describe(language),

@@ -161,7 +161,8 @@ impl Run {
         let allowed = WORK_AFTER_VIOLATION
             + WORK_AFTER_VIOLATION_PER_REQUEST * requests(&self.options) as u64;
         if work > *self.usage.work_at_violation.get_or_insert(work) + allowed {
-            (self.phase, self.usage.is_cut_short) = (Phase::Ended, true);
+            self.phase = Phase::Ended;
+            self.usage.is_cut_short = true;
         }
     }
 
@@ -203,7 +204,8 @@ impl Run {
 
     /// Finds an endless exchange long before it has used the budget, which could take minutes.
     pub(super) fn check_repetition(&mut self, node: usize, number: usize) {
-        let (messages, repetitions) = (&self.trace.messages, &mut self.usage.repetitions);
+        let messages = &self.trace.messages;
+        let repetitions = &mut self.usage.repetitions;
         let message = &messages[number];
         let hash = content_hash(&message.body);
         repetitions.resize(number, (0, 0));
@@ -217,8 +219,9 @@ impl Run {
             let mut requests = messages.iter().filter(|it| matches!(it.from, Party::Client(_)));
             let is_forwarded = requests.any(|request| request.kind == message.kind);
             let advice = if is_forwarded { FORWARDING_ADVICE } else { FLOOD_ADVICE };
-            let (text, to, advice) =
-                (message.text(), message.to, self.options.language.choose(advice));
+            let text = message.text();
+            let to = message.to;
+            let advice = self.options.language.choose(advice);
             let sentence = translate!(
                 self.options.language,
                 "n{node} keeps sending {text} to {to}: the nodes have answered each other with the same messages \
@@ -232,7 +235,8 @@ impl Run {
 
     pub(super) fn check_messages(&mut self) {
         let Usage { budget, in_flight, in_flight_bytes, chained, .. } = self.usage;
-        let (language, megabytes) = (self.options.language, in_flight_bytes >> 20);
+        let language = self.options.language;
+        let megabytes = in_flight_bytes >> 20;
         let excess = if self.phase == Phase::Ended {
             return;
         } else if in_flight > IN_FLIGHT_MAX || in_flight_bytes > IN_FLIGHT_BYTES_MAX {
@@ -250,7 +254,8 @@ impl Run {
                 "{chained} messages se sont enchaînés par suites d'au moins {CHAIN_LENGTH}, chacun causant le suivant"
             )
         } else if self.is_flooded() && !self.is_busy_with_timers() {
-            let (count, ms) = (self.trace.messages.len(), self.now_ns / MILLISECOND_NS);
+            let count = self.trace.messages.len();
+            let ms = self.now_ns / MILLISECOND_NS;
             translate!(
                 language,
                 "{count} messages were sent in {ms} ms",

@@ -293,7 +293,8 @@ impl Run {
         let mut verdict = self.workload.check(&self.clients.history, self.server_messages);
         // A message that breaks a rule is the cause of whatever the clients have seen.
         if let Some(violation) = self.broken_rule() {
-            (verdict.violation, verdict.undecided) = (Some(violation), None);
+            verdict.violation = Some(violation);
+            verdict.undecided = None;
         }
         let wants_faults =
             !self.options.nemeses.is_empty() && self.options.faults == Selection::All;

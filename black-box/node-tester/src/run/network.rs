@@ -143,9 +143,11 @@ fn draw_latency_ns(mean_ns: u64, distribution: LatencyDistribution, rng: &mut Rn
             let mut whole = 0;
             loop {
                 let fraction = rng.next();
-                let (mut last, mut length) = (fraction, 1);
+                let mut last = fraction;
+                let mut length = 1;
                 while let Some(next) = Some(rng.next()).filter(|next| *next < last) {
-                    (last, length) = (next, length + 1);
+                    last = next;
+                    length += 1;
                 }
                 if length % 2 == 1 {
                     let part_ns = (u128::from(fraction) * u128::from(mean_ns)) >> 64;

@@ -223,7 +223,9 @@ impl Run {
         if node.state == NodeState::Down {
             return;
         }
-        (node.state, node.is_paused, node.has_started) = (NodeState::Down, false, true);
+        node.state = NodeState::Down;
+        node.is_paused = false;
+        node.has_started = true;
         let unflushed = node.disk.unflushed();
         let kept =
             if node.rng.ratio(2, 3) { 0 } else { node.rng.between(0, unflushed as u64) as usize };
@@ -294,7 +296,8 @@ impl Run {
             self.trace.add_step(self.now_ns, Event::Turn(node, Some(input.number)));
         }
         self.judge_input(node, input.as_ref());
-        let (clock, message) = (self.clock(node), input.map(|input| input.message));
+        let clock = self.clock(node);
+        let message = input.map(|input| input.message);
         self.commands.push_back(Command::Turn { node, clock, message });
         self.count_turn(node);
     }

@@ -188,7 +188,8 @@ impl Race {
         });
         let first_group = self.draw_first_group(node, &group);
         let later_group = first_group.map(|first| std::mem::replace(&mut group, first));
-        let (interruption, rng) = (self.draw_interruption(), &mut self.rng);
+        let interruption = self.draw_interruption();
+        let rng = &mut self.rng;
         let backlogs = [
             (7, Backlog::InOrder),
             (8, Backlog::Oldest),
@@ -212,7 +213,9 @@ impl Race {
         {
             second.group = second.later_group.take().unwrap_or_else(|| second.group.clone());
             second.later_group = Some((0..self.node_count).collect());
-            (second.is_solo, second.backlog, second.interruption) = (true, Backlog::InOrder, None);
+            second.is_solo = true;
+            second.backlog = Backlog::InOrder;
+            second.interruption = None;
         }
         self.moves.last()
     }

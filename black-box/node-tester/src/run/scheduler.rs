@@ -130,7 +130,8 @@ impl Run {
             (Cue::Tell(fault), _) => self.tell_network(Some(fault)),
             (Cue::Crash(node), _) => self.restart_node(node),
             (Cue::Forget(node), _) => {
-                let (own, now_ns) = (Party::Node(node), self.now_ns);
+                let own = Party::Node(node);
+                let now_ns = self.now_ns;
                 let latest =
                     self.trace.messages.iter_mut().rev().take_while(|it| it.sent_ns == now_ns);
                 for sent in
@@ -304,7 +305,8 @@ impl Run {
             return;
         }
         kinds.push(kind.to_owned());
-        let (count, current) = (kinds.len(), self.scheduler.current());
+        let count = kinds.len();
+        let current = self.scheduler.current();
         let later_group = current.later_group.take_if(|_| count == 2);
         if let Some(group) = &later_group {
             current.group.clone_from(group);
@@ -315,7 +317,8 @@ impl Run {
         }
         let fault = match current.interruption.filter(|it| it.type_count == count) {
             Some(interruption) => {
-                let (node, kind) = (current.node, kind.chars().take(40).collect());
+                let node = current.node;
+                let kind = kind.chars().take(40).collect();
                 self.end_move(interruption.is_after);
                 Some(Fault::Interruption { node, kind, is_after: interruption.is_after })
             }
@@ -398,7 +401,8 @@ impl Run {
     pub(super) fn end_races(&mut self) {
         self.tell_network(None);
         let scheduler = &mut self.scheduler;
-        (scheduler.state, scheduler.race) = (State::Idle, None);
+        scheduler.state = State::Idle;
+        scheduler.race = None;
         if let Some(key) = scheduler.timer.take() {
             self.events.remove(&key);
         }

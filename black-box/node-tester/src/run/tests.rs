@@ -79,8 +79,8 @@ impl Sets {
                 set.elements.push(element.clone());
             }
         }
-        let (msg_id, append) =
-            (set.waiting.len(), json!({ "type": "append", "record": message.body["element"] }));
+        let msg_id = set.waiting.len();
+        let append = json!({ "type": "append", "record": message.body["element"] });
         let flush = [to("disk", append), to("disk", json!({ "type": "flush", "msg_id": msg_id }))];
         set.waiting.push(message.clone());
         match (message.kind(), self.style) {
@@ -192,8 +192,8 @@ fn a_correct_program_is_valid_under_all_faults_and_a_seed_decides_its_run() {
 
 #[test]
 fn a_paused_node_gets_no_turn_and_a_skewed_clock_is_wrong_only_during_its_fault() {
-    let (options, mut nodes) =
-        (options(&[Nemesis::Pause, Nemesis::Clock]), Sets::new(Style::Correct, 3));
+    let options = options(&[Nemesis::Pause, Nemesis::Clock]);
+    let mut nodes = Sets::new(Style::Correct, 3);
     let report = Run::new(&options, 1).unwrap().finish_with(&mut nodes);
     let steps = &report.trace.steps;
     let mut skewed_turns = 0;
@@ -272,7 +272,8 @@ fn shrinking_counts_its_attempts_and_its_part_repeats_the_run_without_another_se
     let whole = Options { rate: 50.0, ..options(&[Nemesis::PowerCut]) };
     let mut reports = (0..10).map(|seed| run(Style::EarlyReply, &whole, seed));
     let failed = reports.find(|report| report.failure.is_some()).unwrap();
-    let (seed, mut attempts) = (failed.seed, 0);
+    let seed = failed.seed;
+    let mut attempts = 0;
     // No smaller run fails here, so only the limit ends the search.
     let kept = shrink(failed.clone(), |_| {
         attempts += 1;

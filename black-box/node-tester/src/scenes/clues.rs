@@ -58,8 +58,10 @@ impl Ending<'_> {
             Event::Sent(sent) if sent.dest == reply.src && sent.kind() == kind => Some(sent),
             _ => None,
         })?;
-        let (peer, body) = (&reply.src, quote_line(&format_body(&request.body)));
-        let (repeated, sent) = (reply.body.as_object()?, request.body.as_object()?);
+        let peer = &reply.src;
+        let body = quote_line(&format_body(&request.body));
+        let repeated = reply.body.as_object()?;
+        let sent = request.body.as_object()?;
         let mut missing =
             repeated.iter().filter(|(name, value)| value.is_null() && !sent.contains_key(*name));
         let misspelt = missing.find_map(|(name, _)| {
@@ -84,7 +86,9 @@ impl Ending<'_> {
     /// A message to a client that answers no request. It was probably meant as the reply to the last open one.
     fn stray_reply(&self) -> Option<String> {
         let is_client = |name: &str| name.starts_with('c') && name != FIRST_CLIENT;
-        let (mut open, mut asked, mut stray) = (Vec::<&Message>::new(), BTreeSet::new(), None);
+        let mut open = Vec::<&Message>::new();
+        let mut asked = BTreeSet::new();
+        let mut stray = None;
         for event in self.events() {
             match event {
                 Event::Received(request) if is_client(&request.src) => {
@@ -107,9 +111,11 @@ impl Ending<'_> {
             }
         }
         let (request, sent) = stray.filter(|(request, _)| open.contains(request))?;
-        let (client, kind, msg_id) = (&request.src, request.kind(), &request.body["msg_id"]);
-        let (dest, body) =
-            (abbreviate(&sent.dest.as_str().into(), 40), abbreviate(&sent.body, 100));
+        let client = &request.src;
+        let kind = request.kind();
+        let msg_id = &request.body["msg_id"];
+        let dest = abbreviate(&sent.dest.as_str().into(), 40);
+        let body = abbreviate(&sent.body, 100);
         Some(if sent.dest == *client {
             translate!(
                 self.language,
@@ -181,7 +187,8 @@ impl Ending<'_> {
             ));
         }
         let closest = sent.iter().find(|message| wanted.contains(&message.kind()))?;
-        let (dest, body) = (&closest.dest, quote_line(&format_body(&closest.body)));
+        let dest = &closest.dest;
+        let body = quote_line(&format_body(&closest.body));
         Some(translate!(
             self.language,
             "For comparison, you did send this to {dest}:\n{body}",

@@ -201,7 +201,8 @@ fn deliver_old_message<P: Peers>(
     peers: &mut P,
     play: &mut Play<'_, '_>,
 ) -> bool {
-    let (now_ns, network) = (play.stage.now_ns(), &mut play.stage.network);
+    let now_ns = play.stage.now_ns();
+    let network = &mut play.stage.network;
     let message = match network.held.len() {
         _ if fault == SceneFault::Copy => network.of_peers.pick(&mut play.rng),
         0 => None,

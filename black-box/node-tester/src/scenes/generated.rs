@@ -198,7 +198,8 @@ pub trait Peers: Sized + 'static {
         milliseconds: u64,
         turns: usize,
     ) -> Result<(), Stop> {
-        let (began_ns, turns_max) = (play.stage.now_ns(), play.stage.turn_count() + turns);
+        let began_ns = play.stage.now_ns();
+        let turns_max = play.stage.turn_count() + turns;
         let mut slept_ms = 0;
         while slept_ms < milliseconds && play.stage.turn_count() < turns_max {
             let pause_ms = (milliseconds - slept_ms).min(200 + slept_ms / 4);
@@ -332,7 +333,9 @@ impl Play<'_, '_> {
     pub fn tell_time_since(&mut self, began_ns: u64) {
         let tenths =
             (self.stage.now_ns() - began_ns + 50 * MILLISECOND_NS) / (100 * MILLISECOND_NS);
-        let (seconds, tenth, minutes) = (tenths / 10, tenths % 10, tenths / 600);
+        let seconds = tenths / 10;
+        let tenth = tenths % 10;
+        let minutes = tenths / 600;
         if minutes >= 2 {
             tell!(self, "{minutes} minutes passed.", "{minutes} minutes ont passé.");
         } else if tenths > 0 {
@@ -479,7 +482,8 @@ fn play_steps<P: Peers>(stage: &mut Stage<'_>) -> Result<(), Stop> {
             play.stage.steps.pop();
         }
     }
-    (play.rng, play.may_cut_power) = (Rng::new(!(seed << 32)), false);
+    play.rng = Rng::new(!(seed << 32));
+    play.may_cut_power = false;
     play.stage.network.twin_rng = None;
     if is_stress {
         return peers.audit_promises(&mut play);
@@ -507,11 +511,13 @@ fn take_step<P: Peers>(
     weights: &[u64],
 ) -> Result<(), Stop> {
     if play.rng.below(P::STEPS) < P::POWER_CUTS {
-        let (promises_passed, is_torn) = (play.rng.below(4), play.rng.ratio(1, 4));
+        let promises_passed = play.rng.below(4);
+        let is_torn = play.rng.ratio(1, 4);
         play.planned_cut = Some(PlannedCut { promises_passed, is_torn });
         return if play.rng.ratio(1, 5) { cut_power(peers, play) } else { Ok(()) };
     }
-    let (mut ticket, pause_ms) = (play.rng.below(weights.iter().sum()), play.pick(&PAUSES_MS));
+    let mut ticket = play.rng.below(weights.iter().sum());
+    let pause_ms = play.pick(&PAUSES_MS);
     let began_ns = play.stage.now_ns();
     let mut index = 0;
     while ticket >= weights[index] {

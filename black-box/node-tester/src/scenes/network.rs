@@ -99,7 +99,9 @@ impl Network {
 
     /// What the burst of its type does to the next message.
     fn advance_burst(&mut self, kind: &str, is_to_node: bool) -> Link {
-        if let Some(seed) = self.burst_seed.filter(|_| !self.bursts.contains_key(kind)) {
+        if let Some(seed) = self.burst_seed
+            && !self.bursts.contains_key(kind)
+        {
             let mut rng = Rng::new(seed ^ u64::from(crc32c(kind.as_bytes()))).fork();
             let link = [Link::Works, Link::Slow, Link::Slow, Link::Cut, Link::Cut];
             let burst = (link[rng.below(5) as usize], BURST_LENGTHS[rng.below(6) as usize]);
@@ -239,7 +241,8 @@ impl Stage<'_> {
         }
         self.network.disturbed_ns = Some(self.now_ns());
         if let Link::Lagging(lag_ms) = link {
-            let (due_ns, lagging) = (self.after_ms(lag_ms), &mut self.network.lagging);
+            let due_ns = self.after_ms(lag_ms);
+            let lagging = &mut self.network.lagging;
             lagging.insert(lagging.partition_point(|it| it.0 <= due_ns), (due_ns, message.clone()));
         } else if link == Link::Slow && !self.network.held.contains(message) {
             keep(&mut self.network.held, message);
@@ -253,7 +256,8 @@ impl Stage<'_> {
 
     /// Tells that a message is the `count`th in a row that is lost or held back.
     fn tell_fault(&mut self, message: &Message, link: Link, count: u64) {
-        let (Message { src, dest, body }, kind) = (message, message.kind());
+        let Message { src, dest, body } = message;
+        let kind = message.kind();
         match (count, link, dest == self.name()) {
             (1, _, false) => tell!(
                 self,

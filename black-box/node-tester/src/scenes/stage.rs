@@ -392,7 +392,8 @@ impl<'a> Stage<'a> {
     /// If the program does not start.
     pub fn replace_node(&mut self, position: usize) -> Result<(), Stop> {
         assert!(position < self.names.len(), "the node belongs to the cluster");
-        (self.position, self.disk) = (position, Disk::default());
+        self.position = position;
+        self.disk = Disk::default();
         self.referee = new_referee(self.rulebook, &self.names, self.nodes, self.language);
         self.restart()
     }
@@ -403,7 +404,8 @@ impl<'a> Stage<'a> {
     /// If the program does not start.
     pub fn continue_as(&mut self, position: usize) -> Result<(), Stop> {
         assert!(position < self.names.len(), "the node belongs to the cluster");
-        (self.position, self.disk) = (position, Disk::default());
+        self.position = position;
+        self.disk = Disk::default();
         self.referee.forget(position);
         self.restart()
     }
@@ -494,7 +496,8 @@ impl<'a> Stage<'a> {
             language: self.language,
         };
         let story = if self.selection.is_some() { story.shortened() } else { story.whole() };
-        let (advice, work) = (self.referee.advice(), self.work());
+        let advice = self.referee.advice();
+        let work = self.work();
         Outcome { stop, story, clues, advice, transcript: self.transcript, steps: self.steps, work }
     }
 
@@ -503,8 +506,9 @@ impl<'a> Stage<'a> {
     }
 
     fn blame_endless(&mut self) -> Stop {
-        let (ms, turns, kb) =
-            (self.now_ns / MILLISECOND_NS, self.turn_count, self.written_bytes / 1000);
+        let ms = self.now_ns / MILLISECOND_NS;
+        let turns = self.turn_count;
+        let kb = self.written_bytes / 1000;
         fail!(
             self,
             ENDLESS,
@@ -529,7 +533,8 @@ impl<'a> Stage<'a> {
             Turn { node: self.position, now_ns: self.now_ns, disk: &self.disk },
         );
         let Some((_, violation)) = self.referee.found() else { return Ok(()) };
-        let (rule, sentence) = (violation.rule, violation.sentence.clone());
+        let rule = violation.rule;
+        let sentence = violation.sentence.clone();
         self.has_timed_out = false;
         Err(self.fail(rule, sentence))
     }

@@ -64,7 +64,8 @@ impl Story<'_> {
             room -= usize::from(has_room);
             is_told[position] = sentence.is_needed || has_room;
         }
-        let (mut story, mut told_ns) = (Vec::new(), 0);
+        let mut story = Vec::new();
+        let mut told_ns = 0;
         let pairs: Vec<(Sentence, bool)> = sentences.into_iter().zip(is_told).collect();
         for row in pairs.chunk_by(|one, other| one.1 == other.1) {
             let last_ns = row[row.len() - 1].0.at_ns;
@@ -156,7 +157,8 @@ fn is_repetition(sentences: &[Sentence], position: usize) -> bool {
     let is_alike = |other: &&Sentence| words(other) == own;
     let before = sentences[..position].iter().rev().take(REPETITIONS_MIN).take_while(is_alike);
     let after = sentences[position + 1..].iter().take(REPETITIONS_MIN).take_while(is_alike);
-    let (before, after) = (before.count(), after.count());
+    let before = before.count();
+    let after = after.count();
     before > 0 && after > 0 && before + 1 + after >= REPETITIONS_MIN
 }
 
@@ -165,11 +167,13 @@ impl Event {
     pub(super) fn describe(&self, language: Language) -> Option<String> {
         match self {
             Self::Received(message) => {
-                let (src, text) = (&message.src, format_body(&message.body));
+                let src = &message.src;
+                let text = format_body(&message.body);
                 Some(translate!(language, "{src} sent you {text}.", "{src} vous a envoyé {text}."))
             }
             Self::Sent(message) => {
-                let (dest, text) = (&message.dest, format_body(&message.body));
+                let dest = &message.dest;
+                let text = format_body(&message.body);
                 Some(translate!(
                     language,
                     "You sent {text} to {dest}.",

@@ -35,7 +35,9 @@ impl Counter {
 
     /// Compares the final reads, given by index and value, with the additions.
     fn check_sum(&self, history: &[Operation], reads: &[(usize, i64)]) -> Option<Violation> {
-        let (mut sum, mut uncertain, mut evidence) = (0, Vec::new(), Vec::new());
+        let mut sum = 0;
+        let mut uncertain = Vec::new();
+        let mut evidence = Vec::new();
         for (index, operation) in history.iter().enumerate() {
             let Some(delta) = operation.request["delta"].as_i64() else { continue };
             if reply(self.workload, operation).is_some() {
@@ -65,8 +67,8 @@ impl Counter {
         }
         let correct = reads.iter().find(|(_, value)| is_possible(value));
         evidence.extend(correct.map(|(index, _)| (*index, "this value is possible".to_owned())));
-        let (difference, direction) =
-            (value.abs_diff(sum), if value < sum { "below" } else { "above" });
+        let difference = value.abs_diff(sum);
+        let direction = if value < sum { "below" } else { "above" };
         evidence.push((read, format!("it is {difference} {direction} the sum")));
         Some(Violation {
             rule: "wrong-sum",
@@ -120,7 +122,8 @@ impl Workload for Counter {
 fn find_disagreement(history: &[Operation], reads: &[(usize, i64)]) -> Option<Violation> {
     let (first, value) = *reads.first()?;
     let (second, other_value) = *reads.iter().find(|(_, other)| *other != value)?;
-    let (node, other_node) = (node_name(history[first].node), node_name(history[second].node));
+    let node = node_name(history[first].node);
+    let other_node = node_name(history[second].node);
     Some(Violation {
         rule: "nodes-disagree",
         guarantee: "In the end, all nodes must have the same value.".to_owned(),

@@ -49,7 +49,8 @@ impl FinalReads {
         let answered = reads().filter(|(_, read)| reply(self.workload, read).is_some());
         let answering: BTreeSet<usize> = answered.map(|(_, read)| read.node).collect();
         let (index, read) = reads().find(|(_, read)| !answering.contains(&read.node))?;
-        let (language, node) = (self.language, node_name(read.node));
+        let language = self.language;
+        let node = node_name(read.node);
         Some(Violation {
             rule: "no-final-read",
             guarantee: translate!(

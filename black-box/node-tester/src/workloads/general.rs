@@ -181,7 +181,8 @@ impl WithGeneralRules {
         {
             return None;
         }
-        let (language, percent) = (self.options.language, (required * 1e6).round() / 1e4);
+        let language = self.options.language;
+        let percent = (required * 1e6).round() / 1e4;
         let demand = if required >= 1.0 {
             translate!(language, "Every request must succeed", "Chaque requête doit réussir")
         } else {
@@ -191,7 +192,8 @@ impl WithGeneralRules {
                 "Au moins {percent} % des requêtes doivent réussir"
             )
         };
-        let (failed, total) = (failures.len(), history.len());
+        let failed = failures.len();
+        let total = history.len();
         let s = if total == 1 { "" } else { "s" };
         Some(Violation {
             rule: "availability",

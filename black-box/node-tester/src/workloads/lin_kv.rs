@@ -79,7 +79,8 @@ pub fn check(options: &Options, history: &[Operation]) -> Verdict {
         let access = Access::new(options.workload, index, operation);
         keys.entry((key.as_u64(), key.to_string())).or_default().extend(access);
     }
-    let (mut verdict, language) = (Verdict::default(), options.language);
+    let mut verdict = Verdict::default();
+    let language = options.language;
     for ((_, key), accesses) in &keys {
         match search(accesses, Limits::default()) {
             history_checker::Verdict::Linearizable => {}
@@ -381,8 +382,9 @@ fn explain_directly(
         return None;
     }
     let operation = &history[culprit.index];
-    let (key, kind, node) =
-        (&operation.request["key"], operation.kind(), node_name(operation.node));
+    let key = &operation.request["key"];
+    let kind = operation.kind();
+    let node = node_name(operation.node);
     let found = match culprit.observed.as_ref()? {
         Observation::Absent => {
             translate!(language, "that the key does not exist", "que la clé n'existe pas")
@@ -412,7 +414,8 @@ fn explain_directly(
         return Some((summary, refused.into_iter().chain([remark(culprit)]).collect()));
     }
     let newer = last_write_before(accesses, culprit)?;
-    let (value, writer) = (newer.written.as_ref()?, node_name(history[newer.index].node));
+    let value = newer.written.as_ref()?;
+    let writer = node_name(history[newer.index].node);
     let summary = translate!(
         language,
         "{writer} confirmed that key {key} was set to {value}. A {kind} at {node} began after that, and found {found}. \

@@ -76,7 +76,8 @@ pub(super) fn malformation(
             ));
         };
         if !field_type.fits(value) {
-            let (found, expected) = (show(value), language.choose(field_type.description()));
+            let found = show(value);
+            let expected = language.choose(field_type.description());
             return Some(translate!(
                 language,
                 "its `{name}` is {found}, but must be {expected}",

@@ -72,7 +72,8 @@ impl Set {
         let mut elements = self.elements(history);
         let mut always_present: Vec<usize> =
             elements.iter().flatten().map(|element| element.value).collect();
-        let (language, mut repeated) = (self.options.language, None);
+        let language = self.options.language;
+        let mut repeated = None;
         for (index, values) in self.reads(history).rev() {
             let end = history[index].end.order;
             for value in values {
@@ -119,15 +120,18 @@ impl Set {
 
     fn find_lost_value(&self, history: &[Operation], elements: &[Element]) -> Option<Violation> {
         let lost = elements.iter().filter_map(|element| {
-            let (known, read) = (element.known_from?, element.last_absent?);
+            let known = element.known_from?;
+            let read = element.last_absent?;
             let is_lost =
                 history[read].is_final && history[known].end.order < history[read].start.order;
             is_lost.then_some((element, known, read))
         });
         // A value that the very last read lacks is preferred, because Maelstrom rejects that too.
         let (element, known, read) = lost.clone().rev().max_by_key(|(_, _, read)| *read)?;
-        let (value, node) = (element.value, node_name(history[read].node));
-        let (language, origin) = (self.options.language, node_name(history[known].node));
+        let value = element.value;
+        let node = node_name(history[read].node);
+        let language = self.options.language;
+        let origin = node_name(history[known].node);
         let mut evidence = vec![(element.added_by, String::new())];
         let mut summary = translate!(
             language,
@@ -282,7 +286,8 @@ fn invented_value(
 ) -> Violation {
     let hint = [" Clients send only integers.", " Les clients n'envoient que des entiers."];
     let hint = if value.is_number() { "" } else { language.choose(hint) };
-    let (node, value) = (node_name(history[read].node), show(value));
+    let node = node_name(history[read].node);
+    let value = show(value);
     Violation {
         rule: "invented-value",
         guarantee: translate!(
@@ -311,11 +316,14 @@ fn invented_value(
 }
 
 fn are_neighbours(topology: Topology, node_count: usize, one: usize, other: usize) -> bool {
-    let (low, high) = (one.min(other), one.max(other));
+    let low = one.min(other);
+    let high = one.max(other);
     let width = (node_count - 1).isqrt() + 1;
     low != high
         && match topology {
-            Topology::Grid => high == low + width || (high == low + 1 && high % width != 0),
+            Topology::Grid => {
+                high == low + width || (high == low + 1 && !high.is_multiple_of(width))
+            }
             Topology::Line => high == low + 1,
             Topology::Total => true,
             Topology::Tree2 => (high - 1) / 2 == low,

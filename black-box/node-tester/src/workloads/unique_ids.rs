@@ -67,7 +67,8 @@ fn duplicate(
     id: &Value,
     language: Language,
 ) -> Violation {
-    let (one, other) = (node_name(history[first].node), node_name(history[second].node));
+    let one = node_name(history[first].node);
+    let other = node_name(history[second].node);
     let (id, remark) =
         (show(id), language.choose(["it is the same id", "c'est le même identifiant"]));
     Violation {

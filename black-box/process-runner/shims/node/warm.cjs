@@ -1,4 +1,5 @@
-// Warm starts: one process runs one node after the other. `black-box/process-runner/src/warm.rs` describes the exchange.
+// Warm starts: one process runs one node after the other. `black-box/process-runner/src/warm.rs` describes the
+// exchange.
 //
 // Each node gets new instances of the program's modules, and new timers, streams and random numbers. Only the global
 // objects stay, so the process ends with a node that has changed one. It also does if Node itself has to load the

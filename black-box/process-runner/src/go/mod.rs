@@ -93,7 +93,8 @@ impl Build {
     }
 
     fn compile(main: &Path, target: Target, reports_stacks: bool) -> Result<Self, String> {
-        let (shown, needed) = (main.display(), TOOLCHAIN.requirement());
+        let shown = main.display();
+        let needed = TOOLCHAIN.requirement();
         let (go, version) = compiler()
             .ok_or_else(|| format!("{shown} needs {needed} or later, which is not installed."))?;
         let failure = |cause: &str| format!("`go build` does not work on this machine: {cause}");

@@ -35,7 +35,8 @@ fn read(file: &Path) -> String {
 /// not if it has a second program, such as `main (1).go`.
 fn select(main: &Path) -> (Vec<String>, bool) {
     let own = read(main);
-    let (mut names, mut is_whole) = (Vec::new(), !is_ignored(&own));
+    let mut names = Vec::new();
+    let mut is_whole = !is_ignored(&own);
     for entry in folder_listing::read_dir(main.with_file_name(".")).into_iter().flatten().flatten()
     {
         let name = entry.file_name().to_string_lossy().into_owned();

@@ -148,7 +148,8 @@ impl Runtime for Node {
         options.extend((version >= SHIM_VERSION_MIN).then_some("--trace-sigint"));
         let is_typescript = abilities::is_typescript(script);
         if is_typescript && version < STRIPS_TYPES {
-            let ((major, minor), script) = (version, script.display());
+            let (major, minor) = version;
+            let script = script.display();
             return Err(format!(
                 "Node {major}.{minor} cannot run TypeScript. Install Node 22.6 or later, or compile {script} to \
                  JavaScript."

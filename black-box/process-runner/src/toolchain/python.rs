@@ -190,7 +190,8 @@ impl Runtime for Python {
     fn launch_configuration(&self, _: &Replay) -> Value {
         let skipped =
             ["**/.archipel/**", "**/node.py"].map(|path| json!({ "path": path, "include": false }));
-        let (program, variables) = (in_editor(REPLAY_ENTRY), in_editor(REPLAY_VARIABLES));
+        let program = in_editor(REPLAY_ENTRY);
+        let variables = in_editor(REPLAY_VARIABLES);
         json!({ "type": "debugpy", "program": program, "envFile": variables, "rules": skipped })
     }
 }

@@ -126,7 +126,8 @@ impl RecentLog {
             vec![place, format!("  {source}")]
         };
         let error = go::parse_race(&report).into_iter().flat_map(describe).collect();
-        let (frames, log) = (Vec::new(), Vec::new());
+        let frames = Vec::new();
+        let log = Vec::new();
         Some(Box::new(Traceback { error, frames, activity: Activity::Unknown, log }))
     }
 }

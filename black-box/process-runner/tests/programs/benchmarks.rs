@@ -68,7 +68,8 @@ fn check_latencies(name: &str, options: Options) {
         (is_inside && message.sent_ns > real.began_ns)
             .then(|| at_ns - message.sent_ns - options.latency_ns)
     }));
-    let (requests, ideal_requests) = (real.history.len(), ideal.history.len());
+    let requests = real.history.len();
+    let ideal_requests = ideal.history.len();
     println!(
         "median and 99th percentile: messages are {late_ms:.2?} ms late, and requests take {real_ms:.2?} ms"
     );

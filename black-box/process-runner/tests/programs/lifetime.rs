@@ -42,7 +42,8 @@ fn the_children_and_the_folder_of_a_node_go_with_it() {
 fn a_child_with_its_own_session_and_environment_is_paused_and_killed_too() {
     let script = "import subprocess; child = subprocess.Popen(['/bin/sleep', '300'], env={}, start_new_session=True); \
                   print(child.pid, flush=True); child.wait()";
-    let (mut command, (reader, writer)) = (harness::command("python3"), io::pipe().unwrap());
+    let mut command = harness::command("python3");
+    let (reader, writer) = io::pipe().unwrap();
     command.args(["-c", script]).stdout(writer);
     let mut process = Process::start_command(command).unwrap();
     let child: u32 = BufReader::new(reader).lines().next().unwrap().unwrap().parse().unwrap();

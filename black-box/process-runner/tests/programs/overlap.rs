@@ -21,7 +21,8 @@ fn transactions(program: Program) -> Report {
 
 fn assert_needs_its_lock(interpreter: &Path, file: &str, style: &str) {
     let run = |arguments: &[&str]| transactions(sample(interpreter, file, arguments));
-    let (racing, locked) = (run(&[style]), run(&[style, "locked"]));
+    let racing = run(&[style]);
+    let locked = run(&[style, "locked"]);
     let explanation = racing.explain();
     assert!(explanation.starts_with("Under strict-serializable"), "{style}: {explanation}");
     assert_eq!(run(&[style]).hash, racing.hash, "{style}");

@@ -30,7 +30,8 @@ fn check_delayed_answers(mut lockstep: Lockstep, what: &str) {
         [(3600 * SECOND_NS, "é".to_owned()), (7200 * SECOND_NS, "é".repeat(100_000))]
     {
         let request = Message::new("c1", "n0", json!({ "type": "echo", "echo": text }));
-        let (mut now_ns, mut input) = (sent_ns, Some(&request));
+        let mut now_ns = sent_ns;
+        let mut input = Some(&request);
         let output = loop {
             let output = lockstep.turn(0, Clock::at(now_ns), input.take());
             let output = output

@@ -105,7 +105,8 @@ soak_tests! {
 #[ignore = "runs 25 interpreters"]
 fn the_broadcast_solution_meets_the_targets_of_3d_and_3e() {
     let mut options = Options::new(WorkloadKind::Broadcast, 25);
-    (options.rate, options.latency_ns) = (100.0, 100 * MILLISECOND_NS);
+    options.rate = 100.0;
+    options.latency_ns = 100 * MILLISECOND_NS;
     options.time_limit_ns = 5 * SECOND_NS;
     let report = Run::new(&options, 1)
         .unwrap()

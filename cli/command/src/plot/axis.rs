@@ -40,7 +40,8 @@ impl Axis {
     pub fn logarithmic(values: &[u64]) -> Self {
         let marks: Vec<_> = values.iter().map(|value| (*value as f64, value.to_string())).collect();
         let numbers = marks.iter().map(|(value, _)| *value);
-        let (first, last) = (numbers.clone().fold(f64::MAX, f64::min), numbers.fold(0.0, f64::max));
+        let first = numbers.clone().fold(f64::MAX, f64::min);
+        let last = numbers.fold(0.0, f64::max);
         Self::new(marks, first, last, true)
     }
 
@@ -51,7 +52,8 @@ impl Axis {
     /// The position of `value` on the axis, from 0 to 1.
     pub(super) fn fraction(&self, value: f64) -> f64 {
         let to_scale = |value: f64| if self.is_logarithmic { value.ln() } else { value };
-        let (first, last) = (to_scale(self.first), to_scale(self.last));
+        let first = to_scale(self.first);
+        let last = to_scale(self.last);
         let value = to_scale(value.clamp(self.first, self.last));
         (value - first) / (last - first).max(f64::EPSILON)
     }

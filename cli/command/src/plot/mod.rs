@@ -67,8 +67,8 @@ pub struct Point {
 /// Returns the plots as SVG.
 pub fn draw(panels: &[Panel]) -> String {
     let columns = panels.len().clamp(1, COLUMNS);
-    let (width, height) =
-        (columns as f64 * WIDTH_PX, panels.len().div_ceil(COLUMNS) as f64 * HEIGHT_PX);
+    let width = columns as f64 * WIDTH_PX;
+    let height = panels.len().div_ceil(COLUMNS) as f64 * HEIGHT_PX;
     let mut svg = format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {height}\" \
          font-family=\"ui-sans-serif, Helvetica, Arial, sans-serif\" font-size=\"12\">\n\
@@ -111,7 +111,8 @@ impl Panel {
 
     fn draw_axes(&self, svg: &mut String) {
         for (value, text) in &self.y_axis.marks {
-            let (y, right) = (self.y(*value), WIDTH_PX - RIGHT_PX);
+            let y = self.y(*value);
+            let right = WIDTH_PX - RIGHT_PX;
             write(
                 svg,
                 format_args!(
@@ -123,7 +124,8 @@ impl Panel {
             );
         }
         for (value, text) in &self.x_axis.marks {
-            let (x, y) = (self.x(*value), HEIGHT_PX - 14.0);
+            let x = self.x(*value);
+            let y = HEIGHT_PX - 14.0;
             write(
                 svg,
                 format_args!("<text x=\"{x:.1}\" y=\"{y}\" text-anchor=\"middle\">{text}</text>\n"),
@@ -142,13 +144,15 @@ impl Panel {
             ),
         );
         for point in &line.points {
-            let (x, y) = (self.x(point.x), self.y(point.y));
+            let x = self.x(point.x);
+            let y = self.y(point.y);
             write(
                 svg,
                 format_args!("<circle class=\"{class}\" cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"3\"/>\n"),
             );
             if !point.note.is_empty() {
-                let (y, note) = (y + 15.0, &point.note);
+                let y = y + 15.0;
+                let note = &point.note;
                 write(
                     svg,
                     format_args!(

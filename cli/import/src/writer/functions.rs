@@ -9,7 +9,8 @@ use crate::{change::Change, libraries};
 impl Writer<'_> {
     /// True if a `FUNCTION` command affects a library that is not as the import has left it.
     pub(super) async fn meets_foreign_library(&mut self, change: &Change) -> CommandResult<bool> {
-        let (stored, name) = (self.read_libraries().await?, change.library());
+        let stored = self.read_libraries().await?;
+        let name = change.library();
         let mut foreign = stored.symmetric_difference(&self.libraries);
         Ok(foreign.any(|code| is_affected(name.as_ref(), code)))
     }

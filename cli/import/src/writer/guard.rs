@@ -71,8 +71,11 @@ impl Writer<'_> {
         position: &str,
     ) -> CommandResult<Vec<Option<String>>> {
         let mut refused = self.refuse_broad_changes(changes).await?;
-        let (keys, text) = (self.keys_of(changes), self.next_bookmark_text(position));
-        let (mut plan, mut conflicts, deadline) = (Plan::default(), 0, Target::deadline());
+        let keys = self.keys_of(changes);
+        let text = self.next_bookmark_text(position);
+        let mut plan = Plan::default();
+        let mut conflicts = 0;
+        let deadline = Target::deadline();
         let mut watched: Vec<&Key> = keys.keys().collect();
         let (states, revision) = loop {
             let (states, stored, revision) = self.watch(&keys, &watched).await?;
@@ -108,7 +111,8 @@ impl Writer<'_> {
             };
             watched = keys.keys().zip(states).filter(is_watched).map(|(key, _)| key).collect();
         };
-        (self.bookmark_text, self.position) = (Some(text), position.to_owned());
+        self.bookmark_text = Some(text);
+        self.position = position.to_owned();
         self.record(&plan, keys.keys().zip(states), revision);
         self.record_libraries(changes, &mut plan.losses).await?;
         // Only an import that can continue needs the revisions in its bookmark.
@@ -148,9 +152,12 @@ impl Writer<'_> {
 
     fn next_bookmark_text(&mut self, position: &str) -> String {
         self.serial += 1;
-        let (process, serial) = (std::process::id(), self.serial);
-        let (own, has_no_gaps) = (&self.ledger.own, self.has_no_gaps());
-        let (has_earlier_keys, evicted) = (self.has_earlier_keys, self.removals.evicted);
+        let process = std::process::id();
+        let serial = self.serial;
+        let own = &self.ledger.own;
+        let has_no_gaps = self.has_no_gaps();
+        let has_earlier_keys = self.has_earlier_keys;
+        let evicted = self.removals.evicted;
         format!("{position}|{own}|{has_no_gaps}|{has_earlier_keys}|{evicted}|{process}-{serial}")
     }
 
@@ -242,7 +249,8 @@ impl Writer<'_> {
         keys: &'k Keys,
         states: &[KeyState],
     ) -> CommandResult<Vec<&'k Key>> {
-        let (mut lost, mut removals_and_time) = (Vec::new(), None);
+        let mut lost = Vec::new();
+        let mut removals_and_time = None;
         for (key, state) in keys.keys().zip(states) {
             let author = self.ledger.author(key, *state);
             if author == Author::Remover && removals_and_time.is_none() {
@@ -298,7 +306,8 @@ impl Writer<'_> {
         if plan.sent.iter().flatten().any(|change| change.is(&["swapdb"])) {
             commands.extend([select(BOOKMARK_DATABASE), vec!["del".into(), self.bookmark.clone()]]);
         }
-        let (mut indexes, mut selected) = (Vec::new(), None);
+        let mut indexes = Vec::new();
+        let mut selected = None;
         for change in &plan.sent {
             indexes.push(change.as_ref().map(|change| {
                 if selected.replace(change.database) != Some(change.database) {
@@ -349,7 +358,8 @@ impl Writer<'_> {
         states: impl Iterator<Item = (&'k Key, KeyState)>,
         revision: u64,
     ) {
-        let (mut has_written, mut has_merged) = (false, false);
+        let mut has_written = false;
+        let mut has_merged = false;
         let done = plan.sent.iter().zip(&plan.losses).filter(|(_, loss)| loss.is_none());
         for change in done.flat_map(|(change, _)| change) {
             for database in change.whole_databases() {

@@ -133,7 +133,8 @@ impl<'i> Writer<'i> {
         let count = |database| [select(database), args(&["dbsize"])];
         let counts: Vec<Args> = (0..u64::from(DATABASES)).flat_map(count).collect();
         let keys: u64 = self.target.call_all(&counts).await?.iter().map(Reply::count).sum();
-        let (mut cursor, mut bookmarks) = (Some("0".to_owned()), Vec::new());
+        let mut cursor = Some("0".to_owned());
+        let mut bookmarks = Vec::new();
         while let Some(page) = self.next_page(BOOKMARK_DATABASE, &mut cursor).await? {
             bookmarks.extend(page.into_iter().filter(is_bookmark).map(|(_, name)| name));
         }
@@ -206,7 +207,8 @@ impl<'i> Writer<'i> {
 
     /// Continues an interrupted import. Returns true if keys may have expired since.
     pub(crate) async fn resume(&mut self, position: String) -> CommandResult<bool> {
-        (self.begun, self.position) = (Some(Existing::Refuse), position);
+        self.begun = Some(Existing::Refuse);
+        self.position = position;
         let replies = self.target.call_all(&[args(&["importing"]), self.renewal()]).await?;
         let revision = self.read_baseline().await?;
         let text = self.bookmark_text.clone().unwrap_or_default();
@@ -251,7 +253,8 @@ impl<'i> Writer<'i> {
         database: u64,
         commands: Vec<Args>,
     ) -> CommandResult<Vec<Reply>> {
-        let (mut keys, mut all) = (BTreeMap::new(), vec![self.renewal(), select(database)]);
+        let mut keys = BTreeMap::new();
+        let mut all = vec![self.renewal(), select(database)];
         let count = commands.len();
         for command in commands {
             let change = Change { database, command };

@@ -78,7 +78,8 @@ pub async fn request_members(cluster: &Cluster) -> CommandResult<Vec<MemberAddre
     }
     let members = members.into_iter().filter_map(|member| {
         let id = NodeId(member.id.parse().ok()?);
-        let (name, address) = (member.name, member.client_address);
+        let name = member.name;
+        let address = member.client_address;
         Some(MemberAddress { id, name, address })
     });
     Ok(members.collect())
@@ -118,7 +119,8 @@ impl CollectedRecordings {
 
     /// Decodes the recordings. Those of other builds are missing.
     pub fn decode(mut self) -> CommandResult<Recording> {
-        let (mut nodes, mut system) = (Vec::new(), String::new());
+        let mut nodes = Vec::new();
+        let mut system = String::new();
         for RecordingFile { member, bytes } in std::mem::take(&mut self.files) {
             match LastInputs::decode(bytes) {
                 Ok(last_inputs) => {
@@ -186,7 +188,8 @@ async fn request_recording(cluster: &Cluster, address: &str) -> Result<Bytes, St
 
 /// Reads recordings from files, or from all such files in a folder.
 pub fn read_files(paths: &[PathBuf]) -> CommandResult<Recording> {
-    let (mut nodes, mut system) = (Vec::new(), String::new());
+    let mut nodes = Vec::new();
+    let mut system = String::new();
     for path in recording_paths(paths)? {
         let last_inputs = LastInputs::read(&path).map_err(|error| {
             CommandError::usage(format!("{} cannot be replayed: {error}.", path.display()))

@@ -105,7 +105,8 @@ impl ClusterReplay {
         // after the others have arrived shares few events with them.
         let (mut collected, bytes) = tokio::join!(request_others, server.node.last_inputs());
         let bytes = bytes.map_err(|_| "This node stops, so it has no recording.".to_owned())?;
-        let (name, address) = (server.name.clone(), String::new());
+        let name = server.name.clone();
+        let address = String::new();
         let own = own.into_iter().next().unwrap_or(MemberAddress { id: me, name, address });
         collected.add(own, bytes);
         Ok(collected)

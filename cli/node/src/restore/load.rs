@@ -89,7 +89,8 @@ impl Restore {
         // Clients hold indexes of the log too: as revisions of the Redis-compatible store, and to read their own
         // writes.
         base.index.0 += if node.system.has_leader() { bump } else { 0 };
-        let (share, mut invalid) = (share_of(node, &config), None);
+        let share = share_of(node, &config);
+        let mut invalid = None;
         let result = host_io::create_with_tables(&config, (base, cluster_time), &mut |initial| {
             let loaded = load_rows(&mut input, share.as_ref(), initial);
             let loaded =
@@ -128,7 +129,8 @@ struct MarkedFolder {
 
 impl MarkedFolder {
     fn mark(path: PathBuf) -> CommandResult<Self> {
-        let (is_new, was_marked) = (!path.exists(), UNFINISHED.is_in(&path));
+        let is_new = !path.exists();
+        let was_marked = UNFINISHED.is_in(&path);
         UNFINISHED.create(&path).map_err(|error| {
             let message = format!(
                 "The data folder {} cannot be written: {error}. Check its disk and its permissions, or choose another \

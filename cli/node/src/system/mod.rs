@@ -111,7 +111,8 @@ impl StartedNode {
             let native = servers.native.zip(listener);
             (shared_port, native.map(|(serve, listener)| serve(listener, server, stop)))
         });
-        let (cluster, stop) = (running.cluster(), Box::new(move || running.stop()));
+        let cluster = running.cluster();
+        let stop = Box::new(move || running.stop());
         Self { node, service, api, start_protocols, cluster, stop }
     }
 
@@ -265,7 +266,8 @@ pub fn display_name(name: &str) -> &str {
 /// Parses `--system`.
 pub fn parser() -> impl TypedValueParser<Value = System> {
     let value = |spec: &SystemSpec| {
-        let (stored, shown) = (spec.api.system, display_name(spec.api.system));
+        let stored = spec.api.system;
+        let shown = display_name(spec.api.system);
         PossibleValue::new(shown).aliases((stored != shown).then_some(stored)).help(spec.summary)
     };
     PossibleValuesParser::new(ALL.map(value))
@@ -312,7 +314,8 @@ fn start<S: SystemService>(
         };
         (Raft::new(raft_config, boot, now), machine)
     })?;
-    let (node, service) = (NodeKind::Replica(running.handle()), start_service(running.handle()));
+    let node = NodeKind::Replica(running.handle());
+    let service = start_service(running.handle());
     Ok(StartedNode::new(running, node, service, servers))
 }
 

@@ -32,7 +32,8 @@ pub(super) static SPEC: SystemSpec = SystemSpec {
     users: UserLocation::File,
     options,
     start: |config, raft_config, users| {
-        let (machine, waiters) = (StoreMachine::default(), Arc::<Waiters>::default());
+        let machine = StoreMachine::default();
+        let waiters = Arc::<Waiters>::default();
         machine.listen(Arc::<Waiters>::clone(&waiters));
         start(config, raft_config, machine, SERVERS, |node| {
             Arc::new(ReplicatedStore::start(framework::local_node(&node), waiters, users))

@@ -75,7 +75,9 @@ async fn deliver(collector: String, node: String, mut queue: Receiver<Span>) {
             Ok(reply) => Some(format!("it responds with status {}", reply.status)),
             Err(error) => Some(error.to_string()),
         };
-        if let Some(reason) = error.as_ref().filter(|_| is_reachable) {
+        if let Some(reason) = error.as_ref()
+            && is_reachable
+        {
             tracing::warn!(
                 "The trace collector at {collector} does not accept traces: {reason}. They are dropped until it does."
             );

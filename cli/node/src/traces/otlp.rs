@@ -67,7 +67,8 @@ fn otlp_span(name: &str, kind: u8, context: TraceContext, span: &Span) -> Value 
 }
 
 fn link(to: TraceContext) -> Value {
-    let (trace, span) = (format!("{:032x}", to.trace), format!("{:016x}", to.span));
+    let trace = format!("{:032x}", to.trace);
+    let span = format!("{:016x}", to.span);
     json!([{ "traceId": trace, "spanId": span }])
 }
 
@@ -112,8 +113,8 @@ mod tests {
     #[test]
     fn the_work_of_all_nodes_for_a_request_is_one_trace() {
         let root = &spans("a", TracedWork::Request(None))[0];
-        let (here, there) =
-            (&spans("a", TracedWork::Log(Index(3)))[0], &spans("b", TracedWork::Log(Index(3)))[0]);
+        let here = &spans("a", TracedWork::Log(Index(3)))[0];
+        let there = &spans("b", TracedWork::Log(Index(3)))[0];
         for part in [here, there] {
             assert_eq!(part["traceId"], root["traceId"]);
             assert_eq!(part["parentSpanId"], root["spanId"]);

@@ -94,8 +94,9 @@ impl BenchClients {
         let semaphore = Rc::new(Semaphore::new(CONNECTING_MAX));
         let connecting: Vec<JoinHandle<io::Result<()>>> = (0..count)
             .map(|_| {
-                let (shared, semaphore, name) =
-                    (Rc::clone(&self.shared), Rc::clone(&semaphore), self.name());
+                let shared = Rc::clone(&self.shared);
+                let semaphore = Rc::clone(&semaphore);
+                let name = self.name();
                 let disconnects = self.disconnects.subscribe();
                 spawn_local(async move {
                     let permit = semaphore.acquire().await.expect("the semaphore is never closed");
@@ -234,7 +235,8 @@ async fn send_until(
     interval: Option<Duration>,
     end: Instant,
 ) -> io::Result<ChatConnection> {
-    let (room, delivered) = (&shared.room, Rc::new(Notify::new()));
+    let room = &shared.room;
+    let delivered = Rc::new(Notify::new());
     // The random offset keeps the speakers from sending all at the same moment.
     let mut next = Instant::now() + interval.unwrap_or_default().mul_f64(shared.random_fraction());
     if interval.is_some() {

@@ -27,8 +27,8 @@ impl IdleClients {
         count: u32,
         is_quiet: bool,
     ) -> io::Result<Self> {
-        let ((start_reconnect, reconnect_started), (send_reconnected, reconnected)) =
-            (oneshot::channel(), oneshot::channel());
+        let (start_reconnect, reconnect_started) = oneshot::channel();
+        let (send_reconnected, reconnected) = oneshot::channel();
         let (send_connected, connected) = oneshot::channel();
         let runtime = Builder::new_current_thread().enable_all().build()?;
         thread::spawn(move || {

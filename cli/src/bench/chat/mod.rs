@@ -117,7 +117,8 @@ pub(super) async fn run(options: &ChatBenchOptions) -> CommandResult {
         return Err(CommandError::usage(message));
     }
     let _ = framework::raise_open_files(options.clients + options.publishers);
-    let (tasks, mut signals) = (LocalSet::new(), StopSignals::listen()?);
+    let tasks = LocalSet::new();
+    let mut signals = StopSignals::listen()?;
     let report = tokio::select! {
         report = tasks.run_until(measure(options)) => report?,
         _ = signals.next() => return Err(CommandError::new(Exit::Refused, "Stopped.")),
@@ -140,12 +141,14 @@ async fn measure(options: &ChatBenchOptions) -> CommandResult<Report> {
         );
         CommandError::new(Exit::Unavailable, message)
     };
-    let (first, last) = (addresses[0], *addresses.last().expect("there is an address"));
+    let first = addresses[0];
+    let last = *addresses.last().expect("there is an address");
     let room =
         Rc::new(Room::new(&format!("bench-{:06x}", host_io::random_u64() >> 40), options.room));
     let mut bench_clients = BenchClients::new(protocol, addresses.clone(), Rc::clone(&room));
 
-    let (before, started) = (memory::of_listener(first), Instant::now());
+    let before = memory::of_listener(first);
+    let started = Instant::now();
     let count = options.clients - options.room;
     let idle_clients = IdleClients::connect(protocol, addresses, count, options.json).await;
     let idle_clients = idle_clients.map_err(|error| unreachable(first, error))?;

@@ -120,7 +120,8 @@ mod tests {
 
     #[tokio::test]
     async fn the_sender_is_notified_when_all_have_received_a_message() {
-        let (room, delivered) = (Room::new("r", 2), Rc::new(Notify::new()));
+        let room = Room::new("r", 2);
+        let delivered = Rc::new(Notify::new());
         let sent = room.record_sent(&delivered);
         room.record_received(&sent);
         room.record_received(&sent);

@@ -40,7 +40,8 @@ pub(super) fn draw(
     evidence: &Evidence,
 ) -> String {
     let timeline = Timeline::new(recorded, witness, evidence);
-    let (count, total) = (timeline.drawn.len(), timeline.total);
+    let count = timeline.drawn.len();
+    let total = timeline.total;
     let note = if count < total {
         format!(" {count} of the {total} operations on these keys are shown.")
     } else {
@@ -164,7 +165,9 @@ impl<'a> Timeline<'a> {
                 process.0,
             ));
             if self.is_long() {
-                let (x, y, process) = (width - 10, y + 15, process.0);
+                let x = width - 10;
+                let y = y + 15;
+                let process = process.0;
                 let name =
                     format!("<text class=\"name\" x=\"{x}\" y=\"{y}\">process {process}</text>\n");
                 svg.push_str(&name);

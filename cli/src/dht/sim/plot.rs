@@ -66,8 +66,13 @@ mod tests {
     #[test]
     fn each_metric_has_a_line_with_a_point_for_each_number_of_nodes() {
         let row = |nodes| {
-            let (churn_percent, loss_percent, hostile_percent) = (0, 0, 0);
-            let (seed, paths, minutes, gets) = (1, 2, 1, 10);
+            let churn_percent = 0;
+            let loss_percent = 0;
+            let hostile_percent = 0;
+            let seed = 1;
+            let paths = 2;
+            let minutes = 1;
+            let gets = 10;
             let experiment = Experiment {
                 seed,
                 nodes,

@@ -70,7 +70,8 @@ pub(crate) struct CheckOptions {
 
 pub(in crate::lab) fn run(options: &CheckOptions) -> CommandResult {
     let CheckOptions { once, class, page, .. } = options;
-    let (folder, language) = (once.folder(), once.language.get());
+    let folder = once.folder();
+    let language = once.language.get();
     if let Some(project) = folder.project(once.lab.as_deref()) {
         return check_project(options, project);
     }
@@ -128,7 +129,8 @@ pub(in crate::lab) fn run(options: &CheckOptions) -> CommandResult {
 
 fn check_project(options: &CheckOptions, project: &'static Project) -> CommandResult {
     let CheckOptions { once, class, page, .. } = options;
-    let (folder, language) = (once.folder(), once.language.get());
+    let folder = once.folder();
+    let language = once.language.get();
     if options.play || once.trace.verbose {
         return Err(command_error(translate!(
             language,

@@ -136,8 +136,8 @@ impl DebugOptions {
     }
 
     fn choose_turn(&self, recording: Recording, language: Language) -> CommandResult<Recording> {
-        let (stop, count) =
-            (self.turn.map_or(recording.stop, |turn| turn.get() - 1), recording.turns.len());
+        let stop = self.turn.map_or(recording.stop, |turn| turn.get() - 1);
+        let count = recording.turns.len();
         if stop >= count {
             return Err(CommandError::usage(translate!(
                 language,
@@ -150,7 +150,9 @@ impl DebugOptions {
 }
 
 fn describe(recording: &Recording, language: Language) -> String {
-    let (name, stop, count) = (recording.node_name(), recording.stop + 1, recording.turns.len());
+    let name = recording.node_name();
+    let stop = recording.stop + 1;
+    let count = recording.turns.len();
     translate!(
         language,
         "The replay of {name} stops before turn {stop} of {count}. --turn chooses another one.",

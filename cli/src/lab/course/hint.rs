@@ -46,8 +46,8 @@ pub(crate) struct HintOptions {
 }
 
 pub(in crate::lab) fn run(options: &HintOptions) -> CommandResult {
-    let (language, named) =
-        (options.language.get(), options.name.as_ref().or(options.named.as_ref()));
+    let language = options.language.get();
+    let named = options.name.as_ref().or(options.named.as_ref());
     let folder = LearnerFolder::new(".");
     if let Some(project) = folder.project(named.map(String::as_str)) {
         let stage = options.stage.as_deref().or(options.rule.as_deref());

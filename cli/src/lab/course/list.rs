@@ -33,7 +33,8 @@ pub(crate) struct ListOptions {
 }
 
 pub(in crate::lab) fn run(options: &ListOptions) -> CommandResult {
-    let (language, progress) = (options.language.get(), progress_file().load());
+    let language = options.language.get();
+    let progress = progress_file().load();
     if options.projects {
         print_projects(&progress, options.json, language);
         return Ok(Exit::Success);
@@ -66,8 +67,8 @@ pub(in crate::lab) fn run(options: &ListOptions) -> CommandResult {
     table.print();
     println!();
     print_projects(&progress, false, language);
-    let (count, solved) =
-        (labs().count(), labs().filter(|lab| progress.is_solved(&lab.name)).count());
+    let count = labs().count();
+    let solved = labs().filter(|lab| progress.is_solved(&lab.name)).count();
     println!(
         "\n{}",
         translate!(
@@ -78,7 +79,9 @@ pub(in crate::lab) fn run(options: &ListOptions) -> CommandResult {
     );
     let open = || labs().filter(|lab| !progress.is_solved(&lab.name));
     let is_busy = open().any(|lab| progress.broken_rule(&lab.name).is_some());
-    if let Some(Lab { name, .. }) = open().next().filter(|_| !is_busy) {
+    if let Some(Lab { name, .. }) = open().next()
+        && !is_busy
+    {
         let next = translate!(
             language,
             "Begin the next one:  archipel lab new {name} --python",
@@ -105,7 +108,8 @@ fn print_projects(progress: &CourseProgress, wants_json: bool, language: Languag
     let head = [["project", "projet"], ["stages passed", "étapes réussies"], ["title", "titre"]];
     let mut table = Table::new(&head.map(|name| language.choose(name)));
     for project in projects() {
-        let (passed, count) = (progress.stages_passed(project), project.required_stages().len());
+        let passed = progress.stages_passed(project);
+        let count = project.required_stages().len();
         let state = translate!(language, "{passed} of {count}", "{passed} sur {count}");
         table.add_row(vec![project.name.clone(), state, project.title.get(language).to_owned()]);
     }

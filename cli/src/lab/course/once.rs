@@ -66,7 +66,9 @@ impl CheckOnce {
     }
 
     pub(super) fn run(&self, plan: Plan) -> CommandResult<(Check, Grade)> {
-        let (lab, language, folder) = (plan.lab, plan.language, self.folder());
+        let lab = plan.lab;
+        let language = plan.language;
+        let folder = self.folder();
         self.trace.check_node(lab, language).map_err(command_error)?;
         let mut check = self.part.check(plan, &folder).map_err(command_error)?;
         check.notice.iter().for_each(|notice| warn(notice));

@@ -64,7 +64,8 @@ impl PartOptions {
 
     /// The check of a folder by this plan.
     pub(super) fn check(&self, plan: Plan, folder: &LearnerFolder) -> CourseResult<Check> {
-        let (lab, language) = (plan.lab, plan.language);
+        let lab = plan.lab;
+        let language = plan.language;
         let nodes = self.node.iter().map(|text| parse_node(text, lab, language));
         let nodes: Vec<_> = nodes.collect::<Result<_, _>>()?;
         let wish = if self.real_time { TimeWish::RealTime } else { TimeWish::Automatic };

@@ -51,7 +51,8 @@ impl StageOptions {
 
 /// Its name and title in one line.
 pub(super) fn heading(project: &Project, language: Language) -> String {
-    let (name, title) = (&project.name, project.title.get(language));
+    let name = &project.name;
+    let title = project.title.get(language);
     translate!(language, "Project {name}: {title}", "Projet {name} : {title}")
 }
 
@@ -61,8 +62,8 @@ pub(super) fn run(
     project: &'static Project,
     order: StageOrder,
 ) -> CommandResult<CheckResult> {
-    let (StageOptions { stage, every_stage, partner }, language) =
-        (&once.stages, once.language.get());
+    let StageOptions { stage, every_stage, partner } = &once.stages;
+    let language = once.language.get();
     let check =
         ProjectCheck::new(project, once.folder(), stage.as_deref(), partner.as_deref(), language);
     let mut check = check.map_err(command_error)?;
@@ -77,7 +78,8 @@ pub(super) fn run(
         print_json(&printed);
         return Ok(result);
     }
-    let (heading, program) = (heading(project, language), escape_line(&check.program));
+    let heading = heading(project, language);
+    let program = escape_line(&check.program);
     println!(
         "{heading}\n{}\n",
         translate!(language, "Program: {program}", "Programme : {program}")
@@ -107,7 +109,9 @@ pub(super) fn run(
 
 /// Prints the line of a stage, and those of its steps if it has stopped at one.
 fn print_stage(check: &ProjectCheck, index: usize, state: &str, stopped_at: Option<usize>) {
-    let (stage, number, language) = (&check.project.stages[index], index + 1, check.language);
+    let stage = &check.project.stages[index];
+    let number = index + 1;
+    let language = check.language;
     println!("  {state:<8}  {number}. {}", stage.title.get(language));
     let Some(stopped_at) = stopped_at else { return };
     for (step, title) in (1..).zip(&stage.steps) {
@@ -185,7 +189,8 @@ fn tell_regression(regression: &Regression, number: usize, language: Language) -
 /// A line for each optional stage, with the command that checks it.
 fn offer_optional_stages(project: &Project, command: &str, language: Language) -> String {
     let offer = |index: usize| {
-        let (number, title) = (index + 1, project.stages[index].title.get(language));
+        let number = index + 1;
+        let title = project.stages[index].title.get(language);
         translate!(
             language,
             "\nStage {number}, {title}:  {command} --stage {number}",
@@ -203,7 +208,8 @@ fn conclusion(
     command: &str,
 ) -> String {
     let ProjectCheck { project, language, .. } = *check;
-    let (name, page) = (&project.name, book::project_page(project).how_to_read());
+    let name = &project.name;
+    let page = book::project_page(project).how_to_read();
     let Some((index, stop)) = &outcome.stop else {
         // The book has no Dockerfile for Go.
         let readme = folder.file("README.md");
@@ -226,7 +232,9 @@ fn conclusion(
             ),
         };
     };
-    let (mut number, summary, mut story) = (index + 1, &stop.summary, tell(stop, language));
+    let mut number = index + 1;
+    let summary = &stop.summary;
+    let mut story = tell(stop, language);
     if let Some(regression) = &outcome.regression {
         story += &format!("\n\n{}", tell_regression(regression, number, language));
         number = regression.current.as_ref().map_or(number, |(current, _)| current + 1);

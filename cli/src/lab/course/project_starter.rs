@@ -53,11 +53,13 @@ impl NewProject<'_> {
                 "Votre commande est dans {file}. Écrivez votre serveur dans ce dossier."
             ),
         });
-        if let Some(lab) = project.library_of.as_ref().filter(|_| code_language.is_some()) {
+        if let Some(lab) = project.library_of.as_ref()
+            && code_language.is_some()
+        {
             say(&describe_main(&folder, own.as_ref(), lab, language)?);
         }
-        let (path, page) =
-            (quote(&folder.path().to_string_lossy()), book::project_page(project).how_to_read());
+        let path = quote(&folder.path().to_string_lossy());
+        let page = book::project_page(project).how_to_read();
         say(&translate!(
             language,
             "\nRead stage 1:     README.md, or {page}\nCheck your work:  cd {path}; archipel lab check",

@@ -73,7 +73,8 @@ pub(super) fn play(
     let shown = grade.shown_scene().zip(grade.shown_report());
     let (&(scene, _), report) = shown.expect("a check without runs has a scene");
     let setup = Setup { options: report.options.clone(), programs: Vec::new(), seed: SCENE_SEED };
-    let (check, report) = (check.clone(), Arc::new(report));
+    let check = check.clone();
+    let report = Arc::new(report);
     // A story is told while the scene is played, so another language needs another play.
     let watched = Watched(Arc::new(move |language: Language| {
         let mut again = check.clone();

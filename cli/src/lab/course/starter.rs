@@ -31,7 +31,8 @@ struct CodeLanguageOption(Option<CodeLanguage>);
 impl Args for CodeLanguageOption {
     fn augment_args(command: Command) -> Command {
         let flags = Toolchain::all().map(|toolchain| {
-            let (name, tag) = (toolchain.language.name(), toolchain.language.tag());
+            let name = toolchain.language.name();
+            let tag = toolchain.language.tag();
             let help = format!("In {name}, with {} or later", toolchain.requirement());
             Arg::new(&tag).long(tag).action(ArgAction::SetTrue).help(help).group("code-language")
         });
@@ -193,7 +194,8 @@ impl NewOptions {
         let begun = begin(lab, (code_language, version), earlier.as_ref(), &folder, language)?;
         let session = CourseSession::using(lab, Version::ShortStarter).filter(|_| self.short);
         let page = session.map_or_else(|| lab.page(language).clone(), CourseSession::page);
-        let (path, page) = (quote(&path.to_string_lossy()), adapt(&page.how_to_read()));
+        let path = quote(&path.to_string_lossy());
+        let page = adapt(&page.how_to_read());
         say(&translate!(
             language,
             "{begun}\n\nRead the task:    README.md, or {page}\n\
@@ -202,7 +204,8 @@ impl NewOptions {
              Vérifier votre travail : cd {path}; archipel lab check"
         ));
         if let Some(Earlier { main, .. }) = offered {
-            let (name, main) = (quote(&lab.argument), quote(&main.to_string_lossy()));
+            let name = quote(&lab.argument);
+            let main = quote(&main.to_string_lossy());
             let short = if self.short { " --short" } else { "" };
             say(&translate!(
                 language,
@@ -243,7 +246,8 @@ fn is_accepted(earlier: &Earlier, language: Language) -> bool {
     if !io::stdin().is_terminal() || !io::stdout().is_terminal() {
         return false;
     }
-    let (main, name) = (escape_line(&earlier.main.to_string_lossy()), &earlier.lab.name);
+    let main = escape_line(&earlier.main.to_string_lossy());
+    let name = &earlier.lab.name;
     let question = translate!(
         language,
         "This lab continues {name}. Begin with a copy of your {main}, instead of our solution? [Y/n] ",
@@ -263,7 +267,8 @@ pub(super) fn begin(
     folder: &LearnerFolder,
     language: Language,
 ) -> CourseResult<String> {
-    let (heading, reader) = (lab.heading(language), Reader { language, adapt });
+    let heading = lab.heading(language);
+    let reader = Reader { language, adapt };
     let announce = |main: PathBuf| {
         let main = main.display();
         translate!(
@@ -320,7 +325,8 @@ fn describe(main: &Path, carried: &CarriedOver, language: Language) -> String {
 }
 
 pub(in crate::lab) fn solution(options: &SolutionOptions) -> CommandResult {
-    let (here, language) = (LearnerFolder::new("."), options.language.get());
+    let here = LearnerFolder::new(".");
+    let language = options.language.get();
     let name = options.name.as_deref().or(options.named.as_deref());
     let chosen = options.code_language.0.or_else(|| here.code_language());
     if let Some(project) = here.project(name) {

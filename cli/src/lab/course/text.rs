@@ -31,7 +31,9 @@ pub(super) fn check_command(arguments: &[String]) -> String {
 
 /// The counts, and the story of the first failure with the commands that help. `command` repeats the check.
 pub(super) fn conclusion(grade: &Grade, command: &str, has_debugger: bool) -> String {
-    let (lab, language, counts) = (grade.plan.lab, grade.plan.language, grade.counts());
+    let lab = grade.plan.lab;
+    let language = grade.plan.language;
+    let counts = grade.counts();
     let Some(failure) = grade.first_failure() else {
         let notes =
             grade.report.iter().flat_map(|report| report.undecided.iter().chain(&report.notes));
@@ -42,7 +44,8 @@ pub(super) fn conclusion(grade: &Grade, command: &str, has_debugger: bool) -> St
         return failure.story;
     }
     let option = place_options(grade, failure.place).join(" ");
-    let (story, name) = (grade.story().unwrap_or_default(), quote(&lab.argument));
+    let story = grade.story().unwrap_or_default();
+    let name = quote(&lab.argument);
     let page = lab.page_about(failure.rule, language).how_to_read();
     // The debugger replays only the learner's own cluster, in virtual time.
     let debug = match command.replacen("check", "debug", 1) {
@@ -71,12 +74,12 @@ pub(super) fn conclusion(grade: &Grade, command: &str, has_debugger: bool) -> St
 
 /// What to do after a lab is solved.
 pub(super) fn next_steps(grade: &Grade, folder: &LearnerFolder) -> String {
-    let (lab, name, language) = (grade.plan.lab, &grade.plan.lab.name, grade.plan.language);
+    let lab = grade.plan.lab;
+    let name = &grade.plan.lab.name;
+    let language = grade.plan.language;
     let code_language = folder.code_language().unwrap_or(CodeLanguage::ALL[0]);
-    let (flag, ours) = (
-        format!("--{}", code_language.tag()),
-        lab.outlined_from(code_language).unwrap_or(code_language),
-    );
+    let flag = format!("--{}", code_language.tag());
+    let ours = lab.outlined_from(code_language).unwrap_or(code_language);
     let notice = [
         "In real time, the check has no generated scenes, so it finds fewer mistakes.\n",
         "En temps réel, la vérification n'a pas de scènes générées : elle trouve moins d'erreurs.\n",

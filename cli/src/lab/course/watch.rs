@@ -46,7 +46,8 @@ struct Watch {
 }
 
 pub(super) fn run(options: CheckOnce, page: &PageOptions, assignment: Assignment) -> CommandResult {
-    let (page, language) = (page.on_a_free_port(), options.language.get());
+    let page = page.on_a_free_port();
+    let language = options.language.get();
     let keyboard = (stdin().is_terminal() && stdout().is_terminal()).then(Keyboard::new);
     let mut watch = Watch { options, page, assignment, language, keyboard, checked: None };
     let mut saved = watch.check(true);
@@ -129,7 +130,8 @@ impl Watch {
     fn help(&self, key: char) -> Result<(), String> {
         match (key, &self.checked) {
             ('h', _) => {
-                let (folder, progress) = (self.options.folder(), progress_file());
+                let folder = self.options.folder();
+                let progress = progress_file();
                 let argument = format!(" {}", quote(self.assignment.argument()));
                 let hint = match self.assignment {
                     Assignment::Lab(lab) => {
@@ -142,7 +144,8 @@ impl Watch {
                 say(&format!("\n{}", hint?));
             }
             ('p', Some(checked)) => {
-                let ((check, grade), command) = (checked.clone(), self.options.command());
+                let (check, grade) = checked.clone();
+                let command = self.options.command();
                 let page = self.page.clone();
                 println!();
                 thread::spawn(move || {
@@ -185,8 +188,10 @@ impl Watch {
 
     /// Watches the folder of the next lab, beside this one. It is written first, unless it exists.
     fn begin_next_lab(&mut self) -> CourseResult<()> {
-        let (lab, own) = (self.next_lab().expect("the key is offered"), self.options.folder());
-        let (here, language) = (own.path(), self.language);
+        let lab = self.next_lab().expect("the key is offered");
+        let own = self.options.folder();
+        let here = own.path();
+        let language = self.language;
         let path = match here.file_name() {
             Some(_) => here.with_file_name(&lab.name),
             None => here.strip_prefix(".").unwrap_or(here).join("..").join(&lab.name),
@@ -207,7 +212,8 @@ impl Watch {
         );
         say(&notice);
         println!();
-        (self.options.path, self.options.lab) = (path, None);
+        self.options.path = path;
+        self.options.lab = None;
         self.options.part = self.options.part.for_another_lab();
         self.assignment = Assignment::Lab(lab);
         Ok(())
@@ -245,7 +251,8 @@ struct Keyboard {
 
 impl Keyboard {
     fn new() -> Self {
-        let ((requests, requested), (pressed, keys)) = (mpsc::channel(), mpsc::channel());
+        let (requests, requested) = mpsc::channel();
+        let (pressed, keys) = mpsc::channel();
         thread::spawn(move || {
             for key in requested.iter().map_while(|()| Term::stdout().read_key_raw().ok()) {
                 // A check may be running, during which nobody takes keys.

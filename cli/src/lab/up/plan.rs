@@ -179,7 +179,9 @@ impl Plan {
             (name, id) => format!("{name}=127.0.0.1:{{{id}.client_port}}/{{{id}.port}}"),
         };
         let peers = (0..count).map(peer).collect::<Vec<_>>().join(",");
-        let (name, port, lang) = (&self.names[node], self.page_port, self.language.tag());
+        let name = &self.names[node];
+        let port = self.page_port;
+        let lang = self.language.tag();
         let probes = if self.uses_library() { " --probes" } else { "" };
         config.env.insert("ARCHIPEL_LAB_TRACE".to_owned(), trace.to_string());
         let serve = format!(

@@ -29,7 +29,8 @@ pub(super) async fn fetch_status(port: u16) -> Result<Option<Value>, Elapsed> {
 /// Sends a line, and returns the first line of the response.
 pub(super) async fn exchange_line(port: u16, line: &str) -> io::Result<String> {
     let exchange = async {
-        let (stream, mut bytes) = (send(port, &format!("{line}\n")).await?, Vec::new());
+        let stream = send(port, &format!("{line}\n")).await?;
+        let mut bytes = Vec::new();
         if BufReader::new(stream.take(RESPONSE_BYTES_MAX)).read_until(b'\n', &mut bytes).await? == 0
         {
             return Err(io::ErrorKind::UnexpectedEof.into());

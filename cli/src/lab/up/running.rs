@@ -94,7 +94,8 @@ impl RunningSystem {
         first_port: Option<u16>,
         report: fn(&str),
     ) -> CommandResult<Self> {
-        let (stamps, node_count) = (plan.folder.stamps(), plan.system.nodes.len());
+        let stamps = plan.folder.stamps();
+        let node_count = plan.system.nodes.len();
         let report_port = ReportPort::open().map_err(cannot_start)?;
         let trace = report_port.access.clone();
         let (programs, configs) =
@@ -105,7 +106,8 @@ impl RunningSystem {
         let cluster =
             Cluster::new(config, plan.scratch.path(), Instant::now()).map_err(cannot_start)?;
         let ports = cluster.addresses().ports[..node_count].to_vec();
-        let (states, events) = (vec![State::Stopped; programs.len()], VecDeque::new());
+        let states = vec![State::Stopped; programs.len()];
+        let events = VecDeque::new();
         let collector = Collector::start(report_port, &plan, &cluster);
         let mut system = Self {
             cluster,
@@ -402,7 +404,8 @@ impl RunningSystem {
         for (process, config) in configs.into_iter().enumerate() {
             self.cluster.reconfigure(process, config);
         }
-        (self.programs, self.stamps) = (programs, stamps);
+        self.programs = programs;
+        self.stamps = stamps;
         Ok(())
     }
 
@@ -432,9 +435,12 @@ impl RunningSystem {
 
     /// The error of a process that has ended, with its line in the program if the output tells.
     fn explain_end(&self, process: usize, status: ExitStatus) -> String {
-        let (lines, language) = (self.cluster.recent_output(process), self.plan.language);
+        let lines = self.cluster.recent_output(process);
+        let language = self.plan.language;
         let error = lines.iter().position(|line| line.starts_with(ERROR_PREFIX));
-        if let Some(start) = error.filter(|_| self.plan.is_served(process)) {
+        if let Some(start) = error
+            && self.plan.is_served(process)
+        {
             return lines[start..].join("\n").split_off(ERROR_PREFIX.len());
         }
         let mut log = RecentLog::default();
@@ -444,7 +450,8 @@ impl RunningSystem {
             .filter(|_| !status.success());
         let details =
             traceback.map_or_else(|| log.end().join("\n"), |it| it.explain(None, language));
-        let (name, how) = (&self.plan.names[process], describe_exit(status, language));
+        let name = &self.plan.names[process];
+        let how = describe_exit(status, language);
         format!("{name} {how}.\n\n{details}").trim_end().to_owned()
     }
 

@@ -140,7 +140,8 @@ async fn wait_for_slots(
     stage: &watch::Sender<Stage>,
     display: &ProgressDisplay<'_>,
 ) -> CommandResult<()> {
-    let (mut result, mut signals) = (Ok(()), StopSignals::listen()?);
+    let mut result = Ok(());
+    let mut signals = StopSignals::listen()?;
     loop {
         tokio::select! {
             slot = slots.join_next() => match slot {

@@ -82,7 +82,8 @@ impl Slot {
 
     /// Processes tasks until the worker stops, or with `--drain` until none is left.
     pub(super) async fn run(&mut self) -> CommandResult<()> {
-        let (drain, wants) = (self.options.drain, self.options.wants());
+        let drain = self.options.drain;
+        let wants = self.options.wants();
         while *self.stage.borrow() == Stage::Work {
             let result = tokio::select! {
                 result = self.queue.take(&wants) => result,

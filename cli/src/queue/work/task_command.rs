@@ -77,8 +77,9 @@ impl RunningCommand {
     /// Writes the payload to standard input and waits until the command has ended.
     pub(super) async fn wait(&mut self) -> TaskOutcome {
         let mut stdin = self.child.stdin.take();
-        let (payload, stdout, stderr) =
-            (std::mem::take(&mut self.payload), self.child.stdout.take(), self.child.stderr.take());
+        let payload = std::mem::take(&mut self.payload);
+        let stdout = self.child.stdout.take();
+        let stderr = self.child.stderr.take();
         let feed = async move {
             if let Some(stdin) = &mut stdin {
                 // A command may ignore its standard input.
@@ -121,7 +122,8 @@ impl RunningCommand {
 
 /// Reads a pipe to its end, so that the command does not block, and keeps at most `bytes_max` bytes.
 async fn read_output(pipe: Option<impl AsyncRead + Unpin>, bytes_max: usize) -> Vec<u8> {
-    let (mut output, mut buffer) = (Vec::new(), vec![0; 16 << 10]);
+    let mut output = Vec::new();
+    let mut buffer = vec![0; 16 << 10];
     let Some(mut pipe) = pipe else {
         return output;
     };

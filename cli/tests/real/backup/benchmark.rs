@@ -24,9 +24,11 @@ fn benchmark_backup() {
     let megabytes: usize = env::var("ARCHIPEL_BACKUP_MB").map_or(1000, |it| it.parse().unwrap());
     let system = env::var("ARCHIPEL_BACKUP_SYSTEM").unwrap_or_else(|_| "store".to_owned());
     let (mut cluster, port) = start_node(&system, &[]);
-    let (keys, start) = (megabytes * 1_000_000 / VALUE_BYTES, Instant::now());
+    let keys = megabytes * 1_000_000 / VALUE_BYTES;
+    let start = Instant::now();
     load(port, &system, keys);
-    let (file, node) = (cluster.folder.join("backup").display().to_string(), &mut cluster.nodes[0]);
+    let file = cluster.folder.join("backup").display().to_string();
+    let node = &mut cluster.nodes[0];
     println!("{keys} values of {VALUE_BYTES} bytes were loaded in {:.1?}", start.elapsed());
 
     // A new process, whose peak is not that of the load.
@@ -75,7 +77,8 @@ fn start_and_report(what: &str, node: &mut Node) {
 }
 
 fn measure(what: &str, args: &[&str]) {
-    let (start, mut peak) = (Instant::now(), 0);
+    let start = Instant::now();
+    let mut peak = 0;
     let mut process = Process::start(archipel().args(args).stdout(Stdio::null()));
     let status = wait_for_within(Duration::from_secs(3600), what, || {
         peak = peak.max(peak_mb(&process));

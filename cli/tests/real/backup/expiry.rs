@@ -11,8 +11,8 @@ use crate::real::cluster::start_node;
 fn no_read_finds_a_key_or_a_field_whose_date_has_passed_since_the_backup() {
     let (mut old, port) = start_node("store", &[]);
     let date_ms = host_io::wall_ms() + 500;
-    let (key, field) =
-        (format!("set key 1 pxat {date_ms}"), format!("hpexpireat hash {date_ms} fields 1 gone"));
+    let key = format!("set key 1 pxat {date_ms}");
+    let field = format!("hpexpireat hash {date_ms} fields 1 gone");
     redis(port + TO_REDIS, &["hset hash gone 1 kept 1", &key, &field]);
     old.kill_all();
     let file = old.folder.join("dates.backup").display().to_string();
@@ -20,7 +20,8 @@ fn no_read_finds_a_key_or_a_field_whose_date_has_passed_since_the_backup() {
     wait_until("the date passes", || host_io::wall_ms() > date_ms);
 
     // The first node cannot be elected alone, so the reads wait for the first moment with a leader.
-    let (mut new, redis_port) = (Cluster::new("expired", 2), free_port());
+    let mut new = Cluster::new("expired", 2);
+    let redis_port = free_port();
     new.add_options(&["--system", "store", "--restore", &file]);
     new.nodes[0].add_options(&["--redis-address", &format!("127.0.0.1:{redis_port}")]);
     new.nodes.iter_mut().for_each(Node::start);

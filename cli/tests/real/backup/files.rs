@@ -31,7 +31,8 @@ fn a_piped_backup_restores_and_a_damaged_one_leaves_no_data() {
     );
 
     let mut new = Cluster::new("piped", 1);
-    let (dir, file) = (new.nodes[0].folder.clone(), new.folder.join("file").display().to_string());
+    let dir = new.nodes[0].folder.clone();
+    let file = new.folder.join("file").display().to_string();
     let restore = |file: &str, system: &str, input: &[u8]| {
         let args = ["restore", file, "--", "--name", "node1", "--system", system, "--dir"];
         run_with_input(archipel().args(args).arg(&dir), input)
@@ -127,7 +128,8 @@ fn a_backup_of_a_read_only_folder_has_its_data_and_changes_nothing() {
         let options: &[&str] = if system == "dynamo" { &["--replicas=1"] } else { &[] };
         let (mut cluster, port) = start_node(system, options);
         call(port, write);
-        let (dir, file) = (cluster.nodes[0].folder.clone(), cluster.folder.join("backup"));
+        let dir = cluster.nodes[0].folder.clone();
+        let file = cluster.folder.join("backup");
         let args = ["backup", file.to_str().unwrap(), "--dir", dir.to_str().unwrap()];
         assert_eq!(run(&args).code, Some(2), "the node is running");
         // After a kill, the tables need a repair when they are opened.

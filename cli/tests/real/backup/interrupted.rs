@@ -38,8 +38,10 @@ fn a_node_does_not_start_after_an_interrupted_restore_until_that_is_repeated() {
         [("kv", Signal::KILL, "/kv/k0"), ("store", Signal::INT, "/key/k0")]
     {
         let old = start_with_values(system, 1);
-        let (file, temporary) = (back_up(&old), old.folder.join("tmp"));
-        let (bytes, mut node) = (fs::read(&file).unwrap(), new_node(&old.folder, "new", system));
+        let file = back_up(&old);
+        let temporary = old.folder.join("tmp");
+        let bytes = fs::read(&file).unwrap();
+        let mut node = new_node(&old.folder, "new", system);
         fs::create_dir(&temporary).unwrap();
         let mut command = command_for(&node, ["restore", "-"]);
         let mut restore = Process::start(command.stdin(Stdio::piped()).env("TMPDIR", &temporary));
@@ -72,7 +74,8 @@ fn a_data_folder_is_whole_or_unfinished_after_an_interruption_at_any_moment() {
         [("kv", &["restore", "-", "import"][..]), ("store", &["restore", "-"])]
     {
         let old = start_with_values(system, 3);
-        let (file, mut interrupter) = (back_up(&old), Interrupter::new(&old.folder));
+        let file = back_up(&old);
+        let mut interrupter = Interrupter::new(&old.folder);
         let mut node = new_node(&interrupter.disk.path, "new", system);
         node.add_options(&["--segment-mib", "8"]);
         for kind in commands {
@@ -105,7 +108,8 @@ fn a_data_folder_is_whole_or_unfinished_after_an_interruption_at_any_moment() {
 fn a_backup_is_whole_or_refused_after_an_interruption_at_any_moment() {
     for system in ["kv", "store"] {
         let mut cluster = start_with_values(system, 6);
-        let (mut interrupter, address) = (Interrupter::new(&cluster.folder), cluster.addresses());
+        let mut interrupter = Interrupter::new(&cluster.folder);
+        let address = cluster.addresses();
         let read = |file: &Path| {
             let check = run(&["restore", file.to_str().unwrap(), "--check", "--json"]);
             if check.status.success() {
@@ -191,8 +195,8 @@ fn write_rdb(file: &Path) {
 #[ignore = "needs root: `cargo xtask ci --only real` runs it"]
 fn an_import_of_redis_is_whole_or_unfinished_after_an_interruption_at_any_moment() {
     let (mut cluster, port) = new_cluster("store", 1, &["--segment-mib", "8"]);
-    let (mut interrupter, file) =
-        (Interrupter::new(&cluster.folder), cluster.folder.join("dump.rdb"));
+    let mut interrupter = Interrupter::new(&cluster.folder);
+    let file = cluster.folder.join("dump.rdb");
     write_rdb(&file);
     cluster.nodes[0].folder = interrupter.disk.path.join("node");
     cluster.start_all();
@@ -235,7 +239,8 @@ fn an_import_of_redis_is_whole_or_unfinished_after_an_interruption_at_any_moment
 
 /// Summarizes the data of a stopped node, and deletes it.
 fn take_contents(node: &Node) -> [Value; 3] {
-    let (folder, file) = (node.folder.display().to_string(), node.folder.with_extension("backup"));
+    let folder = node.folder.display().to_string();
+    let file = node.folder.with_extension("backup");
     let summary = run_ok(&["backup", file.to_str().unwrap(), "--dir", &folder, "--json"]);
     fs::remove_dir_all(folder).unwrap();
     fs::remove_file(file).unwrap();

@@ -46,7 +46,8 @@ impl Interrupter {
     /// Runs a command to its end, to find the range of the points at which it can be interrupted.
     #[track_caller]
     pub(super) fn measure(&mut self, command: &mut Command) {
-        let (used, started) = (self.disk.used_bytes(), Instant::now());
+        let used = self.disk.used_bytes();
+        let started = Instant::now();
         finish(command);
         self.duration = started.elapsed();
         self.bytes = self.disk.used_bytes().saturating_sub(used);

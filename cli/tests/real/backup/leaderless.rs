@@ -25,7 +25,8 @@ fn a_backup_joins_the_replicas_and_restores_into_a_ring_of_another_size() {
     let lost = call(port, r#"PUT /key/color {"value":"lost"}"#);
     old.nodes[2].kill();
     let path = |name: &str| old.folder.join(name).display().to_string();
-    let (joined, partial) = (path("joined"), path("partial"));
+    let joined = path("joined");
+    let partial = path("partial");
     let folders: Vec<String> =
         (1..=4).map(|node| format!("--dir={}", path(&format!("node{node}")))).collect();
     run(&["backup", &joined, "--cluster", &port.to_string(), "--timeout", "1s"])

@@ -61,8 +61,8 @@ fn call_with(port: u16, headers: &str, line: &str) -> Value {
 
 /// The replies to commands of Redis.
 fn redis(port: u16, commands: &[&str]) -> String {
-    let (mut stream, mut replies) =
-        (TcpStream::connect(("127.0.0.1", port)).unwrap(), String::new());
+    let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
+    let mut replies = String::new();
     stream.write_all(format!("{}\r\nquit\r\n", commands.join("\r\n")).as_bytes()).unwrap();
     stream.read_to_string(&mut replies).unwrap();
     replies.strip_suffix("+OK\r\n").unwrap_or(&replies).to_owned()
@@ -70,7 +70,8 @@ fn redis(port: u16, commands: &[&str]) -> String {
 
 /// A node with so many values of 500 kB. Half of one is more than a pipe holds.
 fn start_with_values(system: &str, count: usize) -> Cluster {
-    let ((cluster, port), value) = (start_node(system, &[]), "x".repeat(500_000));
+    let (cluster, port) = start_node(system, &[]);
+    let value = "x".repeat(500_000);
     for number in 0..count {
         match system {
             "kv" => put_key(port, &format!("k{number}"), &value),
@@ -104,7 +105,8 @@ fn pipe_backup(cluster: &Cluster) -> Vec<u8> {
 
 #[test]
 fn a_restored_cluster_has_all_writes_acknowledged_before_the_backup() {
-    let (folder, (mut old, port)) = (Folder::new("backup"), start_cluster("kv", &[]));
+    let folder = Folder::new("backup");
+    let (mut old, port) = start_cluster("kv", &[]);
     for number in 0..300 {
         put_key(port, &format!("key{number}"), &format!("value{number}"));
     }
@@ -145,7 +147,8 @@ fn start_restored(folder: &Path, file: &str) -> ([Process; 3], u16) {
         (0..3).map(|own| format!("node{}=127.0.0.1:{}", own + 1, port + own)).collect();
     let list = list.join(",");
     let nodes = [1, 2, 3].map(|own: u16| {
-        let (name, own_port) = (format!("node{own}"), (port + own - 1).to_string());
+        let name = format!("node{own}");
+        let own_port = (port + own - 1).to_string();
         let dir = folder.join("new").join(&name).display().to_string();
         let options = ["--name", &name, "--port", &own_port, "--peers", &list, "--dir", &dir];
         let output = run_ok(&[&["restore", file, "--"], &options[..]].concat());
@@ -210,7 +213,8 @@ fn folders_of_different_clusters_make_no_backup() {
     }
     let file = folder.join("a.backup").display().to_string();
     let dir = |cluster: &str| folder.join(cluster).join("node1").display().to_string();
-    let (one, other) = (dir("one"), dir("other"));
+    let one = dir("one");
+    let other = dir("other");
     let (code, message) = run_refused(&["backup", &file, "--dir", &one, "--dir", &one]);
     assert_eq!((code, message.contains("are both of the node node1")), (2, true), "{message}");
     let (code, message) = run_refused(&["backup", &file, "--dir", &one, "--dir", &other]);
@@ -236,7 +240,8 @@ fn a_backup_of_a_folder_ignores_a_user_and_a_cluster_only_in_the_environment() {
 #[test]
 fn a_file_that_is_no_backup_is_refused() {
     let folder = Folder::new("no-backup");
-    let (file, port) = (folder.join("a.backup"), free_port().to_string());
+    let file = folder.join("a.backup");
+    let port = free_port().to_string();
     let args = |file: &Path| file.display().to_string();
     fs::write(&file, "x".repeat(512 + 32)).unwrap();
     let (code, message) = run_refused(&["restore", &args(&file), "--check"]);
@@ -254,7 +259,8 @@ fn a_file_that_is_no_backup_is_refused() {
 #[test]
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_backup_needs_a_password_if_authentication_is_on() {
-    let (folder, (_node, port)) = (Folder::new("backup-auth"), start_node("kv", &[]));
+    let folder = Folder::new("backup-auth");
+    let (_node, port) = start_node("kv", &[]);
     put_key(port, "secret", "1");
     for (path, body) in [
         ("/v3/auth/user/add", r#"{"name":"root","password":"pass"}"#),

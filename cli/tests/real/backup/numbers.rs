@@ -72,9 +72,12 @@ fn task_ids_and_fencing_tokens_rise_and_sessions_continue() {
         post(port, &format!("/complete/{task}"), &json!({ "lease": lease }).to_string()).status
     };
     let (old, port) = start_node("queue", &[]);
-    let (reserved, ready, early_lease) = (put(port, 1), put(port, 2), take(port));
+    let reserved = put(port, 1);
+    let ready = put(port, 2);
+    let early_lease = take(port);
     let file = back_up(&old);
-    let (mut ids, mut leases) = (vec![put(port, 3)], vec![take(port)]);
+    let mut ids = vec![put(port, 3)];
+    let mut leases = vec![take(port)];
     for options in [&[][..], &["--cluster-token", "again"]] {
         let (_new, port) = start_node("queue", &[&["--restore", &file], options].concat());
         assert_eq!(put(port, 2), ready, "the request is not executed again");

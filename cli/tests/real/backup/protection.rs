@@ -51,7 +51,8 @@ fn authentication_is_on_from_the_first_request_and_stays_as_root_sets_it() {
     new.nodes[2].add_options(&["--import", &file, "--keep-auth"]);
     new.nodes[..2].iter_mut().for_each(Node::start);
     assert_eq!([&new.nodes[0], &new.nodes[1]].map(read_anonymously), [401; 2]);
-    let (ports, root) = (new.client_ports(), auth_header("root", ROOT_PASSWORD));
+    let ports = new.client_ports();
+    let root = auth_header("root", ROOT_PASSWORD);
     let token = call_with(ports[0], &root, "POST /token");
     let bearer = format!("authorization: Bearer {}\r\n", token["token"].as_str().unwrap());
     assert_eq!(call_with(ports[1], &bearer, "GET /kv/secret")["value"], "1");
@@ -76,7 +77,8 @@ fn authentication_is_dropped_with_a_warning_unless_the_options_need_it() {
 
     let certs = old.folder.join("certs").display().to_string();
     run_ok(&["certs", "node", "tls", "127.0.0.1", "--dir", &certs]);
-    let (cacert, mut node) = (format!("--cacert={certs}/ca.crt"), Node::new(&old.folder, "tls"));
+    let cacert = format!("--cacert={certs}/ca.crt");
+    let mut node = Node::new(&old.folder, "tls");
     node.add_options(&[&cacert, &format!("--cert={certs}/tls.crt")]);
     node.add_options(&["--listen=0.0.0.0", "--cluster-token=new"]);
     assert!(!create(&["restore", &file], &node).contains("is off now"));
@@ -93,7 +95,8 @@ fn authentication_is_dropped_with_a_warning_unless_the_options_need_it() {
 fn a_restore_names_the_security_options_that_the_node_lacks() {
     for system in ["store", "queue", "dynamo"] {
         let (old, _) = start_node(system, &[]);
-        let (file, users) = (back_up(&old), old.folder.join("users").display().to_string());
+        let file = back_up(&old);
+        let users = old.folder.join("users").display().to_string();
         queue_user(&users, &["add", "root", "root", "--certificate"], "");
         let warning = |name: &str, options: &[&str]| {
             let mut node = Node::new(&old.folder, name);

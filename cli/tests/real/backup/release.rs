@@ -31,7 +31,8 @@ pub(super) fn wait_for_release(port: u16) {
 /// Starts a command, and reads only the first byte of its output.
 fn start_stalled(args: &[&str], port: u16) -> (Process, ChildStdout, Vec<u8>) {
     let mut process = Process::start(archipel().args(args).stdout(Stdio::piped()));
-    let (mut pipe, mut first) = (process.take_stdout(), vec![0]);
+    let mut pipe = process.take_stdout();
+    let mut first = vec![0];
     pipe.read_exact(&mut first).unwrap();
     assert!(has_backup(port));
     (process, pipe, first)
@@ -40,7 +41,8 @@ fn start_stalled(args: &[&str], port: u16) -> (Process, ChildStdout, Vec<u8>) {
 #[test]
 fn a_backup_that_waits_for_its_pipe_ends_at_the_node_after_a_signal_or_when_the_pipe_closes() {
     let cluster = start_with_values("store", 1);
-    let (port, address) = (cluster.nodes[0].client_port, cluster.addresses());
+    let port = cluster.nodes[0].client_port;
+    let address = cluster.addresses();
     for (signal, code) in
         [(Some(Signal::INT), 130), (Some(Signal::TERM), 143), (Some(Signal::HUP), 129), (None, 74)]
     {
@@ -73,7 +75,8 @@ fn a_backup_ends_when_its_lease_expires() {
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 fn a_backup_lasts_while_its_pipe_is_slow_but_not_after_it_is_killed() {
     let cluster = start_with_values("store", 1);
-    let (port, address) = (cluster.nodes[0].client_port, cluster.addresses());
+    let port = cluster.nodes[0].client_port;
+    let address = cluster.addresses();
     let args = ["backup", "-", "--cluster", &address];
     let (mut slow, mut pipe, mut bytes) = start_stalled(&args, port);
     holds_for(Duration::from_secs(12), "the lease is renewed", || has_backup(port));

@@ -39,7 +39,8 @@ fn record_of(backup: &Path) -> PathBuf {
 
 #[test]
 fn the_schedules_keep_the_last_backups_and_set_the_metric() {
-    let (folder, (mut cluster, port)) = (Folder::new("rotation"), start_node("queue", &[]));
+    let folder = Folder::new("rotation");
+    let (mut cluster, port) = start_node("queue", &[]);
     let last_backup = || metric(port, "archipel_last_backup_timestamp_seconds").unwrap();
     assert!(last_backup() < 1.0);
     let others = ["queue-monday", "chat-20200101T000000.000Z", "queue-20200101T000000.000Z"];
@@ -68,8 +69,10 @@ fn the_schedules_keep_the_last_backups_and_set_the_metric() {
 fn a_node_that_returns_empty_does_not_delete_the_backups_of_its_old_data() {
     for system in ["kv", "store", "dynamo"] {
         let options: &[&str] = if system == "dynamo" { &["--replicas=1"] } else { &[] };
-        let (folder, (mut cluster, port)) = (Folder::new("returns"), start_node(system, options));
-        let (port, dir) = (port.to_string(), cluster.nodes[0].folder.display().to_string());
+        let folder = Folder::new("returns");
+        let (mut cluster, port) = start_node(system, options);
+        let port = port.to_string();
+        let dir = cluster.nodes[0].folder.display().to_string();
         let (live, _) = rotate(&folder, "1", ["--cluster", &port]);
         cluster.kill_all();
         let (real, result) = rotate(&folder, "1", ["--dir", &dir]);
@@ -87,7 +90,8 @@ fn a_node_that_returns_empty_does_not_delete_the_backups_of_its_old_data() {
 
 #[test]
 fn backups_belong_together_if_their_common_nodes_have_the_same_disks() {
-    let (folder, (_node, port)) = (Folder::new("origins"), start_node("bank", &[]));
+    let folder = Folder::new("origins");
+    let (_node, port) = start_node("bank", &[]);
     let source = ["--cluster", &port.to_string()];
     let (first, _) = rotate(&folder, "1", source);
     let record: Value = serde_json::from_slice(&fs::read(record_of(&first)).unwrap()).unwrap();
@@ -110,7 +114,8 @@ fn backups_belong_together_if_their_common_nodes_have_the_same_disks() {
 
 #[test]
 fn what_a_killed_run_has_left_is_deleted_before_the_next_one_needs_its_room() {
-    let (folder, (mut cluster, _)) = (Folder::new("abandoned"), start_node("bank", &[]));
+    let folder = Folder::new("abandoned");
+    let (mut cluster, _) = start_node("bank", &[]);
     let [killed, running] =
         [2020, 2021].map(|year| folder.join(format!("bank-{year}0101T000000.000Z.backup.part")));
     fs::write(&killed, "").unwrap();
@@ -127,7 +132,8 @@ fn what_a_killed_run_has_left_is_deleted_before_the_next_one_needs_its_room() {
 
 #[test]
 fn a_backup_comes_from_the_cluster_of_most_addresses_and_counts_only_there() {
-    let (folder, (_real, real)) = (Folder::new("two-clusters"), start_node("bank", &[]));
+    let folder = Folder::new("two-clusters");
+    let (_real, real) = start_node("bank", &[]);
     let (_other, other) = start_node("bank", &["--cluster-token=other"]);
     let has_backup = |port| metric(port, "archipel_last_backup_timestamp_seconds").unwrap() > 1.0;
     let addresses = format!("127.0.0.1:{other},127.0.0.1:{real},localhost:{real}");

@@ -32,10 +32,10 @@ fn paid(list: &Value, number: &str) -> BTreeSet<String> {
 
 #[test]
 fn the_accounts_of_a_restored_shop_and_its_bank_agree() {
-    let ((old_shop, shop), (old_bank, bank)) =
-        (start_node_for_root("shop"), start_node("bank", &[]));
-    let (root, shop_file) =
-        (auth_header("root", ROOT_PASSWORD), old_shop.folder.join("backup").display().to_string());
+    let (old_shop, shop) = start_node_for_root("shop");
+    let (old_bank, bank) = start_node("bank", &[]);
+    let root = auth_header("root", ROOT_PASSWORD);
+    let shop_file = old_shop.folder.join("backup").display().to_string();
     let back_up_shop = ["backup", &shop_file, "--cluster", &shop.to_string()];
     for (customer, refusal) in [("ann", "has no user root"), ("root", "--user root")] {
         call(

@@ -28,7 +28,8 @@ impl Route {
     }
 
     fn has(&self, example: &Example) -> bool {
-        let (patterns, segments) = (self.path.split('/'), example.path.split('/'));
+        let patterns = self.path.split('/');
+        let segments = example.path.split('/');
         self.method == example.method
             && patterns.clone().count() == segments.clone().count()
             && patterns.zip(segments).all(|(pattern, it)| pattern == it || pattern.starts_with('{'))
@@ -118,7 +119,8 @@ fn section(route: &Route, types: &mut Types, described: &mut Described) -> Strin
     let mut section = format!("### `{}`\n\n{}.", route.title(), text(&operation["summary"]));
     let mut rows = Vec::new();
     for parameter in items(&operation["parameters"]) {
-        let (name, location) = (text(&parameter["name"]), text(&parameter["in"]));
+        let name = text(&parameter["name"]);
+        let location = text(&parameter["in"]);
         if name == "X-Serial" {
             section.push_str("\nIt accepts an [idempotency key](http.md#idempotency-keys).");
         } else if location == "query" {

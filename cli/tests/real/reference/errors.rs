@@ -76,8 +76,8 @@ pub(super) fn page() -> String {
             ((status.parse().unwrap(), code.to_owned()), meaning)
         })
         .collect();
-    let (in_code, explained): (BTreeSet<_>, BTreeSet<_>) =
-        (found.keys().collect(), meanings.keys().collect());
+    let in_code: BTreeSet<_> = found.keys().collect();
+    let explained: BTreeSet<_> = meanings.keys().collect();
     let different: Vec<_> = in_code.symmetric_difference(&explained).collect();
     assert!(different.is_empty(), "only in the code or only in examples/errors.txt: {different:?}");
     let row = |(key, apis): (&(u16, String), &Vec<&str>)| {

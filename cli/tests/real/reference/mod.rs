@@ -75,7 +75,8 @@ fn check_page(name: &str, generated: &str) {
     let page = read(&path);
     let (introduction, known) = page.split_once(MARKER).expect("a page has the marker");
     let generated = format!("\n{}\n", generated.trim_end());
-    let (old, new) = (examples::comparable(known), examples::comparable(&generated));
+    let old = examples::comparable(known);
+    let new = examples::comparable(&generated);
     if old == new {
         return;
     }

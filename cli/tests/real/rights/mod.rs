@@ -132,7 +132,9 @@ impl EntryPoint {
         times: usize,
         wait: Duration,
     ) -> usize {
-        let (started, mut response, mut piece) = (Instant::now(), String::new(), [0; 4096]);
+        let started = Instant::now();
+        let mut response = String::new();
+        let mut piece = [0; 4096];
         while response.matches(self.expected).count() < times {
             let left = wait.saturating_sub(started.elapsed()).max(Duration::from_millis(1));
             // macOS refuses this for a connection that was reset. The read does not wait then.

@@ -67,7 +67,8 @@ fn outcome_of(port: u16, (name, password): (&str, &str), command: &str) -> char 
     stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     let login = if name.is_empty() { String::new() } else { format!("AUTH {name} {password}\r\n") };
     stream.write_all(format!("{login}{command}\r\n").as_bytes()).unwrap();
-    let (mut reply, mut piece) = (String::new(), [0; 64 << 10]);
+    let mut reply = String::new();
+    let mut piece = [0; 64 << 10];
     let lines = if name.is_empty() { 1 } else { 2 };
     while reply.lines().count() < lines || !reply.ends_with('\n') {
         match stream.read(&mut piece).unwrap() {

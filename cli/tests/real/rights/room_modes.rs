@@ -105,7 +105,8 @@ fn each_mode_of_a_room_holds_at_each_server() {
     // The users have their own rooms, so that none of them sees another.
     let users = ["out0", "out1", "out2"];
     users.iter().for_each(|user| register(port, user, PASSWORD));
-    let (mut page, mut browser) = (log_in(port, OWNER), log_in(port, users[1]));
+    let mut page = log_in(port, OWNER);
+    let mut browser = log_in(port, users[1]);
     let mut irc = IrcClient::connect_as(port, users[2], PASSWORD);
     let token = request(port, &auth_header(users[0], PASSWORD), "POST", "/token", "").body;
     let login = format!("authorization: Bearer {}\r\n", token["token"].as_str().unwrap());

@@ -31,7 +31,8 @@ const EVENTS_MAX: usize = 256;
 /// Downloads the file with this id or magnet link to `output`, which must not exist yet.
 pub fn fetch(link: &str, output: &Path, join: &JoinOptions) -> CommandResult<FetchReport> {
     let link = parse_file_link(link)?;
-    let (id, peers) = (link.id, link.peers(join.scope()));
+    let id = link.id;
+    let peers = link.peers(join.scope());
     if output.exists() {
         let name = output.display();
         return Err(CommandError::usage(format!("{name} exists already. Choose another name.")));

@@ -44,7 +44,8 @@ impl PartFile {
     /// Creates the file, or opens that of an interrupted download.
     pub(super) fn open(output: &Path, id: FileId, info: &Info) -> CommandResult<Self> {
         let path = output.with_added_extension("part");
-        let (mut options, marker) = (File::options(), format!("archipel fetches {id}\n"));
+        let mut options = File::options();
+        let marker = format!("archipel fetches {id}\n");
         options.read(true).write(true);
         let (file, is_new) = match options.clone().create_new(true).open(&path) {
             Ok(file) => (Ok(file), true),

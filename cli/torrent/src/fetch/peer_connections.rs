@@ -55,7 +55,8 @@ impl PeerConnections {
         self.last_number += 1;
         let attempt = ConnectionAttempt { peer, number: self.last_number };
         self.attempts.insert(peer, (attempt, None));
-        let (file, events) = (self.file, self.events.clone());
+        let file = self.file;
+        let events = self.events.clone();
         thread::spawn(move || {
             // Both errors only mean that the connection has ended or that the download is over.
             let _ = listen(attempt, file, &events);

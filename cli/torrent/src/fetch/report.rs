@@ -85,7 +85,8 @@ impl FetchReport {
     /// Prints the result.
     pub fn print(&self, output: &Path, is_json: bool) {
         self.progress.clear();
-        let (bytes, seconds) = (self.bytes(), self.started.elapsed().as_secs_f64());
+        let bytes = self.bytes();
+        let seconds = self.started.elapsed().as_secs_f64();
         if is_json {
             let sharers = self.sharers.iter();
             let sharers =

@@ -67,7 +67,8 @@ impl Budget {
         limit: u64,
         is_overdue: impl Fn() -> bool + Send + Sync + 'static,
     ) -> Self {
-        let (used, is_exhausted) = (AtomicU64::new(0), AtomicBool::new(false));
+        let used = AtomicU64::new(0);
+        let is_exhausted = AtomicBool::new(false);
         Self(Some(Arc::new(Limited {
             limit,
             used,

@@ -45,7 +45,8 @@ pub fn pair_hash(key: &[u8], value: &[u8]) -> u128 {
 
 /// The hash of the parts together, if they fit into a buffer of this size on the stack.
 fn hash_short<const BYTES: usize>([length, key, value]: [&[u8]; 3]) -> Option<u128> {
-    let (key_end, end) = (length.len() + key.len(), length.len() + key.len() + value.len());
+    let key_end = length.len() + key.len();
+    let end = length.len() + key.len() + value.len();
     (end <= BYTES).then(|| {
         let mut buffer = [0; BYTES];
         buffer[..length.len()].copy_from_slice(length);

@@ -81,7 +81,8 @@ impl HotRow {
 
     /// Replaces a range of the value.
     pub(super) fn edit(&mut self, range: Range<usize>, new: &[u8]) {
-        let (buffer, new_end) = (Arc::make_mut(&mut self.buffer), range.start + new.len());
+        let buffer = Arc::make_mut(&mut self.buffer);
+        let new_end = range.start + new.len();
         if new_end != range.end {
             buffer.copy_within(range.end..self.length, new_end);
             self.length = self.length - range.end + new_end;
@@ -112,7 +113,8 @@ impl HotRows {
     /// Adds a row that is not hot yet.
     pub(super) fn insert(&mut self, key: HotKey, value: &[u8]) {
         let bucket = self.bucket_mut(key);
-        let (buffer, next) = (Arc::new([0; HOT_VALUE_BYTES_MAX]), bucket.take().map(Box::new));
+        let buffer = Arc::new([0; HOT_VALUE_BYTES_MAX]);
+        let next = bucket.take().map(Box::new);
         bucket.insert(HotRow { key, length: 0, buffer, next }).edit(0..0, value);
         self.count += 1;
     }

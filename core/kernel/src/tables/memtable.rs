@@ -249,7 +249,8 @@ mod tests {
         let set = |layer: &mut MemTable, value: &[u8]| {
             layer.set(b"\x01key", Write::put(b"\x01key", value));
         };
-        let (mut once, mut often) = (MemTable::default(), MemTable::default());
+        let mut once = MemTable::default();
+        let mut often = MemTable::default();
         set(&mut once, b"last");
         for value in [&b"a much longer value"[..], b"", b"last"] {
             set(&mut often, value);

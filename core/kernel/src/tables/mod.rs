@@ -148,8 +148,10 @@ impl Tables {
     /// Tables over `storage` with the metadata `meta`.
     #[must_use]
     pub fn new(storage: Arc<dyn DurableView>, meta: TablesMeta) -> Self {
-        let (active, pinned) = (MemTable::default(), MemTable::default());
-        let (undo, work) = (UndoLog::default(), Meter::default());
+        let active = MemTable::default();
+        let pinned = MemTable::default();
+        let undo = UndoLog::default();
+        let work = Meter::default();
         Self {
             active,
             frozen: None,
@@ -173,7 +175,8 @@ impl Tables {
         self.pinned = MemTable::default();
         for table in tables {
             self.pinned.add_table(table.0);
-            let (first, end) = (full_key(*table, &[]), scan::table_end(*table));
+            let first = full_key(*table, &[]);
+            let end = scan::table_end(*table);
             for (key, value) in self.storage.scan(&first, &end, usize::MAX)? {
                 self.pinned.set(&key, Write::put(&key, &value));
             }
@@ -243,7 +246,8 @@ impl Tables {
         self.budget.reserve(write_cost(key.len() + value.len()))?;
         with_full_key(table, key, |full_key| {
             let write = Write::put(full_key, value);
-            let (new, before) = (write.totals(), self.active.set(full_key, write));
+            let new = write.totals();
+            let before = self.active.set(full_key, write);
             let old = self.totals_of(full_key, before.as_ref())?;
             self.undo.record(full_key, before, &self.active);
             self.count_replaced(old);
@@ -263,7 +267,8 @@ impl Tables {
         self.budget.count(write_cost(key.len() + value.len()));
         with_full_key(table, key, |full_key| {
             let write = Write::put(full_key, value);
-            let (new, before) = (write.totals(), self.active.set(full_key, write));
+            let new = write.totals();
+            let before = self.active.set(full_key, write);
             let is_new = before.as_ref().is_none_or(|before| before.value().is_none());
             assert!(is_new, "an inserted key is not in the table yet");
             self.undo.record(full_key, before, &self.active);
@@ -293,7 +298,8 @@ impl Tables {
 
     /// Updates the digest and the size after a pair was replaced.
     fn replace_totals(&mut self, new: Option<PairTotals>, old: Option<PairTotals>) {
-        let (hash, bytes) = (|it: PairTotals| it.hash, |it: PairTotals| it.bytes);
+        let hash = |it: PairTotals| it.hash;
+        let bytes = |it: PairTotals| it.bytes;
         let meta = Arc::make_mut(&mut self.meta);
         let digest = meta.digest.wrapping_add(new.map_or(0, hash));
         meta.digest = digest.wrapping_sub(old.map_or(0, hash));
@@ -351,9 +357,12 @@ impl Tables {
     /// A view of the tables as they are now.
     #[must_use]
     pub fn read_view(&self) -> ReadView {
-        let (active, frozen) = (self.active.clone(), self.frozen.clone());
-        let (pinned, storage) = (self.pinned.clone(), Arc::clone(&self.storage));
-        let (meta, budget) = (Arc::clone(&self.meta), Budget::default());
+        let active = self.active.clone();
+        let frozen = self.frozen.clone();
+        let pinned = self.pinned.clone();
+        let storage = Arc::clone(&self.storage);
+        let meta = Arc::clone(&self.meta);
+        let budget = Budget::default();
         ReadView { active, frozen, pinned, storage, meta, budget, reader_wall_ms: 0 }
     }
 

@@ -26,7 +26,8 @@ impl<'k> KeyGroup<'k> {
     pub fn new(keys: impl IntoIterator<Item = &'k [u8]>) -> Self {
         let mut group = Self { keys: [&[]; PREFETCHED_KEYS_MAX], count: 0 };
         for (slot, key) in group.keys.iter_mut().zip(keys) {
-            (*slot, group.count) = (key, group.count + 1);
+            *slot = key;
+            group.count += 1;
         }
         group
     }

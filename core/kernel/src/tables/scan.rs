@@ -166,7 +166,8 @@ struct Pages<'a> {
 
 impl<'a> Pages<'a> {
     fn new(storage: &'a dyn DurableView, (first, end): (&'a [u8], &'a [u8]), limit: usize) -> Self {
-        let (length, page) = (limit.clamp(1, PAGE_ROWS_MAX), Vec::new().into_iter());
+        let length = limit.clamp(1, PAGE_ROWS_MAX);
+        let page = Vec::new().into_iter();
         Self { storage, first, after_page: None, end, length, page, is_last: false }
     }
 }
@@ -194,7 +195,9 @@ impl<'a> Rows<'a> for Pages<'a> {
         self.page.by_ref().take(skipped).for_each(drop);
         if self.page.len() == 0 {
             // More deleted rows are likely to follow.
-            (self.first, self.after_page, self.length) = (key, None, 1);
+            self.first = key;
+            self.after_page = None;
+            self.length = 1;
         }
     }
 }

@@ -145,8 +145,10 @@ mod tests {
 
     #[test]
     fn savepoints_and_long_rows_do_not_let_the_log_grow() {
-        let (mut undo, mut layer) = (UndoLog::default(), MemTable::default());
-        let (key, value) = (b"\x01key", vec![0; 1 << 20]);
+        let mut undo = UndoLog::default();
+        let mut layer = MemTable::default();
+        let key = b"\x01key";
+        let value = vec![0; 1 << 20];
         undo.begin();
         for _ in 0..100 {
             let _script = undo.mark(&layer);

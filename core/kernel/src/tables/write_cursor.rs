@@ -81,8 +81,8 @@ mod tests {
 
     #[test]
     fn a_cursor_finds_exactly_the_keys_that_have_changed() {
-        let (mut tables, mut rng) =
-            (Tables::new(Arc::new(Empty), TablesMeta::default()), Rng::new(1));
+        let mut tables = Tables::new(Arc::new(Empty), TablesMeta::default());
+        let mut rng = Rng::new(1);
         let mut cursor = WriteCursor::new(TABLE);
         assert_eq!(cursor.advance(&tables.read_view()), None);
         for round in 0..1000_u32 {
@@ -119,7 +119,8 @@ mod tests {
     #[test]
     fn a_flush_hides_no_write() {
         let mut tables = Tables::new(Arc::new(Empty), TablesMeta::default());
-        let (mut often, mut seldom) = (WriteCursor::new(TABLE), WriteCursor::new(TABLE));
+        let mut often = WriteCursor::new(TABLE);
+        let mut seldom = WriteCursor::new(TABLE);
         often.advance(&tables.read_view());
         seldom.advance(&tables.read_view());
         tables.put(TABLE, b"key", b"").unwrap();

@@ -320,7 +320,8 @@ fn a_renamed_segment_is_refused_by_name() {
     let mut test_log = three_segments();
     let second = test_log.disk.files[&SegmentNumber(2)].clone();
     test_log.disk.files.insert(SegmentNumber(3), second);
-    let (segment, found) = (SegmentNumber(3), SegmentNumber(2));
+    let segment = SegmentNumber(3);
+    let found = SegmentNumber(2);
     assert_eq!(recovery_error(&test_log), RecoveryError::Misplaced { segment, found });
 }
 
@@ -328,7 +329,8 @@ fn a_renamed_segment_is_refused_by_name() {
 fn a_segment_that_was_cut_is_refused_by_name() {
     let mut test_log = four_batches();
     test_log.disk.durable_bytes(FIRST).truncate(16 << 10);
-    let (found, expected) = (16 << 10, Some(32 << 10));
+    let found = 16 << 10;
+    let expected = Some(32 << 10);
     assert_eq!(
         recovery_error(&test_log),
         RecoveryError::WrongSize { segment: FIRST, found, expected }

@@ -53,12 +53,14 @@ impl Model {
             Record::Truncate(from) => self.entries.retain(|entry| entry.index() < *from),
             Record::Compact { through, cluster_time, membership } => {
                 self.entries.retain(|entry| entry.index() > through.index);
-                (self.base, self.base_cluster_time) = (*through, *cluster_time);
+                self.base = *through;
+                self.base_cluster_time = *cluster_time;
                 self.voters = membership.voters.len();
             }
             Record::Snapshot { meta, generation } => {
                 self.entries.clear();
-                (self.base, self.base_cluster_time) = (meta.last, meta.cluster_time);
+                self.base = meta.last;
+                self.base_cluster_time = meta.cluster_time;
                 self.voters = meta.membership.voters.len();
                 self.generation = *generation;
             }
@@ -135,7 +137,8 @@ struct Simulation {
 impl Simulation {
     fn new(seed: u64, garbles: bool) -> Self {
         let test_log = TestLog::new();
-        let (rng, model) = (Rng::new(seed), Model::new());
+        let rng = Rng::new(seed);
+        let model = Model::new();
         Self { rng, test_log, model, attempted: None, garbles, torn: 0, uncertain: 0 }
     }
 
@@ -248,7 +251,8 @@ impl Simulation {
     /// Reads some entries from the disk.
     fn read_back(&mut self) {
         let Some(first) = self.rng.pick(&self.model.entries).map(Entry::index) else { return };
-        let (last, bytes_max) = (self.model.last().index, self.rng.below(3000));
+        let last = self.model.last().index;
+        let bytes_max = self.rng.below(3000);
         let log::Located::Reads(fetch) = self.test_log.log.locate(first, last, bytes_max) else {
             panic!("what is durable and not compacted can be read");
         };
@@ -274,7 +278,8 @@ fn acknowledged_data_survives_any_crash_of_a_healthy_disk() {
 
 #[test]
 fn garbage_is_never_taken_for_data_and_never_ignored() {
-    let (mut replaced, mut uncertain) = (0, 0);
+    let mut replaced = 0;
+    let mut uncertain = 0;
     for seed in 1000..1500 {
         let mut simulation = Simulation::new(seed, true);
         replaced += u64::from(simulation.run(60) == End::Replaced);

@@ -178,7 +178,8 @@ fn recovery_result(disk: &Disk, before: u64) -> ExpectedRecovery {
     };
     let count = recovered.entries.len() as u64;
     let vote = (recovered.hard_state.term.0, recovered.hard_state.vote);
-    let (old, new) = ((1, Some(NodeId(2))), (7, Some(NodeId(3))));
+    let old = (1, Some(NodeId(2)));
+    let new = (7, Some(NodeId(3)));
     match recovered.integrity {
         LogIntegrity::Intact if count == before + 4 => {
             assert_eq!(vote, new);

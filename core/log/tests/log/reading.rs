@@ -84,7 +84,8 @@ fn a_snapshot_replaces_the_whole_log() {
     for batch in 0..12 {
         test_log.write(&[entries(1, batch * 3 + 1..=batch * 3 + 3, 1000)]);
     }
-    let (last, membership) = (id(4, 100), membership(5));
+    let last = id(4, 100);
+    let membership = membership(5);
     let meta = SnapshotMeta { last, cluster_time: ClusterTime(9), membership, digest: 1 };
     test_log.write(&[Record::Snapshot { meta, generation: kernel::Generation(1) }]);
     test_log.remove_segments();

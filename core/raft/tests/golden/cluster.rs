@@ -172,7 +172,8 @@ impl Cluster {
 
     fn execute(&mut self, node: NodeId, effect: Effect<Message>) {
         let test_node = self.nodes.get_mut(&node).expect("only existing nodes have effects");
-        let (finished, me) = (test_node.disk.finished, test_node.me);
+        let finished = test_node.disk.finished;
+        let me = test_node.me;
         let mut line = print::effect(&effect, finished);
         let is_outcome = matches!(
             effect,
@@ -228,7 +229,8 @@ impl Cluster {
     pub(crate) fn finish_writes(&mut self, node: NodeId, through: PersistNumber, prints: bool) {
         let test_node = self.nodes.get_mut(&node).expect("only nodes that are there write");
         test_node.disk.finish(through);
-        let (from, open) = (test_node.me, test_node.release_gated());
+        let from = test_node.me;
+        let open = test_node.release_gated();
         for (to, message) in open {
             let line = format!("sends → {to} {}", print::message(&message));
             let arrives = self.network.send(Packet { from, to, message });
@@ -309,13 +311,15 @@ impl Cluster {
     /// Flushes the tables as far as they are applied, if the node allows it.
     pub(crate) fn flush(&mut self, node: NodeId) -> Result<(), String> {
         let applier = &mut self.node_mut(node)?.applier;
-        let (last, may_flush) = (applier.tables.last.index, applier.may_flush);
+        let last = applier.tables.last.index;
+        let may_flush = applier.may_flush;
         if last > may_flush {
             self.headline(format!("{node} has applied {last}, may flush only {may_flush}"));
             return Ok(());
         }
         applier.flushed = last;
-        let (generation, tables) = (applier.generation, applier.tables.clone());
+        let generation = applier.generation;
+        let tables = applier.tables.clone();
         self.node_mut(node)?.disk.tables.insert(generation, tables);
         self.headline(format!("{node} flushed through {last}"));
         self.report_applied(node);

@@ -51,7 +51,8 @@ fn a_change_of_one_vote_needs_no_joint_configuration() {
         for changed in 0..NODES {
             let next = voters ^ (1 << changed);
             if next != 0 {
-                let (before, after) = (configuration(voters, 0), configuration(next, 0));
+                let before = configuration(voters, 0);
+                let after = configuration(next, 0);
                 assert!(!are_disjoint_decisions_possible(&before, &after), "{voters:b} {next:b}");
             }
         }
@@ -60,7 +61,8 @@ fn a_change_of_one_vote_needs_no_joint_configuration() {
 
 #[test]
 fn a_larger_change_needs_a_joint_configuration() {
-    let (before, after) = (configuration(0b00111, 0), configuration(0b11100, 0));
+    let before = configuration(0b00111, 0);
+    let after = configuration(0b11100, 0);
     assert!(are_disjoint_decisions_possible(&before, &after), "1 and 2 against 4 and 5");
 }
 

@@ -521,8 +521,9 @@ impl Runner {
             ScriptCommand::Peers(node) => {
                 for (peer, peer_status) in self.cluster.raft(NodeId(*node))?.status().peers {
                     let activity = if peer_status.recently_active { "" } else { ", silent" };
-                    let (matched, next, state) =
-                        (peer_status.matched, peer_status.next, peer_status.state);
+                    let matched = peer_status.matched;
+                    let next = peer_status.next;
+                    let state = peer_status.state;
                     self.cluster.print_line(&format!(
                         "{peer}: {state}, matched {matched}, next {next}{activity}"
                     ));
@@ -574,7 +575,8 @@ impl Runner {
 
     fn print_log(&mut self, node: NodeId) -> CommandResult {
         let disk = &self.cluster.node_mut(node)?.disk;
-        let (durable, full) = (disk.durable_contents(), disk.written_contents());
+        let durable = disk.durable_contents();
+        let full = disk.written_contents();
         let base = if full.base.index.0 == 0 { String::new() } else { format!("[{}] ", full.base) };
         let (durable_entries, volatile_entries): (Vec<_>, Vec<_>) =
             full.entries.into_iter().partition(|entry| durable.entries.contains(entry));

@@ -109,7 +109,8 @@ fn requests() -> Vec<(&'static str, MessageBody)> {
         disk: DiskId(13),
     };
     let command = |session| Request::Command { data: Bytes::from_static(b"data"), session };
-    let (node, replacing) = (NodeId(4), Some(NodeId(3)));
+    let node = NodeId(4);
+    let replacing = Some(NodeId(3));
     let voters = BTreeSet::from([NodeId(1), NodeId(4)]);
     vec![
         ("forward, a command", forward(command(None))),

@@ -113,7 +113,8 @@ impl Message {
     /// The position of the message in [`MESSAGES`], below 128.
     fn number(&self) -> usize {
         let Self { term, from, to, to_incarnation, body } = *self;
-        let (term, to_incarnation) = (usize::from(term), usize::from(to_incarnation));
+        let term = usize::from(term);
+        let to_incarnation = usize::from(to_incarnation);
         let kind = match body {
             MessageBody::Append => return to - 1,
             MessageBody::Appended => return 2 + (from - 1) * 2 + to_incarnation,

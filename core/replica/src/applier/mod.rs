@@ -319,7 +319,8 @@ impl<S: StateMachine> Applier<S> {
         assert!(through > self.durable, "the durable index only increases");
         assert!(through <= self.flush_limit, "the durable tables are not ahead of the durable log");
         assert!(through <= self.applied().index, "only applied entries are flushed");
-        (self.durable, self.durable_growth_bytes) = (through, growth_bytes);
+        self.durable = through;
+        self.durable_growth_bytes = growth_bytes;
         self.lacks_flush_space = false;
         self.tables.finish_flush(storage);
         self.view = None;
@@ -382,7 +383,8 @@ impl<S: StateMachine> Applier<S> {
             applier.tables.set_hot_bytes_max(previous.hot_bytes_max());
             applier.entry_bytes = 0;
             applier.waiting_flush = None;
-            (applier.flushing, applier.durable_growth_bytes) = (None, 0);
+            applier.flushing = None;
+            applier.durable_growth_bytes = 0;
             applier.rebuild()?;
             applier.finish_batch(outputs)
         })
@@ -564,7 +566,8 @@ impl<S: StateMachine> Applier<S> {
         if let Some(short) = short {
             self.tables.set_budget(short.budget.clone());
         }
-        let (growth_before, mut fit) = (self.tables.growth_bytes(), ResultFit::Exempt);
+        let growth_before = self.tables.growth_bytes();
+        let mut fit = ResultFit::Exempt;
         let fits = |tables: &Tables| {
             fit = self.growth_limit.compare::<S>(entry, tables.result_bytes());
             fit != ResultFit::TooLarge

@@ -48,7 +48,8 @@ impl<S: StateMachine> Applier<S> {
         limits: ShortLimits<'_>,
         outputs: &mut Vec<ApplierOutput>,
     ) -> Result<ShortProgress, FatalError> {
-        let (mut progress, budget) = (ShortProgress::default(), limits.budget);
+        let mut progress = ShortProgress::default();
+        let budget = limits.budget;
         self.guard(|applier| {
             applier.view = None;
             for entry in entries {

@@ -199,7 +199,9 @@ impl Simulation {
             let mut body = body.to_vec();
             let index = self.pick(body.len());
             body[index] ^= 1 << self.rng.below(8);
-            let (stream, sequence, checksum) = (*stream, *sequence, *checksum);
+            let stream = *stream;
+            let sequence = *sequence;
+            let checksum = *checksum;
             return SnapshotMessage::Chunk { stream, sequence, checksum, body: body.into() };
         }
         message.clone()
@@ -337,7 +339,9 @@ fn a_chunk_with_any_bit_wrong_is_refused_before_it_is_stored() {
         body[bit / 8] ^= 1 << (bit % 8);
         let mut receiver = SnapshotReceiver::new(Generation(0));
         receiver.handle(peer(NodeId(1), 1), &sent[0], &mut Vec::new());
-        let (stream, sequence, checksum) = (*stream, *sequence, *checksum);
+        let stream = *stream;
+        let sequence = *sequence;
+        let checksum = *checksum;
         let damaged = SnapshotMessage::Chunk { stream, sequence, checksum, body: body.into() };
         let mut effects = Vec::new();
         receiver.handle(peer(NodeId(1), 1), &damaged, &mut effects);
@@ -447,7 +451,8 @@ fn an_old_stream_cannot_start_again() {
     let refused = |stream| SnapshotMessage::Refused { stream };
     let begin = |generation| ReceiverEffect::Begin { generation: Generation(generation) };
     let reply = |message| ReceiverEffect::Reply { to: NodeId(1), message };
-    let (old, new) = (peer(NodeId(1), 4), peer(NodeId(1), 5));
+    let old = peer(NodeId(1), 4);
+    let new = peer(NodeId(1), 5);
     assert_eq!(replies(old, &first(7)), [begin(1), reply(accepted(7))]);
     assert_eq!(replies(old, &first(8)), [begin(2), reply(accepted(8))]);
     assert_eq!(replies(old, &first(7)), [reply(refused(7))]);

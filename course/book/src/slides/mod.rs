@@ -78,7 +78,9 @@ fn parse(source: &str) -> Result<Vec<Slide>, String> {
     let session_title = lines.next().unwrap_or_default().trim_start_matches("# ");
     let mut slides: Vec<Slide> = Vec::new();
     // The slides from `group` on share the current prose.
-    let (mut part, mut group, mut is_body) = (None, 0, false);
+    let mut part = None;
+    let mut group = 0;
+    let mut is_body = false;
     for line in lines {
         match (insert_of(line), slides.last_mut().filter(|_| is_body)) {
             (Some(("slide", title)), _) => {

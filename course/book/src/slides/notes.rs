@@ -9,7 +9,8 @@ use super::{
 use crate::{CourseSession, Language, markdown::insert_of, walkthroughs};
 
 pub(super) fn markdown(session: &CourseSession, language: Language) -> Result<String, String> {
-    let (slides, schedule) = (session.slides(language), session.schedule());
+    let slides = session.slides(language);
+    let schedule = session.schedule();
     let section = |(number, slide): (usize, &Slide)| {
         let planned = schedule.iter().find(|(_, part)| Some(*part) == slide.part);
         let planned = planned.map(|(start, part)| {

@@ -46,7 +46,8 @@ pub(super) fn markdown(session: &CourseSession, language: Language) -> Result<St
 }
 
 fn timing(session: &CourseSession, slides: &[Slide], language: Language) -> String {
-    let (schedule, deck) = (session.schedule(), View::Slides.path(session));
+    let schedule = session.schedule();
+    let deck = View::Slides.path(session);
     let row = |head: &str, cell: &dyn Fn(usize, SessionPart) -> String| {
         let cells: Vec<String> = schedule.iter().map(|(start, part)| cell(*start, *part)).collect();
         format!("| {head} | {} |\n", cells.join(" | "))
@@ -74,7 +75,8 @@ fn prepare(
     language: Language,
 ) -> String {
     let [deck, notes] = [View::Slides, View::Notes].map(|view| view.path(session));
-    let (page, commands) = (&session.path, commands(prose));
+    let page = &session.path;
+    let commands = commands(prose);
     let uses = |start: &str| commands.iter().any(|command| command.starts_with(start));
     let names: Vec<String> = labs.iter().map(|(lab, _)| format!("`{}`", lab.name)).collect();
     let names = names.join(", ");

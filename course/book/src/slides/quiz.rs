@@ -70,7 +70,8 @@ impl Quiz {
         }
         let right = answers.right_choice()?;
         for (letter, (index, choice)) in ('A'..).zip(answers.shuffled(id)) {
-            let (text, is_right) = (inline(&choice.text, language), index == right);
+            let text = inline(&choice.text, language);
+            let is_right = index == right;
             if is_right {
                 self.answer = format!("{letter} · {text}");
             }

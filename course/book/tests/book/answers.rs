@@ -32,7 +32,9 @@ fn the_length_of_a_choice_does_not_give_the_answer_away() {
     });
     let all = questions().iter().map(|question| &question.answers).chain(of_exercises);
     for language in Language::ALL {
-        let (mut asked, mut shortest, mut longest) = (0, 0, 0);
+        let mut asked = 0;
+        let mut shortest = 0;
+        let mut longest = 0;
         for answers in all.clone() {
             let (Answers::Choices(choices) | Answers::Run(_, choices)) = answers else { continue };
             let lengths = choices.iter().map(|choice| choice.text.get(language).chars().count());

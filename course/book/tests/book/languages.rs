@@ -49,7 +49,8 @@ fn names_in_python() -> BTreeSet<String> {
 
 #[test]
 fn no_page_assumes_the_other_programming_language() {
-    let (in_python, mut found) = (names_in_python(), Vec::new());
+    let in_python = names_in_python();
+    let mut found = Vec::new();
     assert!(in_python.contains("save_vote"));
     for language in Language::ALL {
         for page in Contents::of(language).pages() {

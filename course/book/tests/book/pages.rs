@@ -180,7 +180,8 @@ fn each_lab_is_in_the_contents_and_in_its_table_and_names_pages_that_exist() {
             pages.iter().find(|(path, _)| *path == format!("{address}.md")).map(|page| page.1)
         };
         for lab in labs::labs() {
-            let (name, listing) = (&lab.name, lab.listing.as_ref().expect("the course lists it"));
+            let name = &lab.name;
+            let listing = lab.listing.as_ref().expect("the course lists it");
             let page = text(lab.page(language).location());
             let page = page
                 .unwrap_or_else(|| panic!("{name}: the book has no chapter {}", listing.chapter));
@@ -209,7 +210,8 @@ fn each_project_ends_its_part_and_has_a_section_for_each_stage() {
     for (project, language) in
         projects::projects().iter().flat_map(|it| Language::ALL.map(|language| (it, language)))
     {
-        let (page, parts) = (book::project_page(project), Contents::of(language).parts);
+        let page = book::project_page(project);
+        let parts = Contents::of(language).parts;
         let mut last_pages = parts.iter().filter_map(|part| part.chapters.last()?.pages.last());
         assert!(last_pages.any(|last| last.path == format!("{}.md", page.location())), "{page:?}");
         let html = site_file(&format!("{}/{}.html", language.tag(), page.location()))

@@ -49,7 +49,8 @@ fn each_part_of_each_session_fits_into_its_minutes() {
 fn ten_sessions_have_seven_parts_with_three_questions_a_figure_and_code_to_write() {
     assert_eq!(sessions().len(), 10);
     for session in sessions() {
-        let (name, loads) = (&session.path, session.loads(Language::English));
+        let name = &session.path;
+        let loads = session.loads(Language::English);
         assert_eq!(loads.len(), SessionPart::ALL.len(), "{name}");
         let load =
             |id| loads[position(session, id).unwrap_or_else(|| panic!("{name} lacks {id}"))].1;

@@ -22,7 +22,8 @@ fn leader(run: &mut SimulatedRun, ms: u32) -> Option<Leader> {
 
 /// A row: the elections without a reason in a minute, and how long a cluster is without a leader after a crash.
 fn measure(election_ms: u32) -> String {
-    let (mut needless, mut waits_ms) = (0, Vec::new());
+    let mut needless = 0;
+    let mut waits_ms = Vec::new();
     for seed in 0..SEEDS {
         let heartbeat_ms = (election_ms / 3).clamp(1, 50);
         let scenario = format!(

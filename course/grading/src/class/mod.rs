@@ -69,7 +69,8 @@ pub(crate) struct Submission {
 impl Submission {
     /// A copy of its row for each author.
     pub(crate) fn rows(&self, row: &Row) -> Vec<Row> {
-        let (layout, late) = (Some(self.layout), Some(self.is_late));
+        let layout = Some(self.layout);
+        let late = Some(self.is_late);
         let copy = |author: &Author| Row {
             submission: self.label.clone(),
             author: author.clone(),
@@ -230,7 +231,9 @@ impl Class {
 
     /// A zip file may have the submissions in one folder, or be a single submission.
     fn divide_archive(&mut self, items: Vec<Item>, label: &str) -> Result<(), String> {
-        let (mut entries, mut clutter, mut above) = (group(items), Vec::new(), String::new());
+        let mut entries = group(items);
+        let mut clutter = Vec::new();
+        let mut above = String::new();
         while let Some(name) =
             only_entry(&entries).filter(|name| !is_export(&entries) && name != "..")
             && entries[&name].iter().all(|item| item.path.len() > 1 || item.is_folder())
@@ -238,7 +241,8 @@ impl Class {
         {
             clutter
                 .extend(entries.keys().filter(|it| **it != name).map(|it| format!("{above}{it}")));
-            (entries, above) = (inner, format!("{above}{name}/"));
+            entries = inner;
+            above = format!("{above}{name}/");
         }
         self.left_out.extend(clutter);
         if self.is_single(&entries) || (self.chosen.is_none() && has_only_lab_folders(&entries)) {
@@ -251,13 +255,12 @@ impl Class {
 
     /// Adds the submissions among these entries, whose path is `above`.
     fn divide(&mut self, entries: Entries, above: &str) -> Result<(), String> {
-        let (first, mut canvas) = (self.submissions.len(), self.read_canvas(&entries));
+        let first = self.submissions.len();
+        let mut canvas = self.read_canvas(&entries);
         let mut gradescope = self.read_gradescope(&entries)?;
         for (label, mut items) in entries {
-            let (shown, is_folder) = (
-                format!("{above}{label}"),
-                items.iter().any(|it| it.path.len() > 1 || it.is_folder()),
-            );
+            let shown = format!("{above}{label}");
+            let is_folder = items.iter().any(|it| it.path.len() > 1 || it.is_folder());
             let upload = platforms::from_moodle(&label)
                 .filter(|_| !label.starts_with("._"))
                 .map(|it| (Layout::Moodle, it));
@@ -352,7 +355,8 @@ impl Class {
 
     /// The export of a platform that a folder or a zip file consists of, and its path.
     fn export_in(&self, items: &[Item]) -> Option<(String, Entries)> {
-        let (mut path, mut entries) = (format!("{}/", items.first()?.path[0]), self.open(items)?);
+        let mut path = format!("{}/", items.first()?.path[0]);
+        let mut entries = self.open(items)?;
         let mut clutter = Vec::new();
         for _ in 0..WRAPPERS_MAX {
             if is_export(&entries) && !has_main(&entries) && self.chosen != Some(Layout::Plain) {
@@ -440,7 +444,8 @@ mod tests {
         class.divide_archive(paths.iter().map(item).collect(), "eve.zip").unwrap();
         let rows = class.submissions.iter().map(|row| {
             let files: Vec<String> = row.items.iter().map(|item| item.path.join("/")).collect();
-            let (author, late) = (&row.authors[0], if row.is_late { " late" } else { "" });
+            let author = &row.authors[0];
+            let late = if row.is_late { " late" } else { "" };
             format!(
                 "{} {}{late}: {}",
                 author.name,

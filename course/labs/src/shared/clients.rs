@@ -92,7 +92,8 @@ impl Clients {
         if self.is_quiet {
             return request.map(|request| request.body);
         }
-        let (dest, text) = (&message.dest, format_body(&message.body));
+        let dest = &message.dest;
+        let text = format_body(&message.body);
         if let Some(kind) = request.as_ref().map(Message::kind) {
             tell!(
                 play,
@@ -200,7 +201,8 @@ pub(crate) fn new_name(
     count: usize,
     is_used: impl Fn(&str) -> bool,
 ) -> String {
-    let (plain, long) = (format!("{stem}{}", count + 1), "é".repeat(40));
+    let plain = format!("{stem}{}", count + 1);
+    let long = "é".repeat(40);
     let odd = [
         String::new(),
         (count / 4).to_string(),

@@ -87,7 +87,9 @@ impl Request {
         reply: &Value,
         violation: RuleViolation,
     ) -> RuleViolation {
-        let (src, request, reply) = (&self.src, format_body(&self.body), format_body(reply));
+        let src = &self.src;
+        let request = format_body(&self.body);
+        let reply = format_body(reply);
         let sentence = &violation.sentence;
         let sentence = translate!(
             at.language,
@@ -145,7 +147,8 @@ pub(crate) struct Requests {
 
 impl Requests {
     pub(crate) fn receive(&mut self, at: &Moment, message: &Message) -> &Request {
-        let (src, body) = (message.src.clone(), message.body.clone());
+        let src = message.src.clone();
+        let body = message.body.clone();
         self.open.push(Request {
             id: at.event,
             node: at.name.clone(),
@@ -177,7 +180,8 @@ impl Requests {
             return Ok(());
         }
         let Some(last) = recent.iter().filter(is_of_peer).nth(BACKLOG_MAX) else { return Ok(()) };
-        let (src, request) = (&last.src, format_body(&last.body));
+        let src = &last.src;
+        let request = format_body(&last.body);
         Err(violation!(
             at,
             ENDLESS,
@@ -203,7 +207,9 @@ impl Requests {
         let Some(late) = self.open.iter().take_while(is_old).find(|it| is_due(it)) else {
             return Ok(());
         };
-        let (src, request, msg_id) = (&late.src, format_body(&late.body), &late.body["msg_id"]);
+        let src = &late.src;
+        let request = format_body(&late.body);
+        let msg_id = &late.body["msg_id"];
         Err(violation!(
             at,
             rule,

@@ -16,7 +16,8 @@ fn programs(lab: &Lab) -> impl Iterator<Item = (CodeLanguage, Version)> {
 
 #[test]
 fn each_comment_is_translated_and_each_translation_is_used() {
-    let (mut problems, mut used) = (Vec::new(), Vec::new());
+    let mut problems = Vec::new();
+    let mut used = Vec::new();
     for lab @ Lab { name, .. } in labs() {
         for (code_language, version) in programs(lab) {
             let texts = Language::ALL.map(|it| lab.code(code_language, version, it).unwrap());

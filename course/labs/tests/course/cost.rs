@@ -49,7 +49,8 @@ pub(crate) fn record(lab: &'static Lab) {
 }
 
 pub(crate) fn assert_is_recorded(grade: &Grade) {
-    let (lab, long) = (grade.plan.lab, CostFigures::of(&grade.cost));
+    let lab = grade.plan.lab;
+    let long = CostFigures::of(&grade.cost);
     let is_near = |(old, new): (f64, f64)| (old - new).abs() <= TOLERANCE * new;
     for (is_short, measured) in [(false, Some(long)), (true, measure_short(lab, long))] {
         let (Some(measured), recorded) = (measured, lab.cost.get(is_short)) else { continue };

@@ -96,7 +96,9 @@ fn assert_only_the_solution_passes(name: &str, code_language: CodeLanguage) {
 }
 
 fn assert_mistakes_are_explained_and_alternatives_pass(name: &str) {
-    let (lab, mut catching, mut unexplained) = (judge::lab(name), Vec::new(), Vec::new());
+    let lab = judge::lab(name);
+    let mut catching = Vec::new();
+    let mut unexplained = Vec::new();
     let has_all_scenes = judge::plan_of_chosen_scenes(lab).is_none();
     let mistakes = if has_all_scenes { judge::mistakes(name) } else { Vec::new() };
     for mistake in sweep::sample(name, mistakes) {

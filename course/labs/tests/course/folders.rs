@@ -28,7 +28,8 @@ fn released_labs_keep_their_numbers_names_and_addresses() {
 #[test]
 fn each_lab_has_both_pages_both_solutions_hints_and_edits_that_fit() {
     for lab in labs() {
-        let (name, folder) = (&lab.name, folder(&lab.name));
+        let name = &lab.name;
+        let folder = folder(&lab.name);
         for page in ["en.md", "fr.md"] {
             assert!(folder.files.iter().any(|(file, _)| file == page), "add {name}/{page}");
         }
@@ -46,7 +47,9 @@ fn each_lab_has_both_pages_both_solutions_hints_and_edits_that_fit() {
 fn each_rule_that_a_wrong_solution_breaks_has_a_hint_in_both_languages() {
     for lab in labs() {
         for mistake in lab.mistakes(&folder(&lab.name)).unwrap() {
-            let (name, rule, hints) = (&lab.name, &mistake.rule, lab.hints_about(&mistake.rule));
+            let name = &lab.name;
+            let rule = &mistake.rule;
+            let hints = lab.hints_about(&mistake.rule);
             assert!(!hints.is_empty(), "{name} needs [[rule-hints]] with rules = [\"{rule}\"]");
             assert!(hints.iter().all(|hint| hint.english != hint.french), "{name}: {rule}");
         }

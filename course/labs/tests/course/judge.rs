@@ -263,7 +263,8 @@ pub(crate) fn assert_fails(
     let fail = |plan| {
         let failure = grade_text(plan, code_language, text).first_failure();
         let failure = failure.unwrap_or_else(|| panic!("{}: {what} passes", lab.name));
-        let (scene, seed) = (failure.place.scene(), failure.place.seed());
+        let scene = failure.place.scene();
+        let seed = failure.place.seed();
         println!(
             "{}, {what}, {scene:?}, {seed:?}, {}:\n{}\n",
             lab.name, failure.rule, failure.story

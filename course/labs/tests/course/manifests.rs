@@ -134,7 +134,8 @@ fn a_slip_in_the_marks_is_named_with_its_line() {
 
 #[test]
 fn a_missing_or_unreadable_file_is_named() {
-    let (manifest, page) = (("manifest.toml", MANIFEST.as_bytes()), ("en.md", &b""[..]));
+    let manifest = ("manifest.toml", MANIFEST.as_bytes());
+    let page = ("en.md", &b""[..]);
     let utf_16: Vec<u8> = MANIFEST.encode_utf16().flat_map(u16::to_le_bytes).collect();
     for (files, expected) in [
         (&[page][..], "manifest.toml: This file is missing."),

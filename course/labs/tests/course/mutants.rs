@@ -27,7 +27,8 @@ fn mutants(lab: &Lab) -> Vec<(String, String)> {
     let program = |version| lab.program(CodeLanguage::Python, version, Language::English).unwrap();
     let solution = program(Version::Solution);
     let mut mutants = mutate(&program(Version::Starter), &solution);
-    let (folder, patches) = (root().join(&lab.name), lab.alternatives(&judge::folder(&lab.name)));
+    let folder = root().join(&lab.name);
+    let patches = lab.alternatives(&judge::folder(&lab.name));
     let name_of = |name: &DeValue<'_>| name.as_str().unwrap().to_owned();
     for name in read_list(&folder.join("survivors.toml"), "mutated", name_of) {
         let patch = patches.iter().flatten().find(|patch| patch.name.starts_with(&name));
@@ -44,7 +45,8 @@ fn mutants(lab: &Lab) -> Vec<(String, String)> {
 
 /// The mutants of a program, in the lines that `base` lacks.
 fn mutate(base: &str, program: &str) -> Vec<(String, String)> {
-    let (folder, mut python) = (Folder::new("mutants"), harness::command("python3"));
+    let folder = Folder::new("mutants");
+    let mut python = harness::command("python3");
     python.arg(root().join("tests/course/mutate.py"));
     for (file, text) in [("base.py", base), ("program.py", program)] {
         fs::write(folder.join(file), text).unwrap();
@@ -123,7 +125,8 @@ fn accepted<'a>(lab: &'static Lab, programs: &[&'a (String, String)]) -> Vec<&'a
 
 /// `ARCHIPEL_MUTANTS` selects the `listed` or `unlisted` mutants, the `last` survivors, or those whose key contains it.
 pub(crate) fn assert_each_is_rejected_or_listed(name: &str) {
-    let (lab, began_at) = (Lab::named(name).unwrap(), Instant::now());
+    let lab = Lab::named(name).unwrap();
+    let began_at = Instant::now();
     if let Some(folder) = env::var_os("ARCHIPEL_MISTAKES") {
         return assert_mistakes_are_rejected(lab, &PathBuf::from(folder));
     }
@@ -145,7 +148,8 @@ pub(crate) fn assert_each_is_rejected_or_listed(name: &str) {
     let untried = last.lines().filter(|line| !selected.iter().any(|(key, _)| key == line));
     let remembered: Vec<&str> = untried.chain(survivors.iter().map(|key| key.as_str())).collect();
     fs::write(&memory, remembered.join("\n")).unwrap();
-    let (count, seconds) = (selected.len(), began_at.elapsed().as_secs());
+    let count = selected.len();
+    let seconds = began_at.elapsed().as_secs();
     println!("{name}: {count} mutants, {} survivors, {seconds} s", survivors.len());
 
     let unlisted = survivors.iter().filter(|key| !listed.contains(**key));
@@ -173,7 +177,8 @@ fn assert_mistakes_are_rejected(lab: &'static Lab, folder: &Path) {
     let mistakes = read_list(&folder.join(format!("{}.toml", lab.name)), "mistakes", |mistake| {
         let name = text(mistake, "name").to_owned();
         let program = items(mistake, "edits").try_fold(solution.clone(), |program, edit| {
-            let (old, new) = (text(edit, "old"), text(edit, "new"));
+            let old = text(edit, "old");
+            let new = text(edit, "new");
             (program.matches(old).count() == 1).then(|| program.replace(old, new))
         });
         program.map(|program| (name.clone(), program)).ok_or(name)

@@ -63,7 +63,8 @@ pub(crate) fn assert_run_is_told_in_order(report: &Report) {
     let told = story.iter().filter(|(_, text)| is_arrival(text)).cloned();
     let happened = report.trace.steps.iter().filter_map(|step| {
         let trace::Event::Turn(node, Some(number)) = step.event else { return None };
-        let (message, to) = (&report.trace.messages[number], Party::Node(node));
+        let message = &report.trace.messages[number];
+        let to = Party::Node(node);
         Some((step.at_ns, format!("{to} gets {} from {}.", message.text(), message.from)))
     });
     assert_eq!(first_untrue(told, happened), None, "{story:#?}");

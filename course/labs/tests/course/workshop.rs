@@ -9,7 +9,8 @@ use crate::judge::{edited, grade, mistake, only_runs, program};
 #[test]
 #[ignore = "takes long: `cargo xtask ci --only real` runs it"]
 fn random_runs_find_mistakes_of_either_service() {
-    let (shop, bank) = (&edited("shop", &[]), &edited("bank", &[]));
+    let shop = &edited("shop", &[]);
+    let bank = &edited("bank", &[]);
     let sells_twice = &edited("shop", &[(r#"if are_available(body["animals"])"#, "if True")]);
     let debits_again = &edited(
         "bank",

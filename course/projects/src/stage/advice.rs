@@ -13,7 +13,8 @@ impl StageRun<'_> {
             return Ok(());
         }
         self.require_no_crash()?;
-        let (stop, ended) = (play().err(), self.elapsed());
+        let stop = play().err();
+        let ended = self.elapsed();
         let mut state = self.state();
         state.cluster = None;
         if let Some(stop) =

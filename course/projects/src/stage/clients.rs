@@ -18,7 +18,8 @@ impl StageRun<'_> {
         count: usize,
         act: impl Fn(usize) -> Step<T> + Sync,
     ) -> Step<Vec<T>> {
-        let (start, failure) = (Barrier::new(count), OnceLock::new());
+        let start = Barrier::new(count);
+        let failure = OnceLock::new();
         let client = |index| {
             start.wait();
             let result = act(index).map_err(|stop| failure.set(stop));
@@ -43,7 +44,8 @@ impl StageRun<'_> {
     ) -> Step<(A, B)> {
         thread::scope(|scope| {
             let second = scope.spawn(second);
-            let (first, second) = (first(), join(second));
+            let first = first();
+            let second = join(second);
             Ok((first?, second?))
         })
     }

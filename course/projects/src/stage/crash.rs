@@ -23,7 +23,8 @@ impl State {
         if self.data_race().is_some() {
             return Some(self.blame(node, DataRace::reason(&node_name(node))));
         }
-        let (name, log) = (node_name(node), self.log(node).join("\n"));
+        let name = node_name(node);
+        let log = self.log(node).join("\n");
         let [english, french] = Language::ALL.map(|language| match status {
             Some(status) => describe_exit(status, language),
             None => language.choose(["has ended by itself", "s'est arrêté tout seul"]).to_owned(),

@@ -73,8 +73,8 @@ impl Recording {
 
     pub(super) fn parse(&self) -> Exchange {
         let Self { from, to, time, answered_at, fault, is_one_way, .. } = *self;
-        let ((start, headers, body), (status, _, response)) =
-            (split_message(&self.request), split_message(&self.response));
+        let (start, headers, body) = split_message(&self.request);
+        let (status, _, response) = split_message(&self.response);
         let request = start.rsplit_once(' ').unwrap_or_default().0.to_owned();
         let status = status.split(' ').nth(1).and_then(|code| code.parse().ok());
         Exchange {
@@ -125,7 +125,9 @@ fn join_chunks(mut rest: &[u8]) -> String {
 impl Exchange {
     /// A line for the request, and one for the response if it can have one.
     pub(super) fn describe(&self, characters_max: usize, language: Language) -> Vec<String> {
-        let (from, to, time) = (node_name(self.from), node_name(self.to), self.time.as_secs_f64());
+        let from = node_name(self.from);
+        let to = node_name(self.to);
+        let time = self.time.as_secs_f64();
         let is_shown =
             |line: &&String| SHOWN_HEADERS.iter().any(|it| line.to_lowercase().starts_with(it));
         let headers: Vec<_> =
@@ -173,7 +175,8 @@ pub(super) fn summarize(exchanges: &[Exchange], language: Language) -> Vec<Strin
         let group = groups.entry(key).or_insert((it, 0));
         *group = (it, group.1 + 1);
     }
-    let (mut shown, mut counts) = (Vec::from_iter(groups.into_values()), [0; 4]);
+    let mut shown = Vec::from_iter(groups.into_values());
+    let mut counts = [0; 4];
     shown.sort_by_key(|(it, _)| Reverse(it.time));
     let mut latest_requests = Vec::new();
     let mut other_count = 0;

@@ -40,7 +40,8 @@ impl StageRun<'_> {
 
     /// Empties the data folder of a node that is down.
     pub fn wipe(&self, node: usize) -> Step {
-        let (name, folder) = (node_name(node), self.data(node));
+        let name = node_name(node);
+        let folder = self.data(node);
         self.say(text!("the files of {name} are erased", "les fichiers de {name} sont effacés"));
         fs::remove_dir_all(&folder).and_then(|()| fs::create_dir(&folder)).map_err(broken)
     }

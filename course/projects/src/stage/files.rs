@@ -38,7 +38,8 @@ impl StageRun<'_> {
             let end =
                 last.iter().position(|byte| !byte.is_ascii()).map_or(last.len() / 2, |at| at + 1);
             fs::write(path, [text.as_bytes(), &last[..end]].concat()).map_err(broken)?;
-            let (name, file) = (node_name(node), path.file_name().unwrap_or_default().display());
+            let name = node_name(node);
+            let file = path.file_name().unwrap_or_default().display();
             self.say(text!(
                 "the crash leaves half a line at the end of the file {file} of {name}",
                 "la panne laisse une demi-ligne à la fin du fichier {file} de {name}"
@@ -50,7 +51,8 @@ impl StageRun<'_> {
 
     /// Fails if the node has written nothing into its data folder.
     pub fn expect_files(&self, node: usize) -> Step {
-        let (name, entries) = (node_name(node), folder_listing::read_dir(self.data(node)));
+        let name = node_name(node);
+        let entries = folder_listing::read_dir(self.data(node));
         let failure = text!(
             "A write was confirmed, but the folder that the environment variable DATA names for {name} is empty. \
              Keep your file there.",

@@ -66,7 +66,9 @@ impl Frames {
         message.extend(DEFLATE_TAIL);
         let inflater =
             self.inflater.get_or_insert_with(|| InflateState::new_boxed(DataFormat::Raw));
-        let (mut rest, mut text, mut buffer) = (&message[..], Vec::new(), [0; 4096]);
+        let mut rest = &message[..];
+        let mut text = Vec::new();
+        let mut buffer = [0; 4096];
         while text.len() <= MESSAGE_BYTES_MAX {
             let step = inflate(inflater, rest, &mut buffer, MZFlush::None);
             if step.bytes_consumed + step.bytes_written == 0 {

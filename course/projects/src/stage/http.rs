@@ -58,8 +58,9 @@ impl StageRun<'_> {
     /// Sends a request, and fails unless the response has this status.
     pub fn expect_http(&self, node: usize, request: &Request, status: u16) -> Step<Response> {
         let response = self.http(node, request)?;
-        let (name, found, Request { method, path, .. }) =
-            (node_name(node), response.status, request);
+        let name = node_name(node);
+        let found = response.status;
+        let Request { method, path, .. } = request;
         let reason = text!(
             "{name} should answer `{method} {path}` with the status {status}, but the status was {found}.",
             "{name} devrait répondre à `{method} {path}` avec le statut {status}, mais le statut était {found}."
@@ -104,7 +105,8 @@ impl StageRun<'_> {
 }
 
 fn send(stream: &mut Stream<'_>, request: &Request, framing: Framing) -> io::Result<()> {
-    let (text, body) = (request.encode(stream.run.port(stream.node)), request.body.as_bytes());
+    let text = request.encode(stream.run.port(stream.node));
+    let body = request.body.as_bytes();
     match framing {
         Framing::Whole => stream.write_all(text.as_bytes()),
         Framing::Pieces => {

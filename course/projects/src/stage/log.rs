@@ -78,12 +78,14 @@ impl Log {
     }
 
     fn classify(&self) -> Vec<Kind> {
-        let (mut kinds, mut python_frame) = (vec![Kind::Text; self.lines.len()], None);
+        let mut kinds = vec![Kind::Text; self.lines.len()];
+        let mut python_frame = None;
         for index in 0..kinds.len() {
-            let (text, trimmed) = (self.text(index), self.text(index).trim_start());
+            let text = self.text(index);
+            let trimmed = self.text(index).trim_start();
             let is_indented = text.starts_with(' ');
-            let (is_python, is_go) =
-                (trimmed.starts_with("File \""), is_indented && text.contains(".go:"));
+            let is_python = trimmed.starts_with("File \"");
+            let is_go = is_indented && text.contains(".go:");
             let is_other = trimmed.starts_with("at ") || text.contains(":in ");
             // Python prints the source below a frame, and Go the function above it.
             python_frame = python_frame.filter(|_| text.starts_with("    "));
@@ -123,7 +125,8 @@ impl Log {
     fn errors(&self) -> impl DoubleEndedIterator<Item = Range<usize>> {
         let count = self.lines.len();
         (0..count).filter(|index| self.begins_error(*index)).map(move |first| {
-            let (mut last, mut next) = (first, first + 1);
+            let mut last = first;
+            let mut next = first + 1;
             while next < count && next - last <= GAP_LINES_MAX + 1 && !self.begins_error(next) {
                 last = if self.kinds[next] == Kind::Text { last } else { next };
                 next += 1;
@@ -151,7 +154,8 @@ impl Log {
     pub(super) fn excerpt(&self, has_crashed: bool) -> Vec<String> {
         let latest = self.errors().next_back();
         let error = self.errors().rfind(|it| has_crashed || !self.is_of_network(it)).or(latest);
-        let (mut lines, count) = (Vec::new(), self.lines.len());
+        let mut lines = Vec::new();
+        let count = self.lines.len();
         let plain = if has_crashed { ERROR_LINES_MAX } else { PLAIN_LINES_MAX };
         let Some(error) = error else { return self.lines[count.saturating_sub(plain)..].to_vec() };
         // Node prints the source above its error, and a message can have several lines.
@@ -195,7 +199,9 @@ impl Log {
 
 /// The files in and below a folder, the nearest first, without installed packages and the output of builds.
 fn list_files(folder: &Path) -> BTreeMap<String, PathBuf> {
-    let (mut files, mut folders, mut next) = (BTreeMap::new(), vec![folder.to_owned()], 0);
+    let mut files = BTreeMap::new();
+    let mut folders = vec![folder.to_owned()];
+    let mut next = 0;
     while next < folders.len() && files.len() + folders.len() < FILES_MAX {
         let entries = folder_listing::read_dir(&folders[next]).into_iter().flatten().flatten();
         for entry in entries.take(FILES_MAX) {

@@ -134,7 +134,8 @@ struct State {
 
 impl State {
     fn new(members: Vec<Member>, logs: PathBuf) -> Self {
-        let (began, logs) = (Instant::now(), (logs, Duration::MAX));
+        let began = Instant::now();
+        let logs = (logs, Duration::MAX);
         Self {
             cluster: None,
             members,
@@ -160,7 +161,8 @@ impl<'a> StageRun<'a> {
         stage: &ProjectStage,
         check: Check<'a>,
     ) -> StageResult {
-        let (began, scratch) = (Instant::now(), ScratchFolder::new());
+        let began = Instant::now();
+        let scratch = ScratchFolder::new();
         let folder = scratch.as_ref().map(|it| it.path().join(&stage.name)).unwrap_or_default();
         let state = Mutex::new(State::new(Vec::new(), folder.clone()));
         let run = Self {

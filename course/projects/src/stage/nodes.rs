@@ -92,7 +92,8 @@ impl StageRun<'_> {
         if let Some(Partner::Running(address)) = self.check.partner
             && let Some(node) = nodes.iter().position(|node| node.is_partner)
         {
-            let (name, link) = (node_name(node), Link::open_at(self.port(node), *address));
+            let name = node_name(node);
+            let link = Link::open_at(self.port(node), *address);
             self.state().members[node].remote = Some(link.map_err(broken)?);
             self.say(text!(
                 "{name} is the program at {address}",
@@ -106,7 +107,8 @@ impl StageRun<'_> {
     pub fn restart(&self, nodes: &[usize]) -> Step {
         let down: Vec<usize> = nodes.iter().copied().filter(|node| !self.is_up(*node)).collect();
         for &node in &down {
-            let (name, port) = (node_name(node), self.port(node));
+            let name = node_name(node);
+            let port = self.port(node);
             let has_listened = self.state().members[node].has_listened;
             self.say(match has_listened {
                 true => sentences::repaired(FaultKind::Kill, &[node]),
@@ -141,7 +143,8 @@ impl StageRun<'_> {
         self.require_no_crash()?;
         let result = play().ok();
         let mut state = self.state();
-        (state.cluster, state.crash) = (None, None);
+        state.cluster = None;
+        state.crash = None;
         Ok(result)
     }
 
@@ -245,7 +248,8 @@ impl StageRun<'_> {
     }
 
     fn wait_for_port(&self, node: usize) -> Step {
-        let (name, port) = (node_name(node), self.port(node));
+        let name = node_name(node);
+        let port = self.port(node);
         let listens =
             |host: IpAddr| TcpStream::connect_timeout(&(host, port).into(), PROBE_TIMEOUT).is_ok();
         let is_script = self.state().members[node].server.code().is_some();

@@ -42,7 +42,8 @@ pub(super) struct Line {
 impl StageRun<'_> {
     /// Adds a line to the transcript, unless it repeats the last one.
     pub fn say(&self, text: Translated) {
-        let (mut state, text) = (self.state(), text.get(self.check.language));
+        let mut state = self.state();
+        let text = text.get(self.check.language);
         if state.transcript.last().is_none_or(|last| last.text != text) {
             state.add(text.to_owned(), false);
         }
@@ -86,7 +87,8 @@ impl State {
     }
 
     pub(super) fn add_at(&mut self, time: Duration, text: String, is_message: bool) {
-        let (number, thread) = (self.line_count, thread::current().id());
+        let number = self.line_count;
+        let thread = thread::current().id();
         self.transcript.push(Line { number, thread, time, text, is_message });
         self.line_count += 1;
     }
@@ -173,7 +175,9 @@ impl State {
     }
 
     fn transcript_end(&self, count_max: usize) -> Vec<String> {
-        let (mut lines, mut counts, gap) = (Vec::new(), [0, 0], GAP.to_owned());
+        let mut lines = Vec::new();
+        let mut counts = [0, 0];
+        let gap = GAP.to_owned();
         for Line { time, text, is_message, .. } in self.transcript.iter().rev() {
             let count = &mut counts[usize::from(*is_message)];
             *count += 1;

@@ -87,7 +87,8 @@ impl<'a> Stream<'a> {
             match socket.connect_timeout(&address.into(), CONNECT_TIMEOUT) {
                 Ok(()) => {
                     socket.set_nonblocking(true).map_err(broken)?;
-                    let (client, socket) = (client.to_owned(), socket.into());
+                    let client = client.to_owned();
+                    let socket = socket.into();
                     return Ok(Self { run, client, node, limit, head: Vec::new(), socket });
                 }
                 Err(error) if error.kind() == ErrorKind::AddrNotAvailable => {
@@ -125,7 +126,8 @@ impl<'a> Stream<'a> {
     }
 
     pub(super) fn fail_to_send(&self) -> Stop {
-        let (client, name) = (&self.client, node_name(self.node));
+        let client = &self.client;
+        let name = node_name(self.node);
         self.fail(text!(
             "{client} cannot send: {name} has closed the connection, or no longer reads from it.",
             "{client} ne peut rien envoyer : {name} a fermé la connexion, ou ne la lit plus."
@@ -133,7 +135,8 @@ impl<'a> Stream<'a> {
     }
 
     pub(super) fn note_opening(&self, path: &str) {
-        let (client, name) = (&self.client, node_name(self.node));
+        let client = &self.client;
+        let name = node_name(self.node);
         self.run.note(&text!(
             "{client} connects to {name}{path}",
             "{client} se connecte à {name}{path}"

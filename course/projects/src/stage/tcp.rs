@@ -56,7 +56,8 @@ impl Tcp<'_> {
 
     /// The next line, without its `\n` or `\r\n`.
     pub fn line(&mut self) -> Step<String> {
-        let (client, name) = (&self.0.get_ref().client, node_name(self.0.get_ref().node));
+        let client = &self.0.get_ref().client;
+        let name = node_name(self.0.get_ref().node);
         let silence = text!(
             "{client} has waited {RESPONSE_S} seconds, and {name} has not answered.",
             "{client} a attendu {RESPONSE_S} secondes, et {name} n'a pas répondu."
@@ -80,7 +81,8 @@ impl Tcp<'_> {
         let mut bytes = Vec::new();
         let result = self.0.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut bytes);
         let stream = self.0.get_ref();
-        let (client, name) = (&stream.client, node_name(stream.node));
+        let client = &stream.client;
+        let name = node_name(stream.node);
         if bytes.is_empty() {
             let closed = text!(
                 "{name} has closed the connection while {client} was waiting for an answer.",

@@ -202,7 +202,8 @@ impl Inspector for Connection {
         if is_response && piece.starts_with(b"HTTP/1.1 100") && piece.ends_with(b"\r\n\r\n") {
             return Fate::Pass;
         }
-        let (Link { traffic, from, to, began }, shared) = (&self.link, self.recording(is_response));
+        let Link { traffic, from, to, began } = &self.link;
+        let shared = self.recording(is_response);
         let mut recording = lock(&shared);
         let earlier = recording.add(piece, is_response, began.elapsed());
         if is_response

@@ -1,5 +1,5 @@
-//! Timeouts. They count on the nodes' [`process_runner::FairClock`], so a program that never answers fails, and one that the
-//! machine does not let run gets more time. If that clock hardly advances, the stage is undecided.
+//! Timeouts. They count on the nodes' [`process_runner::FairClock`], so a program that never answers fails, and one
+//! that the machine does not let run gets more time. If that clock hardly advances, the stage is undecided.
 
 use std::{
     thread,
@@ -80,7 +80,8 @@ impl StageRun<'_> {
         time: Duration,
         mut holds: impl FnMut() -> Step<bool>,
     ) -> Step<bool> {
-        let (end, fair_end) = (Instant::now() + time, self.fair_time() + time / 2);
+        let end = Instant::now() + time;
+        let fair_end = self.fair_time() + time / 2;
         while !self.quietly(&mut holds)? {
             if Instant::now() >= if self.fair_time() < fair_end { end + 2 * time } else { end } {
                 return Ok(false);

@@ -37,9 +37,12 @@ impl StageRun<'_> {
 impl<'a> WebSocket<'a> {
     fn open(stream: Stream<'a>, path: &str) -> Step<Self> {
         stream.note_opening(&format!(" (WebSocket {path})"));
-        let (run, node, limit, client) =
-            (stream.run, stream.node, stream.limit, stream.client.clone());
-        let (name, url) = (node_name(node), format!("ws://127.0.0.1:{}{path}", run.port(node)));
+        let run = stream.run;
+        let node = stream.node;
+        let limit = stream.limit;
+        let client = stream.client.clone();
+        let name = node_name(node);
+        let url = format!("ws://127.0.0.1:{}{path}", run.port(node));
         let config = WebSocketConfig::default().read_buffer_size(16 << 10);
         match tungstenite::client::client_with_config(url, stream, Some(config)) {
             Ok((socket, _)) => return Ok(Self { socket, is_closed: false }),
@@ -118,7 +121,8 @@ impl<'a> WebSocket<'a> {
     /// The next message with data. `None` if the time is up, or the connection has ended.
     fn read(&mut self) -> Option<Message> {
         while !self.is_closed {
-            let (result, stream) = (self.socket.read(), self.socket.get_ref());
+            let result = self.socket.read();
+            let stream = self.socket.get_ref();
             match result {
                 Ok(message @ (Message::Text(_) | Message::Binary(_))) => {
                     stream.record('←', &message.clone().into_data());
@@ -126,7 +130,8 @@ impl<'a> WebSocket<'a> {
                 }
                 Err(Error::Io(error)) if error.kind() == ErrorKind::WouldBlock => break,
                 Ok(Message::Close(_)) | Err(_) => {
-                    let (client, name) = (&stream.client, node_name(stream.node));
+                    let client = &stream.client;
+                    let name = node_name(stream.node);
                     stream.run.say(text!(
                         "{name} has closed its connection with {client}",
                         "{name} a fermé sa connexion avec {client}"

@@ -90,7 +90,8 @@ fn assert_complete(name: &str) {
 }
 
 fn assert_translated(name: &str) {
-    let (project, mut missing) = (read(name), Vec::new());
+    let project = read(name);
+    let mut missing = Vec::new();
     for code in CodeLanguage::ALL {
         let [english, french] = Language::ALL.map(|it| project.starter_files(code, it));
         assert_ne!(english, french);

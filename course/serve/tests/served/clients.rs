@@ -96,7 +96,8 @@ fn without_a_reply_the_outcome_is_unknown() {
 fn a_bad_request_does_not_reach_the_program() {
     let node =
         Served::start(|config| config.request_types = ["write", "init"].map(String::from).into());
-    let (deep, large) = ("[".repeat(65) + &"]".repeat(65), format!("\"{}\"", "x".repeat(1 << 20)));
+    let deep = "[".repeat(65) + &"]".repeat(65);
+    let large = format!("\"{}\"", "x".repeat(1 << 20));
     let long_key = format!("GET /key/{}", "k".repeat(4097));
     for (line, body, status) in [
         ("POST /write", "{", 400),

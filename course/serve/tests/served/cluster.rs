@@ -75,8 +75,8 @@ fn only_nodes_with_the_same_secret_connect() {
     let ports = [free_port(), free_port()];
     let with_secret =
         |node, text| start_with(node, ports, |config| config.secret = Some(Secret::new(text)));
-    let (first, second) =
-        (with_secret(0, "seven green otters"), with_secret(1, " seven\u{a0}green  otters"));
+    let first = with_secret(0, "seven green otters");
+    let second = with_secret(1, " seven\u{a0}green  otters");
     wait_for_link(&first, "n1", true);
     assert_eq!(ask(&first, "n1", &json!({ "type": "echo" }))["got"]["src"], "n0");
     drop(second);

@@ -38,8 +38,8 @@ struct Served {
 impl Served {
     /// Starts `n0` with `probe.py` and without peers, unless `adjust` changes that.
     fn start(adjust: impl FnOnce(&mut Config)) -> Self {
-        let (port, probe) =
-            (free_port(), concat!(env!("CARGO_MANIFEST_DIR"), "/tests/served/probe.py"));
+        let port = free_port();
+        let probe = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/served/probe.py");
         let folder = Folder::new(&format!("lab-served-{port}"));
         let mut config = Config {
             trace: None,
@@ -58,7 +58,8 @@ impl Served {
             program_timeout: HOUR,
         };
         adjust(&mut config);
-        let (peer_port, (stop, stopped)) = (config.peer_address.port(), oneshot::channel());
+        let peer_port = config.peer_address.port();
+        let (stop, stopped) = oneshot::channel();
         let thread = thread::spawn(|| {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
             runtime.unwrap().block_on(serve(config, async { stopped.await.unwrap_or(()) }))

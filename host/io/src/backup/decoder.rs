@@ -120,7 +120,8 @@ impl BackupDecoder {
     fn decode_rows(&mut self, reader: &mut Reader) -> Result<Vec<Row>, DecodeError> {
         let mut rows = Vec::new();
         while reader.remaining() > 0 {
-            let (table, key) = (TableId(reader.take_u8()?), reader.take_bytes()?);
+            let table = TableId(reader.take_u8()?);
+            let key = reader.take_bytes()?;
             let previous = self.last_row.replace((table, key.clone()));
             if previous >= self.last_row || table.0 == u8::MAX {
                 return Err(DecodeError("ascending rows of tables below 255"));

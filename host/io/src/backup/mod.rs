@@ -68,7 +68,8 @@ impl BackupHeader {
     /// # Errors
     /// A [`FatalError`] if the tables cannot be read.
     pub fn of_view(system: &str, view: &ReadView) -> Result<Self, FatalError> {
-        let (applied, cluster_time) = (view.meta().applied, view.meta().cluster_time);
+        let applied = view.meta().applied;
+        let cluster_time = view.meta().cluster_time;
         Ok(Self { applied, cluster_time, ..Self::new(system, FormatVersion::of_group(view)?) })
     }
 }

@@ -37,7 +37,8 @@ impl TableRows {
     /// A [`FatalError`] if the tables cannot be read or do not match their digest. Damaged rows must not get the valid
     /// checksums of a backup.
     pub fn next_page(&mut self) -> Result<Option<Vec<Row>>, FatalError> {
-        let (mut page, mut bytes) = (Vec::new(), 0);
+        let mut page = Vec::new();
+        let mut bytes = 0;
         while bytes < PAGE_BYTES && self.table.0 < u8::MAX {
             let table = self.table;
             let rows = self.view.scan(table, &self.from, None, ROWS_AT_ONCE)?;

@@ -20,7 +20,8 @@ fn encode(format: FormatVersion, keys: &[&'static str]) -> Vec<Bytes> {
 
 /// Decodes a file that arrives byte by byte.
 fn decode(file: &[u8]) -> Result<Vec<Row>, BackupError> {
-    let (mut decoder, mut all) = (BackupDecoder::default(), Vec::new());
+    let mut decoder = BackupDecoder::default();
+    let mut all = Vec::new();
     for byte in file {
         decoder.push(&[*byte]);
         if let Some(Frame::Rows(rows)) = decoder.next_frame()? {

@@ -46,7 +46,8 @@ impl BlockChecksums {
             };
             let stored = &blocks[to_index(block)];
             // The load comes first, so that its cache miss overlaps with the hashing.
-            let (expected, found) = (stored.load(Ordering::Relaxed), checksum(bytes));
+            let expected = stored.load(Ordering::Relaxed);
+            let found = checksum(bytes);
             found == expected
                 || stored
                     .compare_exchange(UNKNOWN, found, Ordering::Relaxed, Ordering::Relaxed)

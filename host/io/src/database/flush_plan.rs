@@ -31,8 +31,8 @@ impl<'f> FlushPlan<'f> {
         database: &Arc<FileDatabase>,
         flush: &'f Flush,
     ) -> Result<Self, FatalError> {
-        let (at_once, step_bytes) =
-            (space_at_once(database, flush), shared.space.flush_bytes_max());
+        let at_once = space_at_once(database, flush);
+        let step_bytes = shared.space.flush_bytes_max();
         let allows_steps = database.allows_steps()?;
         shared.space.allows_steps.store(allows_steps, Ordering::Relaxed);
         let fits_at_once =

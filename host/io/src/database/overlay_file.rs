@@ -54,7 +54,8 @@ fn pieces(offset: u64, count: usize) -> impl Iterator<Item = (u64, Range<usize>,
     let mut done = 0;
     std::iter::from_fn(move || {
         let (block, position) = locate(offset + done as u64);
-        let (start, length) = (done, (BLOCK_BYTES - position).min(count - done));
+        let start = done;
+        let length = (BLOCK_BYTES - position).min(count - done);
         done += length;
         (length > 0).then_some((block, position..position + length, start..done))
     })

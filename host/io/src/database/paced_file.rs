@@ -257,7 +257,9 @@ mod tests {
 
     #[test]
     fn reads_see_all_writes_and_a_sync_makes_them_durable() {
-        let (disk, mut model, rng) = (Disk::default(), Vec::new(), &mut Rng::new(1));
+        let disk = Disk::default();
+        let mut model = Vec::new();
+        let rng = &mut Rng::new(1);
         let file = PacedFile::new(disk.clone(), Arc::default(), 0);
         for step in 0..6000 {
             if step % 700 == 0 {

@@ -43,7 +43,8 @@ pub(super) fn rebase<N: Node>(
     database: &Arc<FileDatabase>,
     without_view: impl FnOnce() -> Result<(), FatalError>,
 ) -> Result<(), FatalError> {
-    let ((released, has_released), (new_view, view)) = (channel(), channel());
+    let (released, has_released) = channel();
+    let (new_view, view) = channel();
     let rebase = Rebase { database: Arc::clone(database), released, view };
     shared.queues.flushed.push(FlushOutcome::Rebase(rebase));
     shared.queues.applier.push(ApplierWork::FlushEnded);

@@ -120,8 +120,10 @@ impl Reclaimer {
         let start = Instant::now();
         self.recent_data_bytes_max = data_bytes;
         self.compact(shared, database)?;
-        (self.last_end, self.last_took) = (Instant::now(), start.elapsed());
-        (self.pause, self.flushed_bytes) = ((2 * self.pause).clamp(PAUSE_MIN, PAUSE_MAX), 0);
+        self.last_end = Instant::now();
+        self.last_took = start.elapsed();
+        self.pause = (2 * self.pause).clamp(PAUSE_MIN, PAUSE_MAX);
+        self.flushed_bytes = 0;
         shared.measure_space();
         self.plan_packing(shared);
         Ok(())
@@ -135,7 +137,8 @@ impl Reclaimer {
             && self.packing.is_none()
             && self.data_bytes_max.saturating_sub(data_bytes) >= deleted_min
         {
-            (self.data_bytes_max, self.packing) = (data_bytes, Some(PackPosition::default()));
+            self.data_bytes_max = data_bytes;
+            self.packing = Some(PackPosition::default());
         }
     }
 
@@ -147,7 +150,8 @@ impl Reclaimer {
     ) -> Result<bool, FatalError> {
         // A backup would keep all old pages.
         shared.end_backups(u64::MAX);
-        let (start, step_bytes) = (Instant::now(), shared.space.reserve_bytes / 32);
+        let start = Instant::now();
+        let step_bytes = shared.space.reserve_bytes / 32;
         while let Some(position) = &self.packing {
             if !shared.make_room(shared.space.reserve_bytes / 4) {
                 return Ok(false);
@@ -167,7 +171,8 @@ impl Reclaimer {
         shared: &Shared<N>,
         database: &Arc<FileDatabase>,
     ) -> Result<(), FatalError> {
-        let (file, allocated) = (database.file(), database.allocated_bytes()?);
+        let file = database.file();
+        let allocated = database.allocated_bytes()?;
         if !std::mem::replace(&mut self.has_counted_pages, true) {
             // Pages that are less than half full show deletions from before the start.
             self.data_bytes_max = self.data_bytes_max.max(allocated / 2);

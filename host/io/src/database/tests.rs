@@ -99,7 +99,8 @@ fn a_rewritten_file_has_the_same_pairs_in_less_space() {
 
     let bytes = Some(1000 * PAIR_BYTES);
     assert_eq!(database.bytes_after(tables.growth_bytes()), bytes);
-    let (before, old_view) = (database.file().bytes(), database.begin_read().unwrap());
+    let before = database.file().bytes();
+    let old_view = database.begin_read().unwrap();
     let database = rewrite(&database, CACHE_BYTES).unwrap().unwrap();
     let after = database.file().bytes();
     assert!(after * 20 < before, "{after} bytes of {before}");

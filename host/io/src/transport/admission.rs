@@ -113,7 +113,8 @@ impl Transport {
 
     fn check_identities(&mut self, handshake: &Handshake) -> Result<(), String> {
         let peer = &handshake.identity;
-        let (me, admission) = (&self.identity, &mut self.admission);
+        let me = &self.identity;
+        let admission = &mut self.admission;
         check_cluster(me, peer)?;
         if peer.node == me.node {
             return Err(format!("two nodes are running as node {}. Stop one of them.", me.node));
@@ -156,7 +157,8 @@ impl Transport {
         response: Handshake,
     ) -> Result<(), String> {
         let Handshake { identity: peer, refusal, hello, .. } = response;
-        let (me, admission) = (&self.identity, &mut self.admission);
+        let me = &self.identity;
+        let admission = &mut self.admission;
         if peer.cluster == me.cluster && peer.node == node {
             admission.rollbacks.handle_refusal(me.node, &refusal);
             if hello.is_some() || refusal.is_empty() {
@@ -218,7 +220,8 @@ impl Transport {
     /// Stores, sends and reports what has changed in the admission.
     pub(super) fn apply_admission(&mut self, now: Instant) {
         let admission = &mut self.admission;
-        let (rules, hello) = (&admission.rules, admission.rules.hello());
+        let rules = &admission.rules;
+        let hello = admission.rules.hello();
         if hello.known.founders != admission.hello.known.founders {
             admission.unwritten_founders = Some(encode_founders(&hello.known.founders));
         }

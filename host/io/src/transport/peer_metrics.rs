@@ -59,7 +59,9 @@ impl PeerMetrics {
         let mut peers = lock(&self.0);
         let peer = peers.entry(node).or_default();
         peer.last_received = Some(now);
-        if let Some(awaiting_since) = peer.awaiting_since.take().filter(|_| is_leader) {
+        if let Some(awaiting_since) = peer.awaiting_since.take()
+            && is_leader
+        {
             peer.round_trips.add(now.since(awaiting_since));
         }
     }

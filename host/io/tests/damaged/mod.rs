@@ -101,7 +101,8 @@ fn files_damaged_while_a_node_is_down_never_cause_wrong_responses() {
     copy_folder(&original, &copy_source);
     assert_eq!(running.stop(), None);
 
-    let (mut refused_starts, mut found) = (0, 0);
+    let mut refused_starts = 0;
+    let mut found = 0;
     for seed in 0..100 {
         let copy = Folder::new("damaged-down-copy");
         copy_folder(&copy_source, &copy);

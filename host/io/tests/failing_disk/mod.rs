@@ -98,7 +98,8 @@ fn a_snapshot_that_does_not_fit_is_removed_and_stored_later() {
 #[test]
 #[ignore = "run by the test above in a separate process"]
 fn child_of_a_joiner_without_space() {
-    let (root, runtime) = (given_folder(), runtime());
+    let root = given_folder();
+    let runtime = runtime();
     let mut leader_config = config(&root.join("node1"), 1, &[String::from("127.0.0.1:0")]);
     // The leader keeps its tables in memory, so the limit affects only the joining node.
     leader_config.limits = Limits { flush_bytes: 1 << 30, ..leader_config.limits };

@@ -12,7 +12,8 @@ use super::{
 
 #[test]
 fn a_node_records_its_fatal_entry_and_continues_once_it_is_refused() {
-    let (runtime, folder) = (runtime(), Folder::new("fatal-entry"));
+    let runtime = runtime();
+    let folder = Folder::new("fatal-entry");
     let running = start_single(&folder);
     write(&runtime, &running.handle(), 0, 3);
     let handle = running.handle();

@@ -133,7 +133,8 @@ fn an_unusable_file_is_refused_with_a_reason() {
 fn the_recording_is_bounded_and_its_image_matches_its_inputs() {
     const INPUT_BYTES: usize = 100_000;
     let me = PeerId { node: NodeId(1), incarnation: Incarnation(1) };
-    let (name, system) = ("node1".to_owned(), "echo".to_owned());
+    let name = "node1".to_owned();
+    let system = "echo".to_owned();
     let recorded_node = RecordedNode { me, name, system, started_ns: 7 };
     let mut node = Echo::new(archipel_host_io::Boot {
         me,

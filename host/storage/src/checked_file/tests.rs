@@ -34,7 +34,8 @@ fn flush(
 ) -> Result<(), FatalError> {
     let mut tables = Tables::new(database.begin_read()?, database.meta()?);
     for number in numbers {
-        let ((table, key), mut value) = (key(number), balance(number));
+        let (table, key) = key(number);
+        let mut value = balance(number);
         value.resize(if number.is_multiple_of(25) { large_bytes } else { 150 }, b' ');
         tables.put(table, &key, &value)?;
     }
@@ -76,7 +77,8 @@ fn bytes_of(file: &Memory) -> Vec<u8> {
 
 /// A copy of the file in which this account's balance is 9000.
 fn with_changed_balance(file: &Memory, number: u64) -> Memory {
-    let (damaged, balance) = (file.copy(), balance(number));
+    let damaged = file.copy();
+    let balance = balance(number);
     for (at, window) in bytes_of(file).windows(balance.len()).enumerate() {
         if window[0] == balance[0] && window == balance {
             damaged.write((at + balance.len() - 4) as u64, b"9").unwrap();
@@ -102,7 +104,8 @@ fn a_changed_value_is_neither_read_nor_written_again() {
         let open = |file: &Memory| TablesDatabase::open(file.copy(), CACHE_BYTES).unwrap();
         assert_eq!(all_pairs(&open(&file)).unwrap().len() as u64, KEYS);
         for number in [0, 1, 25, 302, 550, 575, 599] {
-            let (damaged, (table, key)) = (with_changed_balance(&file, number), key(number));
+            let damaged = with_changed_balance(&file, number);
+            let (table, key) = key(number);
             let results = [
                 open(&damaged).begin_read().unwrap().get(&full_key(table, &key)).map(drop),
                 all_pairs(&open(&damaged)).map(drop),
@@ -123,11 +126,14 @@ fn no_flipped_bit_changes_what_is_read() {
         Ok((database.meta()?, all_pairs(&database)?))
     };
     let [_, intact] = fill(Memory::default(), 5_000);
-    let (bytes, expected) = (bytes_of(&intact), read(intact.copy()).unwrap());
-    let (mut rng, mut detected) = (Rng::new(1), 0);
+    let bytes = bytes_of(&intact);
+    let expected = read(intact.copy()).unwrap();
+    let mut rng = Rng::new(1);
+    let mut detected = 0;
     let used = bytes.chunks(4096).enumerate().filter(|(_, page)| page[0] != 0);
     for (page, within) in used.flat_map(|(page, _)| [8, 64, 320, 4096].map(|it| (page, it))) {
-        let (at, damaged) = (page as u64 * 4096 + rng.below(within), intact.copy());
+        let at = page as u64 * 4096 + rng.below(within);
+        let damaged = intact.copy();
         damaged.write(at, &[bytes[usize::try_from(at).unwrap()] ^ (1 << rng.below(8))]).unwrap();
         match read(damaged) {
             Ok(found) => assert!(found == expected, "damage of byte {at} was not detected"),

@@ -186,8 +186,10 @@ impl Manifest {
             .filter(|(content, checksum)| xxh3_64(content).to_le_bytes() == **checksum)
             .ok_or(DecodeError("a list of runs with its checksum"))?;
         let mut reader = Reader::new(Bytes::copy_from_slice(content));
-        let (table, digest) = (TableId(reader.take_u8()?), reader.take_u128()?);
-        let (tree_digest, stored_bytes) = (reader.take_u128()?, reader.take_u64()?);
+        let table = TableId(reader.take_u8()?);
+        let digest = reader.take_u128()?;
+        let tree_digest = reader.take_u128()?;
+        let stored_bytes = reader.take_u64()?;
         let mut fields = Vec::new();
         for _ in 0..reader.take_u32()? {
             fields.push((

@@ -36,7 +36,9 @@ pub(crate) fn for_each_version(
     }
     let mut previous: Option<AccessGuard<'_, Slice>> = None;
     while let Some(mut cursor) = cursors.peek_mut() {
-        let (key, value, source) = (cursor.key.value(), cursor.value.value(), cursor.source);
+        let key = cursor.key.value();
+        let value = cursor.value.value();
+        let source = cursor.source;
         let is_newest = previous.as_ref().is_none_or(|previous| previous.value() != key);
         if visit(Version { key, value, source, is_newest })?.is_break() {
             return Ok(false);

@@ -97,7 +97,8 @@ fn packing_and_compacting_return_the_space_of_scattered_deletions() {
     store.tables.finish_flush(store.database.begin_read().unwrap());
     assert!(!store.database.compact().unwrap(), "there is a reader");
     let before = store.database.allocated_bytes().unwrap();
-    let (database, mut position) = (&store.database, Some(PackPosition::default()));
+    let database = &store.database;
+    let mut position = Some(PackPosition::default());
     let shrink = || {
         while let Some(from) = &position {
             position = database.pack(from, 100_000)?;

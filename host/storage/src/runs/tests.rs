@@ -153,14 +153,16 @@ impl Store {
 #[test]
 fn new_and_old_views_equal_a_map_through_merges_and_restarts() {
     let mut store = Store::new(1);
-    let (mut level_max, mut full_merges) = (0, 0);
+    let mut level_max = 0;
+    let mut full_merges = 0;
     let phases = [(110, [12, 3, 1]), (15, [0, 300, 5]), (12, [20, 5, 1]), (10, [100, 100, 200])];
     for (rounds, load) in phases {
         for _ in 0..rounds {
             if store.rng.ratio(1, 3) {
                 store.restart();
             }
-            let (old_view, old_model) = (store.database.begin_read().unwrap(), store.model.clone());
+            let old_view = store.database.begin_read().unwrap();
+            let old_model = store.model.clone();
             (0..3).for_each(|_| store.flush(load));
             // This completes the filters after keys have left their runs.
             assert!(store.database.verify(|| true).unwrap());
@@ -284,10 +286,11 @@ fn a_lookup_in_large_tables_reads_about_one_page_also_after_a_restart() {
     (0..8).for_each(|_| store.flush([1500, 300, 0]));
     store.restart();
     assert!(store.database.verify(|| true).unwrap());
-    let (view, range) = (store.database.begin_read().unwrap(), full_key(HASHED, &[])..);
+    let view = store.database.begin_read().unwrap();
+    let range = full_key(HASHED, &[])..;
     let pairs = store.model.range(range).take_while(|(key, _)| key[0] == HASHED.0);
-    let (mut pairs, reads_before) =
-        (pairs.collect::<Vec<_>>(), store.memory.reads.load(Ordering::Relaxed));
+    let mut pairs = pairs.collect::<Vec<_>>();
+    let reads_before = store.memory.reads.load(Ordering::Relaxed);
     pairs.sort_by_key(|(key, _)| pair_hash(key, &[]));
     for (key, value) in &pairs {
         assert_eq!(view.get(key).unwrap().as_ref(), Some(*value));

@@ -82,7 +82,8 @@ impl<'t> FlushWriter<'t> {
             return Ok(None);
         };
 
-        let (table, changes) = (manifest.table, &flush.changes);
+        let table = manifest.table;
+        let changes = &flush.changes;
         let is_for_run = |write: &&Write| has_new_run && write.value().is_some();
         let in_place = || changes.writes_of(table).filter(|write| !is_for_run(write));
         self.remove_from_runs(&mut manifest, in_place())?;
@@ -166,7 +167,8 @@ impl<'t> FlushWriter<'t> {
     ) -> Result<(), FatalError> {
         let run = manifest.insert_run(0, 0, keys, self.space.cache).clone();
         manifest.stored_bytes += self.append(&run, |append| {
-            let (mut writes, mut group) = (writes.peekable(), Vec::new());
+            let mut writes = writes.peekable();
+            let mut group = Vec::new();
             while writes.peek().is_some() {
                 group.extend(writes.by_ref().take(PREFETCHED_KEYS_MAX));
                 self.prefetch(&run, &group);
@@ -195,7 +197,8 @@ impl<'t> FlushWriter<'t> {
         run: &Run,
         fill: impl FnOnce(&mut Output<'_>) -> Result<(), FatalError>,
     ) -> Result<u64, FatalError> {
-        let (mut tree, mut bytes) = (self.open(run)?, 0);
+        let mut tree = self.open(run)?;
+        let mut bytes = 0;
         let mut end = tree.upper_bound_mut(Bound::<&[u8]>::Unbounded).map_err(fatal_error)?;
         fill(&mut |key, value| {
             (self.yield_if_due)();

@@ -162,7 +162,8 @@ impl Element {
     /// Decodes the element at the start of `bytes`, with the position of its key.
     pub(crate) fn decode(is_leaf: bool, bytes: &[u8]) -> Option<(Self, u32)> {
         if is_leaf {
-            let (key_bytes, value_bytes) = (read_u32(bytes, 8)?, read_u32(bytes, 12)?);
+            let key_bytes = read_u32(bytes, 8)?;
+            let value_bytes = read_u32(bytes, 12)?;
             let element = Self::Leaf { flags: read_u32(bytes, 0)?, key_bytes, value_bytes };
             return Some((element, read_u32(bytes, 4)?));
         }

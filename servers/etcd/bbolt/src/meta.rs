@@ -64,7 +64,8 @@ impl Meta {
         if !page_bytes.is_power_of_two() || !PAGE_BITS.contains(&page_bytes.trailing_zeros()) {
             return Err(MetaFlaw::PageSize { found: page_bytes });
         }
-        let (root, end) = (PageId(u64_at(16)), PageId(u64_at(40)));
+        let root = PageId(u64_at(16));
+        let end = PageId(u64_at(40));
         Ok(Self { page_bytes, root, end, transaction: u64_at(48) })
     }
 }

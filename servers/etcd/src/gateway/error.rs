@@ -30,8 +30,10 @@ pub(super) struct StreamError<'a> {
 
 impl<'a> StreamError<'a> {
     pub(super) fn of(status: &'a Status) -> Self {
-        let (http, code) = (http_status(status.code()), status.code().into());
-        let (http_code, http_status) = (http.as_u16(), http.canonical_reason());
+        let http = http_status(status.code());
+        let code = status.code().into();
+        let http_code = http.as_u16();
+        let http_status = http.canonical_reason();
         Self {
             grpc_code: code,
             http_code,
@@ -45,7 +47,8 @@ impl<'a> StreamError<'a> {
 
 /// The response to a call that has failed.
 pub(super) fn into_response(status: Status) -> Response<Body> {
-    let (message, code) = (status.message(), status.code());
+    let message = status.message();
+    let code = status.code();
     // As on all other paths of this port. etcd has no idempotency keys, so its own clients never see this.
     let http =
         if message == KEY_REUSED { StatusCode::UNPROCESSABLE_ENTITY } else { http_status(code) };

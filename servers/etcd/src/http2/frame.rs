@@ -60,8 +60,9 @@ impl Frame {
     pub(super) fn take(bytes: &mut BytesMut) -> Option<Self> {
         let length = Self::payload_length(bytes).filter(|it| bytes.len() >= HEAD_BYTES + it)?;
         bytes.advance(3);
-        let (kind, flags, stream) =
-            (bytes.get_u8(), bytes.get_u8(), bytes.get_u32() & u32::MAX >> 1);
+        let kind = bytes.get_u8();
+        let flags = bytes.get_u8();
+        let stream = bytes.get_u32() & u32::MAX >> 1;
         Some(Self { kind, flags, stream, payload: bytes.split_to(length).freeze() })
     }
 
@@ -105,10 +106,13 @@ pub(super) fn put_frame(
 
 /// Appends a header block, in as many frames as it needs.
 pub(super) fn put_headers(bytes: &mut BytesMut, stream: u32, mut block: &[u8], ends_stream: bool) {
-    let (mut kind, mut flags) = (HEADERS, if ends_stream { END_STREAM } else { 0 });
+    let mut kind = HEADERS;
+    let mut flags = if ends_stream { END_STREAM } else { 0 };
     while block.len() > PAYLOAD_BYTES_MAX {
         put_frame(bytes, (kind, flags), stream, &block[..PAYLOAD_BYTES_MAX]);
-        (kind, flags, block) = (CONTINUATION, 0, &block[PAYLOAD_BYTES_MAX..]);
+        kind = CONTINUATION;
+        flags = 0;
+        block = &block[PAYLOAD_BYTES_MAX..];
     }
     put_frame(bytes, (kind, flags | END_HEADERS), stream, block);
 }

@@ -44,7 +44,9 @@ pub fn check_block(data: &[u8]) {
 /// # Panics
 /// If the input shows a bug.
 pub fn check_frames(data: &[u8]) {
-    let (mut router, mut sender, mut calls) = (Router::default(), Sender::default(), Echo(vec![]));
+    let mut router = Router::default();
+    let mut sender = Sender::default();
+    let mut calls = Echo(vec![]);
     // Hyper's `SETTINGS`, and the client's preface with its own.
     sender.from_hyper.extend_from_slice(&[0, 0, 0, 4, 0, 0, 0, 0, 0]);
     sender.send(&mut router.to_hyper);

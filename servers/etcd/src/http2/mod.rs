@@ -189,7 +189,9 @@ impl<C: AsyncRead + AsyncWrite + Unpin, S: DirectService> Connection<'_, C, S> {
     /// Returns how many bytes went through the pipe.
     fn exchange_with_hyper(&mut self, context: &mut Context<'_>) -> usize {
         let mut piped = 0;
-        if let Some(hyper) = self.hyper.as_mut().filter(|_| self.sender.has_room()) {
+        if let Some(hyper) = self.hyper.as_mut()
+            && self.sender.has_room()
+        {
             match read(hyper, &mut self.sender.from_hyper, context) {
                 Ok(bytes) => piped = bytes,
                 Err(_) => self.hyper = None,

@@ -175,7 +175,8 @@ impl Router {
             let rest = self.open_block[1..].iter().map(|frame| frame.payload.clone());
             let list = self.decoder.decode(&rest.fold(first.content()?, join));
             let list = list.ok_or(ConnectionError::Compression)?;
-            let (stream, ends_stream) = (first.stream, first.has(END_STREAM));
+            let stream = first.stream;
+            let ends_stream = first.has(END_STREAM);
             self.items.push_back(Item::Headers { stream, ends_stream, list });
             self.open_block.clear();
         }
@@ -192,7 +193,8 @@ impl Router {
     ) -> Result<bool, ConnectionError> {
         let is_new = stream > self.last_stream && stream % 2 == 1;
         if let Some(is_dropped) = self.resets.get_mut(&stream).filter(|it| is_new || **it) {
-            (*is_dropped, self.last_stream) = (true, self.last_stream.max(stream));
+            *is_dropped = true;
+            self.last_stream = self.last_stream.max(stream);
             return Ok(true);
         }
         if self.is_closed_unseen(stream) {

@@ -138,7 +138,8 @@ impl Sender {
     }
 
     pub(super) fn open(&mut self, id: u32, is_direct: bool) {
-        let (window, parts) = (self.stream_window, VecDeque::new());
+        let window = self.stream_window;
+        let parts = VecDeque::new();
         self.streams.insert(id, Stream { is_direct, window, parts, is_queued: false, stalls: 0 });
         if is_direct {
             self.direct_calls += 1;
@@ -265,7 +266,8 @@ impl Sender {
         match frame.kind {
             HEADERS | CONTINUATION => return self.add_to_block(&frame),
             DATA => {
-                let (length, ends_stream) = (frame.payload.len(), frame.has(END_STREAM));
+                let length = frame.payload.len();
+                let ends_stream = frame.has(END_STREAM);
                 if !self.push(frame.stream, Part::Data { data: frame.payload, ends_stream }) {
                     self.hyper_credit.add(length);
                 }
@@ -296,7 +298,8 @@ impl Sender {
             if block.starts_with(&[NO_TABLE]) {
                 block.advance(1);
             }
-            let (block, ends_stream) = (block.split().freeze(), std::mem::take(ends_stream));
+            let block = block.split().freeze();
+            let ends_stream = std::mem::take(ends_stream);
             self.push(frame.stream, Part::Headers { block, ends_stream });
         }
     }
@@ -316,7 +319,8 @@ impl Sender {
     /// Sends the next parts of a stream, with at most one frame of data, so that long responses take turns.
     fn take_turn(&mut self, id: u32) {
         let stream = self.streams.get_mut(&id).expect("only open streams are queued");
-        let (mut has_ended, mut has_sent_data) = (false, false);
+        let mut has_ended = false;
+        let mut has_sent_data = false;
         while let Some(part) = stream.parts.front_mut() {
             match part {
                 Part::Headers { block, ends_stream } => {

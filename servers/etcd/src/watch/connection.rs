@@ -118,16 +118,20 @@ impl WatchClient for Connection {
         match response {
             WatchResponse::Created(watch) => (message.watch_id, message.created) = (watch, true),
             WatchResponse::Refused(reason) => {
-                (message.watch_id, message.created, message.canceled) = (NO_WATCH, true, true);
+                message.watch_id = NO_WATCH;
+                message.created = true;
+                message.canceled = true;
                 message.cancel_reason = reason.to_owned();
             }
             WatchResponse::Progress(watch) => message.watch_id = watch.unwrap_or(NO_WATCH),
             WatchResponse::Canceled(watch, reason) => {
-                (message.watch_id, message.canceled) = (watch, true);
+                message.watch_id = watch;
+                message.canceled = true;
                 message.cancel_reason = reason.unwrap_or_default();
             }
             WatchResponse::Compacted { watch, revision } => {
-                (message.watch_id, message.compact_revision) = (watch, revision);
+                message.watch_id = watch;
+                message.compact_revision = revision;
                 // As in etcd, it is false if the compaction was at revision 0.
                 message.canceled = revision != 0;
             }
@@ -135,8 +139,10 @@ impl WatchClient for Connection {
                 let with_previous = spec.wants_previous;
                 let mut parts =
                     if spec.may_split { split(changes, with_previous) } else { vec![changes] };
-                (message.watch_id, pending.with_previous) = (spec.id, with_previous);
-                (pending.changes, pending.permit) = (parts.pop().unwrap_or_default(), permit);
+                message.watch_id = spec.id;
+                pending.with_previous = with_previous;
+                pending.changes = parts.pop().unwrap_or_default();
+                pending.permit = permit;
                 for changes in parts {
                     let mut response = message.clone();
                     response.fragment = true;
@@ -160,7 +166,8 @@ impl WatchClient for Connection {
 /// Splits changes into parts below the size limit, each with at least one change.
 fn split(changes: Vec<Arc<Change>>, with_previous: bool) -> Vec<Vec<Arc<Change>>> {
     let mut parts = Vec::new();
-    let (mut part, mut bytes) = (Vec::new(), 0);
+    let mut part = Vec::new();
+    let mut bytes = 0;
     for change in changes {
         let length = encoded(&change, with_previous).len();
         if bytes + length > FRAGMENT_BYTES_MAX && !part.is_empty() {

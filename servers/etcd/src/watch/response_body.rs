@@ -102,7 +102,9 @@ pub(super) struct GrpcBody {
 
 impl GrpcBody {
     pub(super) fn of(responses: ResponseReceiver, demand: Arc<Demand>) -> Self {
-        let (chunks, permit_in_use, end) = (VecDeque::new(), None, None);
+        let chunks = VecDeque::new();
+        let permit_in_use = None;
+        let end = None;
         Self { responses, demand, chunks, permit_in_use, end, is_finished: false }
     }
 
@@ -155,7 +157,9 @@ impl HttpBody for GrpcBody {
         if let Some(chunk) = self.chunks.pop_front() {
             return Poll::Ready(Some(Ok(Frame::data(chunk))));
         }
-        if let Some(end) = self.end.take().filter(|_| !self.is_finished) {
+        if let Some(end) = self.end.take()
+            && !self.is_finished
+        {
             self.is_finished = true;
             return Poll::Ready(Some(Ok(Frame::trailers(end))));
         }
@@ -199,7 +203,8 @@ impl MessageStream {
             .map(|change| event_message(change, response.with_previous))
             .collect();
         let message = WatchResponse { events, ..response.response };
-        let (hub, bytes) = (Arc::clone(&self.hub), message.encoded_len());
+        let hub = Arc::clone(&self.hub);
+        let bytes = message.encoded_len();
         // Base64 takes four bytes for three, and the JSON is copied once more into its line.
         (message, Box::pin(async move { hub.reserve_response(3 * bytes).await }))
     }
@@ -243,7 +248,9 @@ mod tests {
     async fn the_chunks_of_a_response_are_one_encoded_message() {
         let values = [vec![b'x'; 10], vec![b'y'; 100_000], vec![], vec![b'z'; 5_000]];
         let changes = values.map(|value| {
-            let (key, value, lease) = ("key".into(), value.into(), kv::LeaseId(0));
+            let key = "key".into();
+            let value = value.into();
+            let lease = kv::LeaseId(0);
             let item =
                 kv::Item { key, value, create_revision: 1, mod_revision: 1, version: 1, lease };
             let encoded = Default::default();

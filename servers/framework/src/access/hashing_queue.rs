@@ -84,7 +84,8 @@ impl HashingQueue {
                 return Ok(HashingSlot(Some(Arc::clone(self))));
             }
             state.arrivals += 1;
-            let ((sender, slot), number) = (oneshot::channel(), state.arrivals);
+            let (sender, slot) = oneshot::channel();
+            let number = state.arrivals;
             state.waiters.push(Waiter { login, number, slot: sender });
             if state.waiters.len() > WAITING_MAX {
                 state.drop_last();
@@ -195,7 +196,8 @@ mod tests {
         queue.record_failure(&login(1, "ann"));
         let (started, mut started_receiver) = tokio::sync::mpsc::unbounded_channel();
         for (last, user) in [(1, "ann"), (1, "bob"), (2, "ann"), (2, "eve"), (1, "ann")] {
-            let (queue, started) = (Arc::clone(&queue), started.clone());
+            let queue = Arc::clone(&queue);
+            let started = started.clone();
             tokio::spawn(async move {
                 let slot = queue.take(login(last, user)).await.unwrap();
                 started.send((last, user)).unwrap();

@@ -94,7 +94,8 @@ impl Passwords {
             let matches = bcrypt::verify(&password, text.unwrap_or(DUMMY_HASH)).unwrap_or(false);
             matches && text.is_some()
         };
-        let (cache, queue) = (Arc::clone(&self.cache), Arc::clone(&self.queue));
+        let cache = Arc::clone(&self.cache);
+        let queue = Arc::clone(&self.queue);
         let check = move || {
             let is_correct = verify();
             cache.insert(cache_key, is_correct);
@@ -195,7 +196,8 @@ mod tests {
         let passwords = Passwords::new();
         let hash = passwords.hash("secret".to_owned()).await.unwrap();
         let guess = |number: u32| {
-            let (passwords, hash) = (passwords.clone(), hash.clone());
+            let passwords = passwords.clone();
+            let hash = hash.clone();
             tokio::spawn(
                 async move { passwords.verify(login("ann"), number.to_string(), hash).await },
             )

@@ -336,7 +336,9 @@ pub fn items_of_line(line: &str) -> Vec<&str> {
     for (index, word) in words.iter().enumerate() {
         let is_in_role = words[0] == "role" && index >= 2;
         let quoted = word.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
-        if let Some(permission) = quoted.filter(|_| is_in_role) {
+        if let Some(permission) = quoted
+            && is_in_role
+        {
             items.push(permission);
         } else if let Some((before, after)) = word.split_once('#') {
             let starts_prose =

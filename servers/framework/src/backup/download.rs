@@ -31,7 +31,8 @@ impl Download {
         lease: Duration,
         in_progress: &BackupsInProgress,
     ) -> Self {
-        let ((sender, mut requests), counted) = (mpsc::channel(1), in_progress.begin());
+        let (sender, mut requests) = mpsc::channel(1);
+        let counted = in_progress.begin();
         let (encoder, part) = BackupEncoder::begin(&backup.header);
         let mut parts = Parts {
             source: backup.source,
@@ -86,7 +87,8 @@ impl Parts {
             self.number = number;
         }
         if number != self.number {
-            let (last, next) = (self.number, self.number + 1);
+            let last = self.number;
+            let next = self.number + 1;
             let message =
                 format!("Parts are read in order. Ask for part {last} or {next}, not {number}.");
             return Err(ApiError::bad_request("bad_query", message));

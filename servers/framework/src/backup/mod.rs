@@ -66,7 +66,8 @@ pub fn disk_ids(folder: &Path) -> BTreeMap<String, String> {
 
 async fn begin(server: &CommonServer, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
     let BackupQuery { stale, lease_seconds } = request.query.read()?;
-    let (is_stale, lease) = (stale.unwrap_or_default(), lease_of(lease_seconds)?);
+    let is_stale = stale.unwrap_or_default();
+    let lease = lease_of(lease_seconds)?;
     let backup = match &server.node {
         NodeKind::Replica(node) => source::of_replica(server.api.system, node, is_stale).await?,
         NodeKind::Leaderless(node) => Arc::clone(node).begin_backup(is_stale).await?,

@@ -131,7 +131,8 @@ impl Collector {
             members.map(|member| (member.id.clone(), member)).collect();
         let id = own.status.node.id.clone();
         self.own = members.remove(&id).unwrap_or_default();
-        (self.own.id, self.own.name) = (id, server.name.clone());
+        self.own.id = id;
+        self.own.name = server.name.clone();
         self.others.retain(|id, _| members.contains_key(id));
         for (id, member) in members {
             self.others.entry(id).or_default().member = member;
@@ -147,7 +148,8 @@ impl Collector {
             }
             other.is_asked = true;
             let client = NodeClient::with(&mut self.client, config.as_ref(), &address);
-            let (id, cluster) = (id.clone(), client.cluster.clone());
+            let id = id.clone();
+            let cluster = client.cluster.clone();
             let after_s = other.history.last_s().unwrap_or_default();
             self.requests.spawn(async move {
                 let content = request(&cluster, address, after_s).await;
@@ -177,7 +179,8 @@ impl Collector {
     fn record(&mut self, Response { id, received_at, content }: Response) {
         // The node may have been removed meanwhile.
         let Some(other) = self.others.get_mut(&id) else { return };
-        (other.is_asked, other.has_failed) = (false, content.is_none());
+        other.is_asked = false;
+        other.has_failed = content.is_none();
         if let Some((report, metrics)) = content {
             other.responded_at = Some(received_at);
             other.report = report;
@@ -252,7 +255,8 @@ impl OtherNode {
     }
 
     fn forget_responses(&mut self) {
-        (self.has_failed, self.responded_at) = (false, None);
+        self.has_failed = false;
+        self.responded_at = None;
     }
 
     /// Its last report, without a status if it does not respond any more.

@@ -82,7 +82,8 @@ mod tests {
 
     #[test]
     fn another_node_adds_what_it_has_not_received_yet() {
-        let (mut original, mut copy) = (History::default(), History::default());
+        let mut original = History::default();
+        let mut copy = History::default();
         for second in 1..=5 {
             original.push(sample(second));
             copy.extend(original.json(copy.last_s().unwrap_or_default()));

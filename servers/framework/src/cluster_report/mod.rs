@@ -67,7 +67,8 @@ impl Collection {
         let age = self.started_at.map(|started_at| started_at.elapsed());
         if age.is_none_or(|age| age >= COLLECTION_INTERVAL) {
             // If this request is cancelled, the next one waits for the same responses.
-            (self.started_at, self.report) = (Some(Instant::now()), Bytes::new());
+            self.started_at = Some(Instant::now());
+            self.report = Bytes::new();
             self.collector.ask_others(server, age.is_some_and(|age| age < PAUSE_MAX)).await?;
         }
         if self.report.is_empty() {

@@ -41,7 +41,8 @@ struct Counters {
 
 impl Counters {
     fn read(server: &CommonServer) -> Self {
-        let (host, processor_ms) = (server.node.metrics(), processor_ms());
+        let host = server.node.metrics();
+        let processor_ms = processor_ms();
         let batched_commands = server.traffic.batched_commands.load(Ordering::Relaxed);
         Self { read_at: Instant::now(), host, processor_ms, batched_commands }
     }
@@ -57,7 +58,8 @@ fn sample(
         u64::try_from((now.read_at - previous.read_at).as_millis()).unwrap_or(u64::MAX);
     let per_second = |count: u64| (count * 1000).div_ceil(elapsed_ms.max(1));
     let failed = |host: &HostMetrics| host.requests_refused + host.requests_unknown;
-    let (host, before) = (&now.host, &previous.host);
+    let host = &now.host;
+    let before = &previous.host;
     let latencies = host.latencies.since(&before.latencies);
     let flushes = host.log_flush_times.count - before.log_flush_times.count;
     let flush_us = host.log_flush_times.sum_us - before.log_flush_times.sum_us;

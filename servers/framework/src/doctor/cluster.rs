@@ -73,7 +73,8 @@ fn unreachable_members(reports: &[NodeReport], reference: &NodeReport) -> Vec<Fi
 }
 
 fn unreachable_member(member: &KnownMember) -> Finding {
-    let (name, address) = (&member.name, &member.client_address);
+    let name = &member.name;
+    let address = &member.client_address;
     if member.active == Some(true) {
         return Finding::problem(
             "unreachable-from-here",

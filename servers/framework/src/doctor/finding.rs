@@ -40,7 +40,8 @@ impl Finding {
         problem: impl Into<String>,
         advice: impl Into<String>,
     ) -> Self {
-        let (problem, advice) = (problem.into(), advice.into());
+        let problem = problem.into();
+        let advice = advice.into();
         Self { code, severity: Severity::Problem, problem, advice }
     }
 

@@ -103,7 +103,8 @@ fn check_log(report: &NodeReport) -> Option<Finding> {
 }
 
 fn check_disk_space(report: &NodeReport) -> Option<Finding> {
-    let (name, machine) = (report.name(), &report.status.machine);
+    let name = report.name();
+    let machine = &report.status.machine;
     if report.status.disk_full || machine.tables_lack_room || machine.growth_room_bytes == Some(0) {
         return Some(Finding::problem(
             "full-disk",
@@ -241,8 +242,10 @@ mod tests {
 
     #[test]
     fn the_clocks_of_nodes_are_compared_with_each_other() {
-        let (mut a, mut b) = (node("a", |_| ()), node("b", |_| ()));
-        (a.ahead_ms, b.ahead_ms) = (90_000, 90_400);
+        let mut a = node("a", |_| ());
+        let mut b = node("b", |_| ());
+        a.ahead_ms = 90_000;
+        b.ahead_ms = 90_400;
         assert_eq!(codes(&[a.clone(), b.clone()]), [""; 0]);
         b.ahead_ms = 92_000;
         assert_eq!(check(&[a, b])[0].problem, "The clock of b is 2000 ms ahead of the clock of a.");

@@ -44,7 +44,9 @@ pub(crate) async fn transfer(
     for _ in 0..POLLS_MAX {
         let now = server.node.status();
         let is_new = now.term > before.term || to.is_some() && now.leader == to;
-        if let Some(leader) = now.leader.filter(|_| is_new) {
+        if let Some(leader) = now.leader
+            && is_new
+        {
             return Ok(response(&now, leader));
         }
         sleep(POLL_INTERVAL).await;

@@ -42,7 +42,8 @@ pub(crate) async fn readyz(
 ) -> Result<ApiResponse, ApiError> {
     let is_corrupt = server.system.alarms().await?.contains(&CORRUPT);
     let no_corruption = if is_corrupt { Err(format!("alarm {CORRUPT}")) } else { Ok(()) };
-    let (local, linearizable) = (local_read(server).await, linearizable_read(server).await);
+    let local = local_read(server).await;
+    let linearizable = linearizable_read(server).await;
     Ok(respond_with_checks(
         request,
         vec![

@@ -114,7 +114,8 @@ pub(crate) fn describe(usage: &LimitUsage) -> Option<String> {
 
 /// The use of all limits. It reads no tables, so it also works while the disk hangs.
 pub(super) fn current(server: &NodeServer) -> Vec<LimitUsage> {
-    let (used, max) = (server.node.session_bytes(), server.node.session_bytes_max());
+    let used = server.node.session_bytes();
+    let max = server.node.session_bytes_max();
     let mut all = vec![StorageLimit::IDEMPOTENCY_KEYS.usage(used, max)];
     all.extend_from_slice(&server.system_limits.borrow());
     all

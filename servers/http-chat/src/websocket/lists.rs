@@ -32,10 +32,13 @@ impl Client {
             (None, None) => HistoryRange::Before(u64::MAX),
         };
         let page = self.chat.read_messages(&room, range, limit).await?;
-        let (cluster, user) = (self.chat.server.cluster, &self.chat.user);
+        let cluster = self.chat.server.cluster;
+        let user = &self.chat.user;
         let messages = self.messages_json(&room, page.epoch, &page.messages);
         let epoch = epoch_id(cluster, page.epoch);
-        let (first, last, room) = (page.first, page.last, room_name_for(&room, user));
+        let first = page.first;
+        let last = page.last;
+        let room = room_name_for(&room, user);
         reply("history", History { room, epoch, first, last, messages, asked: true })
     }
 
@@ -45,7 +48,8 @@ impl Client {
         epoch: u64,
         messages: &[(u64, ChatMessage)],
     ) -> Vec<RoomMessage> {
-        let (cluster, user) = (self.chat.server.cluster, &self.chat.user);
+        let cluster = self.chat.server.cluster;
+        let user = &self.chat.user;
         let to_json = |(number, message): &(u64, ChatMessage)| {
             message_json(cluster, room, (epoch, *number), message, user)
         };

@@ -138,8 +138,8 @@ pub(crate) async fn serve(
 impl Client {
     async fn run(&mut self, mut stop: watch::Receiver<bool>) -> Disconnect {
         let mut heartbeat = interval_at(Instant::now() + HEARTBEAT_INTERVAL, HEARTBEAT_INTERVAL);
-        let (mut last_received_at, mut isolated) =
-            (Instant::now(), self.chat.service.watch_isolation());
+        let mut last_received_at = Instant::now();
+        let mut isolated = self.chat.service.watch_isolation();
         if self.send_connected(None).await.is_err() {
             return Disconnect::Lost;
         }
@@ -230,7 +230,8 @@ impl Client {
     async fn send_error(&mut self, error: &ApiError, request: &Value) -> Result<(), Disconnected> {
         let [r#ref, serial, room] =
             ["ref", "serial", "room"].map(|name| requests::field(request, name).cloned());
-        let (code, message) = (error.code().into(), error.message().into());
+        let code = error.code().into();
+        let message = error.message().into();
         let data =
             FrameError { code, message, status: error.status().as_u16(), r#ref, serial, room };
         self.send_json("error", data).await
@@ -369,7 +370,8 @@ impl Client {
     }
 
     async fn send_page(&mut self, room: &Bytes, page: &Page) -> Result<(), Disconnected> {
-        let (cluster, user) = (self.chat.server.cluster, &self.chat.user);
+        let cluster = self.chat.server.cluster;
+        let user = &self.chat.user;
         let selected =
             page.messages.iter().filter(|(_, message)| self.matches_filter(room, message));
         let messages = selected
@@ -377,7 +379,8 @@ impl Client {
                 message_json(cluster, room, (page.epoch, *number), message, user)
             })
             .collect();
-        let (room, epoch) = (room_name_for(room, user), epoch_id(cluster, page.epoch));
+        let room = room_name_for(room, user);
+        let epoch = epoch_id(cluster, page.epoch);
         let data = Messages { room, epoch, first: page.first, last: page.last, messages };
         self.send_json("history", data).await
     }

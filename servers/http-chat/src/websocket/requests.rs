@@ -232,7 +232,8 @@ impl Client {
             self.client_secret = secret;
         }
         if let Some(session) = session.filter(|session| !session.is_empty()) {
-            (self.client_session, self.connection_sessions) = (session, None);
+            self.client_session = session;
+            self.connection_sessions = None;
         }
         let request = NickRequest {
             name: user.into(),
@@ -377,7 +378,8 @@ impl Client {
         } else {
             let user = text(&casefold(&self.chat.user));
             // The lengths keep different parts apart.
-            let (user_bytes, client_bytes) = (user.len(), self.client_secret.len());
+            let user_bytes = user.len();
+            let client_bytes = self.client_secret.len();
             format!("{user_bytes} {client_bytes} {user}{}{session}", self.client_secret)
         };
         let mut session = Session::new(ClientId(xxh3_128(name.as_bytes())), serial);

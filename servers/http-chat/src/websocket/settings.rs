@@ -68,8 +68,8 @@ impl Client {
     async fn clear(&mut self, room: &Bytes, message: &Value) -> RequestResult {
         let only_hidden = read::<Clear>(message)?.hidden.unwrap_or(false);
         let name = read::<InRoom>(message)?.room.unwrap_or_default();
-        if let Some((one, other)) =
-            direct_room_users(name.as_bytes()).filter(|_| self.chat.is_root())
+        if let Some((one, other)) = direct_room_users(name.as_bytes())
+            && self.chat.is_root()
         {
             self.chat.clear(&direct_room(one, other), only_hidden).await?;
             return reply("done", RoomName { room: name });

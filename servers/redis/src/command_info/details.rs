@@ -230,7 +230,9 @@ impl CommandDetails {
         }
         let (name, arity) = name.split_once(' ').expect("the arity follows the name");
         let mut words = || fields.next().unwrap_or_default().split_whitespace().collect::<Vec<_>>();
-        let (flags, categories, tips) = (words(), words(), words());
+        let flags = words();
+        let categories = words();
+        let tips = words();
         let tips = tips.iter().map(|tip| match tip.split_once(':') {
             Some((about, policy)) => format!("{about}_policy:{policy}"),
             None if *tip == "unordered" => "nondeterministic_output_order".to_owned(),

@@ -166,8 +166,8 @@ impl Server {
         let count = |is_counted: fn(&ClientEntry) -> bool| {
             self.clients().values().filter(|it| is_counted(it)).count()
         };
-        let (subscribed, watching) =
-            (count(|it| it.kind() == "pubsub"), count(|it| it.control.state().watched > 0));
+        let subscribed = count(|it| it.kind() == "pubsub");
+        let watching = count(|it| it.control.state().watched > 0);
         Section::new("clients")
             .with("connected_clients", self.clients().len())
             .with("cluster_connections", 0)
@@ -214,8 +214,9 @@ impl Server {
     }
 
     async fn stats_section(&self, info: &StoreInfo) -> Section {
-        let (stats, rates, tracking) =
-            (&self.stats, self.stats.rates(), self.service.tracking_counts());
+        let stats = &self.stats;
+        let rates = self.stats.rates();
+        let tracking = self.service.tracking_counts();
         let metrics = self.node_server.node.metrics();
         let mut subscriptions = [0; 3];
         let kinds = [SubscriptionKind::Channel, SubscriptionKind::Pattern, SubscriptionKind::Shard];
@@ -336,7 +337,8 @@ impl Server {
         if let Some(last) = last.filter(is_recent) {
             return Ok(last.keys);
         }
-        let (view, started) = (view.clone(), Instant::now());
+        let view = view.clone();
+        let started = Instant::now();
         let counting = tokio::task::spawn_blocking(move || store::expiring_keys(&view));
         let keys = counting.await.expect("counting does not panic")?;
         let count = ExpiryCount { counted_at: Instant::now(), took: started.elapsed(), keys };
@@ -348,8 +350,10 @@ impl Server {
 fn memory_section(view: &ReadView, info: &StoreInfo) -> Result<Section, kernel::FatalError> {
     let (scripts, script_bytes) = store::cached_scripts(view)?;
     let (libraries, functions, function_bytes) = store::stored_functions(view)?;
-    let (memory, used) = (process::memory(), info.used_bytes.max(store::USED_BYTES_MIN));
-    let (resident, max) = (memory.resident_bytes, info.settings.memory_bytes_max);
+    let memory = process::memory();
+    let used = info.used_bytes.max(store::USED_BYTES_MIN);
+    let resident = memory.resident_bytes;
+    let max = info.settings.memory_bytes_max;
     let overhead = resident.saturating_sub(used);
     let section = Section::new("memory")
         .with_size("used_memory", used)

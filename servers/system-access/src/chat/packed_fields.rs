@@ -32,7 +32,8 @@ pub fn pack_fields(tags: Vec<Field>) -> Vec<Field> {
     }
     let encode = |(name, value): &Field| format!("{}={}:{}", text(name), value.len(), text(value));
     let whole = tags.iter().map(encode).collect::<Vec<_>>().concat();
-    let (mut rest, mut fields) = (whole.as_str(), Vec::new());
+    let mut rest = whole.as_str();
+    let mut fields = Vec::new();
     while !rest.is_empty() {
         let [name, value] = [FIELD_BYTES_MAX - MARK.len(), FIELD_BYTES_MAX].map(|bytes_max| {
             let piece;

@@ -67,7 +67,8 @@ impl SystemService for Chat {
             // If another node or a visitor has the nickname, it gets the password all the same.
             let owner = self.service.query(&Query::NickOwner { name: name.clone() }).await?;
             if let Response::NickOwner { client, .. } = owner {
-                let (old_password_hash, secret) = (Bytes::new(), random_key());
+                let old_password_hash = Bytes::new();
+                let secret = random_key();
                 let register =
                     Command::Register { name, client, old_password_hash, password_hash, secret };
                 self.service.check_and_write(&register, None).await.map_err(chat_error)?;

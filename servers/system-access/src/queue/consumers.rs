@@ -141,8 +141,8 @@ mod tests {
     #[test]
     fn a_consumer_is_listed_while_it_waits_and_while_its_lease_may_last() {
         let consumers = Consumers::default();
-        let (first, second) =
-            (consumers.begin_request(consumer(1)), consumers.begin_request(consumer(1)));
+        let first = consumers.begin_request(consumer(1));
+        let second = consumers.begin_request(consumer(1));
         assert_eq!(consumers.list(Instant::now() + HOUR)[0].1.waiting, 2);
         first.count_delivery(2 * 3_600_000);
         drop((first, second));

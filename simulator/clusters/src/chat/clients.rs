@@ -363,7 +363,8 @@ impl Workload for ChatClients {
         ) else {
             return HistoryVerdict::Valid;
         };
-        let (mut what, mut last_end) = (String::new(), None);
+        let mut what = String::new();
+        let mut last_end = None;
         for index in &violation.operations {
             let operation = &self.history.operations()[*index];
             what += &format!("\n  {index:>5} {operation}");

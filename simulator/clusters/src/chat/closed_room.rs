@@ -110,7 +110,8 @@ impl ClosedRoom {
     }
 
     fn check_lapse(&self, view: &ReadView) -> Result<Option<&'static str>, FatalError> {
-        let (of_stranger, of_member) = (history(view, STRANGER)?, history(view, MEMBER)?);
+        let of_stranger = history(view, STRANGER)?;
+        let of_member = history(view, MEMBER)?;
         let misses = |expected: &Messages, found: &Messages| {
             let mut kept = expected.iter().filter(|(_, message)| age_ms(view, message) < KEEP_MS);
             kept.any(|(number, message)| found.get(number) != Some(message))

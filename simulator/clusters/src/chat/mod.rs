@@ -176,7 +176,8 @@ impl System for Chat {
         let number =
             if is_permanent { rng.below(clients::DELETED_ROOM) } else { clients::DELETED_ROOM };
         let room = bytes(&clients::room_name(number));
-        let (client, user) = (ClientId(1), OWNER);
+        let client = ClientId(1);
+        let user = OWNER;
         let command = match rng.below(6) {
             0 => Command::ClaimNick(ClaimNick {
                 name: OWNER,
@@ -222,7 +223,9 @@ impl System for Chat {
 
     fn check_watch(&mut self, view: &ReadView) -> Result<(), String> {
         self.has_owner |= secret(view).is_ok_and(|secret| !secret.is_empty());
-        if let Some(closed_room) = self.closed_room.as_mut().filter(|_| self.has_owner) {
+        if let Some(closed_room) = self.closed_room.as_mut()
+            && self.has_owner
+        {
             closed_room.check_view(view)?;
         }
         self.feed_reader.check_view(view)

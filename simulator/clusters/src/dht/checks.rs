@@ -55,7 +55,8 @@ impl Trial {
         let Some((node, offline)) = found else {
             return Ok(());
         };
-        let (node, offline) = (self.reporter.number_of(node), self.reporter.number_of(offline));
+        let node = self.reporter.number_of(node);
+        let offline = self.reporter.number_of(offline);
         Err(Finding::liveness(format!("{node} still has {offline} in its table, which is offline")))
     }
 
@@ -64,7 +65,8 @@ impl Trial {
         let mut nodes = self.population.nodes();
         let found = nodes.find_map(|(node, dht)| {
             // The nearest one is the node itself.
-            let (nearest, contacts) = (self.population.nearest(node.id, K + 1), dht.contacts());
+            let nearest = self.population.nearest(node.id, K + 1);
+            let contacts = dht.contacts();
             let missing = nearest[1..].iter().filter(|near| !contacts.contains(near)).count();
             (missing * 2 > nearest.len() - 1).then_some((node, missing))
         });

@@ -173,8 +173,8 @@ impl<'a> RunningExperiment<'a> {
         let get_every_ns = duration_ns / self.plan.gets.max(1);
         let replacements_per_hour = self.plan.nodes * self.plan.churn_percent / 100;
         let replace_every_ns = (60 * MINUTE).checked_div(replacements_per_hour);
-        let (mut next_get_ns, mut next_replacement_ns) =
-            (start_ns, self.next_ns(start_ns, replace_every_ns));
+        let mut next_get_ns = start_ns;
+        let mut next_replacement_ns = self.next_ns(start_ns, replace_every_ns);
         while next_get_ns.min(next_replacement_ns) < start_ns + duration_ns {
             self.run_until(next_get_ns.min(next_replacement_ns));
             if next_replacement_ns < next_get_ns {

@@ -24,7 +24,8 @@ pub(super) struct LookupTrace {
 impl LookupTrace {
     /// A lookup that begins now.
     pub(super) fn new(target: Id) -> Self {
-        let (hops, queried) = (BTreeMap::new(), BTreeMap::new());
+        let hops = BTreeMap::new();
+        let queried = BTreeMap::new();
         Self { target, hops, queried, datagrams: 0, hops_to_value: None }
     }
 

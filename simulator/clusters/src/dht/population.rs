@@ -78,7 +78,8 @@ impl Population {
 
     /// Plans the same arrivals, for a caller that adds the nodes one by one.
     pub(super) fn plan_arrivals(&self, honest_nodes: usize, within_ns: u64) -> PendingArrivals {
-        let (byzantine_nodes, start_ns) = (self.byzantine_nodes.to_vec(), self.network.now_ns());
+        let byzantine_nodes = self.byzantine_nodes.to_vec();
+        let start_ns = self.network.now_ns();
         PendingArrivals {
             total: honest_nodes + byzantine_nodes.len(),
             byzantine_nodes,
@@ -161,7 +162,8 @@ impl Population {
 
     /// Sends a query to a node from a spoofed address, with an id that is valid for that address.
     pub(super) fn send_spoofed_query(&mut self) {
-        let (spoofed_contact, to) = (self.draw_contact(), self.any_honest_node());
+        let spoofed_contact = self.draw_contact();
+        let to = self.any_honest_node();
         let query = Query { sender: spoofed_contact.id, method: Method::Ping };
         let datagram = encode_query(b"boo", &query, false);
         self.spoofed_contacts.insert(spoofed_contact);

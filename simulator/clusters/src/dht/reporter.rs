@@ -132,7 +132,8 @@ impl TrialReporter {
     }
 
     pub(super) fn report_unknown(&mut self, at_ns: u64, client: usize) {
-        let (outcome, text) = (OperationResult::Unknown, String::new());
+        let outcome = OperationResult::Unknown;
+        let text = String::new();
         self.report(at_ns, || TraceEvent::OperationEnded { client, outcome, text });
     }
 
@@ -212,7 +213,8 @@ impl TrialReporter {
                     return;
                 };
                 let (kind, text) = print::describe_datagram(&datagram, &name_of);
-                let (from, layer) = (PeerId { node: sender, ..from }, MessageSource::Node);
+                let from = PeerId { node: sender, ..from };
+                let layer = MessageSource::Node;
                 self.report(at_ns, || TraceEvent::MessageSent {
                     message,
                     from,

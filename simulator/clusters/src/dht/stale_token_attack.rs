@@ -46,7 +46,8 @@ impl StaleTokenAttack {
         let value = Raw::parse(VALUE).expect("it is bencode");
         let put = Method::Put(Put { token, value, signature: None, cas: None });
         let datagram = query(PUT_TRANSACTION, own, put);
-        (self.victim, self.token) = (None, None);
+        self.victim = None;
+        self.token = None;
         Some(datagram)
     }
 

@@ -101,7 +101,8 @@ impl Trial {
 
     /// The step that comes first.
     fn plan_next_step(&self) -> (u64, TrialStep) {
-        let (next_request_ns, end_ns) = (self.next_request_ns, self.end_ns());
+        let next_request_ns = self.next_request_ns;
+        let end_ns = self.end_ns();
         let next_fault_ns = if self.is_fault_free { u64::MAX } else { self.next_fault_ns };
         match next_request_ns.min(next_fault_ns) {
             next_ns if next_ns >= end_ns => (end_ns, TrialStep::End),

@@ -73,7 +73,8 @@ impl Trial {
     /// The beginning of a scenario, without any nodes.
     #[must_use]
     pub fn new(scenario: &Scenario, observer: Option<Box<dyn Observer>>) -> Self {
-        let (settings, is_fault_free) = (scenario.settings(), scenario.is_fault_free);
+        let settings = scenario.settings();
+        let is_fault_free = scenario.is_fault_free;
         let mut rng = Rng::new(settings.seed ^ 0x0074_7269_616c);
         let hostile = rng.below(settings.nodes / 8 + 1);
         let hostile = if is_fault_free { 0 } else { hostile };
@@ -242,7 +243,8 @@ impl Trial {
 
     /// Checks that a value that was found was once stored.
     pub(super) fn check_result(&mut self, end: RequestEnd) -> Result<Option<Verdict>, Finding> {
-        let (at_ns, ticket) = (end.at_ns, end.ticket);
+        let at_ns = end.at_ns;
+        let ticket = end.ticket;
         let Some(request) = self.pending.remove(&ticket) else {
             return Ok(None);
         };

@@ -153,7 +153,8 @@ impl Clients {
     ) -> (Change, ChangeId) {
         let seen = self.clients[client].seen.get(key).map(|(_, shown)| shown.clone());
         if is_deletion {
-            let (key, replaced) = (key.clone(), seen.unwrap_or_default());
+            let key = key.clone();
+            let replaced = seen.unwrap_or_default();
             let sent = SentChange { key, replaced, adds: false, sent_ns, acknowledged: None };
             return (Change::Delete, self.history.send(sent));
         }
@@ -250,7 +251,8 @@ impl Trial {
         }
         for _ in 0..BURST {
             let node = *self.clients.rng.pick(&self.nodes).expect("there are nodes");
-            let (replaced, acknowledged) = (BTreeSet::new(), None);
+            let replaced = BTreeSet::new();
+            let acknowledged = None;
             let sent = SentChange { key: key.clone(), replaced, adds: true, sent_ns, acknowledged };
             let id = self.clients.history.send(sent);
             let (key, change) = (key.clone(), addition(key.kind, id, BURST_VALUE_BYTES));
@@ -282,7 +284,8 @@ impl Trial {
     }
 
     fn start_request(&mut self, number: usize, node: NodeId, key: Key, wish: Wish) {
-        let (clients, now_ns) = (&mut self.clients, self.network.now_ns());
+        let clients = &mut self.clients;
+        let now_ns = self.network.now_ns();
         let is_read = wish == Wish::Read;
         let quorum = clients.draw_quorum(is_read);
         let (request, change) = if is_read {
@@ -355,7 +358,8 @@ impl Trial {
         shown: &BTreeSet<ChangeId>,
         nodes: &[Participant],
     ) -> Result<(), Finding> {
-        let (clients, now_ns) = (&mut self.clients, self.network.now_ns());
+        let clients = &mut self.clients;
+        let now_ns = self.network.now_ns();
         assert!(nodes.len() >= usize::from(pending.quorum.nodes), "a quorum took part");
         clients.siblings += u64::from(pending.key.kind == Kind::Register && shown.len() > 1);
         let is_strict = pending.quorum.is_strict;
@@ -367,7 +371,8 @@ impl Trial {
             clients.history.acknowledge(change, acknowledgement);
         } else if is_strict && pending.key.kind != Kind::Counter && !keeps_last_write(&pending.key)
         {
-            let (key, lost) = (&pending.key, &self.operator.lost);
+            let key = &pending.key;
+            let lost = &self.operator.lost;
             clients.history.check_strict_read(key, pending.began_ns, shown, lost)?;
         }
         Ok(())

@@ -60,8 +60,12 @@ impl Faults {
         let next_ns = settings.fault_every_ns;
         let has_absence = rng.ratio(1, 3) && !is_fault_free && next_ns != NEVER_NS;
         let absence_ns = has_absence.then(|| rng.below(settings.chaos_ns));
-        let (drawn, injected, cut, absent) = (0, 0, Vec::new(), None);
-        let (cut_link, full) = (Vec::new(), None);
+        let drawn = 0;
+        let injected = 0;
+        let cut = Vec::new();
+        let absent = None;
+        let cut_link = Vec::new();
+        let full = None;
         Self { rng, drawn, injected, next_ns, actions, cut, cut_link, full, absence_ns, absent }
     }
 
@@ -89,7 +93,8 @@ impl Trial {
         }
         self.faults.next_ns = now_ns + self.faults.rng.between(1, 2 * self.settings.fault_every_ns);
         self.faults.drawn += 1;
-        let (number, skipped) = (self.faults.drawn, &self.settings.skipped_faults);
+        let number = self.faults.drawn;
+        let skipped = &self.settings.skipped_faults;
         let is_skipped =
             skipped.numbers.contains(&number) || skipped.after.is_some_and(|last| number > last);
         if self.is_fault_free || is_skipped {
@@ -135,7 +140,8 @@ impl Trial {
     }
 
     fn perform_action(&mut self, action: ScriptedAction) {
-        let (kind, nodes) = (action.name(), action.nodes());
+        let kind = action.name();
+        let nodes = action.nodes();
         match action {
             ScriptedAction::Node(NodeAction::Kill, node) => self.stop(node),
             ScriptedAction::Node(NodeAction::Start, node) => self.start(node),

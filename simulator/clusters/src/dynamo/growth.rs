@@ -40,7 +40,9 @@ impl HealthyCluster<'_> {
     /// Lets a key grow to so many bytes, or until all nodes refuse more. Checks that it can be read, and that `repair`
     /// replaces all its values. Returns how many bytes it had. There must be more nodes than replicas.
     pub(super) fn check_growth(&mut self, bytes: usize, repair: Change) -> Result<usize, Finding> {
-        let (mut written, mut ids, mut first) = (BTreeSet::new(), 1.., None);
+        let mut written = BTreeSet::new();
+        let mut ids = 1..;
+        let mut first = None;
         while written.len() * VALUE_BYTES < bytes {
             let before = written.len();
             self.act_on_all_links(LinkAction::Cut);
@@ -65,11 +67,13 @@ impl HealthyCluster<'_> {
             }
         }
         let quorum = Quorum { nodes: self.replicas, is_strict: true };
-        let (node, grown_bytes) = (self.stand_ins()[0], written.len() * VALUE_BYTES);
+        let node = self.stand_ins()[0];
+        let grown_bytes = written.len() * VALUE_BYTES;
         // After a deletion of one value, all others are sent to each replica at once, and logged there.
         let (deleted, seen) = first.expect("a node that is cut off accepts a write");
         written.remove(&deleted);
-        let (change, seen) = (Change::Delete, Some(seen));
+        let change = Change::Delete;
+        let seen = Some(seen);
         self.ask(node, Request::Change { key: KEY, change, seen, quorum })?;
         let object = self.ask(node, Request::Read { key: KEY, quorum })?;
         expect_values(&object, &written)?;

@@ -275,7 +275,8 @@ mod tests {
             let nodes = vec![NodeId(1)];
             let acknowledged =
                 ack_ns.map(|at_ns| Acknowledgement { at_ns, is_strict: false, needed: 1, nodes });
-            let (adds, replaced) = (replaced.is_empty(), replaced.into_iter().collect());
+            let adds = replaced.is_empty();
+            let replaced = replaced.into_iter().collect();
             history.send(SentChange { key: KEY, replaced, adds, sent_ns, acknowledged });
         }
         let mut object = Object::new(KEY.kind);

@@ -48,7 +48,8 @@ impl Trial {
     /// Lists all keys once replicas are equal. Each page is requested from another node. The result must be what the
     /// tables contain.
     pub(super) fn check_listing(&mut self, stored: &BTreeMap<Key, Object>) -> Result<(), Finding> {
-        let (mut listed, mut next) = (BTreeMap::new(), Some(Cursor::default()));
+        let mut listed = BTreeMap::new();
+        let mut next = Some(Cursor::default());
         let mut nodes = self.nodes.clone().into_iter().cycle();
         while let Some(from) = next {
             let page = self.read_page(nodes.next().expect("there are nodes"), from)?;

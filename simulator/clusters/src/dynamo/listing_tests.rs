@@ -52,7 +52,8 @@ fn stop_repairs(network: &mut Network) {
 
 /// The keys with a prefix in [`PARTITION`], and the cursors between the pages.
 fn list(network: &mut Network, prefix: &'static str) -> (Vec<Key>, Vec<Cursor>) {
-    let (mut keys, mut cursors) = (Vec::new(), Vec::new());
+    let mut keys = Vec::new();
+    let mut cursors = Vec::new();
     let mut from = Cursor(vec![PARTITION.0].into());
     while from.partition() == PARTITION {
         let request = Request::List(Scan { prefix: Bytes::from(prefix), from }, 3);
@@ -67,7 +68,8 @@ fn list(network: &mut Network, prefix: &'static str) -> (Vec<Key>, Vec<Cursor>) 
 
 #[test]
 fn a_listing_joins_replicas_whose_pages_end_at_different_keys() {
-    let (mut network, keys) = (start(), keys("a", 16));
+    let mut network = start();
+    let keys = keys("a", 16);
     keys[..8].iter().for_each(|key| change(&mut network, key, large_write(), 3));
     stop_repairs(&mut network);
     keys[..4].iter().for_each(|key| change(&mut network, key, Change::Delete, 2));
@@ -79,7 +81,8 @@ fn a_listing_joins_replicas_whose_pages_end_at_different_keys() {
 
 #[test]
 fn a_cursor_reveals_no_key_without_the_prefix() {
-    let (mut network, public) = (start(), keys("public", 1));
+    let mut network = start();
+    let public = keys("public", 1);
     for key in keys("secret", 24).iter().chain(&public) {
         change(&mut network, key, large_write(), 3);
     }
@@ -99,7 +102,8 @@ fn a_listing_fails_if_too_few_replicas_respond() {
 
 #[test]
 fn read_repairs_and_anti_entropy_are_counted() {
-    let (mut network, key) = (start(), keys("a", 1).remove(0));
+    let mut network = start();
+    let key = keys("a", 1).remove(0);
     let counts = |network: &Network| -> [RepairCounts; 3] {
         NODES.map(|node| network.node(node).unwrap().status().repairs)
     };

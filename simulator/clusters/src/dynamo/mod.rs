@@ -86,7 +86,8 @@ pub(crate) fn adjust(settings: &mut Settings, is_fault_free: bool) {
         settings.chaos_ns *= 3;
         if settings.seed % STEADY_ONE_IN == 1 {
             settings.fault_every_ns = NEVER_NS;
-            (settings.network.loss_per_mille, settings.network.hold_per_mille) = (0, 0);
+            settings.network.loss_per_mille = 0;
+            settings.network.hold_per_mille = 0;
             // Nothing else slows the clients down.
             settings.clients.think_ns = settings.clients.think_ns.max(80 * MILLISECOND);
         } else if settings.seed % STEADY_ONE_IN == 2 {

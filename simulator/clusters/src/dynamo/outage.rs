@@ -102,7 +102,8 @@ impl Trial {
     fn check_reads(&mut self, outage: &Outage, keys: &[Key]) -> Result<(), Finding> {
         let reads =
             self.at_each_node(keys, |key, quorum| Request::Read { key: key.clone(), quorum });
-        let (ring, found) = (self.ring(), self.exchange(outage, &reads)?);
+        let ring = self.ring();
+        let found = self.exchange(outage, &reads)?;
         for ((node, read), is_found) in reads.iter().zip(found) {
             let key = read.key().expect("a read has a key");
             let replicas = ring.replicas(key.partition(), usize::from(self.replicas));
@@ -155,7 +156,8 @@ impl Trial {
         keys: &[Key],
         request: impl Fn(&Key, Quorum) -> Request,
     ) -> Vec<(NodeId, Request)> {
-        let (rng, replicas) = (&mut self.faults.rng, u64::from(self.replicas));
+        let rng = &mut self.faults.rng;
+        let replicas = u64::from(self.replicas);
         let pairs = self.nodes.iter().flat_map(|node| keys.iter().map(move |key| (*node, key)));
         let draw = |(node, key)| {
             let nodes = u8::try_from(rng.between(1, replicas)).expect("a small number");
@@ -175,7 +177,8 @@ impl Trial {
             Some((self.network.request(*node, request.clone())?, at))
         };
         let mut pending: BTreeMap<_, _> = requests.iter().enumerate().filter_map(send).collect();
-        let (mut found, end_ns) = (vec![None; requests.len()], self.now_ns() + RESPONSE_NS);
+        let mut found = vec![None; requests.len()];
+        let end_ns = self.now_ns() + RESPONSE_NS;
         while !pending.is_empty()
             && let Some((ticket, response)) = self.network.run_until(end_ns)
         {
@@ -287,7 +290,8 @@ mod tests {
 
     /// How many writes of new keys 32 clients of the first four nodes make in a second.
     fn write_rate(trial: &mut Trial) -> u64 {
-        let (end_ns, mut written) = (trial.now_ns() + SECOND, 0);
+        let end_ns = trial.now_ns() + SECOND;
+        let mut written = 0;
         let write = |trial: &mut Trial, node: NodeId, name: String| {
             let key = Key { kind: Kind::Register, name: name.into() };
             let request = addition(&key, Quorum { nodes: 2, is_strict: false });

@@ -25,7 +25,8 @@ const VALUE_BYTES: usize = 8;
 impl Trial {
     /// Some of the keys in which no write is discarded.
     pub(super) fn pick_keys(&mut self) -> Vec<Key> {
-        let (keys, rng) = (&self.clients.keys, &mut self.faults.rng);
+        let keys = &self.clients.keys;
+        let rng = &mut self.faults.rng;
         let picked = (0..PROBED_KEYS).filter_map(|_| rng.pick(keys));
         let picked: BTreeSet<&Key> = picked.filter(|key| !clients::keeps_last_write(key)).collect();
         picked.into_iter().cloned().collect()
@@ -38,13 +39,15 @@ impl Trial {
         }
         let sent_ns = self.network.now_ns();
         for key in keys {
-            let (replaced, acknowledged) = (BTreeSet::new(), None);
+            let replaced = BTreeSet::new();
+            let acknowledged = None;
             let sent = SentChange { key: key.clone(), replaced, adds: true, sent_ns, acknowledged };
             let id = self.clients.history.send(sent);
             let change = clients::addition(key.kind, id, VALUE_BYTES);
             let request = Request::Change { key: key.clone(), change, seen: None, quorum };
             let ticket = self.network.request(node, request).expect("the node runs");
-            let (key, change) = (key.clone(), Some(id));
+            let key = key.clone();
+            let change = Some(id);
             self.clients.probes.push(Pending { ticket, key, began_ns: sent_ns, quorum, change });
         }
     }
@@ -52,7 +55,8 @@ impl Trial {
     /// Reads a key at each node with a strict quorum.
     pub(super) fn probe_reads(&mut self, key: &Key) {
         self.probe_listing(key);
-        let (began_ns, quorum) = (self.network.now_ns(), self.clients.strict_quorum(true));
+        let began_ns = self.network.now_ns();
+        let quorum = self.clients.strict_quorum(true);
         for node in &self.nodes {
             let request = Request::Read { key: key.clone(), quorum };
             let Some(ticket) = self.network.request(*node, request) else { continue };
@@ -74,7 +78,9 @@ impl Trial {
         };
         let probe = probes.swap_remove(at);
         let Some(Response::Done { object, nodes }) = response else { return Ok(()) };
-        if let Some(cart) = object.as_ref().filter(|_| probe.key == CART) {
+        if let Some(cart) = object.as_ref()
+            && probe.key == CART
+        {
             self.shopper.see(cart);
         }
         let shown = object.as_ref().map(History::seen).unwrap_or_default();

@@ -176,7 +176,8 @@ impl Trial {
 
     /// An addition, or a deletion of these changes.
     fn sent_change(&self, key: Key, deleted: Option<BTreeSet<ChangeId>>) -> SentChange {
-        let (adds, replaced) = (deleted.is_none(), deleted.unwrap_or_default());
+        let adds = deleted.is_none();
+        let replaced = deleted.unwrap_or_default();
         SentChange { key, replaced, adds, sent_ns: self.network.now_ns(), acknowledged: None }
     }
 
@@ -190,7 +191,8 @@ impl Trial {
         let quorum = Quorum { nodes: 1, is_strict: false };
         let request = Request::Change { key: key.clone(), change, seen, quorum };
         let ticket = self.network.request(node, request).expect("the node runs");
-        let (began_ns, change) = (self.network.now_ns(), Some(id));
+        let began_ns = self.network.now_ns();
+        let change = Some(id);
         self.clients.probes.push(Pending { ticket, key, began_ns, quorum, change });
     }
 }

@@ -52,7 +52,8 @@ fn parallel_writes_end_with_a_refusal_before_the_object_is_too_large() {
     let responses = responses(&mut network);
     assert_eq!(responses.len() as u64, WRITES, "every request ends");
     let refused = responses.iter().filter(|it| **it == Response::TooLarge(OBJECT_BYTES_MAX));
-    let (refused, done) = (refused.count(), responses.iter().filter(|it| is_done(it)).count());
+    let refused = refused.count();
+    let done = responses.iter().filter(|it| is_done(it)).count();
     assert_eq!(refused + done, responses.len());
     assert!(refused > 0 && done > 20, "{refused} writes were refused, and {done} made");
 
@@ -64,7 +65,8 @@ fn parallel_writes_end_with_a_refusal_before_the_object_is_too_large() {
     assert!(object.to_bytes().len() < 3 * OBJECT_BYTES_MAX as usize, "each replica adds its part");
 
     // A client that has seen all of them can replace them.
-    let (change, seen) = (Change::Write(Bytes::from_static(b"one")), Some(object.context()));
+    let change = Change::Write(Bytes::from_static(b"one"));
+    let seen = Some(object.context());
     network.request(NodeId(2), Request::Change { key: KEY, change, seen, quorum: QUORUM });
     let dynamo::Value::Register(siblings) = only_object(&mut network).value else {
         panic!("it is a register")

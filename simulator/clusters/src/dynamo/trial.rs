@@ -68,7 +68,8 @@ impl Trial {
     /// The beginning of a scenario.
     #[must_use]
     pub fn new(scenario: &Scenario, observer: Option<Box<dyn Observer>>) -> Self {
-        let (settings, is_fault_free) = (scenario.settings(), scenario.is_fault_free);
+        let settings = scenario.settings();
+        let is_fault_free = scenario.is_fault_free;
         let mut rng = Rng::new(settings.seed ^ 0x6479_6e61_6d6f);
         let nodes: Vec<NodeId> = (1..=settings.nodes).map(NodeId).collect();
         let membership = Membership::of_voters(nodes.iter().map(operator::member).collect());
@@ -89,7 +90,8 @@ impl Trial {
         let operator = Operator::new(rng.fork(), settings.nodes, settings.chaos_ns, is_fault_free);
         let shopper = Shopper::new(rng.fork(), !is_fault_free && !settings.clients.are_idle);
         let is_steady = !is_fault_free && settings.fault_every_ns == NEVER_NS;
-        let (sequences, acts_ns) = (Sequences::new(is_fault_free), 0);
+        let sequences = Sequences::new(is_fault_free);
+        let acts_ns = 0;
         let backups = Backups::new(&settings, !is_fault_free && !is_steady);
         Self {
             network,
@@ -217,7 +219,8 @@ impl Trial {
     /// Checks that the ring has the wanted nodes, that replicas are equal, and that no tombstone remains. Returns what
     /// is wrong.
     fn check_convergence(&mut self) -> Result<(), String> {
-        let (wanted, unknown) = (self.wanted_nodes(), self.operator.unknown());
+        let wanted = self.wanted_nodes();
+        let unknown = self.operator.unknown();
         if !unknown.is_empty() {
             return Err(format!("some nodes do not know {unknown:?}"));
         }
@@ -235,7 +238,8 @@ impl Trial {
         let ring = self.ring();
         let moving = self.statuses().find(|it| it.movement.is_some() || it.ring != ring);
         if let Some(status) = moving {
-            let (node, waits_for) = (status.me.node, status.waits_for);
+            let node = status.me.node;
+            let waits_for = status.waits_for;
             return Err(format!("keys still move on node {node}, which waits for {waits_for:?}"));
         }
         self.check_replicas()?;
@@ -353,7 +357,8 @@ impl Trial {
         for key in self.clients.keys.clone().into_iter().chain([sequences::timed_key(), CART]) {
             let replica = ring.replicas(key.partition(), 1)[0];
             let object = self.object(replica, &key);
-            let (object, history) = (object.as_ref(), &self.clients.history);
+            let object = object.as_ref();
+            let history = &self.clients.history;
             let lost = &self.operator.lost;
             match key.kind {
                 Kind::Counter => history.check_sum(&key, object, lost)?,
@@ -373,7 +378,8 @@ impl Trial {
             self.clients.history.check_session(&key, object, &self.operator.lost)?;
         }
         // A crash may lose the count of what other nodes have discarded too.
-        let (counted, crashes) = (self.discarded(), self.network.counters().crashes);
+        let counted = self.discarded();
+        let crashes = self.network.counters().crashes;
         if crashes == 0 && counted < missing {
             let text = format!("{missing} writes were discarded, and {counted} of them counted");
             return Err(Finding::safety(text));
@@ -383,7 +389,8 @@ impl Trial {
 
     /// The objects of the clients' keys on their first replicas.
     fn stored_objects(&mut self) -> BTreeMap<Key, Object> {
-        let (ring, keys) = (self.ring(), self.clients.keys.clone());
+        let ring = self.ring();
+        let keys = self.clients.keys.clone();
         let stored = |key: Key| {
             let object = self.object(ring.replicas(key.partition(), 1)[0], &key)?;
             Some((key, object))

@@ -94,7 +94,8 @@ fn a_version_vector_is_pruned_once_all_members_are_there() {
     const RESTARTS: usize = 30;
     let key = Key { kind: Kind::Register, name: "milk".into() };
     let replicas = Ring::new(NODES).replicas(key.partition(), 3).to_vec();
-    let (writer, absent) = (replicas[1], *NODES.iter().find(|it| !replicas.contains(it)).unwrap());
+    let writer = replicas[1];
+    let absent = *NODES.iter().find(|it| !replicas.contains(it)).unwrap();
     // Returns the number of actors.
     let write = |cluster: &mut HealthyCluster<'_>| {
         let seen = Some(cluster.ask(writer, read(&key)).unwrap().context());

@@ -137,7 +137,8 @@ impl Machines {
             true => (founder(machine.0).0, (1..=self.founders).map(founder).collect()),
             false => (NodeId(self.rng.next()), BTreeMap::new()),
         };
-        let (disk, waits_for_all) = (DiskId(self.rng.next().into()), self.waits_for_all);
+        let disk = DiskId(self.rng.next().into());
+        let waits_for_all = self.waits_for_all;
         let owner = AdmissionOwner { cluster: CLUSTER, node, disk, is_founder, waits_for_all };
         Folder::new(owner, Membership::of_voters(members))
     }
@@ -157,7 +158,8 @@ fn next_change(
     machine: NodeId,
     process: &Process,
 ) -> Option<MembershipChange> {
-    let (node, member) = (process.folder.owner.node, member(machine));
+    let node = process.folder.owner.node;
+    let member = member(machine);
     if process.folder.owner.is_founder || membership.is_voter(node) {
         return None;
     }

@@ -41,7 +41,8 @@ pub(crate) fn adjust(settings: &mut Settings) {
     (settings.fault_weights, settings.disk.garbled_one_in) = Default::default();
     settings.chaos_ns = rng.between(3_000, 40_000) * MILLISECOND;
     settings.fault_every_ns = rng.between(200, 2_000) * MILLISECOND;
-    (settings.heartbeat_ns, settings.election_ns_min) = (50 * MILLISECOND, 150 * MILLISECOND);
+    settings.heartbeat_ns = 50 * MILLISECOND;
+    settings.election_ns_min = 150 * MILLISECOND;
     let per_mille = if rng.ratio(1, 2) { rng.between(1, 30) } else { 0 };
     settings.network = NetworkSettings {
         delay_minimum_ns: MILLISECOND,
@@ -130,7 +131,8 @@ impl Trial {
     /// Starts some machines. In half of the runs, the faults wait until those have had the time to create a cluster.
     fn start_first_nodes(&mut self) -> Result<(), Finding> {
         let machines = &mut self.machines;
-        let (majority, mut founders) = (machines.founders / 2 + 1, 0);
+        let majority = machines.founders / 2 + 1;
+        let mut founders = 0;
         for machine in machines.all() {
             let starts = if self.has_bare_majority {
                 machine.0 <= majority
@@ -177,10 +179,12 @@ impl Trial {
     }
 
     fn inject_fault(&mut self, may_erase: bool) {
-        let (machines, counters) = (&mut self.machines, &mut self.counters);
+        let machines = &mut self.machines;
+        let counters = &mut self.counters;
         let all = Vec::from_iter(machines.all());
         let machine = *machines.rng.pick(&all).expect("there is a machine");
-        let (kind, other_side) = (machines.rng.below(12), machines.rng.next());
+        let kind = machines.rng.below(12);
+        let other_side = machines.rng.next();
         let is_other_side = |other: &NodeId| other_side >> (other.0 % 64) & 1 == 1;
         self.drawn_faults += 1;
         let fault = if kind < 10 { Fault::Crash } else { Fault::Split };

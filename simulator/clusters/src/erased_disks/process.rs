@@ -134,7 +134,8 @@ impl Process {
         let member = self.raft.membership().members.get(&to);
         let listed = member.and_then(|member| member.peer_address.parse().ok().map(NodeId));
         let Some(machine) = listed.or_else(|| self.machines.get(&to).copied()) else { return };
-        let (incarnation, hello) = (self.folder.incarnation, self.admission.hello());
+        let incarnation = self.folder.incarnation;
+        let hello = self.admission.hello();
         let message = Datagram(Packet { to, incarnation, hello, is_call, message }.to_bytes());
         effects.push(Effect::Send { to: machine, message, after: PersistNumber::NONE });
     }

@@ -40,7 +40,8 @@ impl LeaseCheck {
             let now = meta.cluster_time;
             return Err(format!("a lease expired at {now}, before its deadline {previous}"));
         }
-        (self.applied, self.expiry) = (meta.applied.index, expiry);
+        self.applied = meta.applied.index;
+        self.expiry = expiry;
         Ok(())
     }
 }

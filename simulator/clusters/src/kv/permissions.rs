@@ -70,7 +70,9 @@ impl KnownPermissions {
         if !rng.ratio(1, AUTH_REQUESTS_ONE_IN) {
             return None;
         }
-        if let Some(change) = self.next_change.clone().filter(|_| rng.ratio(3, 4)) {
+        if let Some(change) = self.next_change.clone()
+            && rng.ratio(3, 4)
+        {
             return Some(as_user(ROOT, &Command::Auth(change).to_bytes(), None));
         }
         let value = Bytes::from_static(b"bob was here");

@@ -87,9 +87,11 @@ pub(super) fn caption_response(call: &Call, response: &Response) -> Caption {
             Caption::done()
         }
         Response::Books(MarketState { shop, bank }) => {
-            let (one, many) = (["{0} purchase", "{0} achat"], ["{0} purchases", "{0} achats"]);
+            let one = ["{0} purchase", "{0} achat"];
+            let many = ["{0} purchases", "{0} achats"];
             let orders = Caption::count(shop.orders.len(), one, many);
-            let (one, many) = (["{0} payment", "{0} paiement"], ["{0} payments", "{0} paiements"]);
+            let one = ["{0} payment", "{0} paiement"];
+            let many = ["{0} payments", "{0} paiements"];
             orders.join(&Caption::count(bank.payments.len(), one, many))
         }
     }
@@ -99,7 +101,8 @@ fn caption_order(order: &Order) -> Caption {
     let state = match order.state {
         OrderState::Basket if order.animals.is_empty() => ["the basket is empty", "panier vide"],
         OrderState::Basket => {
-            let (one, many) = (["{0} animal"; 2], ["{0} animals", "{0} animaux"]);
+            let one = ["{0} animal"; 2];
+            let many = ["{0} animals", "{0} animaux"];
             let animals = Caption::count(order.animals.len(), one, many);
             return animals.join(&Caption::new(["{0}"; 2], &[&money(order.amount)]));
         }

@@ -88,8 +88,8 @@ impl ShopClients {
     fn draw_customer_call(&self, customer: usize, rng: &mut Rng) -> Call {
         let name = Bytes::from(format!("customer {customer}"));
         let Some(latest) = self.baskets[customer] else {
-            let (password_hash, secret) =
-                (Bytes::from_static(b"hash"), Bytes::from_static(b"secret"));
+            let password_hash = Bytes::from_static(b"hash");
+            let secret = Bytes::from_static(b"secret");
             return Call::Shop(Command::AddCustomer { customer: name, password_hash, secret });
         };
         let animal = AnimalId(rng.between(1, self.last_animal.max(1)));

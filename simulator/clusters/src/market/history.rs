@@ -25,7 +25,8 @@ impl fmt::Display for Response {
             Self::Shop(response) => formatter.write_str(&print::shop_response(response)),
             Self::Bank(response) => formatter.write_str(&print::bank_response(response)),
             Self::Books(MarketState { shop, bank }) => {
-                let (orders, payments) = (shop.orders.len(), bank.payments.len());
+                let orders = shop.orders.len();
+                let payments = bank.payments.len();
                 write!(formatter, "{orders} orders, {payments} payments")
             }
         }

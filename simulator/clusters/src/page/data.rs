@@ -104,7 +104,8 @@ fn faults(recorder: &PageRecorder) -> Vec<Value> {
     let faults = recorder.faults.iter();
     let values = faults.map(|fault| {
         let nodes: Vec<i64> = fault.nodes.iter().map(|node| node_index(recorder, *node)).collect();
-        let (begin, end) = (us(fault.begin_ns), us_or_minus_1(fault.end_ns));
+        let begin = us(fault.begin_ns);
+        let end = us_or_minus_1(fault.end_ns);
         let group = groups::of_fault(fault.kind);
         json!([begin, end, fault.kind, nodes, fault.text, fault.number, group])
     });

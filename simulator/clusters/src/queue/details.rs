@@ -110,7 +110,8 @@ fn detail_tasks(cluster_time_ns: u64, tasks: &[TakenTask]) -> Caption {
     let mut caption = Caption::new(time, &[&(cluster_time_ns / MILLISECOND)]);
     for (index, TakenTask { delivery, failures, lease_end_ns, .. }) in tasks.iter().enumerate() {
         let [english, french] = if index == 0 { ["it gets", "il reçoit"] } else { ["and", "et"] };
-        let (task, end_ms) = (value_text(&delivery.task), lease_end_ns / MILLISECOND);
+        let task = value_text(&delivery.task);
+        let end_ms = lease_end_ns / MILLISECOND;
         caption = caption.join(&Caption::new(
             [
                 "{0} {2} with token {3} and a lease until {4} ms (failed attempts: {5})",

@@ -123,7 +123,8 @@ impl Workers {
             retry: draw_retry(rng),
             retention_ns: profile.settings.retention_ms * MILLISECOND,
         };
-        let (padding, lease_ms) = (draw_padding(bytes_max, rng), Some(profile.lease_ms(rng)));
+        let padding = draw_padding(bytes_max, rng);
+        let lease_ms = Some(profile.lease_ms(rng));
         QueueCall { lease_ms, padding, ..QueueCall::of(QueueInput::Put(task)) }
     }
 
@@ -160,7 +161,8 @@ impl Workers {
         let priority = rng.ratio(1, 3).then_some(PRIORITY_HIGH);
         // If a task was taken by a connection, both the connection and the token prove the right to it.
         let holder = held_delivery.holder.filter(|_| rng.ratio(1, 2));
-        let (task, padding) = (held_delivery.task, draw_padding(bytes_max, rng));
+        let task = held_delivery.task;
+        let padding = draw_padding(bytes_max, rng);
         QueueCall { task, holder, priority, padding, ..QueueCall::of(input) }
     }
 

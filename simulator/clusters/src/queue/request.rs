@@ -77,7 +77,8 @@ fn lease_command(call: &QueueCall, input: &QueueInput) -> Command {
     let by_token = LeaseOwner::Token(delivery.token);
     let claim =
         call.holder.map_or(by_token, |holder| LeaseOwner::Connection(connection_id(holder)));
-    let (task, message) = (call.task, Bytes::from(call.padding.clone()));
+    let task = call.task;
+    let message = Bytes::from(call.padding.clone());
     match input {
         QueueInput::Complete(_) => Command::Complete { task, claim, result: message },
         QueueInput::Extend(_) => Command::Extend { task, claim, lease_ms: None },

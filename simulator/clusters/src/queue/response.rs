@@ -63,8 +63,10 @@ fn state_output(input: &QueueInput, state: State) -> Result<QueueOutput, String>
 }
 
 const fn totals_output(cluster_time_ns: u64, counts: &Counts) -> QueueOutput {
-    let (ready, open) = (counts.ready, counts.length());
-    let (timeouts, expired) = (counts.timeouts, counts.expirations);
+    let ready = counts.ready;
+    let open = counts.length();
+    let timeouts = counts.timeouts;
+    let expired = counts.expirations;
     QueueOutput::Stats { cluster_time_ns, ready, open, timeouts, expired }
 }
 

@@ -49,7 +49,8 @@ pub struct QueueCall {
 
 impl QueueCall {
     pub(super) fn of(input: QueueInput) -> Self {
-        let (task, padding) = (TaskId(0), Vec::new());
+        let task = TaskId(0);
+        let padding = Vec::new();
         Self { input, task, holder: None, lease_ms: None, priority: None, padding }
     }
 }
@@ -196,7 +197,8 @@ impl Workers {
                 let is_current_incarnation =
                     holder.is_none_or(|holder| holder.incarnation == worker.incarnation);
                 for taken in tasks {
-                    let (delivery, task) = (taken.delivery.clone(), TaskId(taken.number));
+                    let delivery = taken.delivery.clone();
+                    let task = TaskId(taken.number);
                     let held_delivery = HeldDelivery { delivery, task, holder: *holder };
                     if is_current_incarnation {
                         worker.deliveries.push(held_delivery);
@@ -238,7 +240,8 @@ impl Workers {
     /// Describes a violation with the operations that show it. Its time is the last end of those operations.
     fn describe_violation(&self, violation: &RuleViolation) -> HistoryVerdict {
         let operations = self.history.operations();
-        let (mut shown, mut last_end) = (Vec::new(), None);
+        let mut shown = Vec::new();
+        let mut last_end = None;
         for index in &violation.operations {
             let operation = &operations[*index];
             shown.push((*index, operation.clone()));
@@ -325,7 +328,8 @@ impl Workload for Workers {
         match final_call {
             QueueFinalCall::Put(queue) => self.draw_put(queue.clone(), 0, rng),
             QueueFinalCall::Take => {
-                let (queues, count) = (self.queues.clone(), DRAIN_TASKS_MAX);
+                let queues = self.queues.clone();
+                let count = DRAIN_TASKS_MAX;
                 let input = QueueInput::Take { queues, count, holder: None };
                 QueueCall { lease_ms: Some(LEASE_MS_MAX), ..QueueCall::of(input) }
             }
@@ -401,7 +405,9 @@ impl Workload for Workers {
             result,
             CallResult::Answered(QueueOutput::Extended { .. }) | CallResult::Refused
         );
-        if let Some(delivery) = call.input.delivery().filter(|_| !keeps_delivery) {
+        if let Some(delivery) = call.input.delivery()
+            && !keeps_delivery
+        {
             self.clients[invoker.client].drop_delivery(delivery);
         }
         let event = match result {

@@ -328,7 +328,10 @@ mod tests {
 
     #[test]
     fn a_crash_keeps_drops_or_tears_unflushed_sectors() {
-        let (mut kept, mut dropped, mut tear, mut shortened) = (0, 0, 0, 0);
+        let mut kept = 0;
+        let mut dropped = 0;
+        let mut tear = 0;
+        let mut shortened = 0;
         for seed in 0..400 {
             let mut content = written();
             content.crash(&mut Rng::new(seed));

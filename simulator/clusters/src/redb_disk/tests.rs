@@ -58,7 +58,9 @@ fn new_disk(cache_bytes: usize) -> RedbDisk {
 
 #[test]
 fn a_crash_during_a_flush_leaves_the_tables_before_or_after_it() {
-    let (mut kept, mut lost, mut reopened) = (0, 0, 0);
+    let mut kept = 0;
+    let mut lost = 0;
+    let mut reopened = 0;
     for seed in 0..60 {
         let rng = &mut Rng::new(seed);
         let mut disk = new_disk(*rng.pick(&[0, 30_000, 1 << 20]).expect("some sizes"));
@@ -69,7 +71,8 @@ fn a_crash_during_a_flush_leaves_the_tables_before_or_after_it() {
             let expected = pairs_after(&before, &flush);
             if rng.ratio(1, 3) {
                 disk.flush(GENERATION, &flush).unwrap();
-                (meta, before) = (flush.meta, expected);
+                meta = flush.meta;
+                before = expected;
                 assert_eq!(read_pairs(&disk, GENERATION), before, "seed {seed}");
                 continue;
             }
@@ -86,7 +89,8 @@ fn a_crash_during_a_flush_leaves_the_tables_before_or_after_it() {
             let recovered = disk.open(GENERATION).unwrap().expect("it is there");
             if recovered == flush.meta {
                 kept += 1;
-                (meta, before) = (recovered, expected);
+                meta = recovered;
+                before = expected;
             } else {
                 lost += 1;
                 assert_eq!(recovered, meta, "seed {seed}");
@@ -102,7 +106,8 @@ fn a_crash_during_a_flush_leaves_the_tables_before_or_after_it() {
 
 #[test]
 fn a_received_generation_is_complete_or_missing() {
-    let (mut whole, mut empty) = (0, 0);
+    let mut whole = 0;
+    let mut empty = 0;
     for seed in 0..100 {
         let rng = &mut Rng::new(seed);
         let mut disk = new_disk(*rng.pick(&[0, 30_000, 1 << 20]).expect("some sizes"));

@@ -116,7 +116,8 @@ fn parse_decimal(text: &str, scale: u64) -> Option<u64> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let digits: u64 = format!("{whole}{fraction}").parse().ok()?;
     let divisor = 10_u64.checked_pow(u32::try_from(fraction.len()).ok()?)?;
-    let (product, divisor) = (u128::from(digits) * u128::from(scale), u128::from(divisor));
+    let product = u128::from(digits) * u128::from(scale);
+    let divisor = u128::from(divisor);
     u64::try_from(product / divisor).ok().filter(|_| product.is_multiple_of(divisor))
 }
 

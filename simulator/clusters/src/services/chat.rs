@@ -113,9 +113,11 @@ impl AtNode {
     /// Opens a room, and posts messages whose text is the user who was banned last.
     async fn own_room(self: Arc<Self>) -> Option<()> {
         let claim = self.new_claim();
-        let (user, client) = (claim.name.clone(), claim.client);
+        let user = claim.name.clone();
+        let client = claim.client;
         self.call(Command::ClaimNick(claim)).await?;
-        let (password_hash, secret) = (Bytes::from("hash"), Bytes::from(vec![7; 32]));
+        let password_hash = Bytes::from("hash");
+        let secret = Bytes::from(vec![7; 32]);
         self.call(Command::Register {
             name: user.clone(),
             client,
@@ -130,9 +132,12 @@ impl AtNode {
         let mut banned = Bytes::from("nobody");
         loop {
             self.client.think().await;
-            let (room, user) = (room.clone(), user.clone());
+            let room = room.clone();
+            let user = user.clone();
             let reader = self.client.pick(self.all.readers.all().filter(|(_, it)| it.room == room));
-            if let Some((_, reader)) = reader.filter(|_| self.client.one_in(6)) {
+            if let Some((_, reader)) = reader
+                && self.client.one_in(6)
+            {
                 let change = RoomChange::Role { target: reader.user.clone(), role: Role::Banned };
                 self.call(Command::ChangeRoom { room, user, change }).await?;
                 self.client.record("bans", format_args!("bans {}", reader.user.escape_ascii()));
@@ -205,8 +210,8 @@ impl AtNode {
 
     /// Visits a room as a server does, and sometimes changes the nickname before it disconnects.
     async fn log_in_and_read(&self, room: Bytes, claim: ClaimNick) -> Option<()> {
-        let (user, mut subscription) =
-            (claim.name.clone(), self.service.subscribe(&"guest".into()));
+        let user = claim.name.clone();
+        let mut subscription = self.service.subscribe(&"guest".into());
         subscription.claim_nick(claim, true).await.ok()?;
         let since = if self.client.one_in(4) { ResumeFrom::Recent } else { ResumeFrom::Now };
         if subscription.join_room(&room, since, None, true, |epoch| epoch.to_string()).await.is_ok()
@@ -226,7 +231,8 @@ impl AtNode {
         room: Bytes,
         user: Bytes,
     ) -> Option<()> {
-        let (client, last) = (&self.client, subscription.cursors[&room].next - 1);
+        let client = &self.client;
+        let last = subscription.cursors[&room].next - 1;
         let position = self.all.readers.add(client, Position { user, room: room.clone(), last });
         let mut reader = Reader { client, subscription, position };
         reader.read_missed(&room).await?;

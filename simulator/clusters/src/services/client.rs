@@ -69,7 +69,8 @@ pub(super) struct Client {
 
 impl Client {
     pub(super) fn new(runtime: &Arc<SimulatedRuntime>, shared: &Arc<Shared>) -> Self {
-        let (runtime, shared) = (Arc::clone(runtime), Arc::clone(shared));
+        let runtime = Arc::clone(runtime);
+        let shared = Arc::clone(shared);
         Self { node: LocalNode(runtime.clone()), runtime, shared }
     }
 
@@ -82,7 +83,8 @@ impl Client {
         state: &Arc<T>,
         connection: fn(Arc<T>) -> F,
     ) {
-        let (client, state) = (self.clone(), Arc::clone(state));
+        let client = self.clone();
+        let state = Arc::clone(state);
         self.node.spawn(async move {
             loop {
                 client.think().await;

@@ -20,7 +20,8 @@ const LENGTH_MS_MAX: u64 = 1500;
 /// A delayed task is not ready early, except by the errors of clocks.
 pub(super) async fn check_delay(client: Arc<Client>) -> Option<()> {
     require_format(&client).await?;
-    let (start_ms, delay_ms) = (client.true_time().now_ms, client.below(LENGTH_MS_MAX));
+    let start_ms = client.true_time().now_ms;
+    let delay_ms = client.below(LENGTH_MS_MAX);
     let put = queue::Command::Put(Put {
         queue: "delayed".into(),
         attributes: TaskAttributes::default(),
@@ -90,7 +91,8 @@ pub(super) async fn check_expiry(client: Arc<Client>) -> Option<()> {
 pub(super) async fn check_lease(client: Arc<Client>) -> Option<()> {
     require_format(&client).await?;
     // Other clients use positive ids.
-    let (lease, mut left_s) = (kv::LeaseId(-client.next_number().cast_signed()), 8);
+    let lease = kv::LeaseId(-client.next_number().cast_signed());
+    let mut left_s = 8;
     submit(&client, &kv::Command::Grant { lease, seconds: left_s }).await?;
     loop {
         client.node.sleep(Duration::from_millis(500)).await;

@@ -108,7 +108,8 @@ impl AtNode {
 
     /// Makes one call. `None` if it fails or is given up.
     async fn wait_for_lock(&self, id: LeaseId) -> Option<Option<CandidateKey>> {
-        let (client, caller) = (&self.client, Caller::new(&self.client));
+        let client = &self.client;
+        let caller = Caller::new(&self.client);
         let lease =
             CandidateLease { id, renewal_interval: client.one_in(2).then_some(RENEWAL_INTERVAL) };
         let listed = self.all.candidates.add(client, id);
@@ -129,7 +130,8 @@ impl AtNode {
     }
 
     async fn observe(self: Arc<Self>) -> Option<()> {
-        let (client, caller) = (&self.client, Caller::new(&self.client));
+        let client = &self.client;
+        let caller = Caller::new(&self.client);
         let mut known: Option<Item> = None;
         loop {
             let _listed = self.all.observers.add(client, known.clone());

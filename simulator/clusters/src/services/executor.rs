@@ -77,7 +77,8 @@ impl Executor {
         lock(&self.ready).remove(task);
         if let Some((future, waker)) = self.tasks.get_mut(task) {
             if self.rng.ratio(1, 8) {
-                let (lag_ns, waker) = (self.rng.between(1, self.lag_ns_max), waker.clone());
+                let lag_ns = self.rng.between(1, self.lag_ns_max);
+                let waker = waker.clone();
                 self.wake_at(Instant(now.0 + lag_ns), waker);
             } else if future.as_mut().poll(&mut Context::from_waker(waker)).is_ready() {
                 self.tasks.remove(task);

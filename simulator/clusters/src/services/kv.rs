@@ -92,7 +92,8 @@ impl AtNode {
     async fn renew(self: Arc<Self>) -> Option<()> {
         // Another check requires that one of the first ids is never revoked.
         let number = 100 + self.client.next_number();
-        let (lease, seconds) = (LeaseId(number.cast_signed()), 1_000_000 + number);
+        let lease = LeaseId(number.cast_signed());
+        let seconds = 1_000_000 + number;
         self.execute(&Command::Grant { lease, seconds }).await?;
         let renew = |lease| self.renewals.renew(lease, service::RetryBudget::LEADERSHIP_CHANGE);
         let (known, unknown) = tokio::join!(renew(lease), renew(LeaseId(-1)));
@@ -113,7 +114,8 @@ impl AtNode {
 
     /// Sends long polls, each after the revision of the last response.
     async fn poll(self: Arc<Self>) -> Option<()> {
-        let (client, node) = (&self.client, &self.client.node);
+        let client = &self.client;
+        let node = &self.client.node;
         let mut next = self.recent_revision().await?;
         while !client.one_in(8) {
             let _waiting = self.all.streams.add(client, [(0, next)].into());

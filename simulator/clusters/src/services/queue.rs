@@ -64,7 +64,8 @@ struct AtNode {
 impl ServiceClients for Clients {
     fn start(self: Arc<Self>, client: &Client) {
         let service = QueueService::start(client.node.clone());
-        let (sessions, rows) = (SessionPool::new(client.next_number() << 32), Mutex::default());
+        let sessions = SessionPool::new(client.next_number() << 32);
+        let rows = Mutex::default();
         let at_node =
             Arc::new(AtNode { client: client.clone(), service, sessions, rows, all: self });
         client.repeat(&Arc::new(client.clone()), super::deadlines::check_delay);
@@ -163,10 +164,11 @@ impl AtNode {
 
     /// Reserves some tasks for one connection, and keeps them.
     async fn reserve(self: Arc<Self>) -> Option<()> {
-        let (client, holder) = (&self.client, self.service.new_connection_id());
+        let client = &self.client;
+        let holder = self.service.new_connection_id();
         let filter = Arc::new(TakeFilter { queues: vec![TUBE.into()], kinds: Vec::new() });
-        let (mut unreported, mut received) =
-            (UnreportedTasks::new(&self.service, holder), BTreeSet::new());
+        let mut unreported = UnreportedTasks::new(&self.service, holder);
+        let mut received = BTreeSet::new();
         while received.len() < 8 {
             let _listed = self.all.workers.add(client, (holder, received.clone()));
             let mut guard =
@@ -191,7 +193,8 @@ impl AtNode {
     }
 
     async fn consume(self: Arc<Self>) -> Option<()> {
-        let (client, queue) = (&self.client, self.queue());
+        let client = &self.client;
+        let queue = self.queue();
         let filter = Arc::new(TakeFilter { queues: vec![queue.into()], kinds: Vec::new() });
         let mut guard = self.service.wait(&filter, LEASE);
         let listed = self.all.consumers.add(client, queue);
@@ -204,7 +207,8 @@ impl AtNode {
             }
         };
         drop(listed);
-        let (task, claim) = (delivery.task.task, LeaseOwner::Token(delivery.task.token));
+        let task = delivery.task.task;
+        let claim = LeaseOwner::Token(delivery.task.token);
         self.check_task(&delivery.task.payload, task);
         client.record("delivered_tasks", format_args!("gets task {}", task.0));
         client.require(

@@ -71,7 +71,8 @@ impl SimulatedRuntime {
     pub(super) fn publish(&self, process: &ProcessStatus<'_>) {
         let ProcessStatus { leader, term, cluster_time, membership, applied, now, wall_ms, .. } =
             *process;
-        let (voters, members) = (membership.voters.len(), membership.members.len());
+        let voters = membership.voters.len();
+        let members = membership.members.len();
         let status =
             NodeStatus { leader, term, cluster_time, voters, members, ..NodeStatus::default() };
         *lock(&self.published) =
@@ -111,7 +112,8 @@ impl Clock for SimulatedRuntime {
 
     fn sleep_until(&self, deadline: Instant) -> BoxFuture<'static, ()> {
         let deadline_ns = u64::try_from((deadline - self.origin).as_nanos()).unwrap_or(u64::MAX);
-        let (published, mut effects) = (Arc::clone(&self.published), Some(self.effects.clone()));
+        let published = Arc::clone(&self.published);
+        let mut effects = Some(self.effects.clone());
         Box::pin(poll_fn(move |context| {
             if lock(&published).now_ns >= deadline_ns {
                 return Poll::Ready(());

@@ -144,11 +144,13 @@ impl Services {
 
 /// Takes a lease, and renews it whenever a third of its time has passed.
 async fn hold_lease(client: Client, holders: Arc<Mutex<Holders>>) {
-    let (node, lease) = (&client.node, LeaseId(-client.next_number().cast_signed()));
+    let node = &client.node;
+    let lease = LeaseId(-client.next_number().cast_signed());
     let data = Command::Grant { lease, seconds: LEASE_SECONDS }.to_bytes();
     let grant = Request::Command { data, session: None };
     node.retry_until_stopped(|| node.submit(grant.clone())).await;
-    let (granted, renewals) = (*node.applied().borrow(), Renewals::new(node));
+    let granted = *node.applied().borrow();
+    let renewals = Renewals::new(node);
     while !lock(&holders).have_stopped {
         let sent = client.true_time();
         let Some(seconds) = renew(&client, &renewals, lease).await else { continue };

@@ -129,7 +129,8 @@ impl AtNode {
     }
 
     async fn write(self: Arc<Self>) -> Option<()> {
-        let (number, list) = (self.client.next_number(), self.list());
+        let number = self.client.next_number();
+        let list = self.list();
         match self.client.below(8) {
             0 if self.client.one_in(2) => self.pop_in_order().await,
             0 => self.push_after_leaving().await,
@@ -183,7 +184,8 @@ impl AtNode {
 
     /// `BLPOP` with a timeout, or `BLMPOP`, whose first attempt is always a log entry.
     async fn pop(self: Arc<Self>) -> Option<()> {
-        let (client, list) = (&self.client, self.list());
+        let client = &self.client;
+        let list = self.list();
         let command = if client.one_in(2) {
             format!("blpop {list} 0")
         } else {
@@ -262,7 +264,8 @@ impl AtNode {
         let listed = self.all.subscribers.add(client, (client.next_number(), BTreeSet::new()));
         while !client.one_in(16) {
             let payload = numbers(&subscription.next().await?.message.payload);
-            let (previous, number) = (payload[0], payload[1]);
+            let previous = payload[0];
+            let number = payload[1];
             client.record("received_messages", format_args!("receives {number}"));
             listed.update(|(since, received)| {
                 let is_next = previous < *since || received.contains(&previous);
@@ -281,7 +284,8 @@ impl AtNode {
 
     /// `SUBSCRIBE` here, and then `PUBSUB NUMSUB` at any node.
     async fn count_at_other_node(&self) -> Option<()> {
-        let (client, start) = (&self.client, self.client.node.now());
+        let client = &self.client;
+        let start = self.client.node.now();
         let other = client.pick(lock(&self.all.services).values()).cloned()?;
         self.service.has_reported_subscriptions().then_some(())?;
         let channel = Bytes::from(format!("channel{}", client.next_number()));

@@ -205,7 +205,8 @@ impl Shrinker<'_> {
 /// Runs a scenario. Counting events cannot end a loop within one event, so the thread is abandoned after the CPU time
 /// at which a search calls a run endless.
 fn run_unless_endless(scenario: &Scenario) -> Option<RunOutcome> {
-    let ((start_sender, start), (outcome_sender, outcome)) = (mpsc::channel(), mpsc::channel());
+    let (start_sender, start) = mpsc::channel();
+    let (outcome_sender, outcome) = mpsc::channel();
     let scenario = scenario.clone();
     thread::spawn(move || {
         drop(start_sender.send(Stopwatch::start()));

@@ -114,7 +114,8 @@ impl StoreClients {
             }
             Freshness::Linearizable => return,
         };
-        let (applied_entry, written_by) = (response.last, response.written);
+        let applied_entry = response.last;
+        let written_by = response.written;
         let last_entry = self.last_entries.entry(invoker.client).or_default();
         *last_entry = (*last_entry).max(applied_entry);
         let key = call.register.key_name();

@@ -35,7 +35,8 @@ impl fmt::Display for TraceLine {
             return write!(formatter, "{:>16}{}", "", self.text);
         }
         let microseconds = self.at_ns / 1_000;
-        let (whole, part) = (microseconds / 1_000, microseconds % 1_000);
+        let whole = microseconds / 1_000;
+        let part = microseconds % 1_000;
         write!(formatter, "{whole:>8}.{part:03}  {}", self.text)
     }
 }
@@ -113,7 +114,8 @@ impl TraceFormatter {
                 );
             }
             TraceEvent::SimulationBegins { seed, founders, spares, clients } => {
-                let (founders, spares) = (join_nodes(founders), join_nodes(spares));
+                let founders = join_nodes(founders);
+                let spares = join_nodes(spares);
                 let spares =
                     if spares.is_empty() { spares } else { format!(", {spares} may join") };
                 self.push_line(

@@ -125,7 +125,8 @@ fn tombstones_are_removed_as_fast_as_a_steady_load_makes_them() {
 /// and some keys are written again.
 fn purge_a_backlog(seed: u64) {
     const KEYS: u64 = 600;
-    let (mut cluster, mut rng) = (Cluster::start(4, seed), Rng::new(seed));
+    let mut cluster = Cluster::start(4, seed);
+    let mut rng = Rng::new(seed);
     let keys: Vec<_> = (0..KEYS).map(|number| key(number, NAME_BYTES)).collect();
     keys.iter().for_each(|key| cluster.write(key));
     cluster.network.crash(NodeId(4));

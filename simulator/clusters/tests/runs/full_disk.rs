@@ -30,7 +30,8 @@ struct Trial<S: System> {
 
 impl<S: System> Trial<S> {
     fn new(seed: u64) -> Self {
-        let (mut settings, mut rng) = (Settings::fault_free(seed), Rng::new(seed));
+        let mut settings = Settings::fault_free(seed);
+        let mut rng = Rng::new(seed);
         settings.clients.are_idle = true;
         settings.disk.capacity_bytes = Some(CAPACITY_BYTES);
         for second in (1..100).step_by(2) {
@@ -81,7 +82,8 @@ impl<S: System> Trial<S> {
 
     /// Adds values until the cluster keeps refusing them. Returns how many it has accepted.
     fn fill(&mut self, commands: &Commands) -> u64 {
-        let (mut accepted, mut refused) = (0, 0);
+        let mut accepted = 0;
+        let mut refused = 0;
         while refused < 20 || accepted == 0 {
             let result = self.send((commands.add)(self.added));
             match result {

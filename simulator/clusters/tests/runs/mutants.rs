@@ -147,7 +147,8 @@ fn correct_code_keeps_the_guarantees_with_the_seeds_of_the_mutants() {
 
 #[test]
 fn a_run_without_a_mutant_is_not_affected_by_one_with_a_mutant() {
-    let (correct, mutated) = ("--system queue --seed 3 --time-limit 2s", " --mutant q22");
+    let correct = "--system queue --seed 3 --time-limit 2s";
+    let mutated = " --mutant q22";
     let hash = |text: &str| parse(text).run(None).hash;
     let expected = hash(correct);
     let with_mutant = format!("{correct}{mutated}");

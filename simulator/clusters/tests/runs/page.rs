@@ -78,7 +78,8 @@ fn an_arrival_refers_to_its_line_in_the_trace() {
     for message in list(&run["messages"], "numbers").chunks(8) {
         let number = |field: usize| message[field].as_i64().unwrap();
         let node = |field: usize| nodes[usize::try_from(number(field)).unwrap()].clone();
-        let (from, to) = (node(2), node(3));
+        let from = node(2);
+        let to = node(3);
         let kind = run["messages"]["kinds"][usize::try_from(number(4)).unwrap()].as_str().unwrap();
         if let Ok(event) = usize::try_from(number(7)) {
             let text = texts[event].as_str().unwrap();
@@ -109,7 +110,8 @@ fn a_finding_is_shown_first_and_is_escaped() {
     begin(&mut recorder);
     let me = PeerId { node: NodeId(1), incarnation: kernel::Incarnation(1) };
     recorder.observe(1_000, &TraceEvent::Started { node: me });
-    let (role, term) = (Role::Leader, Term(4));
+    let role = Role::Leader;
+    let term = Term(4);
     recorder
         .observe(2_000, &TraceEvent::RoleChanged { node: me, role, term, leader: Some(NodeId(1)) });
     recorder.observe(3_000, &TraceEvent::Invoked { client: 0, text: "key1 read".into() });
@@ -153,14 +155,17 @@ fn a_long_run_keeps_its_end() {
     let from = PeerId { node: NodeId(1), incarnation: kernel::Incarnation(1) };
     let to = NodeId(2);
     recorder.observe(500, &TraceEvent::Started { node: from });
-    let (role, term) = (Role::Leader, Term(4));
+    let role = Role::Leader;
+    let term = Term(4);
     recorder.observe(
         300_000_000,
         &TraceEvent::RoleChanged { node: from, role, term, leader: Some(from.node) },
     );
     for message in 1..=50_000 {
         let text = format!("Append@1 {message} {}", "entries ".repeat(20));
-        let (at_ns, layer, kind) = (message * 100_000, MessageSource::Snapshot, "Append");
+        let at_ns = message * 100_000;
+        let layer = MessageSource::Snapshot;
+        let kind = "Append";
         let sent_text = text.clone();
         let fate = SendOutcome::InFlight;
         recorder.observe(

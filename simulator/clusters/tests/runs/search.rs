@@ -89,7 +89,11 @@ fn a_finding_without_conditions_shrinks_to_a_minimal_scenario() {
 }
 
 fn measured(seed: u64, hostile_percent: u64, paths: u64) -> ExperimentResult {
-    let (nodes, churn_percent, loss_percent, minutes, gets) = (100, 20, 10, 10, 500);
+    let nodes = 100;
+    let churn_percent = 20;
+    let loss_percent = 10;
+    let minutes = 10;
+    let gets = 500;
     let experiment = Experiment {
         seed,
         nodes,

@@ -236,7 +236,8 @@ impl<'a> ClientKnowledge<'a> {
 /// Once every node has sent its last presence report, exactly the users in these reports are shown as present.
 fn find_wrong_presence(operations: &[Operation], events: usize) -> Option<RuleViolation> {
     let mut expected_users: BTreeSet<(&[u8], &[u8])> = BTreeSet::new();
-    let (mut last_report_at, mut reports) = (0, Vec::new());
+    let mut last_report_at = 0;
+    let mut reports = Vec::new();
     for (index, operation) in operations.iter().enumerate() {
         if let (ChatInput::ReportPresence { users, is_last: true, .. }, OpEnd::Ok(at, _)) =
             (&operation.input, &operation.end)

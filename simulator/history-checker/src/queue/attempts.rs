@@ -57,7 +57,8 @@ pub(super) fn find_miscounted_failure(
             matches!(request.operation.input, QueueInput::Release { .. })
         };
         let may_be_released = task_timeline.endings_of(delivery.token()).any(is_release);
-        let (before, after) = (delivery.taken.failures, next.taken.failures);
+        let before = delivery.taken.failures;
+        let after = next.taken.failures;
         let is_right = after == before + 1
             || (after == before && may_be_released)
             || (may_be_kicked && after <= before);

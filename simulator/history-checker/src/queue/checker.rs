@@ -40,8 +40,8 @@ pub fn check_queue(history: &QueueHistory, guarantees: &Guarantees) -> Option<Ru
 /// was not put or that is completed, and it loses nothing. The times in `history` must be 0.
 #[must_use]
 pub fn check_deliveries(history: &QueueHistory, is_drained: bool) -> Option<RuleViolation> {
-    let (timeline, guarantees) =
-        (QueueTimeline::of(history), Guarantees { is_drained, ..Guarantees::default() });
+    let timeline = QueueTimeline::of(history);
+    let guarantees = Guarantees { is_drained, ..Guarantees::default() };
     first_violation(&timeline, |name, task| {
         endings::find_never_put(task)
             .or_else(|| endings::find_delivery_after_end(task))

@@ -85,12 +85,15 @@ fn written_value(operation: &Operation) -> Option<&[u8]> {
 impl Graph {
     /// `None` if `part` deletes a key, or writes a value twice.
     pub(super) fn new(operations: &[Operation], part: &Part<'_>) -> Option<Self> {
-        let (indexes, write_only) = (part.operation_indexes(), part.write_only_indexes());
-        let (mut keys, mut writers, mut latest) =
-            (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+        let indexes = part.operation_indexes();
+        let write_only = part.write_only_indexes();
+        let mut keys = BTreeMap::new();
+        let mut writers = BTreeMap::new();
+        let mut latest = BTreeMap::new();
         let mut edges = Vec::new();
         for (node, operation) in indexes.iter().map(|index| &operations[*index]).enumerate() {
-            let (key, next) = (operation.input.key.as_slice(), keys.len());
+            let key = operation.input.key.as_slice();
+            let next = keys.len();
             keys.entry(key).or_insert(next);
             let earlier = written_value(operation).and_then(|it| writers.insert((key, it), node));
             if earlier.is_some() || operation.input.op == OpInput::Delete {
@@ -166,7 +169,8 @@ impl Graph {
             }
             let mut added = Vec::new();
             for (read, state) in self.reads() {
-                let (writes, count) = (&writes[self.nodes[read].key], added.len());
+                let writes = &writes[self.nodes[read].key];
+                let count = added.len();
                 if state == State::Unwritten {
                     return Ok(None);
                 }
@@ -189,10 +193,12 @@ impl Graph {
 
     /// `None` if there is a cycle.
     fn close(&self, limits: &mut Limits) -> Result<Option<Closure>, ReachedLimit> {
-        let (count, row_len) = (self.nodes.len(), self.nodes.len().div_ceil(64));
+        let count = self.nodes.len();
+        let row_len = self.nodes.len().div_ceil(64);
         let work = (count + self.edges.len()) as u64 * (row_len as u64 + 8);
         limits.spend(1 + work / WORK_PER_STEP as u64, self.bytes(0))?;
-        let (mut successors, mut waiting) = (vec![Vec::new(); count], vec![0_usize; count]);
+        let mut successors = vec![Vec::new(); count];
+        let mut waiting = vec![0_usize; count];
         for &(first, second) in &self.edges {
             successors[first].push(second);
             waiting[second] += 1;

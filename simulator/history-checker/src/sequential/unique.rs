@@ -33,7 +33,8 @@ pub(super) fn has_order(mut graph: Graph, limits: &mut Limits) -> Result<bool, R
         if let Some(closure) = graph.saturate(limits)? {
             let mut schedule = Schedule::new(&graph, &closure);
             let Some(blocked) = schedule.run(limits)? else { return Ok(true) };
-            let (remaining, edges_len) = (schedule.alternatives(blocked), graph.edges.len());
+            let remaining = schedule.alternatives(blocked);
+            let edges_len = graph.edges.len();
             choices.push(Choice { remaining, edges_len, activated: Vec::new() });
         }
         loop {

@@ -82,8 +82,10 @@ fn all_histories(count: usize, mut each: impl FnMut(&History)) {
         let chosen = |index: usize| number / choices.pow(index as u32) % choices;
         for index in 0..count {
             // The bound above makes process 0 do the last operation. The names of processes do not matter.
-            let (kind, rest) = (chosen(index) % kinds, chosen(index) / kinds);
-            let (key, process) = ((rest % 2) as u8, (rest / 2) as u64);
+            let kind = chosen(index) % kinds;
+            let rest = chosen(index) / kinds;
+            let key = (rest % 2) as u8;
+            let process = (rest / 2) as u64;
             let (call, response) = match kind {
                 _ if kind == index => (OpInput::Write(value(index)), OpOutput::Written),
                 _ if kind == count => (OpInput::Read, OpOutput::Found(None)),
@@ -227,7 +229,8 @@ fn mixed_history(
 #[test]
 #[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn every_model_agrees_with_its_definition_on_all_mixes_of_operations() {
-    let (mut tried, mut undecided) = (0_u32, 0);
+    let mut tried = 0_u32;
+    let mut undecided = 0;
     let mut each = |history: &History| {
         tried += 1;
         undecided += usize::from(compare_decided_models(history) > 0);
@@ -317,7 +320,8 @@ fn every_model_agrees_with_its_definition_on_histories_of_four_to_seven_operatio
 #[test]
 fn small_limits_leave_models_undecided_but_never_wrong() {
     let mut rng = TestRng(11);
-    let (mut decided, mut undecided) = (0_u32, 0_u32);
+    let mut decided = 0_u32;
+    let mut undecided = 0_u32;
     for round in 0..1_200 {
         let history = random_history(&mut rng, 5 + round % 3);
         let limits = Limits { steps_max: 1 << (round % 7), ..Limits::default() };

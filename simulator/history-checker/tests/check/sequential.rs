@@ -66,7 +66,8 @@ impl Store {
             } else if let Some((key, op)) = client.request.take() {
                 client.response = Some(self.execute(rng, &mut client.position, key, &op));
             } else {
-                let (key, new) = (rng.below(keys) as u8, history.events().len().to_string().into());
+                let key = rng.below(keys) as u8;
+                let new = history.events().len().to_string().into();
                 let expected = self.value_at(key, self.log_len.saturating_sub(rng.below(4)));
                 let op = match rng.below(5) {
                     0 | 1 => OpInput::Read,
@@ -91,7 +92,8 @@ fn check(history: &History) -> ConsistencyReport {
 
 #[test]
 fn small_histories_with_mismatches_and_unknown_outcomes_are_judged_as_by_the_definition() {
-    let (mut rng, mut counts) = (TestRng(3), [0; 2]);
+    let mut rng = TestRng(3);
+    let mut counts = [0; 2];
     for round in 0..3_000 {
         let history = store(2, 6).run(&mut rng, 7 + round % 4, 3, 1 + round % 2);
         let holds = satisfies(&history, Sequential);

@@ -166,7 +166,8 @@ impl Change<'_> {
 
     /// Explains what the node does after a reply, apart from its lookups.
     fn explain_reply(&self, from: Endpoint) -> Vec<Explanation> {
-        let (sender, number) = (self.node_name(from), self.trial.node_number(from));
+        let sender = self.node_name(from);
+        let number = self.trial.node_number(from);
         let is_new = number.is_some_and(|node| !self.before.contacts.contains(&node));
         let mut explanations = Vec::new();
         if is_new && number.is_some_and(|node| self.after.contacts.contains(&node)) {
@@ -228,7 +229,8 @@ impl Change<'_> {
 
     fn explain_start(&self, lookup: &LookupState) -> Explanation {
         let queried = join_nodes(lookup.nodes_in(ContactState::Queried));
-        let (name, id) = (&lookup.target_name, short_id(lookup.target));
+        let name = &lookup.target_name;
+        let id = short_id(lookup.target);
         match lookup.kind {
             LookupKind::Nodes if lookup.target == self.after.id => {
                 self.explanation(&sentences::LOOKS_UP_NEIGHBOURS, &[&queried])
@@ -251,7 +253,8 @@ impl Change<'_> {
             let earlier: Vec<NodeId> = before.nodes_in(state).collect();
             join_nodes(lookup.nodes_in(state).filter(|node| !earlier.contains(node)))
         };
-        let (silent, queried) = (newly_in(ContactState::Failed), newly_in(ContactState::Queried));
+        let silent = newly_in(ContactState::Failed);
+        let queried = newly_in(ContactState::Queried);
         let mut explanations = Vec::new();
         if !silent.is_empty() {
             explanations.push(self.explanation(&sentences::QUERY_TIMES_OUT, &[&silent]));

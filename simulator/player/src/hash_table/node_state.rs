@@ -86,7 +86,8 @@ impl LookupState {
             let shared_bits = node.id.shared_bits(target);
             Some((trial.node_number(node.endpoint)?, state, shared_bits))
         });
-        let (target_name, nodes) = (target_name(target, trial), nodes.collect());
+        let target_name = target_name(target, trial);
+        let nodes = nodes.collect();
         Self { number, kind, is_requested, is_storing, target, target_name, nodes }
     }
 

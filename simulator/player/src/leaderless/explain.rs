@@ -88,7 +88,8 @@ impl Change<'_> {
 
     /// Explains what the node has stored of an object that another one has sent.
     fn explain_received(&self, from: NodeId, key: &Key) -> Option<Explanation> {
-        let (before, after) = (self.before.key(&key.name), self.after.key(&key.name)?);
+        let before = self.before.key(&key.name);
+        let after = self.after.key(&key.name)?;
         if before.is_some_and(|before| before.values == after.values) {
             return None;
         }

@@ -21,7 +21,8 @@ impl LinkLosses {
     /// Records a message that is sent.
     pub(super) fn record(&mut self, link: (NodeId, NodeId), sent_ns: u64, is_lost: bool) {
         let (losses, last_ns) = self.0.entry(link).or_default();
-        (*losses, *last_ns) = (if is_lost { losses.saturating_add(1) } else { 0 }, sent_ns);
+        *losses = if is_lost { losses.saturating_add(1) } else { 0 };
+        *last_ns = sent_ns;
     }
 
     /// The links that are cut at this time.

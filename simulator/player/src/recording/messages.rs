@@ -69,7 +69,8 @@ fn replay(recording: &NodeRecording, messages: &mut Messages) {
     let mut gate = DurabilityGate::new();
     drop(gate.open(node.finished_write()));
     messages.add_members(node.membership());
-    let (mut writer, mut effects) = (Writer::default(), Vec::new());
+    let mut writer = Writer::default();
+    let mut effects = Vec::new();
     for (position, (now, input)) in recording.inputs.iter().enumerate() {
         messages.inputs = position + 1;
         let send = |(to, fingerprint)| Sent { to, fingerprint, position };

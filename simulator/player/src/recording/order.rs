@@ -127,7 +127,8 @@ fn correct_clocks(
         let mut reached = VecDeque::from([(root, 0)]);
         while let Some((node, correction)) = reached.pop_front() {
             for (other, known) in corrections.iter_mut().enumerate() {
-                let (there, back) = (fastest.get(&(node, other)), fastest.get(&(other, node)));
+                let there = fastest.get(&(node, other));
+                let back = fastest.get(&(other, node));
                 let offset = match (there, back) {
                     (Some(there), Some(back)) => (there - back) / 2,
                     (Some(there), None) => (*there).min(0),

@@ -167,7 +167,8 @@ impl RecordedCluster {
     /// Shows the current state of a node.
     fn show_state(&self, index: usize) {
         let node = &self.nodes[index].node;
-        let (mut state, entries) = (node.state().clone(), node.last_entries(LOG_TAIL_LEN));
+        let mut state = node.state().clone();
+        let entries = node.last_entries(LOG_TAIL_LEN);
         self.numbers.in_state(&mut state);
         let number = state.me.node;
         self.event_log.push(|| LoggedEvent::Started(state, entries));
@@ -176,7 +177,8 @@ impl RecordedCluster {
 
     fn handle_next(&mut self) {
         let (at_ns, event) = self.schedule.events[self.next];
-        (self.next, self.now_ns) = (self.next + 1, at_ns);
+        self.next += 1;
+        self.now_ns = at_ns;
         match event {
             Event::Input(node, position) => self.handle_input(node, position),
             Event::UnrecordedSend(node, position) => self.show_unrecorded_send(node, position),
@@ -276,7 +278,8 @@ impl RecordedCluster {
             self.trace_input(me, &input);
         }
         let replayed = &mut self.nodes[index];
-        (replayed.now, replayed.has_begun) = (now, true);
+        replayed.now = now;
+        replayed.has_begun = true;
         let mut leaving = match &input {
             Input::Durable { through } => replayed.gate.open(*through),
             _ => Vec::new(),
@@ -337,7 +340,8 @@ impl RecordedCluster {
     /// Shows a message that a node without a recording sends.
     fn show_unrecorded_send(&mut self, index: usize, position: usize) {
         let recording = &self.recordings[index];
-        let (to, (_, input)) = (recording.me.node, &recording.inputs[position]);
+        let to = recording.me.node;
+        let (_, input) = &recording.inputs[position];
         let Input::Message { from, message } = input.clone() else {
             return;
         };
@@ -369,12 +373,15 @@ impl RecordedCluster {
         if !self.is_recent() && kind.starts_with("Heartbeat") {
             return;
         }
-        let (id, sent_ns) = (self.messages, self.now_ns);
+        let id = self.messages;
+        let sent_ns = self.now_ns;
         let end_ns = if is_lost { Some(sent_ns + LOST_MESSAGE_NS) } else { fate.arrives_ns };
         self.event_log.push(|| {
             let text = self.numbers.in_text(self.printer.message(message));
-            let (from, to) = (self.numbers.of(from), self.numbers.of(to));
-            let (fate, answer) = (fate.outcome, answer(message));
+            let from = self.numbers.of(from);
+            let to = self.numbers.of(to);
+            let fate = fate.outcome;
+            let answer = answer(message);
             let message =
                 MessageInFlight { id, from, to, kind, text, sent_ns, end_ns, fate, answer };
             LoggedEvent::Sent(message)

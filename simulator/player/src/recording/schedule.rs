@@ -133,7 +133,8 @@ impl Pairing {
         // How many messages of each node have been received and sent.
         let mut counts = vec![(0, 0); recordings.len()];
         for OrderedInput { node, position, at_ns } in inputs.iter().copied() {
-            let (me, messages) = (recordings[node].me, &messages[node]);
+            let me = recordings[node].me;
+            let messages = &messages[node];
             let (received_count, sent_count) = &mut counts[node];
             if let Some(received) =
                 messages.received.get(*received_count).filter(|one| one.position == position)

@@ -113,10 +113,13 @@ fn sendings_by_content(
 #[test]
 #[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn a_message_is_received_after_it_was_sent() {
-    let (mut checked, mut lost, mut restarts) = (0, 0, 0);
+    let mut checked = 0;
+    let mut lost = 0;
+    let mut restarts = 0;
     for seed in 0..40 {
         let recorded = record(&Scenario::from_seed(seed), u64::MAX, 6_000);
-        (lost, restarts) = (lost + recorded.lost, restarts + recorded.restarts);
+        lost += recorded.lost;
+        restarts += recorded.restarts;
         let nodes: Vec<NodeRecording> = recorded.nodes.into_values().collect();
         let messages: Vec<_> = nodes.iter().map(messages::find).collect();
         let ordered = order::order(&nodes, &messages);

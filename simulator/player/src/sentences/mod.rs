@@ -442,8 +442,8 @@ mod tests {
 
     /// True if the source of a rule exists, as far as it is a file of this repository.
     fn has_source(rule: &Rule) -> bool {
-        let (contract, dht) =
-            (include_str!("../../../../docs/contract.md"), include_str!("../../../../docs/dht.md"));
+        let contract = include_str!("../../../../docs/contract.md");
+        let dht = include_str!("../../../../docs/dht.md");
         let promises = include_str!("../../../../systems/dht/src/lib.rs");
         if let Some(section) = rule.source.strip_prefix("docs/contract.md, ") {
             return contract.contains(&format!("| {section} |"))

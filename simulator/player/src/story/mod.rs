@@ -155,7 +155,8 @@ fn run_story(story: &Story, part_index: usize) -> Option<FinishedPart> {
     for (index, part) in story.parts.get(..=part_index)?.iter().enumerate() {
         if let Some((_, later)) = story.later_scenario.filter(|(first, _)| *first == index) {
             scenario = later.parse().expect("the scenario of a story is valid");
-            (begin_ns, finished) = (0, None);
+            begin_ns = 0;
+            finished = None;
         }
         let before: Option<&FinishedPart> = finished.as_ref();
         let actions = before.map_or_else(Vec::new, |before| {
@@ -191,7 +192,8 @@ fn run_part(
     player.run(begin_ns + 1, u64::MAX);
     let steps = &player.timeline.steps;
     let first = steps.partition_point(|step| step.at_ns <= begin_ns).saturating_sub(1);
-    let (mut previous, mut question_step) = (first, None);
+    let mut previous = first;
+    let mut question_step = None;
     loop {
         let last = player.timeline.steps.len() - 1;
         let is_new = last > previous;

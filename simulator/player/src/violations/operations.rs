@@ -15,7 +15,8 @@ pub(crate) fn describe_operation(
     [call, result]: &[Caption; 2],
     language: Language,
 ) -> String {
-    let (call, result) = (language.choose(call.texts()), language.choose(result.texts()));
+    let call = language.choose(call.texts());
+    let result = language.choose(result.texts());
     fill(
         &["Client {0} {1}: {2}.", "Le client {0} {1} : {2}."],
         &[&client, &call, &result],

@@ -29,7 +29,8 @@ fn a_run_in_the_player_has_the_event_hash_of_archipel_sim() {
         "--seed 5 --no-faults --nodes 5 --time-limit 4s",
     ] {
         let scenario = parse_scenario(text);
-        let (played, simulated) = (run_to_end(&scenario), scenario.run(None));
+        let played = run_to_end(&scenario);
+        let simulated = scenario.run(None);
         assert_eq!(
             (played.hash, played.finding.map(Into::into)),
             (simulated.hash, simulated.bug),

@@ -18,7 +18,8 @@ fn open_at(responder: &mut PlayResponder, scenario: &str, at_ms: u64) -> Value {
 fn a_term_has_several_candidates_and_no_leader() {
     let faults = ["", " --actions 400:power-cut:1", " --actions 400:cut:2,400:pause:1"];
     for (seed, faults) in (0..15).zip(faults.iter().cycle()) {
-        let (nodes, at_ms) = (2 + seed % 4, 100 + seed * 60);
+        let nodes = 2 + seed % 4;
+        let at_ms = 100 + seed * 60;
         let scenario = format!("--seed {seed} --no-faults --nodes {nodes}{faults}");
         let mut responder = PlayResponder::default();
         let before = open_at(&mut responder, &scenario, at_ms);

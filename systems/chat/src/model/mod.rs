@@ -182,7 +182,8 @@ impl Model {
                 if owner.password != claim.password_hash {
                     return Err(Failure::Password);
                 }
-                (since, password) = (owner.since, owner.password.clone());
+                since = owner.since;
+                password = owner.password.clone();
             }
             Some(owner) => {
                 let is_same_client = owner.claim.client == claim.client;
@@ -360,7 +361,9 @@ impl Model {
     }
 
     fn new_message(&self, kind: MessageKind, user: &Bytes, text: &Bytes) -> ChatMessage {
-        let (user, text, subject) = (user.clone(), text.clone(), Bytes::new());
+        let user = user.clone();
+        let text = text.clone();
+        let subject = Bytes::new();
         ChatMessage {
             kind,
             user,
@@ -404,7 +407,8 @@ impl Model {
                 let (_, time_ms) =
                     self.append_message(name, self.new_message(MessageKind::Topic, user, topic));
                 let room = self.rooms.get_mut(name).expect("the room exists");
-                (room.details.topic, room.details.topic_by) = (topic.clone(), user.clone());
+                room.details.topic = topic.clone();
+                room.details.topic_by = user.clone();
                 room.details.topic_ms = time_ms;
             }
             RoomChange::Kick { target, reason } => {
@@ -471,11 +475,16 @@ impl Model {
         let claim = self.nicks.get(&name).map(|owner| owner.claim.clone());
         let room = self.rooms.get_mut(room).expect("the room exists");
         room.bans.retain(|ban| ban.name != name);
-        if let Some(claim) = claim.filter(|_| role == Role::Banned && self.has_edits) {
+        if let Some(claim) = claim
+            && role == Role::Banned
+            && self.has_edits
+        {
             let mut ban =
                 |subject| room.bans.push(Ban { name: name.clone(), subject, first_message: 0 });
             ban(BanSubject::Client(claim.client));
-            if let Some(address) = claim.address.filter(|_| has_address) {
+            if let Some(address) = claim.address
+                && has_address
+            {
                 ban(BanSubject::Addresses(AddressRange::of_user(address)));
             }
         }
@@ -547,7 +556,8 @@ impl Model {
         key: (Bytes, Bytes, NodeId),
         node_presence: Option<(u64, Presence)>,
     ) {
-        let (room, name) = (key.0.clone(), key.1.clone());
+        let room = key.0.clone();
+        let name = key.1.clone();
         let was_present = self.find_presence(&room, &name).is_some();
         match node_presence {
             Some(node_presence) => drop(self.presence.insert(key, node_presence)),
@@ -622,7 +632,8 @@ impl Room {
         if details.is_private && guards_history {
             (details.topic, details.topic_by, details.topic_ms) = Default::default();
         }
-        (details.owner, details.is_private) = (Bytes::new(), false);
+        details.owner = Bytes::new();
+        details.is_private = false;
     }
 
     /// Hides the oldest messages if there are too many.

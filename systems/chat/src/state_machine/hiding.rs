@@ -88,12 +88,14 @@ pub(super) fn hide(
     mut names: BTreeSet<Bytes>,
     tables: &mut Tables,
 ) -> Result<usize, FatalError> {
-    let (stored_room, state) = (rooms::existing(tables, room)?, audiences::state(tables, room)?);
+    let stored_room = rooms::existing(tables, room)?;
+    let state = audiences::state(tables, room)?;
     let modes = modes::find(tables, room)?.unwrap_or_default();
     // Format 16 has recorded only these public messages, and no visits. A read position is the trace of one.
     audiences::grant(tables, room, EVERYBODY, stored_room.first..modes.inherited_last + 1)?;
     let public_last = state.public_last.max(modes.inherited_last);
-    let (mut positions, mut steps) = (BTreeMap::new(), 0);
+    let mut positions = BTreeMap::new();
+    let mut steps = 0;
     if !state.has_all_visits {
         (positions, steps) =
             positions::read_positions(tables, room, stored_room.epoch, POSITIONS_MAX)?;
@@ -113,7 +115,8 @@ pub(super) fn hide(
     }
     hide_topic(room, public_last, last, tables)?;
     audiences::change_state(tables, room, |state| {
-        (state.hidden_last, state.public_last) = (last, public_last);
+        state.hidden_last = last;
+        state.public_last = public_last;
     })?;
     Ok(steps)
 }
@@ -159,8 +162,8 @@ fn hide_topic(
     last: u64,
     tables: &mut Tables,
 ) -> Result<(), FatalError> {
-    let (stored_room, mut settings) =
-        (rooms::existing(tables, room)?, rooms::settings(tables, room)?);
+    let stored_room = rooms::existing(tables, room)?;
+    let mut settings = rooms::settings(tables, room)?;
     let number = messages::seek(tables, room, &stored_room, settings.topic_ms)?;
     let is_found = messages::find(tables, room, number)?
         .is_some_and(|it| it.kind == MessageKind::Topic && it.time_ms == settings.topic_ms);
@@ -217,7 +220,8 @@ pub(super) fn free_space(
         if !public.contains(number) {
             messages::erase(tables, room, number)?;
         }
-        (erased_last, steps) = (number, steps + 1);
+        erased_last = number;
+        steps += 1;
     }
     audiences::change_state(tables, room, |state| state.erased_last = erased_last)?;
     Ok(steps)

@@ -83,7 +83,8 @@ pub(super) fn track_closing<T>(
             audiences::change_state(tables, room, |state| state.public_last = last)?;
         }
         audiences::change_state(tables, room, |state| {
-            (state.opened_after, state.has_all_visits) = (last, true);
+            state.opened_after = last;
+            state.has_all_visits = true;
         })?;
     }
     if is_complete(tables)? {
@@ -349,7 +350,8 @@ fn end_modes(
 /// Passes an open room on to other people. All that is not hidden is public, and stays so.
 fn inherit(room: &Bytes, tables: &mut Tables) -> Result<(), FatalError> {
     audiences::change_state(tables, room, |state| {
-        (state.opened_after, state.is_inherited) = (state.hidden_last, true);
+        state.opened_after = state.hidden_last;
+        state.is_inherited = true;
     })
 }
 

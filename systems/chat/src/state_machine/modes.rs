@@ -198,7 +198,8 @@ pub(super) fn change_modes(
                 set_operator((room, &settings), role, &casefold(target), *is_set, tables)?
             }
             Mode::Voice(target, is_set) => {
-                let (name, mut had_voice) = (casefold(target), false);
+                let name = casefold(target);
+                let mut had_voice = false;
                 let replace = |it: &mut modes::Privileges| {
                     had_voice = core::mem::replace(&mut it.has_voice, *is_set);
                 };
@@ -207,7 +208,8 @@ pub(super) fn change_modes(
             }
             Mode::Mask(list, mask, is_set) => {
                 modes.has_masks |= is_set;
-                let (mask, by) = (mask.clone(), user.clone());
+                let mask = mask.clone();
+                let by = user.clone();
                 let mask = RoomMask { mask, by, time_ms: entry.head().wall_ms };
                 set_mask((room, &settings), *list, &mask, *is_set, tables)?
             }
@@ -335,7 +337,9 @@ fn set_mask(
             let role = if is_set { Role::Banned } else { Role::Guest };
             set_role((room, settings), &name, (role, has_users_address(&mask.mask)), tables)?;
         }
-    } else if let Some(range) = addresses_of_mask(&mask.mask).filter(|_| !is_set) {
+    } else if let Some(range) = addresses_of_mask(&mask.mask)
+        && !is_set
+    {
         was_banned = bans::named_ranges(tables, room)?.contains(&range);
         set_address_ban(room, range, false, tables)?;
     }

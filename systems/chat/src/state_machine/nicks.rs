@@ -24,7 +24,8 @@ pub(super) fn claim(
     entry: &Entry,
     tables: &mut Tables,
 ) -> Result<Response, ApplyError> {
-    let (name, cluster_time) = (casefold(&claim.name), entry.cluster_time());
+    let name = casefold(&claim.name);
+    let cluster_time = entry.cluster_time();
     let owner = nick_owners::find(tables, &name)?;
     let is_online = presence::find(tables, &LOBBY, &name)?.is_some();
     let since = match &owner {

@@ -34,17 +34,16 @@ pub(super) fn report(
     entry: &Entry,
     tables: &mut Tables,
 ) -> Result<Response, FatalError> {
-    let (node, cluster_time) = (report.node, entry.cluster_time());
+    let node = report.node;
+    let cluster_time = entry.cluster_time();
     let stored_node = nodes::find(tables, node)?;
     if stored_node.is_some_and(|row| row.incarnation > report.incarnation) {
         // The report was delayed, and the node has restarted since: it must not bring back old users.
         return Ok(Response::Reported { is_known: true });
     }
     let same_incarnation = stored_node.filter(|row| row.incarnation == report.incarnation);
-    let (is_known, generation) = (
-        same_incarnation.is_some(),
-        same_incarnation.map_or_else(|| entry.index().0, |row| row.generation),
-    );
+    let is_known = same_incarnation.is_some();
+    let generation = same_incarnation.map_or_else(|| entry.index().0, |row| row.generation);
     if !is_known && stored_node.is_some() {
         schedule_removal(node, generation, cluster_time, tables)?;
     }
@@ -108,7 +107,9 @@ fn apply_note(
     match change {
         PresenceChange::Typing(is_typing) => {
             if can_type(tables, room, name)? {
-                let (room, user, is_typing) = (room.clone(), user.clone(), *is_typing);
+                let room = room.clone();
+                let user = user.clone();
+                let is_typing = *is_typing;
                 feed::add(tables, Event::Typing { room, user, is_typing })?;
             }
         }
@@ -233,7 +234,10 @@ fn set_presence(
     let before = presence::find(tables, room, name)?;
     presence::set(tables, (room, name), node, node_presence)?;
     let after = presence::find(tables, room, name)?;
-    if let Some(before) = before.as_ref().filter(|_| *room == LOBBY && node_presence.is_none()) {
+    if let Some(before) = before.as_ref()
+        && *room == LOBBY
+        && node_presence.is_none()
+    {
         profiles::remove(tables, (&before.user, name), node, entry.head().wall_ms)?;
     }
     if *room != LOBBY && after.is_none() {
@@ -302,7 +306,8 @@ pub(super) fn remove_stale_presence(
     tables: &mut Tables,
 ) -> Result<usize, FatalError> {
     let (users, next) = presence::list_node(tables, node, from, limit.max(1))?;
-    let (steps, mut changes) = (1 + users.len(), PresenceChanges::new());
+    let steps = 1 + users.len();
+    let mut changes = PresenceChanges::new();
     for (room, name) in users {
         let node_presence = presence::find_on_node(tables, &room, &name, node)?;
         if node_presence.is_some_and(|node_presence| node_presence.generation < before_generation) {

@@ -179,8 +179,9 @@ pub(super) fn change_room(
             let message = system_message(MessageKind::Topic, user, topic, Bytes::new(), entry);
             let (_, time_ms) =
                 append_message(name, room, message, settings.keep_lines, entry, tables)?;
-            (settings.topic, settings.topic_by, settings.topic_ms) =
-                (topic.clone(), user.clone(), time_ms);
+            settings.topic = topic.clone();
+            settings.topic_by = user.clone();
+            settings.topic_ms = time_ms;
             rooms::save_settings(tables, name, &settings)?;
         }
         RoomChange::Private(is_private) => set_private(name, settings, *is_private, tables)?,
@@ -241,7 +242,8 @@ fn check_inviter(
         return Err(Failure::NoOperator.into());
     }
     // A guest whose nickname has lapsed may read nothing.
-    let (room, name) = ((&details.room[..], details.is_private), casefold(user));
+    let room = (&details.room[..], details.is_private);
+    let name = casefold(user);
     if lapse::hides_history(tables)?
         && nick_owners::find(tables, &name)?.is_none()
         && readers::is_admitted_by_name(tables, room, (&name, details.role))?
@@ -256,7 +258,8 @@ fn give_up(settings: &mut RoomSettings, tables: &mut Tables) -> Result<(), Fatal
     if settings.is_private && old_lapse::guards_history(tables)? {
         settings.clear_topic();
     }
-    (settings.owner, settings.is_private) = (Bytes::new(), false);
+    settings.owner = Bytes::new();
+    settings.is_private = false;
     Ok(())
 }
 
@@ -312,7 +315,9 @@ pub(super) fn system_message(
     subject: Bytes,
     entry: &Entry,
 ) -> ChatMessage {
-    let (user, text, cluster_time) = (user.clone(), text.clone(), entry.cluster_time());
+    let user = user.clone();
+    let text = text.clone();
+    let cluster_time = entry.cluster_time();
     ChatMessage {
         kind,
         user,
@@ -379,8 +384,8 @@ pub(super) fn review(
             settings.clear_topic();
         }
     }
-    let (steps_left, hides_history) =
-        (limit.saturating_sub(steps).max(1), lapse::hides_history(tables)?);
+    let steps_left = limit.saturating_sub(steps).max(1);
+    let hides_history = lapse::hides_history(tables)?;
     steps += if hides_history {
         hiding::free_space(name, room.first, steps_left, tables)?
     } else {

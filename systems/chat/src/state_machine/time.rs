@@ -11,7 +11,8 @@ pub(super) fn run_due_timers(
     tables: &mut Tables,
     limit: usize,
 ) -> Result<(), FatalError> {
-    let (now, mut steps_left) = (entry.cluster_time(), limit);
+    let now = entry.cluster_time();
+    let mut steps_left = limit;
     while steps_left > 0 {
         let Some(event) = timers::take_due(tables, now)? else {
             return Ok(());

@@ -96,7 +96,8 @@ pub(crate) fn grants(
     room: &[u8],
     (name, since): Grantee<'_>,
 ) -> Result<Vec<Range<u64>>, FatalError> {
-    let (prefix, mut ranges) = ([name_key(room), name_key(name)].concat(), Vec::new());
+    let prefix = [name_key(room), name_key(name)].concat();
+    let mut ranges = Vec::new();
     each_row(view, GRANTS, (&prefix, prefix_end(&prefix).as_deref()), |key, row| {
         let (first, owner_since) = decode_pair(row)?;
         if owner_since == since.0 {
@@ -117,7 +118,8 @@ pub(crate) fn grant(
     if numbers.is_empty() {
         return Ok(());
     }
-    let (mut first, last) = (numbers.start, numbers.end - 1);
+    let mut first = numbers.start;
+    let last = numbers.end - 1;
     for other_last in [first - 1, last] {
         let row = tables.get(GRANTS, &grant_key(room, name, other_last))?;
         if let Some((other_first, other_since)) = row.map(decode_pair).transpose()?

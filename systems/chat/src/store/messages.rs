@@ -71,7 +71,8 @@ pub(crate) fn seek(
     stored_room: &Room,
     time_ms: u64,
 ) -> Result<u64, FatalError> {
-    let (mut from, mut end) = (stored_room.first, stored_room.last + 1);
+    let mut from = stored_room.first;
+    let mut end = stored_room.last + 1;
     while from < end {
         let middle = from + (end - from) / 2;
         let mut older = None;

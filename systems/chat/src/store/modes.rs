@@ -61,7 +61,8 @@ pub(crate) fn save(tables: &mut Tables, room: &[u8], modes: &RoomModes) -> Resul
 
 /// Deletes the modes of a room and at most `limit` of its masks and privileges. Returns how many of them were deleted.
 pub(crate) fn clear(tables: &mut Tables, room: &[u8], limit: usize) -> Result<usize, FatalError> {
-    let (prefix, mut deleted) = (name_key(room), 0);
+    let prefix = name_key(room);
+    let mut deleted = 0;
     for table in [MASKS, PRIVILEGES] {
         let end = prefix_end(&prefix);
         let rows = tables.scan(table, &prefix, end.as_deref(), limit.saturating_sub(deleted))?;
@@ -304,7 +305,8 @@ impl Wire for Privileges {
     }
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
-        let (since, flags) = (ClusterTime::decode(reader)?, reader.take_u8()?);
+        let since = ClusterTime::decode(reader)?;
+        let flags = reader.take_u8()?;
         Ok(Self {
             is_operator: flags & 1 != 0,
             has_voice: flags & 2 != 0,

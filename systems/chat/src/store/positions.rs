@@ -57,7 +57,8 @@ pub(crate) fn read_positions(
     epoch: u64,
     limit: usize,
 ) -> Result<(BTreeMap<Bytes, u64>, usize), FatalError> {
-    let (rows, mut positions) = (view.scan(LAST_READ, &[], None, limit)?, BTreeMap::new());
+    let rows = view.scan(LAST_READ, &[], None, limit)?;
+    let mut positions = BTreeMap::new();
     for (key, _) in &rows {
         if let Some([length, name @ ..]) = key.strip_suffix(room)
             && name.len() == usize::from(*length)

@@ -105,7 +105,8 @@ pub(crate) fn set(
     node_presence: Option<&NodePresence>,
 ) -> Result<(), FatalError> {
     let was_present = find(tables, room, name)?.is_some();
-    let (key, node_key) = (key(room, name, node), node_key(node, room, name));
+    let key = key(room, name, node);
+    let node_key = node_key(node, room, name);
     match node_presence {
         Some(node_presence) => {
             tables.put(PRESENCE, &key, &node_presence.to_bytes())?;
@@ -140,7 +141,8 @@ pub(crate) fn list_room(view: &impl ReadTables, room: &[u8]) -> Result<Vec<Prese
     let prefix = name_key(room);
     let end = prefix_end(&prefix);
     let mut users: Vec<Presence> = Vec::new();
-    let (mut from, mut last_name) = (Bytes::from(prefix.clone()), Bytes::new());
+    let mut from = Bytes::from(prefix.clone());
+    let mut last_name = Bytes::new();
     loop {
         let rows = view.scan(PRESENCE, &from, end.as_deref(), PAGE_MAX as usize)?;
         let Some((last, _)) = rows.last() else {

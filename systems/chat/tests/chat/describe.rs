@@ -74,7 +74,8 @@ pub(crate) fn describe(response: &Response) -> String {
 }
 
 fn describe_message(message: &ChatMessage) -> String {
-    let (user, content) = (text(&message.user), text(&message.text));
+    let user = text(&message.user);
+    let content = text(&message.text);
     let fields: String = message
         .fields
         .iter()

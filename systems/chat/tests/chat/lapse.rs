@@ -97,7 +97,8 @@ impl Chat {
 
     /// The numbers of the messages that a user can read.
     pub(crate) fn history(&self, user: &'static str) -> Vec<u64> {
-        let (user, range) = (Bytes::from(user), HistoryRange::After(0));
+        let user = Bytes::from(user);
+        let range = HistoryRange::After(0);
         let query = Query::History { room: ROOM, user, range, limit: 0 };
         match query.respond(&self.0.read_view()).unwrap() {
             Response::Page(page) => page.messages.iter().map(|(number, _)| *number).collect(),
@@ -107,7 +108,8 @@ impl Chat {
 
     /// The senders and texts of the messages that a user can read.
     pub(crate) fn texts(&self, user: &'static str) -> Vec<(Bytes, Bytes)> {
-        let (user, range) = (Bytes::from(user), HistoryRange::After(0));
+        let user = Bytes::from(user);
+        let range = HistoryRange::After(0);
         let query = Query::History { room: ROOM, user, range, limit: 0 };
         let Response::Page(page) = query.respond(&self.0.read_view()).unwrap() else {
             panic!("the user can read the room")
@@ -211,7 +213,8 @@ fn a_private_room_that_is_given_up_loses_its_topic() {
 
 #[test]
 fn visitors_who_close_a_room_again_and_again_hide_only_their_own_messages() {
-    let (mut chat, mut public) = (Chat::with_history(&[]), vec![1, 2]);
+    let mut chat = Chat::with_history(&[]);
+    let mut public = vec![1, 2];
     let bans = ["*!*@*", "?*!*@*", "*!*@0.0.0.0/0"].map(|all| mask(MaskList::Bans, all));
     for (round, mode) in (0..).zip([INVITE_ONLY, KEY, SECRET].into_iter().chain(bans)) {
         chat.take_over(u128::from(round) + 10);
@@ -314,7 +317,8 @@ fn a_purge_removes_the_texts_of_hidden_messages_from_the_tables() {
 
 #[test]
 fn direct_messages_to_an_earlier_owner_of_a_nickname_do_not_fill_a_page() {
-    let (mut chat, room) = (Chat::with_history(&[]), direct_room(b"anna", b"bo"));
+    let mut chat = Chat::with_history(&[]);
+    let room = direct_room(b"anna", b"bo");
     let post = Command::PostMessage(PostMessage {
         room: room.clone(),
         user: "anna".into(),

@@ -63,9 +63,11 @@ struct Run {
 
 #[test]
 fn lapses_neither_reveal_nor_lose_messages() {
-    let (mut lapses, mut kept) = (0, 0);
+    let mut lapses = 0;
+    let mut kept = 0;
     for seed in 0..SEEDS {
-        let (mut rng, mut run) = (Rng::new(seed), Run::new(seed));
+        let mut rng = Rng::new(seed);
+        let mut run = Run::new(seed);
         for _ in 0..STEPS {
             run.chat.0.wait_ms(1);
             run.act(&mut rng);
@@ -89,7 +91,9 @@ impl Run {
         let people = USERS.into_iter().chain([STRANGER]).map(|name| {
             (name, Person { is_present: USERS[..3].contains(&name), ..Person::default() })
         });
-        let (people, public, hidden) = (people.collect(), Numbers::new(), Numbers::new());
+        let people = people.collect();
+        let public = Numbers::new();
+        let hidden = Numbers::new();
         let mut run = Self { seed, chat, people, last: 0, public, hidden, used_ms: 0, lapses: 0 };
         run.post("anna");
         run
@@ -205,7 +209,8 @@ impl Run {
     }
 
     fn wait(&mut self) {
-        let (seed, was_open) = (self.seed, self.is_open());
+        let seed = self.seed;
+        let was_open = self.is_open();
         self.chat.0.wait_ms(HOUR_MS / 2);
         self.chat.0.run_ticks();
         self.check(Step::Passive);
@@ -229,7 +234,8 @@ impl Run {
             _ => Numbers::new(),
         };
         for name in USERS.into_iter().chain([STRANGER]) {
-            let (reads, person) = (Numbers::from_iter(self.chat.history(name)), &self.people[name]);
+            let reads = Numbers::from_iter(self.chat.history(name));
+            let person = &self.people[name];
             let at = (self.seed, step, name);
             for number in reads.difference(&person.has_read).filter(|it| **it <= self.last) {
                 let is_opened = person.knows_key || shared.contains(number);
@@ -281,7 +287,8 @@ impl Run {
 }
 
 fn draw_change(rng: &mut Rng) -> RoomChange {
-    let (target, is_set) = (*rng.pick(&USERS).unwrap(), rng.ratio(3, 4));
+    let target = *rng.pick(&USERS).unwrap();
+    let is_set = rng.ratio(3, 4);
     let mask = Bytes::from(format!("{target}!*@*"));
     RoomChange::Modes(vec![match rng.below(13) {
         0 | 1 => return RoomChange::Invite(target.into()),

@@ -64,7 +64,8 @@ impl Chat {
         name: &'static str,
         key: &'static str,
     ) -> Result<Response, Failure> {
-        let (user, key) = (Bytes::from(name), Bytes::from(key));
+        let user = Bytes::from(name);
+        let key = Bytes::from(key);
         self.apply(&Command::EnterRoom { room: ROOM, user, key, takes_operator: true })
     }
 
@@ -72,7 +73,8 @@ impl Chat {
     pub(crate) fn report(&mut self, name: &'static str, change: PresenceChange) {
         let user = Bytes::from(name);
         let changes = vec![(LOBBY, user.clone(), change.clone()), (ROOM, user, change)];
-        let (node, incarnation) = (NodeId(1), Incarnation(1));
+        let node = NodeId(1);
+        let incarnation = Incarnation(1);
         self.apply(&Command::ReportPresence(PresenceReport { node, incarnation, changes }))
             .unwrap();
     }
@@ -101,7 +103,8 @@ impl Chat {
     }
 
     fn delete(&mut self, name: &'static str, number: u64) -> Result<Response, Failure> {
-        let (user, text) = (Bytes::from(name), Bytes::new());
+        let user = Bytes::from(name);
+        let text = Bytes::new();
         self.apply(&Command::EditMessage(EditMessage { room: ROOM, user, number, text }))
     }
 

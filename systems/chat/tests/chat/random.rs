@@ -20,7 +20,8 @@ fn state_machine_and_model_always_agree() {
     for seed in 0..SEEDS {
         // Half of the groups have not been upgraded yet.
         let format = if seed % 2 == 0 { FormatVersion::LATEST } else { FormatVersion(6) };
-        let (mut rng, mut store) = (Rng::new(seed), Store::of_format(format));
+        let mut rng = Rng::new(seed);
+        let mut store = Store::of_format(format);
         for _ in 0..STEPS {
             let wait_ms = match rng.below(60) {
                 0 => 4_000_000,
@@ -61,8 +62,9 @@ fn command(rng: &mut Rng) -> Command {
             address: rng.ratio(1, 2).then(|| address(rng).parse().unwrap()),
         }),
         3 => {
-            let (client, old_password_hash, password_hash) =
-                (client(rng), password(rng), password(rng));
+            let client = client(rng);
+            let old_password_hash = password(rng);
+            let password_hash = password(rng);
             Command::Register {
                 name: user,
                 client,

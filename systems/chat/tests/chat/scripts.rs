@@ -282,7 +282,8 @@ fn change_room(script_command: &ScriptCommand) -> ScriptResult<Command> {
 }
 
 fn edit(room: &str, user: &str, number: u64, new: &str) -> Command {
-    let (room, user) = (parse_room(room, user), text(user));
+    let room = parse_room(room, user);
+    let user = text(user);
     Command::EditMessage(EditMessage { room, user, number, text: text(new) })
 }
 

@@ -28,7 +28,8 @@ fn with_room(format: FormatVersion) -> SingleReplica<ChatMachine> {
 /// Posts a message while the clock shows `wall_ms`, and returns the time of the message.
 fn post(chat: &mut SingleReplica<ChatMachine>, wall_ms: u64) -> u64 {
     chat.wall_start_ms = wall_ms;
-    let (kind, text) = (MessageKind::Message, Bytes::from("hi"));
+    let kind = MessageKind::Message;
+    let text = Bytes::from("hi");
     let post = PostMessage { room: ROOM, user: USER, kind, text, reply_to: 0, fields: Vec::new() };
     match Response::from_bytes(chat.apply_command(&Command::PostMessage(post).to_bytes()).unwrap())
     {

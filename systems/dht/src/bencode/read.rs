@@ -142,7 +142,8 @@ fn take_value<'a>(rest: &mut &'a [u8]) -> Option<Raw<'a>> {
 #[must_use]
 pub fn string_in_malformed<'a>(bytes: &'a [u8], wanted_key: &str) -> Option<&'a [u8]> {
     let end = end_of_value(bytes, 0, 0, Rules::Loose).ok()?;
-    let (mut position, mut found) = (1, None);
+    let mut position = 1;
+    let mut found = None;
     while end == bytes.len() && bytes[0] == b'd' && bytes[position] != b'e' {
         let (key_start, key_end) = string_span(bytes, position, Rules::Loose).ok()?;
         if &bytes[key_start..key_end] == wanted_key.as_bytes() {

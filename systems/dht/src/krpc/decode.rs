@@ -57,8 +57,8 @@ fn method<'a>(name: &[u8], arguments: Dict<'a>) -> Result<Method<'a>, KrpcError>
         b"get_peers" => Method::GetPeers { info_hash: id(arguments, "info_hash")?, want },
         b"announce_peer" => announce_peer(arguments)?,
         b"get" => {
-            let (target, newer_than) =
-                (id(arguments, "target")?, optional_integer(arguments, "seq")?);
+            let target = id(arguments, "target")?;
+            let newer_than = optional_integer(arguments, "seq")?;
             Method::Get { target, newer_than, want }
         }
         b"put" => Method::Put(put(arguments)?),
@@ -138,6 +138,7 @@ fn reply(dict: Dict<'_>) -> Option<Reply<'_>> {
 
 fn error(dict: Dict<'_>) -> Option<Body<'_>> {
     let mut pair = dict.list("e");
-    let (code, text) = (pair.next()?.as_integer()?, pair.next()?.as_string()?);
+    let code = pair.next()?.as_integer()?;
+    let text = pair.next()?.as_string()?;
     Some(Body::Error { code, text })
 }

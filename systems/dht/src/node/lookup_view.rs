@@ -44,7 +44,8 @@ impl Dht {
                 TaskKind::Announce { .. } => LookupKind::Announce,
                 TaskKind::Store { .. } => LookupKind::Store,
             };
-            let (is_requested, is_storing) = (task.ticket.is_some(), task.is_storing());
+            let is_requested = task.ticket.is_some();
+            let is_storing = task.is_storing();
             LookupView { number: *number, kind, is_requested, is_storing, lookup: &task.lookup }
         })
     }

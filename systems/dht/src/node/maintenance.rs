@@ -100,7 +100,8 @@ impl Dht {
 
     fn bootstrap(&mut self, now: Instant, effects: &mut Effects<Datagram>) {
         self.maintenance.bootstraps = self.maintenance.bootstraps.saturating_add(1);
-        (self.maintenance.next_search, self.maintenance.search_pause) = (now, Duration::ZERO);
+        self.maintenance.next_search = now;
+        self.maintenance.search_pause = Duration::ZERO;
         for endpoint in self.settings.bootstrap.clone() {
             let method =
                 Method::FindNode { target: self.settings.id, want: Want { n4: true, n6: false } };
@@ -251,7 +252,9 @@ impl Dht {
         };
         let is_finished =
             leaving.remaining.is_empty() && self.tasks.range(leaving.first_task..).next().is_none();
-        if let Some(ticket) = leaving.ticket.filter(|_| is_finished) {
+        if let Some(ticket) = leaving.ticket
+            && is_finished
+        {
             leaving.ticket = None;
             effects.push(Effect::Response {
                 ticket,

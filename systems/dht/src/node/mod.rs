@@ -121,7 +121,8 @@ impl Dht {
             return;
         };
         let transaction = message.transaction;
-        if let Some(ip) = message.observed_ip.filter(|_| self.queries.is_pending(from, transaction))
+        if let Some(ip) = message.observed_ip
+            && self.queries.is_pending(from, transaction)
         {
             self.record_external_ip(from, ip);
         }

@@ -55,7 +55,8 @@ impl Dht {
         method: &Method<'_>,
     ) -> Result<Datagram, KrpcError> {
         let token = self.secret.token(now, from);
-        let (own, mut response) = (self.settings.id, OutgoingReply::default());
+        let own = self.settings.id;
+        let mut response = OutgoingReply::default();
         let nearest = |id, want: &Want| want.n4.then(|| self.table.nearest(id, K));
         let (nodes, peers);
         match method {

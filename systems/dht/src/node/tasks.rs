@@ -272,7 +272,8 @@ impl Dht {
                 }
             }
             TaskKind::Store { item, compare, .. } => {
-                let (item, compare) = (item.clone(), *compare);
+                let item = item.clone();
+                let compare = *compare;
                 for (contact, token) in nearest {
                     let method = Method::Put(put_query(&item, &token, compare));
                     self.send_query(now, contact.endpoint, store(contact), &method, effects);
@@ -407,7 +408,8 @@ fn item_of_reply(reply: &Reply<'_>, salt: &Bytes) -> Option<Item> {
     let Some(key) = reply.key else {
         return Some(Item::immutable(value));
     };
-    let (sequence, signature) = (reply.sequence?, reply.signature?);
+    let sequence = reply.sequence?;
+    let signature = reply.signature?;
     Some(Item {
         value,
         signature: Some(ItemSignature { key, salt: salt.clone(), sequence, signature }),

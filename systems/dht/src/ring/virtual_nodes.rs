@@ -77,7 +77,8 @@ mod tests {
 
     #[test]
     fn a_joining_node_takes_its_share_and_other_keys_stay() {
-        let (before, after) = (ring(3), ring(4));
+        let before = ring(3);
+        let after = ring(4);
         let mut moved = 0;
         for key in keys() {
             if before.owner(&key) != after.owner(&key) {

@@ -120,7 +120,8 @@ mod tests {
 
     #[test]
     fn only_a_newer_value_replaces_a_stored_one() {
-        let (mut items, own) = (Items::default(), Id([0; 20]));
+        let mut items = Items::default();
+        let own = Id([0; 20]);
         let mut put =
             |sequence, value, compare| items.put(Instant(0), own, signed(sequence, value), compare);
         assert_eq!(put(5, 1, None), Ok(()));
@@ -134,7 +135,8 @@ mod tests {
 
     #[test]
     fn a_value_that_is_not_put_again_expires_after_two_hours() {
-        let (mut items, own) = (Items::default(), Id([0; 20]));
+        let mut items = Items::default();
+        let own = Id([0; 20]);
         items.put(Instant(0), own, signed(1, 1), None).unwrap();
         items.put(Instant(HOUR), own, signed(1, 1), None).unwrap();
         items.expire(Instant(3 * HOUR - 1));
@@ -145,7 +147,8 @@ mod tests {
 
     #[test]
     fn a_full_storage_keeps_the_nearest_values() {
-        let (mut items, own) = (Items::default(), Id([0; 20]));
+        let mut items = Items::default();
+        let own = Id([0; 20]);
         let count = i64::try_from(ITEMS_MAX).unwrap() + 500;
         let all: Vec<Item> = (0..count).map(|value| Item::immutable(number(value))).collect();
         for item in &all {

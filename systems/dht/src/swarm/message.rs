@@ -176,7 +176,8 @@ impl Message {
             5 => Self::Bitfield(take_rest(&mut bytes)),
             6 => Self::Request(take_block(&mut bytes)?),
             7 => {
-                let (piece, begin) = (take_u32(&mut bytes)?, take_u32(&mut bytes)?);
+                let piece = take_u32(&mut bytes)?;
+                let begin = take_u32(&mut bytes)?;
                 Self::Block { piece, begin, bytes: take_rest(&mut bytes) }
             }
             8 => Self::Cancel(take_block(&mut bytes)?),
@@ -231,7 +232,8 @@ fn take_u32(bytes: &mut Bytes) -> Result<u32, MessageError> {
 }
 
 fn take_block(bytes: &mut Bytes) -> Result<Block, MessageError> {
-    let (piece, begin) = (take_u32(bytes)?, take_u32(bytes)?);
+    let piece = take_u32(bytes)?;
+    let begin = take_u32(bytes)?;
     Ok(Block { piece, begin, length: take_u32(bytes)? })
 }
 

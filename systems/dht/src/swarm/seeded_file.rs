@@ -114,7 +114,8 @@ impl SeededFile {
     pub fn leaf_hashes(&self, request: HashRequest, pieces: Vec<Vec<Hash>>) -> Message {
         let tree = self.tree.as_ref().expect("an empty file has no leaves");
         let wanted_pieces = tree.pieces_for(&request).expect("the request is for leaves");
-        let (blocks, piece_count) = (tree.leaves_per_piece(), wanted_pieces.len());
+        let blocks = tree.leaves_per_piece();
+        let piece_count = wanted_pieces.len();
         let mut leaves = Vec::with_capacity(blocks * piece_count);
         for mut piece in pieces {
             piece.resize(blocks, [0; 32]);
@@ -255,7 +256,8 @@ mod tests {
 
     #[test]
     fn the_info_dictionary_is_sent_under_the_message_id_of_the_peer() {
-        let (file, mut ut_metadata) = (seeded_file(), 0);
+        let file = seeded_file();
+        let mut ut_metadata = 0;
         assert_eq!(
             file.reply(&mut ut_metadata, &extension::metadata_request(1, 0)),
             SeederAction::Ignore

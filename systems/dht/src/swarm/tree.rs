@@ -94,7 +94,8 @@ impl HashRequest {
 
     /// The positions of the uncle hashes: the layer, counted from the leaves, and the position in it.
     fn uncle_positions(&self) -> impl Iterator<Item = (u32, u32)> {
-        let (first_layer, position) = (self.layer + height(self.count), self.first / self.count);
+        let first_layer = self.layer + height(self.count);
+        let position = self.first / self.count;
         (0..self.uncles()).map(move |up| (first_layer + up, position >> up ^ 1))
     }
 

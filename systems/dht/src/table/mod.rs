@@ -131,7 +131,8 @@ impl Table {
     /// For each bucket without a change in 15 minutes, an id to search for: a random one in that bucket, or our own id
     /// for the last bucket, to find the nearest nodes.
     pub fn refresh_targets(&mut self, now: Instant, mut random_id: impl FnMut() -> Id) -> Vec<Id> {
-        let (mut points, last) = (Vec::new(), self.buckets.len() - 1);
+        let mut points = Vec::new();
+        let last = self.buckets.len() - 1;
         for (index, bucket) in self.buckets.iter_mut().enumerate() {
             if bucket.is_stale(now) {
                 bucket.mark_changed(now);
@@ -307,7 +308,8 @@ mod tests {
     #[test]
     fn silent_nodes_are_pinged_in_turn_and_may_come_back() {
         let mut table = Table::new(Id([0; 20]), false);
-        let (one, other) = (Contact::numbered(1), Contact::numbered(2));
+        let one = Contact::numbered(1);
+        let other = Contact::numbered(2);
         table.record_reply(Instant(0), one);
         table.record_reply(Instant(1), other);
         let later = |seconds: u64| Instant((3600 + seconds) * 1_000_000_000);

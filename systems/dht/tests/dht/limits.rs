@@ -35,7 +35,8 @@ impl LoneNode {
     /// Sends a query, which must not be refused, and reads the reply.
     fn ask<T>(&mut self, method: Method<'_>, read: impl FnOnce(Reply<'_>) -> T) -> T {
         let node = Endpoint { ip: [127, 0, 0, 1], port: 7000 }.node_id();
-        let (from, mut effects) = (PeerId { node, incarnation: Incarnation(0) }, Vec::new());
+        let from = PeerId { node, incarnation: Incarnation(0) };
+        let mut effects = Vec::new();
         let message = krpc::encode_query(b"t", &Query { sender: Id([1; 20]), method }, true);
         self.now = self.now.after(Duration::from_millis(1));
         self.node.handle(self.now, Input::Message { from, message }, &mut effects);
@@ -71,7 +72,8 @@ impl LoneNode {
 fn a_node_keeps_the_nearest_values_for_two_hours() {
     let mut lone = LoneNode::new();
     let mut put = |number: usize| {
-        let (token, value) = (&lone.token(), format!("996:{number:0996}"));
+        let token = &lone.token();
+        let value = format!("996:{number:0996}");
         let value = Raw::parse(value.as_bytes()).expect("it is a string");
         let put = Put { token, value, signature: None, cas: None };
         lone.ask(Method::Put(put), |_| ());

@@ -16,7 +16,8 @@ fn endpoint(number: u64) -> Endpoint {
 
 /// A valid message of each kind.
 fn samples(node: &mut Dht) -> Vec<Vec<u8>> {
-    let (target, want) = (Id::hash(&[b"target"]), Want { n4: true, n6: false });
+    let target = Id::hash(&[b"target"]);
+    let want = Want { n4: true, n6: false };
     let token = token_of(node);
     let item = Item::signed(
         &[1; 32],
@@ -116,7 +117,8 @@ fn a_million_corrupted_datagrams_do_no_harm() {
     let mut node = node();
     let samples = samples(&mut node);
     let mut rng = Rng::new(44);
-    let (mut answered, mut longest) = (0_u64, 0);
+    let mut answered = 0_u64;
+    let mut longest = 0;
     for number in 0..DATAGRAMS {
         let mut datagram = rng.pick(&samples).unwrap().clone();
         corrupt(&mut rng, &mut datagram);
@@ -160,7 +162,8 @@ fn the_longest_possible_queries_get_a_reply_or_an_error() {
     let text = format!("996:{}", "v".repeat(996));
     let salt = bytes::Bytes::from(vec![b's'; 64]);
     let item = Item::signed(&[1; 32], salt, i64::MAX, text.into());
-    let (target, want) = (item.target(), Want { n4: true, n6: false });
+    let target = item.target();
+    let want = Want { n4: true, n6: false };
     let signature = item.signature.as_ref().expect("it is signed");
     let put = Put {
         token: &token,
@@ -187,7 +190,8 @@ fn the_longest_possible_queries_get_a_reply_or_an_error() {
         Method::FindNode { target, want },
         Method::Ping,
     ];
-    let (mut replies, mut refused) = (0, 0);
+    let mut replies = 0;
+    let mut refused = 0;
     for method in methods {
         for length in 0..=32 {
             let query = Query { sender: Id::hash(&[b"sender"]), method: method.clone() };

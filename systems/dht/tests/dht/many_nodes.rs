@@ -151,7 +151,8 @@ fn announced_peers_are_found_and_expire() {
 #[test]
 fn a_value_expires_after_two_hours_unless_it_is_republished() {
     let mut network = Network::of(40, 20);
-    let (left, kept) = (Item::immutable(text("left")), Item::immutable(text("kept")));
+    let left = Item::immutable(text("left"));
+    let kept = Item::immutable(text("kept"));
     let at = network.any_node();
     network.request(at, put(left.clone()));
     network.request(at, Request::Put { item: kept.clone(), cas: None, republish: true });
@@ -290,7 +291,9 @@ fn sent(
 
 #[test]
 fn a_node_behind_a_router_learns_its_external_address_and_changes_its_id() {
-    let (own, external, wrong) = ([192, 168, 0, 5], [80, 1, 2, 3], [80, 9, 9, 9]);
+    let own = [192, 168, 0, 5];
+    let external = [80, 1, 2, 3];
+    let wrong = [80, 9, 9, 9];
     let others = (0..12).map(|number| Endpoint { ip: [90, number, 0, 1], port: 6881 });
     let settings = Settings {
         id: Id::hash(&[b"own"]),
@@ -300,7 +303,8 @@ fn a_node_behind_a_router_learns_its_external_address_and_changes_its_id() {
         is_read_only: false,
         paths: PATHS,
     };
-    let (before, mut node) = (settings.id, Dht::new(settings, [5; 20]));
+    let before = settings.id;
+    let mut node = Dht::new(settings, [5; 20]);
     let queries = sent(&mut node, Instant(0), Input::Timeout);
     assert_eq!(queries.len(), 12);
     for (number, (to, query)) in queries.into_iter().enumerate() {

@@ -57,8 +57,10 @@ impl Swarm {
     fn new(seed: u64, bytes: &[u8], seeders: usize) -> Self {
         let file = seeded_file(bytes);
         let seeder = |number| {
-            let (file, bytes) = (file.clone(), bytes.to_vec());
-            let (outgoing, messages_left) = (VecDeque::new(), u32::MAX);
+            let file = file.clone();
+            let bytes = bytes.to_vec();
+            let outgoing = VecDeque::new();
+            let messages_left = u32::MAX;
             (
                 endpoint(number),
                 Seeder {
@@ -169,7 +171,8 @@ impl Seeder {
             SeederAction::SendBlock(block) => {
                 let start = (block.piece * PIECE_BYTES + block.begin) as usize;
                 let bytes = self.bytes[start..start + block.length as usize].to_vec().into();
-                let (piece, begin) = (block.piece, block.begin);
+                let piece = block.piece;
+                let begin = block.begin;
                 self.outgoing.push_back(Message::Block { piece, begin, bytes });
             }
             SeederAction::HashPieces(request, _) => {
@@ -184,7 +187,8 @@ impl Seeder {
 
 #[test]
 fn a_file_of_any_length_is_downloaded_completely() {
-    let (block, piece) = (BLOCK_BYTES as usize, PIECE_BYTES as usize);
+    let block = BLOCK_BYTES as usize;
+    let piece = PIECE_BYTES as usize;
     for length in [0, 1, block - 1, block, block + 1, piece, piece + 1, 3 * piece, 700 * piece + 5]
     {
         let bytes = random_bytes(length);
@@ -286,7 +290,8 @@ fn corrupted(rng: &mut Rng, message: &Message) -> Option<Message> {
 #[ignore = "long: `cargo xtask ci --only models` runs it"]
 fn a_peer_that_sends_corrupted_messages_does_no_harm() {
     let bytes = random_bytes(40 * PIECE_BYTES as usize);
-    let (mut rng, mut finished) = (Rng::new(77), 0);
+    let mut rng = Rng::new(77);
+    let mut finished = 0;
     for seed in 0..400 {
         let mut swarm = Swarm::new(seed, &bytes, 4);
         swarm.handle_input(Input::PeersFound((0..4).map(endpoint).collect()));

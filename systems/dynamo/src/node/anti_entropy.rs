@@ -116,8 +116,8 @@ impl Dynamo {
             send(effects, with, Message::Keys(partition, leaves, own));
             return;
         };
-        let (own, theirs): (BTreeSet<_>, BTreeSet<_>) =
-            (own.into_iter().collect(), theirs.into_iter().collect());
+        let own: BTreeSet<_> = own.into_iter().collect();
+        let theirs: BTreeSet<_> = theirs.into_iter().collect();
         let without_hash = |(key, _): &(Key, u128)| key.clone();
         let wanted: Vec<Key> = theirs.difference(&own).map(without_hash).collect();
         let own: Vec<Key> = own.difference(&theirs).map(without_hash).collect();
@@ -132,7 +132,7 @@ impl Dynamo {
 
 /// The leaves that only one side has, or that have different hashes.
 fn differing_leaves(own: Vec<(u8, u128)>, theirs: Vec<(u8, u128)>) -> BTreeSet<u8> {
-    let (own, theirs): (BTreeSet<_>, BTreeSet<_>) =
-        (own.into_iter().collect(), theirs.into_iter().collect());
+    let own: BTreeSet<_> = own.into_iter().collect();
+    let theirs: BTreeSet<_> = theirs.into_iter().collect();
     own.symmetric_difference(&theirs).map(|(leaf, _)| *leaf).collect()
 }

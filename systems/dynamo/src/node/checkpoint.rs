@@ -132,7 +132,8 @@ impl Dynamo {
     fn raise_checkpoint(&mut self) -> u64 {
         let own = Note::Checkpoint(self.me.node);
         let last = self.notebook.latest.get(own);
-        let (next_full, is_full) = ((last / FULL_STEP + 1) * FULL_STEP, self.is_stored_by_all(0));
+        let next_full = (last / FULL_STEP + 1) * FULL_STEP;
+        let is_full = self.is_stored_by_all(0);
         let next = if is_full { next_full } else { (last + 1).min(next_full - 1) };
         self.notebook.latest.raise(own, next);
         next

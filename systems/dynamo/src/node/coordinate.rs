@@ -212,7 +212,8 @@ impl Dynamo {
         } else if change.is_blind_removal() {
             self.read_for_removal(now, change, effects);
         } else if change.seen.is_some() && change.key.kind != Kind::Register {
-            let (id, key) = (self.next_operation(), change.key.clone());
+            let id = self.next_operation();
+            let key = change.key.clone();
             self.changes.insert(id, change);
             self.ask(&Query::Objects(vec![key]), Question::Seen(id), effects);
         } else {
@@ -241,7 +242,8 @@ impl Dynamo {
     fn fetch_seen(&mut self, now: Instant, id: OperationId, effects: &mut Effects<Message>) {
         let change = &self.changes[&id];
         let nodes = u8::try_from(self.replicas).unwrap_or(u8::MAX);
-        let (key, quorum) = (change.key.clone(), Quorum { nodes, is_strict: false });
+        let key = change.key.clone();
+        let quorum = Quorum { nodes, is_strict: false };
         self.start_read(now, Requester::Change(id), key, quorum, effects);
     }
 
@@ -259,7 +261,8 @@ impl Dynamo {
         let has_asked_all = core::mem::replace(&mut change.asks_all, true);
         let members = u8::try_from(self.members.nodes().count());
         if let (true, false, false, Ok(nodes)) = (has_quorum, has_seen, has_asked_all, members) {
-            let (key, quorum) = (change.key.clone(), Quorum { nodes, is_strict: false });
+            let key = change.key.clone();
+            let quorum = Quorum { nodes, is_strict: false };
             self.start_read(now, Requester::Change(id), key, quorum, effects);
             return;
         }
@@ -314,7 +317,8 @@ impl Dynamo {
             is_last_write_wins: self.members.is_last_write_wins(&key),
             is_format_10: self.common_format() >= FORMAT_10,
         };
-        let (changed, object_bytes_max) = (key.clone(), OBJECT_BYTES_MAX);
+        let changed = key.clone();
+        let object_bytes_max = OBJECT_BYTES_MAX;
         let command =
             Command::Change { key: key.clone(), change, seen, actor, rules, object_bytes_max };
         let number = self.log.append(&command, wall_ms, effects);
@@ -414,7 +418,8 @@ impl Dynamo {
         operation.has_responded = true;
         let is_last_write_wins = self.members.is_last_write_wins(&operation.key);
         let response = operation.response(self.members.placement(), is_last_write_wins);
-        let (requester, object) = (operation.requester, operation.object.clone());
+        let requester = operation.requester;
+        let object = operation.object.clone();
         self.respond(now, requester, response, object, effects);
     }
 

@@ -51,7 +51,8 @@ impl Dynamo {
             self.forward(now, change, receiver, effects);
             return;
         }
-        let (waiting, key) = (self.next_operation(), change.key.clone());
+        let waiting = self.next_operation();
+        let key = change.key.clone();
         self.changes.insert(waiting, change);
         let quorum = Quorum { nodes: 1, is_strict: true };
         let id =
@@ -130,7 +131,8 @@ impl Dynamo {
         };
         let receiver = self.members.reachable_incarnation(now, to).expect("it was chosen for that");
         let PendingChange { key, change, seen, quorum, wall_ms, .. } = pending.clone();
-        let (id, request) = (self.next_operation(), Request::Change { key, change, seen, quorum });
+        let id = self.next_operation();
+        let request = Request::Change { key, change, seen, quorum };
         self.forwarded.insert(id, (ticket, pending));
         self.timers.insert((now.after(TIMEOUT), id));
         send(effects, to, Message::Forward(id, request, wall_ms, receiver));

@@ -268,7 +268,8 @@ impl Dynamo {
         } else {
             self.repairs.handed_off_objects += batch.len() as u64;
         }
-        let (partition, to) = (hand_off.partition, hand_off.to.clone());
+        let partition = hand_off.partition;
+        let to = hand_off.to.clone();
         let last = batch.last().map(|(key, _)| key.clone());
         batch.retain(|(key, _)| !hand_off.overgrown.contains(key));
         let replicas = self.members.placement().replicas(partition);

@@ -74,9 +74,11 @@ impl Links {
             // An earlier process has missed the pings so far.
             *link = Link { incarnation: from.incarnation, ..Link::default() };
         }
-        (link.heard_at, link.broken_at) = (Some(now), None);
+        link.heard_at = Some(now);
+        link.broken_at = None;
         if is_response {
-            (link.responded_at, link.waits_since) = (Some(now), None);
+            link.responded_at = Some(now);
+            link.waits_since = None;
         }
     }
 

@@ -60,8 +60,10 @@ impl Dynamo {
             effects.push(Effect::Refused { ticket, refusal: Refusal::Busy });
             return;
         }
-        let (waits_for, pages) = (BTreeSet::new(), BTreeMap::new());
-        let (began_at, repeat_at) = (now, now.after(REPEAT_EVERY));
+        let waits_for = BTreeSet::new();
+        let pages = BTreeMap::new();
+        let began_at = now;
+        let repeat_at = now.after(REPEAT_EVERY);
         let listing =
             Listing { ticket, scan, needed, layout: 0, waits_for, pages, began_at, repeat_at };
         self.ask_replicas_for_page(listing, effects);

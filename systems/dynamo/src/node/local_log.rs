@@ -49,7 +49,8 @@ pub(super) struct LocalLog {
 impl LocalLog {
     /// Continues a log after `last`, which begins after `base`.
     pub(super) const fn new(base: Index, last: Index, membership: Membership) -> Self {
-        let (last_write, durable) = (PersistNumber::NONE, PersistNumber::NONE);
+        let last_write = PersistNumber::NONE;
+        let durable = PersistNumber::NONE;
         Self {
             last,
             last_write,
@@ -78,7 +79,8 @@ impl LocalLog {
         }
         for start in (0..command.len()).step_by(PART_BYTES) {
             let end = command.len().min(start + PART_BYTES);
-            let (bytes, is_last) = (command.slice(start..end), end == command.len());
+            let bytes = command.slice(start..end);
+            let is_last = end == command.len();
             let part = Command::Part(Part { offset: start as u64, is_last, bytes });
             self.append_entry(&part.to_bytes(), wall_ms, effects);
         }
@@ -153,8 +155,10 @@ impl LocalLog {
             return;
         }
         assert!(flushed <= self.last, "the tables are never ahead of the log");
-        (self.compacted, self.appended_bytes) = (flushed, 0);
-        let (through, membership) = (EntryId::new(TERM, flushed), self.membership.clone());
+        self.compacted = flushed;
+        self.appended_bytes = 0;
+        let through = EntryId::new(TERM, flushed);
+        let membership = self.membership.clone();
         let record = Record::Compact { through, cluster_time: ClusterTime(0), membership };
         self.persist(record, effects);
     }

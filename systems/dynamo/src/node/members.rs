@@ -56,7 +56,8 @@ impl Members {
     /// The members with which the cluster began. If this node is none of them, it joins later.
     pub(super) fn new(me: PeerId, now: Instant, membership: &Membership, replicas: usize) -> Self {
         let rows = membership.members.iter().map(|(node, member)| {
-            let (state, member) = (MemberState::Active, member.clone());
+            let state = MemberState::Active;
+            let member = member.clone();
             (*node, MemberRow { node: *node, version: 0, state, member })
         });
         let mut state = ClusterState { members: rows.collect(), ..ClusterState::default() };

@@ -29,7 +29,9 @@ struct First {
 impl First {
     fn start(incarnation: u64, stored: Option<Bytes>) -> Self {
         let me = PeerId { node: NodeId(1), incarnation: Incarnation(incarnation) };
-        let (now, base, applied) = (Instant(0), EntryId::default(), Index::default());
+        let now = Instant(0);
+        let base = EntryId::default();
+        let applied = Index::default();
         let members = (1..=3).map(|node| (NodeId(node), Member::default())).collect();
         let membership = Membership::of_voters(members);
         let boot =
@@ -68,7 +70,8 @@ impl First {
         (node, incarnation): (u64, u64),
         notes: &[(Note, u64)],
     ) -> Vec<Effect<Message>> {
-        let (node, incarnation) = (NodeId(node), Incarnation(incarnation));
+        let node = NodeId(node);
+        let incarnation = Incarnation(incarnation);
         let mut state = ClusterState::default();
         for (note, number) in notes {
             state.notes.raise(*note, *number);
@@ -202,7 +205,9 @@ fn tombstones_are_only_given_up_once_all_members_have_stored_a_later_checkpoint(
 fn a_restored_folder_repeats_its_incarnation_but_not_its_actors() {
     let first_actor = |seed| {
         let me = PeerId { node: NodeId(1), incarnation: Incarnation(2) };
-        let (now, base, applied) = (Instant(0), EntryId::default(), Index::default());
+        let now = Instant(0);
+        let base = EntryId::default();
+        let applied = Index::default();
         let membership = Membership::of_voters([(me.node, Member::default())].into());
         Dynamo::new(Boot {
             me,

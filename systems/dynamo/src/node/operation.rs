@@ -152,7 +152,9 @@ impl Operation {
         let nodes = nodes.collect();
         if self.has_quorum(placement) {
             let mut object = self.object.clone();
-            if let Some(object) = object.as_mut().filter(|_| is_last_write_wins) {
+            if let Some(object) = object.as_mut()
+                && is_last_write_wins
+            {
                 object.keep_last_write();
             }
             Response::Done { object, nodes }

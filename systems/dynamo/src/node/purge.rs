@@ -177,7 +177,8 @@ impl Dynamo {
         let purge = &self.purges[index];
         let tombstones: Vec<_> =
             purge.tombstones.iter().map(|(key, hash)| (key.clone(), *hash)).collect();
-        let (id, first) = (purge.id, purge.first);
+        let id = purge.id;
+        let first = purge.first;
         for node in purge.waits_for.clone() {
             if node == self.me.node {
                 self.review(node, (id, first), tombstones.clone(), effects);
@@ -269,7 +270,8 @@ impl Dynamo {
             return;
         }
         // What the tables contain may not be on the disk yet, and a crash would bring back an earlier version.
-        let (message, after) = (Message::Reviewed(id, keys), self.log.last_write());
+        let message = Message::Reviewed(id, keys);
+        let after = self.log.last_write();
         effects.push(Effect::Send { to, message, after });
     }
 

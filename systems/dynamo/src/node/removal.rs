@@ -40,7 +40,8 @@ impl Dynamo {
         change: PendingChange,
         effects: &mut Effects<Message>,
     ) {
-        let (waiting, read) = (self.next_operation(), (change.key.clone(), change.quorum));
+        let waiting = self.next_operation();
+        let read = (change.key.clone(), change.quorum);
         self.changes.insert(waiting, change);
         let id = self.start_operation(now, Requester::Removal(waiting), Purpose::Read, read);
         self.ask_next_nodes(now, id, effects);

@@ -169,7 +169,8 @@ impl Dynamo {
         effects: &mut Effects<Message>,
     ) {
         let Request::Change { key, change, seen, quorum } = request else { return };
-        let (requester, asks_all) = (Requester::Node(from, id), false);
+        let requester = Requester::Node(from, id);
+        let asks_all = false;
         let change = PendingChange { requester, key, change, seen, quorum, wall_ms, asks_all };
         self.start_change(now, change, effects);
     }

@@ -151,7 +151,8 @@ impl Dynamo {
             let nodes = ring.nodes().iter().filter(|node| !other.nodes().contains(node));
             nodes.map(|node| self.name_of(*node)).collect()
         };
-        let (joining, leaving) = (only_in(&after, &before), only_in(&before, &after));
+        let joining = only_in(&after, &before);
+        let leaving = only_in(&before, &after);
         Some(Movement { before, after, joining, leaving, copied, needed, is_switching })
     }
 }

@@ -38,7 +38,8 @@ impl SingleNode {
         let me = PeerId { node: NodeId(1), incarnation: Incarnation(1) };
         let now = Instant(0);
         let members = (1..=count).map(|node| (NodeId(node), Member::default())).collect();
-        let (base, applied) = (EntryId::default(), Index::default());
+        let base = EntryId::default();
+        let applied = Index::default();
         let membership = Membership::of_voters(members);
         let boot =
             Boot { me, seed: 1, now, membership, base, entries: Vec::new(), applied, replicas: 3 };
@@ -101,7 +102,8 @@ impl SingleNode {
 #[test]
 fn only_a_silent_node_is_removed_and_its_id_is_never_used_again() {
     let mut single = SingleNode::start();
-    let (node, member) = (NodeId(2), Member::default());
+    let node = NodeId(2);
+    let member = Member::default();
     let join = AdminRequest::Join { node, member };
     single.administrate(join.clone()).unwrap();
     single.administrate(join.clone()).unwrap();
@@ -121,7 +123,8 @@ fn a_node_that_was_removed_while_it_was_away_reads_nothing_for_waiting_clients()
     let key = Key { kind: Kind::Register, name: Bytes::from_static(b"milk") };
     let request = Request::Read { key, quorum: Quorum { nodes: 1, is_strict: true } };
     assert!(single.handle(Input::Request { ticket: Ticket(1), request, wall_ms: 0 }).is_empty());
-    let (node, member) = (NodeId(1), Member::default());
+    let node = NodeId(1);
+    let member = Member::default();
     let row = MemberRow { node, version: 1, state: MemberState::Removed, member };
     let state = ClusterState { members: [(node, row)].into(), ..ClusterState::default() };
     let from = PeerId { node: NodeId(2), incarnation: Incarnation(1) };
@@ -133,7 +136,8 @@ fn a_node_that_was_removed_while_it_was_away_reads_nothing_for_waiting_clients()
 #[test]
 fn the_own_tables_can_be_read_without_any_other_node() {
     let mut single = SingleNode::start_as_first_of(3);
-    let (ticket, request) = (Ticket(1), Request::Query(Query::Discarded));
+    let ticket = Ticket(1);
+    let request = Request::Query(Query::Discarded);
     let asked = single.handle(Input::Request { ticket, request, wall_ms: 0 });
     let [Effect::Query { id, .. }] = asked[..] else { panic!("it reads its tables: {asked:?}") };
     let result = QueryResult::Counts(vec![(Bytes::from_static(b"sessions"), 2)]).to_bytes();
@@ -222,7 +226,8 @@ fn each_node_is_asked_once_for_a_tombstone_that_all_decline() {
     let key = keys.find(|key| ring.is_replica(NodeId(1), key.partition(), 3)).unwrap();
     let mut tombstone = Object::new(Kind::Register);
     tombstone.included.add_next(Actor { node: NodeId(2), row: RowNumber(1) }, 0);
-    let (change, seen) = (Change::Delete, Some(tombstone.context()));
+    let change = Change::Delete;
+    let seen = Some(tombstone.context());
     let quorum = Quorum { nodes: 2, is_strict: false };
     let request = Request::Change { key: key.clone(), change, seen, quorum };
     let mut effects = single.handle(Input::Request { ticket: Ticket(1), request, wall_ms: 0 });

@@ -49,9 +49,11 @@ struct Outgoing {
 
 impl Outgoing {
     fn next_part(&mut self, id: OperationId) -> Message {
-        let (start, end) = (self.sent_bytes, self.message.len().min(self.sent_bytes + PART_BYTES));
+        let start = self.sent_bytes;
+        let end = self.message.len().min(self.sent_bytes + PART_BYTES);
         self.sent_bytes = end;
-        let (bytes, is_last) = (self.message.slice(start..end), end == self.message.len());
+        let bytes = self.message.slice(start..end);
+        let is_last = end == self.message.len();
         Message::Part(id, Part { offset: start as u64, is_last, bytes })
     }
 }

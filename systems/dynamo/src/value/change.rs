@@ -138,7 +138,9 @@ impl Change {
 
     /// Makes the change, which [`Change::check`] has accepted.
     pub(crate) fn apply(&self, value: &mut Value, update: &mut Update<'_>) {
-        let (seen, dot, rules) = (&update.seen.updates, update.dot, update.rules);
+        let seen = &update.seen.updates;
+        let dot = update.dot;
+        let rules = update.rules;
         match (self, value) {
             (Self::Write(bytes), Value::Register(siblings)) => {
                 siblings.retain(|dot, _| !seen.contains(*dot));

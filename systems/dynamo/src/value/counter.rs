@@ -207,7 +207,8 @@ impl Wire for Totals {
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
         let mut totals = Self::default();
         for _ in 0..reader.take_u32()? {
-            let (path, first) = (Path::decode(reader)?, Dot::decode(reader)?);
+            let path = Path::decode(reader)?;
+            let first = Dot::decode(reader)?;
             let total =
                 Total { added: Reading::decode(reader)?, deleted: Reading::decode(reader)? };
             totals.0.entry(path).or_default().insert(first, total);

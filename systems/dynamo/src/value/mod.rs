@@ -160,7 +160,8 @@ impl Value {
                 let fields = left.keys().chain(right.keys()).cloned().collect::<BTreeSet<_>>();
                 let joined = fields.into_iter().filter_map(|field| {
                     let absent = Self::empty(field.kind);
-                    let (left, right) = (left.get(&field), right.get(&field));
+                    let left = left.get(&field);
+                    let right = right.get(&field);
                     let left = left.unwrap_or(&absent);
                     let value = left.join(included, right.unwrap_or(&absent), other_included);
                     (!value.is_empty()).then_some((field, value))
@@ -296,7 +297,8 @@ impl Value {
                     elements.insert(element, reader.take_list()?.into_iter().collect());
                 }
                 Self::Map(fields) => {
-                    let (field, kind) = (Field::decode(reader)?, Kind::decode(reader)?);
+                    let field = Field::decode(reader)?;
+                    let kind = Kind::decode(reader)?;
                     if kind != field.kind {
                         return Err(DecodeError("a field whose value has its kind"));
                     }

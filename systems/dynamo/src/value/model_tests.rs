@@ -48,7 +48,8 @@ struct Model {
 impl Model {
     /// True if operation `by` removes or replaces what `id` has added.
     fn removes(&self, by: usize, id: usize) -> bool {
-        let (later, added) = (&self.operations[by], &self.operations[id]);
+        let later = &self.operations[by];
+        let added = &self.operations[id];
         if by <= id || !later.path.iter().eq(added.path.iter().take(later.path.len())) {
             return false;
         }
@@ -177,7 +178,8 @@ impl Run {
     /// Compares a replica with the model, and keeps the context for later changes.
     fn read(&mut self, at: usize) {
         let replica = self.replicas[at].clone();
-        let (mut object, mut actual) = (replica.object.clone(), Shown::new());
+        let mut object = replica.object.clone();
+        let mut actual = Shown::new();
         if self.model.is_last_write_wins {
             object.keep_last_write();
         }
@@ -218,7 +220,8 @@ impl Run {
 
     /// A field and its change. Deletions are so rare that counters get running totals.
     fn draw(&mut self, id: usize) -> (Vec<Field>, Change) {
-        let (mut path, mut kind) = (Vec::new(), self.kind);
+        let mut path = Vec::new();
+        let mut kind = self.kind;
         loop {
             let element = vec![Bytes::from(format!("{}", self.rng.below(4)))];
             let change = match kind {
@@ -263,7 +266,8 @@ impl Run {
 #[test]
 fn every_kind_of_value_behaves_like_its_model() {
     for kind in [Kind::Register, Kind::Counter, Kind::Set, Kind::Map] {
-        let (mut pruned, mut totals) = (0, 0);
+        let mut pruned = 0;
+        let mut totals = 0;
         for seed in 0..20 {
             let mut run = Run::new(seed, kind, seed % 2 == 1);
             (0..STEPS).for_each(|_| run.step());
@@ -282,7 +286,8 @@ fn pruning_leaves_few_actors_however_many_have_written() {
     let mut object = Object::new(Kind::Register);
     let rules = Rules { is_last_write_wins: false, is_format_10: true };
     for row in 0..1_000 {
-        let (seen, actor) = (object.context(), Actor { node: NodeId(1), row: RowNumber(row) });
+        let seen = object.context();
+        let actor = Actor { node: NodeId(1), row: RowNumber(row) };
         object.change(&Change::Write(Bytes::new()), Some(&seen), (actor, row), rules);
     }
     (0..7).for_each(|_| object.prune());

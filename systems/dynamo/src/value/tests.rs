@@ -87,8 +87,8 @@ fn a_write_replaces_only_what_its_client_has_seen() {
 #[test]
 fn an_insertion_wins_over_a_removal_that_has_not_seen_it() {
     let element = Bytes::from_static(b"eggs");
-    let (insert, remove) =
-        (Change::Insert(vec![element.clone()]), Change::Remove(vec![element.clone()]));
+    let insert = Change::Insert(vec![element.clone()]);
+    let remove = Change::Remove(vec![element.clone()]);
     let mut left = Object::new(Kind::Set);
     change(&mut left, 1, &insert, None);
     let mut right = left.clone();
@@ -148,7 +148,9 @@ fn deleted_items_stay_deleted_after_any_number_of_additions() {
     for additions in 1..70 {
         let mut left = Object::new(Kind::Map);
         (0..additions).for_each(|_| change(&mut left, 1, &apples(Change::Add(1)), None));
-        let (mut right, mut third, seen) = (left.clone(), left.clone(), left.context());
+        let mut right = left.clone();
+        let mut third = left.clone();
+        let seen = left.context();
         change(&mut left, 1, &apples(Change::Add(1)), None);
         let mut late = left.clone();
         change(&mut right, 2, &apples(Change::Delete), None);
@@ -172,7 +174,8 @@ fn a_later_deletion_wins_where_the_last_write_does() {
         (Kind::Map, of_user(write("ada")), of_user(Change::Delete)),
     ] {
         for (logout_ms, is_deleted) in [(3_000, true), (500, false)] {
-            let (mut left, mut right) = (Object::new(kind), Object::new(kind));
+            let mut left = Object::new(kind);
+            let mut right = Object::new(kind);
             left.change(&login, None, (actor(2), 1_000), LAST_WRITE_WINS);
             right.change(&logout, None, (actor(1), logout_ms), LAST_WRITE_WINS);
             join(&mut left, &mut right);

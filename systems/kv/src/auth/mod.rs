@@ -171,7 +171,8 @@ impl Wire for User {
     }
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
-        let (no_password, password) = (take_flag(reader)?, reader.take_bytes()?);
+        let no_password = take_flag(reader)?;
+        let password = reader.take_bytes()?;
         Ok(Self { no_password, password, roles: take_names(reader)? })
     }
 }

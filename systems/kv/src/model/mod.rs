@@ -56,7 +56,8 @@ pub struct Model {
 impl Default for Model {
     fn default() -> Self {
         let history = BTreeMap::from([(1, BTreeMap::new())]);
-        let (items, leases) = (BTreeMap::new(), BTreeMap::new());
+        let items = BTreeMap::new();
+        let leases = BTreeMap::new();
         Self {
             revision: 1,
             items,
@@ -389,7 +390,8 @@ impl Model {
 
     fn execute_put(&mut self, put: &Put) -> OpResultKind {
         let current = self.items.get(&put.key).cloned();
-        let (mut value, mut lease) = (put.value.clone(), put.lease);
+        let mut value = put.value.clone();
+        let mut lease = put.lease;
         if let Some(item) = &current {
             value = if put.keep_value { item.value.clone() } else { value };
             lease = if put.keep_lease { item.lease } else { lease };

@@ -88,7 +88,8 @@ pub(crate) fn check_all(view: &ReadView) -> Result<(), FatalError> {
     assert_eq!(attached, attachments.len(), "a key may only be attached to its own lease");
     superseded.retain(|_, (_, meta)| meta.is_some_and(|meta| history::is_indexed(meta.version)));
     store::each_row(view, HISTORY, (&[], None), |row_key, row| {
-        let (key, revision_key) = (history::key_of(&row_key)?, history::decode(&row_key, &row)?);
+        let key = history::key_of(&row_key)?;
+        let revision_key = history::decode(&row_key, &row)?;
         let (owner, _) = match superseded.remove(&revision_key) {
             Some(milestone) => milestone,
             None => latest
@@ -136,7 +137,8 @@ fn check_users(view: &ReadView) -> Result<(), FatalError> {
 }
 
 fn check_alarms(view: &ReadView) -> Result<(), FatalError> {
-    let (guards, alarms) = (guards::active(view)?, alarms::all(view)?);
+    let guards = guards::active(view)?;
+    let alarms = alarms::all(view)?;
     for kind in [AlarmKind::NoSpace, AlarmKind::Corrupt] {
         let is_raised = alarms.iter().any(|alarm| alarm.kind == kind);
         assert_eq!(
@@ -193,7 +195,8 @@ fn load_changes(view: &ReadView) -> Result<ChangesByKey, FatalError> {
                 superseded.insert(previous_change, (key, item));
             }
         }
-        let (revision_key, meta) = (change.revision_key(), change.item.map(|(meta, _)| meta));
+        let revision_key = change.revision_key();
+        let meta = change.item.map(|(meta, _)| meta);
         if let Some(meta) = meta {
             check_meta(meta);
         }

@@ -129,7 +129,8 @@ fn read((revision, sub_revision): RevisionKey, row: Bytes) -> Result<Change, Dec
     let key = reader.take_bytes()?;
     let mut change = Change { revision, sub_revision, previous_change, key, item: None };
     if is_put {
-        let (create_revision, version) = (reader.take_u64()?, reader.take_u64()?);
+        let create_revision = reader.take_u64()?;
+        let version = reader.take_u64()?;
         let lease = LeaseId::from_bits(reader.take_u64()?);
         let meta =
             ItemMeta { create_revision, mod_revision: revision, sub_revision, version, lease };

@@ -117,7 +117,9 @@ pub(crate) fn last_before(
     revision: u64,
 ) -> Result<Option<RevisionKey>, FatalError> {
     let rows = HistoryRows::of(key);
-    let (mut from, mut to, mut last) = (0, revision, None);
+    let mut from = 0;
+    let mut to = revision;
+    let mut last = None;
     // Tables are only read forwards, so the range in which the last row can be is halved until it is found.
     while from < to {
         let middle = from + (to - from) / 2;

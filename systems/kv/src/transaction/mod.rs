@@ -211,15 +211,17 @@ impl Wire for Put {
     }
 
     fn decode(reader: &mut Reader) -> Result<Self, DecodeError> {
-        let (key, value) = (reader.take_bytes()?, reader.take_bytes()?);
+        let key = reader.take_bytes()?;
+        let value = reader.take_bytes()?;
         let lease = LeaseId::decode(reader)?;
         let flags = reader.take_u8()?;
         if flags > PREVIOUS | KEEP_VALUE | KEEP_LEASE {
             return Err(DecodeError("flags of a put that this build knows"));
         }
         let has = |flag| flags & flag != 0;
-        let (return_previous, keep_value, keep_lease) =
-            (has(PREVIOUS), has(KEEP_VALUE), has(KEEP_LEASE));
+        let return_previous = has(PREVIOUS);
+        let keep_value = has(KEEP_VALUE);
+        let keep_lease = has(KEEP_LEASE);
         Ok(Self { key, value, lease, return_previous, keep_value, keep_lease })
     }
 }

@@ -79,7 +79,8 @@ fn changed_keys(operations: &[Operation]) -> Result<ChangedKeys, Failure> {
 impl ChangedKeys {
     /// Adds both branches. Only one of them will be executed, so both may put the same key.
     fn add_branches(&mut self, inner: &Transaction) -> Result<(), Failure> {
-        let (success, failure) = (changed_keys(&inner.success)?, changed_keys(&inner.failure)?);
+        let success = changed_keys(&inner.success)?;
+        let failure = changed_keys(&inner.failure)?;
         let deletes = [success.deletes, failure.deletes].concat();
         // Etcd allows a key to be put by one inner transaction and deleted by the next.
         let is_put = |keys: &KeyRange| self.puts.iter().any(|key| keys.contains(key));

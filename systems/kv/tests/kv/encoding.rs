@@ -211,8 +211,10 @@ fn replies_keep_their_bytes() {
 
 #[test]
 fn users_and_roles_keep_their_bytes() {
-    let (name, role) = (String::from("u"), String::from("r"));
-    let (u, r) = ("0100000075", "0100000072");
+    let name = String::from("u");
+    let role = String::from("r");
+    let u = "0100000075";
+    let r = "0100000072";
     let auth = |change, golden: &str| assert_encoding(&Command::Auth(change), golden);
     auth(AuthChange::Enable { key: VALUE }, "0a020000007677");
     auth(AuthChange::Disable, "0b");

@@ -58,7 +58,8 @@ impl Generator {
     }
 
     fn change(&mut self) -> AuthChange {
-        let (name, role) = (self.name(), self.name());
+        let name = self.name();
+        let role = self.name();
         match self.rng.below(16) {
             0 => AuthChange::Disable,
             1..4 => AuthChange::Enable { key: self.value() },

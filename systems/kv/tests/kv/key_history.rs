@@ -35,7 +35,8 @@ fn the_history_of_a_key_is_its_events_backwards() {
                 |event: &&Event| !event.is_deletion || event.item.mod_revision > compacted;
             let expected: Vec<Event> =
                 events.iter().filter(of_key).filter(is_kept).rev().cloned().collect();
-            let (mut found, mut before) = (Vec::new(), u64::MAX >> 1);
+            let mut found = Vec::new();
+            let mut before = u64::MAX >> 1;
             loop {
                 let limit = 1 + usize::try_from(generator.rng.below(5)).unwrap();
                 let page = key_changes(&view, key, before, limit).unwrap();

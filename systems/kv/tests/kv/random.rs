@@ -160,7 +160,8 @@ fn every_revision_is_read_as_it_was() {
 /// Searches in the history of a key start at an index row, and cross indexed versions and deletions.
 #[test]
 fn a_key_that_is_written_often_is_read_as_it_was() {
-    let (mut store, mut model) = (Store::new(), Model::default());
+    let mut store = Store::new();
+    let mut model = Model::default();
     let key = Bytes::from_static(b"often");
     for number in 0..200_u8 {
         let value = Bytes::copy_from_slice(&[number]);
@@ -193,7 +194,8 @@ fn a_watch_from_any_revision_delivers_every_change() {
         let view = store.tables.read_view();
         for from in model.compact_revision.unwrap_or(1).max(2)..=model.revision + 2 {
             let limit = 1 + usize::try_from(generator.rng.below(5)).expect("a small number");
-            let (mut delivered, mut next) = (BTreeMap::new(), from);
+            let mut delivered = BTreeMap::new();
+            let mut next = from;
             while next <= model.revision {
                 let page = events_since(&view, next, limit).expect("the storage can be read");
                 assert!(page.next_revision > next, "a page has an end");
@@ -293,14 +295,17 @@ type Changes = BTreeMap<(u64, Bytes), (bool, Item, Option<Item>)>;
 fn model_changes(model: &Model, from: u64) -> Changes {
     let mut changes = Changes::new();
     for revision in from..=model.revision {
-        let (before, after) = (&model.history[&(revision - 1)], &model.history[&revision]);
+        let before = &model.history[&(revision - 1)];
+        let after = &model.history[&revision];
         let is_readable = model.compact_revision.is_none_or(|compacted| revision > compacted);
         for item in after.values().filter(|item| item.mod_revision == revision) {
             let previous = before.get(&item.key).cloned().filter(|_| is_readable);
             changes.insert((revision, item.key.clone()), (false, item.clone(), previous));
         }
         for deleted in before.values().filter(|item| !after.contains_key(&item.key)) {
-            let (key, value, lease) = (deleted.key.clone(), Bytes::new(), LeaseId::NONE);
+            let key = deleted.key.clone();
+            let value = Bytes::new();
+            let lease = LeaseId::NONE;
             let item =
                 Item { key, value, create_revision: 0, mod_revision: revision, version: 0, lease };
             let previous = Some(deleted.clone()).filter(|_| is_readable);

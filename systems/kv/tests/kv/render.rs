@@ -119,7 +119,8 @@ fn render_found(found: &RangeResult, depth: usize) -> String {
 
 fn render_item(item: &Item) -> String {
     let Item { key, value, create_revision, mod_revision, version, lease } = item;
-    let (key, value) = (render_bytes(key), render_bytes(value));
+    let key = render_bytes(key);
+    let value = render_bytes(value);
     let lease = if lease.is_some() { format!(", lease {}", lease.0) } else { String::new() };
     format!(
         "{key} = {value}  created {create_revision}, modified {mod_revision}, version {version}{lease}"

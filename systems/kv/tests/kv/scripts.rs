@@ -143,7 +143,8 @@ impl goldenscript::Runner for Script {
             }
             Line::Wait { milliseconds } => {
                 let now = ClusterTime(self.store.now.0 + milliseconds * 1_000_000);
-                (self.store.now, self.model.now) = (now, now);
+                self.store.now = now;
+                self.model.now = now;
                 self.store.run_ticks();
                 self.model.tick();
                 return Ok(String::new());

@@ -96,7 +96,8 @@ fn parse_operation(part: &str) -> Parsed<Operation> {
 }
 
 fn put_operation(key: &str, value: &str, lease: LeaseId, keep_value: bool) -> Parsed<Operation> {
-    let (key, value) = (parse_bytes(key)?, parse_bytes(value)?);
+    let key = parse_bytes(key)?;
+    let value = parse_bytes(value)?;
     Ok(Operation::Put(Put {
         key,
         value,

@@ -27,7 +27,8 @@ impl Shop {
     }
 
     fn join(&mut self, name: &str) {
-        let (customer, secret) = (Bytes::copy_from_slice(name.as_bytes()), Bytes::from("secret"));
+        let customer = Bytes::copy_from_slice(name.as_bytes());
+        let secret = Bytes::from("secret");
         self.apply(&Command::AddCustomer { customer, password_hash: Bytes::new(), secret });
     }
 
@@ -41,7 +42,8 @@ impl Shop {
         let Response::Order(order_id, _) = self.apply(&put) else {
             panic!("the animal is available");
         };
-        let (card, expected) = (Card::default(), ExpectedBasket::default());
+        let card = Card::default();
+        let expected = ExpectedBasket::default();
         let checkout = Checkout { customer, order_id, card, timeout_ms: 1000, expected };
         self.apply(&Command::PlaceOrder(checkout));
         order_id
@@ -52,7 +54,8 @@ impl Shop {
 fn only_orders_that_were_placed_or_settled_count_as_changed() {
     let mut shop = Shop { replica: SingleReplica::default(), animals: 0 };
     shop.join("ann");
-    let (waiting, mut changes) = ([shop.order("ann"), shop.order("ann")], OrderChanges::default());
+    let waiting = [shop.order("ann"), shop.order("ann")];
+    let mut changes = OrderChanges::default();
     let mut changed = |shop: &Shop| changes.advance(&shop.replica.read_view()).unwrap();
     assert_eq!(changed(&shop), None);
     shop.join("bob");
@@ -88,7 +91,8 @@ fn the_orders_of_a_customer_are_complete_on_every_page() {
         shop.replica.check();
         let view = shop.replica.read_view();
         for _ in 0..200 {
-            let (after, limit) = (OrderId(rng.below(2 * ORDERS)), usize::try_from(rng.below(400)));
+            let after = OrderId(rng.below(2 * ORDERS));
+            let limit = usize::try_from(rng.below(400));
             let limit = limit.expect("small");
             let name = rng.ratio(3, 4).then(|| *rng.pick(&NAMES).expect("some names"));
             let found = match name {

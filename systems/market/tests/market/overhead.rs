@@ -33,7 +33,8 @@ fn order(replica: &mut Replica, number: u64) {
     apply::<Response>(replica, &Command::AddAnimal(Animal { price: 5, ..Animal::default() }));
     let add = Command::AddToBasket { customer: ANN, animal: AnimalId(number) };
     let Response::Order(order_id, _) = apply(replica, &add) else { panic!("it is available") };
-    let (card, expected) = (Card { token: 1, last_four: 1 }, ExpectedBasket::default());
+    let card = Card { token: 1, last_four: 1 };
+    let expected = ExpectedBasket::default();
     let timeout_ms = if number.is_multiple_of(2) { 1000 } else { 3_600_000 };
     let checkout = Checkout { customer: ANN, order_id, card, timeout_ms, expected };
     apply::<Response>(replica, &Command::PlaceOrder(checkout));
@@ -45,7 +46,8 @@ fn orders_pile_up_while_the_bank_is_away_and_leave_only_their_records_when_it_re
     replica.applies_twice = false;
     let card = bank::Command::OpenCard { card: CardToken(1), last_four: 1, balance: 5000 };
     apply::<bank::Response>(replica, &card);
-    let (password_hash, secret) = (Bytes::new(), Bytes::from("secret"));
+    let password_hash = Bytes::new();
+    let secret = Bytes::from("secret");
     apply::<Response>(replica, &Command::AddCustomer { customer: ANN, password_hash, secret });
     (1..=ORDERS).for_each(|number| order(replica, number));
     assert_eq!(table_bytes(&replica.read_view(), &OUTBOX_AND_DEADLINES), 26 * ORDERS);
@@ -59,7 +61,8 @@ fn orders_pile_up_while_the_bank_is_away_and_leave_only_their_records_when_it_re
         let bank::Response::Payment(result) = apply(replica, &to_bank_command(&message)) else {
             panic!("each order has its own key");
         };
-        let (order_id, result) = (message.order, to_shop_result(result));
+        let order_id = message.order;
+        let result = to_shop_result(result);
         apply::<Response>(replica, &Command::RecordPaymentResult { order_id, result });
         results.push(result);
     }
@@ -79,7 +82,9 @@ fn a_full_disk_lets_orders_end_and_takes_nothing_new() {
         let growth = OutboxMarket::admission_growth(&command);
         [DiskSpace::Low, DiskSpace::Scarce].map(|space| space.admits(growth))
     };
-    let (order_id, result, animal) = (OrderId(1), PaymentResult::Paid, AnimalId(1));
+    let order_id = OrderId(1);
+    let result = PaymentResult::Paid;
+    let animal = AnimalId(1);
     assert_eq!(admitted(Command::RecordPaymentResult { order_id, result }.to_bytes()), [true; 2]);
     assert_eq!(admitted(Command::RemoveFromBasket { customer: ANN, animal }.to_bytes()), [true; 2]);
     assert_eq!(admitted(Command::AddToBasket { customer: ANN, animal }.to_bytes()), [false; 2]);

@@ -82,7 +82,8 @@ impl<const IS_ATOMIC: bool> goldenscript::Runner for Script<IS_ATOMIC> {
 impl<const IS_ATOMIC: bool> Script<IS_ATOMIC> {
     pub(crate) fn new(machine: Market<IS_ATOMIC>) -> Self {
         let market = TestMarket::new(machine);
-        let (animals, cards) = (Vec::new(), Vec::new());
+        let animals = Vec::new();
+        let cards = Vec::new();
         Self { market, animals, cards, messages: Vec::new(), results: Vec::new() }
     }
 
@@ -90,7 +91,8 @@ impl<const IS_ATOMIC: bool> Script<IS_ATOMIC> {
         Ok(match command {
             ScriptCommand::Animal { name, price } => {
                 self.animals.push(name.clone());
-                let (name, price) = (text(name), *price);
+                let name = text(name);
+                let price = *price;
                 self.run_shop_command(&Command::AddAnimal(Animal {
                     species: text("cat"),
                     name,
@@ -124,7 +126,8 @@ impl<const IS_ATOMIC: bool> Script<IS_ATOMIC> {
                 let animals = animals.as_ref().map(|names| names.split(','));
                 let animals = animals.map(|names| names.map(|name| self.animal(name)).collect());
                 let card = Card { token: self.card(card).0, last_four: 0 };
-                let (customer, timeout_ms) = (text(customer), timeout.unwrap_or(1000));
+                let customer = text(customer);
+                let timeout_ms = timeout.unwrap_or(1000);
                 self.run_shop_command(&Command::PlaceOrder(Checkout {
                     customer,
                     order_id: OrderId(*number),

@@ -90,7 +90,8 @@ fn encode_lease_command(kind: u8, task: TaskId, claim: &LeaseOwner, writer: &mut
 }
 
 fn decode_lease_command(kind: u8, reader: &mut Reader) -> Result<Command, DecodeError> {
-    let (task, claim) = (TaskId::decode(reader)?, LeaseOwner::decode(reader)?);
+    let task = TaskId::decode(reader)?;
+    let claim = LeaseOwner::decode(reader)?;
     Ok(match kind {
         4 => Command::Complete { task, claim, result: reader.take_bytes()? },
         5 => Command::Fail { task, claim, error: reader.take_bytes()? },

@@ -227,7 +227,8 @@ impl Model {
     }
 
     fn take(&mut self, take: &Take) -> Response {
-        let (mut tasks, mut bytes) = (Vec::new(), 0);
+        let mut tasks = Vec::new();
+        let mut bytes = 0;
         while tasks.len() < take.count.min(crate::TASKS_PER_ENTRY_MAX) as usize {
             let Some(id) = self.next_ready(&take.queues, &take.kinds) else {
                 break;
@@ -281,7 +282,8 @@ impl Model {
     ) -> Delivery {
         let since = self.now;
         let item = self.tasks.get_mut(&id).expect("the task must exist");
-        let (task, payload) = (&mut item.task, item.payload.clone());
+        let task = &mut item.task;
+        let payload = item.payload.clone();
         let lease_ms = lease_ms.unwrap_or(task.lease_ms).max(1);
         let deadline = add_ms(since, lease_ms);
         task.deliveries += 1;
@@ -346,7 +348,8 @@ impl Model {
 
     fn kick(&mut self, queue: &Bytes, source: KickSource, count: u32) -> Response {
         let count = count.min(crate::TASKS_PER_ENTRY_MAX) as usize;
-        let (buried, delayed) = (self.buried(queue), self.delayed(queue));
+        let buried = self.buried(queue);
+        let delayed = self.delayed(queue);
         let takes_buried = match source {
             KickSource::Any => !buried.is_empty(),
             KickSource::Buried => true,

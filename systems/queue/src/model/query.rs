@@ -121,7 +121,8 @@ impl Model {
             _ => false,
         };
         let details = self.buried(queue).into_iter().filter_map(|id| self.details(id));
-        let (mut tasks, mut bytes) = (Vec::new(), 0);
+        let mut tasks = Vec::new();
+        let mut bytes = 0;
         for details in details.filter(is_on_page) {
             bytes += details.payload.len();
             if tasks.len() == limit || (bytes > crate::PAGE_BYTES_MAX && !tasks.is_empty()) {

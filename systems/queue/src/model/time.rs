@@ -110,7 +110,9 @@ impl Model {
     }
 
     fn fire_task_timer(&mut self, id: TaskId, fires_at: ClusterTime) {
-        let (now, term_start, grace_start) = (self.now, self.term_start, self.grace_start);
+        let now = self.now;
+        let term_start = self.term_start;
+        let grace_start = self.grace_start;
         let task = self.task(id);
         match &mut task.state {
             State::Reserved { deadline, lease_ms, grace_ns, .. } => {
@@ -118,7 +120,8 @@ impl Model {
                 let due = restarted.max(ClusterTime(fires_at.0 - *grace_ns));
                 let end = kernel::lease::end(due, Duration::from_millis(*lease_ms), grace_start);
                 if end > now {
-                    (*deadline, *grace_ns) = (end, end.0 - due.0);
+                    *deadline = end;
+                    *grace_ns = end.0 - due.0;
                 } else {
                     self.fail(id, end, AttemptEnd::TimedOut, &Bytes::new());
                 }
@@ -143,7 +146,9 @@ impl Model {
         task.failures = task.failures.saturating_add(1);
         let timed_out = how == AttemptEnd::TimedOut;
         task.timeouts = task.timeouts.saturating_add(u32::from(timed_out));
-        let (queue, retry, failures) = (task.queue.clone(), task.retry, task.failures);
+        let queue = task.queue.clone();
+        let retry = task.retry;
+        let failures = task.failures;
         let counts = self.lifetime_counts(&queue);
         counts.failures += 1;
         counts.timeouts += u64::from(timed_out);
@@ -194,7 +199,8 @@ impl Model {
         let State::Reserved { since, .. } = item.task.state else {
             panic!("only a reserved task has a current attempt");
         };
-        let (delivery, error) = (item.task.deliveries, error.clone());
+        let delivery = item.task.deliveries;
+        let error = error.clone();
         item.attempts.push(Attempt { delivery, since, ended, outcome, error });
     }
 
@@ -207,7 +213,9 @@ impl Model {
     pub(super) fn schedule_idle_check(&mut self, name: &Bytes) {
         let is_empty = self.tasks.values().all(|item| item.task.queue != *name);
         let check_at = add_ms(self.now, IDLE_QUEUE_MS);
-        if let Some(queue) = self.queues.get_mut(name).filter(|_| is_empty) {
+        if let Some(queue) = self.queues.get_mut(name)
+            && is_empty
+        {
             queue.idle_check_at.get_or_insert(check_at);
         }
     }

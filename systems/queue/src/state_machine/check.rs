@@ -70,7 +70,9 @@ pub(super) fn check_all(view: &ReadView) -> Result<(), FatalError> {
 
 /// Checks invariant 1 for tasks that are not ready.
 fn check_state_rows(view: &ReadView, tasks: &Tasks) -> Result<(), FatalError> {
-    let (mut delayed, mut buried, mut held) = (Rows::new(), Rows::new(), Rows::new());
+    let mut delayed = Rows::new();
+    let mut buried = Rows::new();
+    let mut held = Rows::new();
     for (id, task) in tasks {
         match task.state {
             State::Delayed { until } => delayed.push(delayed_key(&task.queue, until, *id)),

@@ -38,7 +38,8 @@ pub(super) fn put(
     entry: &Entry,
     tables: &mut Tables,
 ) -> Result<Response, FatalError> {
-    let (cluster_time, created_wall_ms) = (entry.cluster_time(), entry.head().wall_ms);
+    let cluster_time = entry.cluster_time();
+    let created_wall_ms = entry.head().wall_ms;
     if let Some(key) = &put.attributes.key
         && let Some(task) = tasks::find_by_key(tables, &put.queue, key)?
         // The existing task may be deleted at this very moment.
@@ -134,8 +135,8 @@ pub(crate) fn ready_queues(
     names: &[Bytes],
     kinds: &[Bytes],
 ) -> Result<Vec<ReadyQueue>, FatalError> {
-    let (names, kinds): (BTreeSet<_>, BTreeSet<_>) =
-        (names.iter().collect(), kinds.iter().collect());
+    let names: BTreeSet<_> = names.iter().collect();
+    let kinds: BTreeSet<_> = kinds.iter().collect();
     let mut ready_queues = Vec::new();
     for name in names {
         let is_available = queues::find(view, name)?

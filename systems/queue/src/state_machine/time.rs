@@ -243,7 +243,8 @@ pub(super) fn end_attempt(
     let State::Reserved { since, .. } = task.state else {
         panic!("only a reserved task has a current attempt");
     };
-    let (delivery, error) = (task.deliveries, error.clone());
+    let delivery = task.deliveries;
+    let error = error.clone();
     attempts::add(tables, id, task, &Attempt { delivery, since, ended: at, outcome, error })
 }
 

@@ -37,7 +37,8 @@ pub(crate) fn add_timers(tables: &mut Tables, offset_ns: u64) -> Result<(), Fata
     let from = checked.map_or_else(Default::default, |key| successor(&key));
     let rows = tables.scan(DELAYED, &from, None, DELAYS_AT_ONCE)?;
     for (key, _) in &rows {
-        let (id, until) = (last_task(key)?, ClusterTime(last_number(&key[..key.len() - 8])?));
+        let id = last_task(key)?;
+        let until = ClusterTime(last_number(&key[..key.len() - 8])?);
         add_timer(tables, id, until, offset_ns)?;
     }
     let last = rows.last().filter(|_| rows.len() == DELAYS_AT_ONCE);

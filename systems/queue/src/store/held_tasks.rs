@@ -26,7 +26,8 @@ pub(crate) fn find(
     connections: &Range<ConnectionId>,
     limit: usize,
 ) -> Result<Vec<TaskId>, FatalError> {
-    let (from, end) = (connection_key(connections.start), connection_key(connections.end));
+    let from = connection_key(connections.start);
+    let end = connection_key(connections.end);
     let rows = view.scan(HELD, &from, Some(&end), limit)?;
     rows.iter().map(|(key, _)| last_task(key)).collect()
 }

@@ -71,7 +71,8 @@ impl ReadyQueue {
         view: &impl ReadTables,
         limit: usize,
     ) -> Result<Vec<TaskId>, FatalError> {
-        let (mut first_tasks, mut from) = (Vec::new(), self.prefix.clone());
+        let mut first_tasks = Vec::new();
+        let mut from = self.prefix.clone();
         while first_tasks.len() < limit {
             let rows = view.scan(self.table, &from, self.end.as_deref(), 1)?;
             let Some((key, row)) = rows.into_iter().next() else {
@@ -89,7 +90,8 @@ impl ReadyQueue {
 
     /// The number of ready tasks, counted up to `limit`.
     pub(crate) fn count(&self, view: &impl ReadTables, limit: u32) -> Result<u32, FatalError> {
-        let (mut count, mut from) = (0, Bytes::copy_from_slice(&self.prefix));
+        let mut count = 0;
+        let mut from = Bytes::copy_from_slice(&self.prefix);
         while count < limit {
             // One row usually has enough tasks.
             let rows = view.scan(self.table, &from, self.end.as_deref(), 1)?;

@@ -50,7 +50,8 @@ fn a_round_reads_as_much_however_many_tasks_there_are() {
         run_rounds(&mut store, 200);
         store.reads() - before
     });
-    let (few, many) = (reads[0], reads[1]);
+    let few = reads[0];
+    let many = reads[1];
     assert!(many <= few + few / 10, "{few} reads with few tasks, {many} with many");
 }
 

@@ -152,7 +152,8 @@ fn puts_and_takes_keep_their_bytes() {
 
 #[test]
 fn lease_commands_keep_their_bytes() {
-    let (task, claim) = (TASK, TOKEN);
+    let task = TASK;
+    let claim = TOKEN;
     assert_encoding(
         &Command::Complete { task, claim, result: TEXT },
         "040201000000000000010300000000000000020000007478",
@@ -301,7 +302,8 @@ fn responses_to_commands_keep_their_bytes() {
 /// A state is part of responses and of the rows of tasks.
 #[test]
 fn states_keep_their_bytes() {
-    let (at, delete_at) = (ClusterTime(1), ClusterTime(2));
+    let at = ClusterTime(1);
+    let delete_at = ClusterTime(2);
     let reserved = |holder| State::Reserved {
         since: at,
         deadline: delete_at,
@@ -382,7 +384,10 @@ fn responses_to_queries_keep_their_bytes() {
          0000000003000000000000000102000000747800",
     );
     let queue = |paused_until| {
-        let (queue, cluster_time, counts, settings) = (QUEUE, ClusterTime(9), COUNTS, SETTINGS);
+        let queue = QUEUE;
+        let cluster_time = ClusterTime(9);
+        let counts = COUNTS;
+        let settings = SETTINGS;
         Response::Queue(QueueStats { queue, cluster_time, counts, settings, paused_until })
     };
     let settings = "0100000000000000 0200000000000000 04000000 0500000000000000 0600000000000000 07 0300000000000000";
@@ -424,7 +429,8 @@ fn rows_keep_their_bytes() {
     store.apply(&Command::Put(Put { attributes: attributes(), ..put(Schedule::AfterMs(5)) }));
     let taken = store.take(Take { holder: Some(HOLDER), ..take("q", 3) });
     store.complete(taken[0].task, taken[0].token);
-    let (task, claim) = (taken[1].task, LeaseOwner::Token(taken[1].token));
+    let task = taken[1].task;
+    let claim = LeaseOwner::Token(taken[1].token);
     store.apply(&Command::Bury { task, claim, priority: None, error: TEXT });
     store.apply(&Command::Pause { queue: QUEUE, for_ms: Some(1) });
     store.apply_entry(EntryKind::Noop, &[]).expect("a new term may not fail");

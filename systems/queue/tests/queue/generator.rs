@@ -123,7 +123,8 @@ impl Generator {
     }
 
     fn take(&mut self) -> Take {
-        let (queues, kinds) = (self.rng.between(1, 3), self.rng.below(3));
+        let queues = self.rng.between(1, 3);
+        let kinds = self.rng.below(3);
         Take {
             queues: (0..queues).map(|_| self.queue()).collect(),
             kinds: if self.rng.ratio(1, 2) {

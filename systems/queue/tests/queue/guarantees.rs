@@ -51,8 +51,10 @@ struct Run {
 #[test]
 fn no_task_is_lost_or_leased_twice() {
     for seed in 0..SEEDS {
-        let (rng, history) = (Rng::new(seed), QueueHistory::default());
-        let (store, ids) = (Store::new(), BTreeMap::new());
+        let rng = Rng::new(seed);
+        let history = QueueHistory::default();
+        let store = Store::new();
+        let ids = BTreeMap::new();
         let mut run = Run { rng, store, history, ids, next_process: 100, terms_ns: Vec::new() };
         let client = |number| Client { process: Process(number), delivery: None, pending: None };
         let mut clients: Vec<Client> = (0..5).map(client).collect();

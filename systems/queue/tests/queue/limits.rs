@@ -82,7 +82,8 @@ fn a_purge_deletes_a_bounded_number_of_tasks() {
     let mut store = filled_store(300);
     for _ in 0..2 {
         for taken in store.take(take("q", TASKS_PER_ENTRY_MAX)) {
-            let (claim, error) = (LeaseOwner::Token(taken.token), Bytes::new());
+            let claim = LeaseOwner::Token(taken.token);
+            let error = Bytes::new();
             store.apply(&Command::Bury { task: taken.task, claim, priority: None, error });
         }
     }
@@ -108,10 +109,12 @@ fn a_take_hands_out_a_bounded_number_of_bytes() {
 fn a_command_over_a_limit_changes_nothing() {
     let mut store = Store::new();
     let long = |bytes: usize| Bytes::from(vec![b'x'; bytes]);
-    let (claim, task) = (LeaseOwner::Token(1), queue::TaskId(1));
+    let claim = LeaseOwner::Token(1);
+    let task = queue::TaskId(1);
     let too_much = PAYLOAD_BYTES_MAX + 1;
     let put_with = |attributes| Command::Put(Put { attributes, ..put("q") });
-    let (kind, key) = (long(NAME_BYTES_MAX + 1), Some(Bytes::new()));
+    let kind = long(NAME_BYTES_MAX + 1);
+    let key = Some(Bytes::new());
     let refused = [
         (Command::Put(Put { queue: Bytes::new(), ..put("q") }), Invalid::QueueName),
         (Command::Put(Put { queue: long(NAME_BYTES_MAX + 1), ..put("q") }), Invalid::QueueName),
@@ -137,7 +140,8 @@ fn a_command_over_a_limit_changes_nothing() {
 
 #[test]
 fn a_nearly_spent_reserve_lets_workers_finish_but_takes_no_long_result_and_grants_no_lease() {
-    let (claim, task) = (LeaseOwner::Token(1), queue::TaskId(1));
+    let claim = LeaseOwner::Token(1);
+    let task = queue::TaskId(1);
     let ends = |bytes: usize| {
         let text = || Bytes::from(vec![b'x'; bytes]);
         [
@@ -192,8 +196,8 @@ fn a_steady_load_stops_growing_and_leaves_nothing_behind() {
             ..put("")
         }));
         let Response::Put { task, .. } = response else { panic!("{response:?}") };
-        let (holder, claim) =
-            (Some(connection(minute)), LeaseOwner::Connection(connection(minute)));
+        let holder = Some(connection(minute));
+        let claim = LeaseOwner::Connection(connection(minute));
         let end = match minute % 2 {
             0 => Command::Delete { task, claim: Some(claim) },
             _ => Command::Complete { task, claim, result: name.clone() },

@@ -65,7 +65,8 @@ fn state_machine_and_model_always_agree() {
 fn pass_time(generator: &mut Generator, store: &mut Store, model: &mut Model) {
     let most_ns = if generator.rng.ratio(1, 100) { 900_000_000_000 } else { 700_000_000 };
     store.now = ClusterTime(store.now.0 + generator.rng.below(most_ns));
-    (model.now, model.wall_ms) = (store.now, store.wall_ms());
+    model.now = store.now;
+    model.wall_ms = store.wall_ms();
     if generator.rng.ratio(1, 40) {
         store.apply_entry(EntryKind::Noop, &[]).expect("a new term may not fail");
         model.begin_term();

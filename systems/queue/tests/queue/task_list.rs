@@ -37,7 +37,9 @@ const fn listed_state(state: &State) -> ListedState {
 
 /// Reads all pages. Returns the tasks and the number of pages.
 fn read_all(store: &Store, queue: &Bytes, state: ListedState, limit: u32) -> (Vec<TaskId>, usize) {
-    let (view, mut tasks, mut from) = (store.read_view(), Vec::new(), ListPosition::default());
+    let view = store.read_view();
+    let mut tasks = Vec::new();
+    let mut from = ListPosition::default();
     for pages in 1.. {
         let page = list_tasks(&view, (queue, state), from, limit).expect("the tables are intact");
         assert!(page.tasks.len() <= limit as usize);
@@ -61,7 +63,8 @@ fn each_task_is_listed_once_in_its_state() {
         model.has_early_delays = true;
         for _ in 0..STEPS {
             store.wait_ms(generator.rng.below(300));
-            (model.now, model.wall_ms) = (store.now, store.wall_ms());
+            model.now = store.now;
+            model.wall_ms = store.wall_ms();
             let command = generator.command(&model);
             model.apply(&command);
             store.apply(&command);

@@ -186,7 +186,8 @@ impl Index {
         matches: impl Fn(StringId) -> bool,
     ) -> (Option<StringId>, u64) {
         let mask = self.slots.len().wrapping_sub(1);
-        let (mut slot, mut probes) = (hash as usize & mask, 0);
+        let mut slot = hash as usize & mask;
+        let mut probes = 0;
         while let Some(Some((known, name))) = self.slots.get(slot) {
             if *known == hash && matches(*name) {
                 return (Some(*name), probes);

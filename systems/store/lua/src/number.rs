@@ -153,8 +153,11 @@ fn decimal(text: &[u8]) -> Option<(f64, usize)> {
 
 /// Parses the digits behind `0x`, with an optional point and binary exponent.
 fn hexadecimal(text: &[u8]) -> Option<(f64, usize)> {
-    let (mut mantissa, mut exponent, mut length, mut has_digits, mut has_point) =
-        (0_u64, 0_i32, 0, false, false);
+    let mut mantissa = 0_u64;
+    let mut exponent = 0_i32;
+    let mut length = 0;
+    let mut has_digits = false;
+    let mut has_point = false;
     while let Some(byte) = text.get(length) {
         match char::from(*byte).to_digit(16) {
             Some(digit) => {

@@ -10,7 +10,8 @@ static TABLES: [[u64; 256]; LANES] = {
     let mut tables = [[0; 256]; LANES];
     let mut byte = 0;
     while byte < 256 {
-        let (mut crc, mut bit) = (byte as u64, 0);
+        let mut crc = byte as u64;
+        let mut bit = 0;
         while bit < 8 {
             crc = if crc & 1 == 0 { crc >> 1 } else { crc >> 1 ^ POLYNOMIAL };
             bit += 1;

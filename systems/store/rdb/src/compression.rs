@@ -14,7 +14,8 @@ pub(crate) fn decompress(packed: &[u8], length: usize) -> Result<Vec<u8>, Error>
     if length > packed.len().saturating_mul(REFERENCE_BYTES_MAX) {
         return Err(WRONG);
     }
-    let (mut text, mut rest) = (Vec::with_capacity(length), packed);
+    let mut text = Vec::with_capacity(length);
+    let mut rest = packed;
     while let Some((control, tail)) = rest.split_first() {
         let control = usize::from(*control);
         if control < 32 {
@@ -22,10 +23,12 @@ pub(crate) fn decompress(packed: &[u8], length: usize) -> Result<Vec<u8>, Error>
             text.extend_from_slice(literal);
             rest = tail;
         } else {
-            let (mut count, mut tail) = (control >> 5, tail);
+            let mut count = control >> 5;
+            let mut tail = tail;
             if count == 7 {
                 let (more, after) = tail.split_first().ok_or(WRONG)?;
-                (count, tail) = (count + usize::from(*more), after);
+                count += usize::from(*more);
+                tail = after;
             }
             let (low, after) = tail.split_first().ok_or(WRONG)?;
             let distance = ((control & 31) << 8 | usize::from(*low)) + 1;

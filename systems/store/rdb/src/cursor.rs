@@ -91,7 +91,8 @@ impl<'b> Cursor<'b> {
             Length::Special(1) => StoredString::Number(i16::from_le_bytes(self.array()?).into()),
             Length::Special(2) => StoredString::Number(i32::from_le_bytes(self.array()?).into()),
             Length::Special(3) => {
-                let (packed, length) = (self.length()?, self.length()?);
+                let packed = self.length()?;
+                let length = self.length()?;
                 let length = usize::try_from(length).map_err(|_| Error::TooLarge)?;
                 StoredString::Compressed { packed: self.take(packed)?, length }
             }

@@ -198,7 +198,8 @@ impl Decoder<'_> {
         &mut self,
         items: fn(&Bytes, packed::Visit<'_>) -> Result<(), Error>,
     ) -> Result<Vec<Bytes>, Error> {
-        let (packed, mut found) = (self.string()?, Vec::new());
+        let packed = self.string()?;
+        let mut found = Vec::new();
         items(&packed, &mut |item| {
             self.count(item.len())?;
             found.push(item);

@@ -130,7 +130,8 @@ pub(crate) fn decode_redis(decoder: &mut Decoder<'_>, kind: u8) -> Result<Vec<Ha
 pub(crate) fn decode_valkey(decoder: &mut Decoder<'_>) -> Result<Vec<HashField>, Error> {
     let count = decoder.item_count(10)?;
     let field = |_| {
-        let (name, value) = (decoder.string()?, decoder.string()?);
+        let name = decoder.string()?;
+        let value = decoder.string()?;
         let expires_ms = match i64::from_le_bytes(decoder.cursor.array()?) {
             -1 => None,
             ms => Some(u64::try_from(ms).map_err(|_| WRONG)?),

@@ -74,8 +74,10 @@ pub(crate) const fn length_bytes(length: usize) -> u64 {
 }
 
 pub(crate) fn listpack(bytes: &Bytes, visit: Visit<'_>) -> Result<(), Error> {
-    let (mut cursor, mut items) = (Cursor::new(bytes, 0), 0);
-    let (size, count) = (u32::from_le_bytes(cursor.array()?), u16::from_le_bytes(cursor.array()?));
+    let mut cursor = Cursor::new(bytes, 0);
+    let mut items = 0;
+    let size = u32::from_le_bytes(cursor.array()?);
+    let count = u16::from_le_bytes(cursor.array()?);
     loop {
         let start = cursor.offset;
         let first = cursor.byte()?;
@@ -102,8 +104,10 @@ pub(crate) fn listpack(bytes: &Bytes, visit: Visit<'_>) -> Result<(), Error> {
 }
 
 pub(crate) fn ziplist(bytes: &Bytes, visit: Visit<'_>) -> Result<(), Error> {
-    let (mut cursor, mut items) = (Cursor::new(bytes, 0), 0);
-    let (size, _tail): (_, [u8; 4]) = (u32::from_le_bytes(cursor.array()?), cursor.array()?);
+    let mut cursor = Cursor::new(bytes, 0);
+    let mut items = 0;
+    let size = u32::from_le_bytes(cursor.array()?);
+    let _tail: [u8; 4] = cursor.array()?;
     let count = u16::from_le_bytes(cursor.array()?);
     loop {
         match cursor.byte()? {
@@ -134,7 +138,8 @@ pub(crate) fn ziplist(bytes: &Bytes, visit: Visit<'_>) -> Result<(), Error> {
 
 pub(crate) fn intset(bytes: &Bytes, visit: Visit<'_>) -> Result<(), Error> {
     let mut cursor = Cursor::new(bytes, 0);
-    let (width, count) = (u32::from_le_bytes(cursor.array()?), u32::from_le_bytes(cursor.array()?));
+    let width = u32::from_le_bytes(cursor.array()?);
+    let count = u32::from_le_bytes(cursor.array()?);
     if u64::from(count) * u64::from(width) != cursor.remaining() as u64 {
         return Err(WRONG_SIZE);
     }
@@ -151,7 +156,8 @@ pub(crate) fn intset(bytes: &Bytes, visit: Visit<'_>) -> Result<(), Error> {
 }
 
 pub(crate) fn zipmap(bytes: &Bytes, visit: Visit<'_>) -> Result<(), Error> {
-    let (mut cursor, mut items) = (Cursor::new(bytes, 0), 0_u64);
+    let mut cursor = Cursor::new(bytes, 0);
+    let mut items = 0_u64;
     let count = cursor.byte()?;
     let text = |cursor: &mut Cursor<'_>, first: u8, is_value: bool| {
         let length = match first {

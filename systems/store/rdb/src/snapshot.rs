@@ -344,7 +344,8 @@ fn skip_stream(cursor: &mut Cursor<'_>, kind: u8) -> Result<(), Error> {
 
 /// Moves behind an array: its next index if it has one, then each item with its index and encoding.
 fn skip_array(cursor: &mut Cursor<'_>) -> Result<(), Error> {
-    let (count, has_next_index) = (cursor.length()?, cursor.length()? != 0);
+    let count = cursor.length()?;
+    let has_next_index = cursor.length()? != 0;
     cursor.skip_lengths(has_next_index.into())?;
     for _ in 0..count {
         cursor.length()?;

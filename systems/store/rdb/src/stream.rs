@@ -152,7 +152,8 @@ pub(crate) fn decode(decoder: &mut Decoder<'_>, kind: u8) -> Result<Stream, Erro
     for _ in 0..decoder.item_count(2)? {
         let first = decoder.string()?;
         let first = StreamId::from_bytes(*first.first_chunk().ok_or(WRONG)?);
-        let (packed, mut items) = (decoder.string()?, Vec::new());
+        let packed = decoder.string()?;
+        let mut items = Vec::new();
         packed::listpack(&packed, &mut |item| {
             decoder.count(item.len())?;
             items.push(item);
@@ -218,7 +219,8 @@ fn read_assigned(
 }
 
 fn read_group(decoder: &mut Decoder<'_>, kind: u8) -> Result<Group, Error> {
-    let (name, last_id) = (decoder.string()?, read_id(decoder)?);
+    let name = decoder.string()?;
+    let last_id = read_id(decoder)?;
     let entries_read = match kind {
         STREAM_1 => None,
         // -1 stands for an unknown number.
@@ -237,7 +239,8 @@ fn read_group(decoder: &mut Decoder<'_>, kind: u8) -> Result<Group, Error> {
     }
     let mut consumers: Vec<Consumer> = Vec::new();
     for index in 0..decoder.item_count(10)? {
-        let (name, seen_ms) = (decoder.string()?, u64::from_le_bytes(decoder.cursor.array()?));
+        let name = decoder.string()?;
+        let seen_ms = u64::from_le_bytes(decoder.cursor.array()?);
         let active_ms = match kind {
             STREAM_3.. => Some(u64::from_le_bytes(decoder.cursor.array()?)),
             _ => None,
@@ -288,12 +291,16 @@ impl<I: Iterator<Item = Bytes>> Entries<I> {
         first: StreamId,
         entries: &mut Vec<StreamEntry>,
     ) -> Result<(), Error> {
-        let (present, deleted, count) = (self.number()?, self.number()?, self.number()?);
+        let present = self.number()?;
+        let deleted = self.number()?;
+        let count = self.number()?;
         let names = self.strings(count)?;
         self.item()?;
         let total = present.checked_add(deleted).ok_or(WRONG)?;
         for _ in 0..total {
-            let (flags, ms, sequence) = (self.number()?, self.number()?, self.number()?);
+            let flags = self.number()?;
+            let ms = self.number()?;
+            let sequence = self.number()?;
             let fields = if flags & SAME_NAMES != 0 {
                 decoder.count(names.len() * size_of::<Bytes>())?;
                 let values = self.strings(count)?;
@@ -316,7 +323,8 @@ impl<I: Iterator<Item = Bytes>> Entries<I> {
 /// Encodes a stream as the content of a payload.
 #[must_use]
 pub fn encode_stream(stream: &Stream) -> Vec<u8> {
-    let (mut encoder, mut nodes) = (Encoder::of_stream(), Vec::new());
+    let mut encoder = Encoder::of_stream();
+    let mut nodes = Vec::new();
     let mut rest = &stream.entries[..];
     while let Some(first) = rest.first() {
         let (listpack, count) = pack_entries(first, rest, LISTPACK_MAX);

@@ -67,7 +67,8 @@ fn id(ms: u64, sequence: u64) -> StreamId {
 
 fn stream() -> Stream {
     let entry = |id, fields: &[&'static str]| StreamEntry { id, fields: texts(fields) };
-    let (joe, delivered_ms) = (Bytes::from("joe"), 0x01a2_9fae_ca74);
+    let joe = Bytes::from("joe");
+    let delivered_ms = 0x01a2_9fae_ca74;
     Stream {
         entries: vec![
             entry(id(5, 1), &["a", "1", "b", "x"]),
@@ -200,7 +201,8 @@ fn a_snapshot_is_read_record_by_record() {
     let object = object.slice(1..object.len() - 10);
     snapshot.extend([&[19, 1, b'k'][..], &object, b"\xff"].concat());
     let dialect = snapshot::Header::parse(&snapshot).unwrap().dialect();
-    let (mut rest, mut records) = (&snapshot[snapshot::HEADER_BYTES..], Vec::new());
+    let mut rest = &snapshot[snapshot::HEADER_BYTES..];
+    let mut records = Vec::new();
     while !rest.is_empty() {
         let (record, length) = snapshot::next_record(rest, dialect).unwrap();
         for end in 0..length {

@@ -166,7 +166,9 @@ pub(super) fn bitpos(context: &mut CommandContext<'_, '_>) -> CommandResult {
         context.reply.integer(if bit == 0 { 0 } else { -1 });
         return Ok(());
     }
-    if let Some(start) = context.args.get(3).filter(|_| context.follows_redis_7()) {
+    if let Some(start) = context.args.get(3)
+        && context.follows_redis_7()
+    {
         integer(start)?;
     }
     let (bytes, mut bits) = parse_bit_range(context, context.args_from(3))?;
@@ -200,12 +202,14 @@ pub(super) fn bitpos(context: &mut CommandContext<'_, '_>) -> CommandResult {
 }
 
 pub(super) fn bitop(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    let (operation, key) = (&context.args[1], &context.args[2]);
+    let operation = &context.args[1];
+    let key = &context.args[2];
     let is_known = ["and", "or", "xor", "not"].iter().any(|it| is(operation, it));
     if context.follows_redis_7() && !is_known {
         return refuse(SYNTAX);
     }
-    let (sources, mut result) = (context.args_from(3), Vec::new());
+    let sources = context.args_from(3);
+    let mut result = Vec::new();
     // Only one source is in memory at a time.
     for (index, source) in sources.iter().enumerate() {
         let string = context.string_bytes(source)?.unwrap_or_default();
@@ -346,8 +350,10 @@ fn parse_operations(
     context: &CommandContext<'_, '_>,
     only_reads: bool,
 ) -> Result<Vec<Operation>, CommandError> {
-    let (mut operations, mut overflow) = (Vec::new(), Overflow::Wrap);
-    let (mut rest, follows_redis_7) = (context.args_from(2), context.follows_redis_7());
+    let mut operations = Vec::new();
+    let mut overflow = Overflow::Wrap;
+    let mut rest = context.args_from(2);
+    let follows_redis_7 = context.follows_redis_7();
     loop {
         rest = match rest {
             [] if only_reads && operations.iter().any(|it| !matches!(it, Operation::Get(_))) => {
@@ -369,7 +375,8 @@ fn parse_operations(
             }
             _ if only_reads && !follows_redis_7 => return refuse(ONLY_GET),
             [arg, kind, offset, number, rest @ ..] if is(arg, "set") => {
-                let (field, number) = (BitField::read(kind, offset)?, integer(number)?);
+                let field = BitField::read(kind, offset)?;
+                let number = integer(number)?;
                 // Redis takes a negative number for an unsigned field as a very large one.
                 let number = match field.is_signed || !follows_redis_7 {
                     true => i128::from(number),

@@ -94,7 +94,8 @@ impl Conditions {
 
     /// True if the old expiry stays. No expiry counts as the latest one.
     pub(super) fn rejects(&self, now: Now, old: Option<Expiry>, new: Expiry) -> bool {
-        let (old, new) = (old.map(|old| now.ms_until(old)), now.ms_until(new));
+        let old = old.map(|old| now.ms_until(old));
+        let new = now.ms_until(new);
         self.nx && old.is_some()
             || self.xx && old.is_none()
             || self.gt && old.is_none_or(|old| new <= old)
@@ -194,7 +195,8 @@ pub(super) fn ttl(context: &mut CommandContext<'_, '_>) -> CommandResult {
         context.reply.integer(-1);
         return Ok(());
     };
-    let (name, keyspace) = (context.name(), &context.keyspace);
+    let name = context.name();
+    let keyspace = &context.keyspace;
     // In a stale read, the wall clock of `keyspace.now` is later than its cluster time.
     let now = Now::new(keyspace.now.cluster_time, keyspace.tables.metadata.wall_ahead_ns);
     let ms = match (expiry, name.ends_with("time")) {

@@ -219,8 +219,8 @@ fn register(
     program: &Program,
 ) -> Result<Vec<LibraryFunction>, CommandError> {
     let budget = context.keyspace.tables.budget();
-    let ((mut lua, steps), mut host) =
-        (scripts::start(program, &context.keyspace.tables)?, LibraryHost::default());
+    let (mut lua, steps) = scripts::start(program, &context.keyspace.tables)?;
+    let mut host = LibraryHost::default();
     let result =
         script::prepare_library(&mut lua, script::RedisVersion::of(&context.keyspace.tables))
             .and_then(|_| lua.run(&mut host));
@@ -258,7 +258,8 @@ fn flush(context: &mut CommandContext<'_, '_>) -> CommandResult {
 
 /// `FUNCTION LIST [LIBRARYNAME pattern] [WITHCODE]`
 fn list(context: &mut CommandContext<'_, '_>, mut options: &[Bytes]) -> CommandResult {
-    let (mut pattern, mut with_code) = (None, false);
+    let mut pattern = None;
+    let mut with_code = false;
     loop {
         options = match options {
             [] => break,

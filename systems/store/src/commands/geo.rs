@@ -321,7 +321,8 @@ impl<'a> Search<'a> {
         set: &SortedSet,
         area: &SearchArea,
     ) -> Result<Vec<FoundMember>, CommandError> {
-        let (tables, mut found) = (&context.keyspace.tables, Vec::new());
+        let tables = &context.keyspace.tables;
+        let mut found = Vec::new();
         let limit = self.count.filter(|_| self.is_any).unwrap_or(usize::MAX);
         for scores in area.scores() {
             let (start, _) = set.order.seek(tables, &encode_ordered(scores.start))?;
@@ -379,7 +380,8 @@ impl<'a> Search<'a> {
 
 /// `GEOSEARCH`, `GEOSEARCHSTORE`, `GEORADIUS`, `GEORADIUSBYMEMBER`, and the latter two with `_RO`.
 pub(super) fn search(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    let (name, args) = (context.name(), context.args);
+    let name = context.name();
+    let args = context.args;
     let is_store = name == "geosearchstore";
     let (set, previous) = context.sorted_set(&args[if is_store { 2 } else { 1 }])?;
     let set = Some(set).filter(|_| previous != PreviousEntry::Nothing);

@@ -106,7 +106,8 @@ fn parse_time(
     let Ok(number) = u64::try_from(integer(number)?) else {
         return refuse("ERR invalid expire time, must be >= 0");
     };
-    let (now, is_date) = (context.keyspace.now, unit.ends_with("at"));
+    let now = context.keyspace.now;
+    let is_date = unit.ends_with("at");
     let ms = number.saturating_mul(if unit.starts_with('p') { 1 } else { 1000 });
     let date_ms = if is_date { ms } else { ms.saturating_add(now.wall_ms) };
     if date_ms > DEADLINE_MS_MAX {
@@ -225,7 +226,8 @@ pub(super) fn hexpire(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let change = Change::of_expiry(context, expiry)?;
     context.reply.list(options.fields.len() as u64);
     for field in options.fields {
-        let (tables, now) = (&context.keyspace.tables, context.keyspace.now);
+        let tables = &context.keyspace.tables;
+        let now = context.keyspace.now;
         let outcome = if !opened.hash.contains(tables, field)? {
             NO_FIELD
         } else if options.conditions.rejects(now, opened.hash.expiry(tables, field)?, expiry) {
@@ -242,8 +244,10 @@ pub(super) fn hexpire(context: &mut CommandContext<'_, '_>) -> CommandResult {
 /// `HTTL`, `HPTTL`, `HEXPIRETIME`, `HPEXPIRETIME`. Seconds are rounded up.
 pub(super) fn httl(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let (hash, _) = context.hash(&context.args[1])?;
-    let (fields, name) = (parse_fields(context)?, context.name());
-    let (tables, now) = (&context.keyspace.tables, context.keyspace.reported_now());
+    let fields = parse_fields(context)?;
+    let name = context.name();
+    let tables = &context.keyspace.tables;
+    let now = context.keyspace.reported_now();
     let unit_ms = if name.starts_with("hp") { 1 } else { 1000 };
     context.reply.list(fields.len() as u64);
     for field in fields {
@@ -315,7 +319,8 @@ pub(super) fn hsetex(context: &mut CommandContext<'_, '_>) -> CommandResult {
         opened.change(context, &pair[0], change.unwrap_or(Change::Persist))?;
     }
     context.reply.flag(true);
-    let (keyspace, key) = (&mut *context.keyspace, &context.args[1]);
+    let keyspace = &mut *context.keyspace;
+    let key = &context.args[1];
     // `del` follows the other events, and `new` precedes them.
     if change == Some(Change::Delete) {
         keyspace.notify(PubSubMessage::HASH, "hset", key)?;

@@ -21,7 +21,8 @@ use crate::{
 
 /// `HSET` and `HMSET`.
 pub(super) fn hset(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    let (key, pairs) = (&context.args[1], context.args_from(2));
+    let key = &context.args[1];
+    let pairs = context.args_from(2);
     if !pairs.len().is_multiple_of(2) {
         return context.wrong_arity();
     }
@@ -110,13 +111,15 @@ pub(super) fn hstrlen(context: &mut CommandContext<'_, '_>) -> CommandResult {
 /// `HGETALL`, `HKEYS`, `HVALS`.
 pub(super) fn hgetall(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let (hash, _) = context.hash(&context.args[1])?;
-    let (fields, values) = (!is(&context.args[0], "hvals"), !is(&context.args[0], "hkeys"));
+    let fields = !is(&context.args[0], "hvals");
+    let values = !is(&context.args[0], "hkeys");
     if fields && values {
         context.reply.map(hash.len());
     } else {
         context.reply.list(hash.len());
     }
-    let (tables, reply) = (&context.keyspace.tables, &mut *context.reply);
+    let tables = &context.keyspace.tables;
+    let reply = &mut *context.reply;
     hash.walk(tables, &mut |key, value| {
         if fields {
             reply.bulk(member(key));
@@ -130,7 +133,8 @@ pub(super) fn hgetall(context: &mut CommandContext<'_, '_>) -> CommandResult {
 }
 
 pub(super) fn hincrby(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    let (key, by) = (&context.args[1], integer(&context.args[3])?);
+    let key = &context.args[1];
+    let by = integer(&context.args[3])?;
     let (mut hash, previous) = context.hash(key)?;
     let number = match hash.get(&context.keyspace.tables, &context.args[2])? {
         None => 0,
@@ -183,8 +187,8 @@ fn find_members(context: &mut CommandContext<'_, '_>) -> Result<Hash, CommandErr
 pub(super) fn scan_collection(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let options = ScanOptions::read(context, context.args_from(2))?;
     let members = find_members(context)?;
-    let (tree, has_values) =
-        (&members.fields, options.with_values && !is(&context.args[0], "sscan"));
+    let tree = &members.fields;
+    let has_values = options.with_values && !is(&context.args[0], "sscan");
     let is_score = matches!(context.args[0].first(), Some(b'z' | b'Z'));
     let (scanned, next) = tree.scan_members(context, options.cursor, options.count)?;
     options.count_work(context, scanned.iter().map(|(name, _)| name.len()).sum())?;
@@ -229,7 +233,8 @@ impl Tree {
     ) -> Result<(Vec<(Bytes, Bytes)>, u64), CommandError> {
         // A collection in a single row is returned completely.
         let count = if self.is_small() { usize::MAX } else { count };
-        let (mut found, mut next) = (Vec::<(Bytes, Bytes)>::new(), 0);
+        let mut found = Vec::<(Bytes, Bytes)>::new();
+        let mut next = 0;
         let Ok(cursor) = u32::try_from(cursor) else {
             return Ok((found, next));
         };
@@ -251,7 +256,8 @@ impl Tree {
 /// `HRANDFIELD`, `SRANDMEMBER`, `ZRANDMEMBER`.
 pub(super) fn random_members(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let members = find_members(context)?;
-    let (tree, is_score) = (&members.fields, is(&context.args[0], "zrandmember"));
+    let tree = &members.fields;
+    let is_score = is(&context.args[0], "zrandmember");
     let Some(count) = context.args.get(2) else {
         let found = if tree.len() == 0 {
             None

@@ -101,7 +101,8 @@ pub(super) fn pfcount(context: &mut CommandContext<'_, '_>) -> CommandResult {
 /// `PFMERGE`: the destination is also a source.
 pub(super) fn pfmerge(context: &mut CommandContext<'_, '_>) -> CommandResult {
     reserve_pass(context)?;
-    let (mut registers, mut is_dense) = (HyperLogLog::no_registers(), false);
+    let mut registers = HyperLogLog::no_registers();
+    let mut is_dense = false;
     for key in context.args_from(1) {
         if let Some((sketch, _)) = find(context, key)? {
             reserve_pass(context)?;
@@ -126,7 +127,8 @@ pub(super) fn pfmerge(context: &mut CommandContext<'_, '_>) -> CommandResult {
 
 /// `PFDEBUG`: the inside of a sketch.
 pub(super) fn pfdebug(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    let (subcommand, key) = (&context.args[1], &context.args[2]);
+    let subcommand = &context.args[1];
+    let key = &context.args[2];
     let Some((mut sketch, previous)) = find(context, key)? else {
         return refuse("ERR The specified key does not exist");
     };

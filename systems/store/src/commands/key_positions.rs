@@ -66,7 +66,8 @@ impl KeyPositions {
 
 /// The destination behind the last `STORE` or `STOREDIST`. Values of other options may have the same text.
 fn find_destination(args: &[Bytes], options: usize) -> Option<&Bytes> {
-    let (mut index, mut destination) = (options, None);
+    let mut index = options;
+    let mut destination = None;
     while let Some(arg) = args.get(index) {
         index += match () {
             () if is(arg, "store") || is(arg, "storedist") => {

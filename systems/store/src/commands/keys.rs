@@ -64,7 +64,8 @@ pub(super) fn type_of(context: &mut CommandContext<'_, '_>) -> CommandResult {
 }
 
 pub(super) fn keys(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    let (mut found, mut position) = (Vec::new(), Some(0));
+    let mut found = Vec::new();
+    let mut position = Some(0);
     while let Some(from) = position {
         let (page, next) = context.keyspace.keys_from(from, KEYS_PER_STEP)?;
         let bytes = page.iter().map(|(key, _)| key.len()).sum();
@@ -183,7 +184,8 @@ pub(super) fn randomkey(context: &mut CommandContext<'_, '_>) -> CommandResult {
 
 /// `RENAME` and `RENAMENX`. Tree nodes stay where they are.
 pub(super) fn rename(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    let (from, to) = (&context.args[1], &context.args[2]);
+    let from = &context.args[1];
+    let to = &context.args[2];
     let only_if_new = is(&context.args[0], "renamenx");
     let Some(stored) = context.keyspace.find(from)? else {
         return refuse(NO_SUCH_KEY);
@@ -218,10 +220,12 @@ pub(super) fn database(arg: &[u8]) -> Result<u8, CommandError> {
 }
 
 pub(super) fn copy(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    let (from, to, original_database) =
-        (&context.args[1], &context.args[2], context.keyspace.database);
-    let (mut rest, mut replace, mut target_database) =
-        (context.args_from(3), false, original_database);
+    let from = &context.args[1];
+    let to = &context.args[2];
+    let original_database = context.keyspace.database;
+    let mut rest = context.args_from(3);
+    let mut replace = false;
+    let mut target_database = original_database;
     loop {
         rest = match rest {
             [] => break,
@@ -293,7 +297,8 @@ fn copy_value(context: &mut CommandContext<'_, '_>, value: &Value) -> Result<Val
 
 /// `MOVE`
 pub(super) fn move_key(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    let (key, original_database) = (&context.args[1], context.keyspace.database);
+    let key = &context.args[1];
+    let original_database = context.keyspace.database;
     let target_database = database(&context.args[2])?;
     if target_database == original_database {
         return refuse("ERR source and destination objects are the same");
@@ -444,7 +449,8 @@ impl Tree {
         tables: &mut StoreTables<'_>,
         copy: &mut Self,
     ) -> Result<(), TreeError> {
-        let (mut items, index) = (Vec::new(), copy.len());
+        let mut items = Vec::new();
+        let index = copy.len();
         self.walk(tables, index..index + KEYS_PER_STEP as u64, Direction::Forward, |item| {
             items.push((item.key.to_vec(), item.value.to_vec()));
             core::ops::ControlFlow::Continue(())

@@ -41,7 +41,8 @@ impl Steps {
         // The lengths for one byte of the first string. None exceeds the square root of `PAIRS_MAX`.
         let mut lengths = vec![0_u16; columns];
         for (row, one) in first.iter().enumerate() {
-            let (mut diagonal, mut left) = (0, 0);
+            let mut diagonal = 0;
+            let mut left = 0;
             for (column, other) in second.iter().enumerate() {
                 let above = lengths[column];
                 let (step, length) = match () {
@@ -77,7 +78,9 @@ struct Match {
 
 /// The common subsequence as equal parts, from the last one on.
 fn matches_of(steps: &Steps, first: &[u8], second: &[u8]) -> Vec<Match> {
-    let (mut row, mut column, mut found) = (first.len(), second.len(), Vec::<Match>::new());
+    let mut row = first.len();
+    let mut column = second.len();
+    let mut found = Vec::<Match>::new();
     while row > 0 && column > 0 {
         match steps.get(row - 1, column - 1) {
             Step::First => row -= 1,
@@ -90,7 +93,8 @@ fn matches_of(steps: &Steps, first: &[u8], second: &[u8]) -> Vec<Match> {
                     }
                     _ => found.push(Match { first: row - 1, second: column - 1, length: 1 }),
                 }
-                (row, column) = (row - 1, column - 1);
+                row -= 1;
+                column -= 1;
             }
         }
     }

@@ -116,7 +116,8 @@ fn values(
 
 /// `LPOP` and `RPOP`.
 pub(super) fn pop(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    let (key, end) = (&context.args[1], ListEnd::from_name(context));
+    let key = &context.args[1];
+    let end = ListEnd::from_name(context);
     if context.args.len() > 3 && context.rejects_extra_args() {
         return context.wrong_arity();
     }
@@ -202,7 +203,8 @@ pub(super) fn mpop(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let Some((end, rest)) = rest.split_first() else {
         return refuse(SYNTAX);
     };
-    let (end, count) = (ListEnd::parse(end)?, parse_count(context, rest)?);
+    let end = ListEnd::parse(end)?;
+    let count = parse_count(context, rest)?;
     for key in keys {
         let taken = pop_values(context, key, end, count)?;
         if !taken.is_empty() {
@@ -257,7 +259,8 @@ pub(super) fn move_item(context: &mut CommandContext<'_, '_>) -> CommandResult {
     if matches!(args[0].first(), Some(b'b' | b'B')) {
         parse_timeout(context, &args[args.len() - 1])?;
     }
-    let (from, to) = (&args[1], &args[2]);
+    let from = &args[1];
+    let to = &args[2];
     // The type of both keys is checked before anything is popped.
     let is_there = context.list(from)?.1 != PreviousEntry::Nothing;
     if is_there {
@@ -279,11 +282,13 @@ pub(super) fn llen(context: &mut CommandContext<'_, '_>) -> CommandResult {
 }
 
 pub(super) fn lrange(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    let (from, to) = (integer(&context.args[2])?, integer(&context.args[3])?);
+    let from = integer(&context.args[2])?;
+    let to = integer(&context.args[3])?;
     let (list, _) = context.list(&context.args[1])?;
     let range = index_range(from, to, list.len());
     context.reply.list(range.end - range.start);
-    let (tables, reply) = (&context.keyspace.tables, &mut *context.reply);
+    let tables = &context.keyspace.tables;
+    let reply = &mut *context.reply;
     list.walk(tables, range, Direction::Forward, |item| {
         reply.bulk(item.value);
         ControlFlow::Continue(())
@@ -371,7 +376,8 @@ fn find_value(
         Direction::Forward => 0..length_max,
         Direction::Backward => list.len() - length_max..list.len(),
     };
-    let (mut found, mut compared) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut compared = 0;
     list.walk(&context.keyspace.tables, range, direction, |item| {
         compared += 1;
         if item.value == value {
@@ -387,7 +393,8 @@ fn find_value(
 }
 
 pub(super) fn lrem(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    let (key, count) = (&context.args[1], integer(&context.args[2])?);
+    let key = &context.args[1];
+    let count = integer(&context.args[2])?;
     let (mut list, previous) = context.list(key)?;
     let direction = if count < 0 { Direction::Backward } else { Direction::Forward };
     let limit = if count == 0 { u64::MAX } else { count.unsigned_abs() };
@@ -406,7 +413,8 @@ pub(super) fn lrem(context: &mut CommandContext<'_, '_>) -> CommandResult {
 }
 
 pub(super) fn ltrim(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    let (from, to) = (integer(&context.args[2])?, integer(&context.args[3])?);
+    let from = integer(&context.args[2])?;
+    let to = integer(&context.args[3])?;
     let key = &context.args[1];
     let (mut list, previous) = context.list(key)?;
     if previous != PreviousEntry::Nothing {
@@ -421,7 +429,9 @@ pub(super) fn ltrim(context: &mut CommandContext<'_, '_>) -> CommandResult {
 }
 
 pub(super) fn lpos(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    let (mut rank, mut count, mut length_max) = (1, None, 0);
+    let mut rank = 1;
+    let mut count = None;
+    let mut length_max = 0;
     for pair in context.args_from(3).chunks(2) {
         let [option, arg] = pair else {
             return refuse(SYNTAX);

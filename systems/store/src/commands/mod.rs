@@ -74,7 +74,8 @@ const SLOTS: usize = 1024;
 
 /// A hash table with linear probing: the row of each command, and `u16::MAX` in free slots.
 static ROWS_BY_HASH: [u16; SLOTS] = {
-    let (mut rows, mut row) = ([u16::MAX; SLOTS], 0);
+    let mut rows = [u16::MAX; SLOTS];
+    let mut row = 0;
     while (row as usize) < COMMAND_TABLE.len() {
         let mut slot = first_slot(COMMAND_TABLE[row as usize].name.as_bytes());
         while rows[slot] != u16::MAX {

@@ -186,7 +186,8 @@ pub(super) mod tests {
     fn run(tables: &mut Tables, line: &'static str) -> String {
         let args: Vec<Bytes> = line.split(' ').map(Bytes::from).collect();
         let tables = StoreTables::read_write(tables).unwrap();
-        let (mut keyspace, mut reply) = (Keyspace::new(tables, Now::default()), Reply::default());
+        let mut keyspace = Keyspace::new(tables, Now::default());
+        let mut reply = Reply::default();
         execute_one(&mut keyspace, &args, &mut reply, &mut Rng::new(1)).unwrap();
         keyspace.tables.flush_dirty_nodes().unwrap();
         String::from_utf8(reply.bytes).unwrap()

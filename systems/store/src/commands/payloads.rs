@@ -31,8 +31,11 @@ pub(super) fn dump(context: &mut CommandContext<'_, '_>) -> CommandResult {
 fn parse_options(
     context: &CommandContext<'_, '_>,
 ) -> Result<(bool, bool), crate::context::CommandError> {
-    let (mut rest, mut replace, mut is_absolute) = (context.args_from(4), false, false);
-    let (mut has_idle_time, mut has_frequency) = (false, false);
+    let mut rest = context.args_from(4);
+    let mut replace = false;
+    let mut is_absolute = false;
+    let mut has_idle_time = false;
+    let mut has_frequency = false;
     loop {
         rest = match rest {
             [] => return Ok((replace, is_absolute)),

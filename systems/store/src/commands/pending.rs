@@ -71,7 +71,8 @@ pub(super) fn xpending(context: &mut CommandContext<'_, '_>) -> CommandResult {
 
 /// The number of pending entries, the first and the last of them, and the consumers that have some.
 fn summarize(context: &mut CommandContext<'_, '_>, opened: &OpenGroup<'_>) -> CommandResult {
-    let (tables, groups) = (&context.keyspace.tables, &opened.stream.groups);
+    let tables = &context.keyspace.tables;
+    let groups = &opened.stream.groups;
     context.reply.list(4);
     context.reply.length(groups.count_pending(tables, &opened.group)?);
     let Some((first, last)) = groups.pending_ends(tables, &opened.group)? else {
@@ -104,7 +105,8 @@ fn list(
     opened: &OpenGroup<'_>,
     filter: &PendingFilter<'_>,
 ) -> CommandResult {
-    let (tables, groups) = (&context.keyspace.tables, &opened.stream.groups);
+    let tables = &context.keyspace.tables;
+    let groups = &opened.stream.groups;
     let consumer = match filter.consumer {
         None => None,
         Some(name) => match groups.consumer(tables, &opened.group, name)? {
@@ -119,7 +121,8 @@ fn list(
         Some(consumer) => consumer,
         None => &opened.group,
     };
-    let (mut found, mut cursor) = (Vec::new(), PendingCursor::new(owner, filter.from));
+    let mut found = Vec::new();
+    let mut cursor = PendingCursor::new(owner, filter.from);
     while (found.len() as u64) < filter.count
         && let Some(id) = cursor.next(groups, tables)?
         && id <= filter.to
@@ -233,7 +236,8 @@ pub(super) fn xclaim(context: &mut CommandContext<'_, '_>) -> CommandResult {
             claim.take(context, &mut opened, (id, old))?;
         }
     }
-    let (stream, Claim { claimed, .. }) = (opened.stream.clone(), claim);
+    let stream = opened.stream.clone();
+    let Claim { claimed, .. } = claim;
     opened.store(context)?;
     reply_claimed(context, &stream, &claimed, options.only_ids)
 }
@@ -330,7 +334,9 @@ pub(super) fn xautoclaim(context: &mut CommandContext<'_, '_>) -> CommandResult 
         return refuse("ERR Invalid min-idle-time argument for XAUTOCLAIM");
     };
     let from = parse_bound(&context.args[5], false)?;
-    let (mut count, mut only_ids, mut rest) = (CLAIMED_BY_DEFAULT, false, context.args_from(6));
+    let mut count = CLAIMED_BY_DEFAULT;
+    let mut only_ids = false;
+    let mut rest = context.args_from(6);
     while let Some((arg, tail)) = rest.split_first() {
         rest = match tail {
             [number, tail @ ..] if is(arg, "count") => {
@@ -364,7 +370,8 @@ pub(super) fn xautoclaim(context: &mut CommandContext<'_, '_>) -> CommandResult 
         claim.take(context, &mut opened, (id, old))?;
         examined += 1;
     };
-    let (stream, Claim { claimed, deleted, .. }) = (opened.stream.clone(), claim);
+    let stream = opened.stream.clone();
+    let Claim { claimed, deleted, .. } = claim;
     opened.store(context)?;
     context.reply.list(3);
     context.reply.bulk(next.to_text().as_bytes());

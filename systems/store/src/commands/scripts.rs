@@ -82,7 +82,8 @@ fn start_prepared(
     program: &Program,
     origin: &Origin<'_>,
 ) -> Result<(Lua, u64, Preparation), FatalError> {
-    let (budget, format) = (keyspace.tables.budget(), keyspace.tables.format);
+    let budget = keyspace.tables.budget();
+    let format = keyspace.tables.format;
     let key = (origin.digest, origin.kind, format, keyspace.tables.memory.is_limited);
     if let Some(Prepared { lua, environment }) = keyspace.script_cache.prepared(key) {
         let (mut lua, steps) = with_limits(lua, budget)?;
@@ -252,7 +253,8 @@ pub(super) fn run(
         &Environment,
     ) -> Result<Vec<Value>, lua::Error>,
 ) -> CommandResult {
-    let (savepoint, database) = (context.keyspace.savepoint()?, context.keyspace.database);
+    let savepoint = context.keyspace.savepoint()?;
+    let database = context.keyspace.database;
     let budget = context.keyspace.tables.budget().clone();
     let (mut lua, steps, environment) = start_prepared(context.keyspace, program, origin)?;
     if context.keyspace.tables.writes_format(FOLLOWS_REDIS_7) {
@@ -264,7 +266,8 @@ pub(super) fn run(
         host.start_clock(&lua, &environment);
         execute(&mut lua, &mut host, &environment)
     });
-    let (fatal_error, version) = (host.fatal_error.take(), host.version);
+    let fatal_error = host.fatal_error.take();
+    let version = host.version;
     context.keyspace.tables.add_steps(steps - lua.steps_left())?;
     context.keyspace.database = database;
     if let Some(error) = fatal_error {

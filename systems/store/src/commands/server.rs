@@ -113,8 +113,10 @@ pub(super) fn unwatch(context: &mut CommandContext<'_, '_>) -> CommandResult {
 
 /// `PUBLISH` and `SPUBLISH`. Until nodes report their subscribers, the server replaces the 0 by the number of its own.
 pub(super) fn publish(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    let (channel, payload) = (&context.args[1], &context.args[2]);
-    let (tables, now) = (&mut context.keyspace.tables, context.keyspace.now.cluster_time);
+    let channel = &context.args[1];
+    let payload = &context.args[2];
+    let tables = &mut context.keyspace.tables;
+    let now = context.keyspace.now.cluster_time;
     let mut receivers = 0;
     let is_sharded = tables.writes_format(NODES_REPORT) && is(&context.args[0], "spublish");
     if tables.writes_format(NODES_REPORT) {

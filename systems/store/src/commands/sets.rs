@@ -73,7 +73,8 @@ pub(super) fn smismember(context: &mut CommandContext<'_, '_>) -> CommandResult 
 pub(super) fn smembers(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let (set, _) = context.set(&context.args[1])?;
     context.reply.set(set.len());
-    let (tables, reply) = (&context.keyspace.tables, &mut *context.reply);
+    let tables = &context.keyspace.tables;
+    let reply = &mut *context.reply;
     set.walk(tables, 0..set.len(), Direction::Forward, |item| {
         reply.bulk(member(item.key));
         ControlFlow::Continue(())
@@ -115,7 +116,9 @@ pub(super) fn spop(context: &mut CommandContext<'_, '_>) -> CommandResult {
 }
 
 pub(super) fn smove(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    let (from, to, name) = (&context.args[1], &context.args[2], with_hash_prefix(&context.args[3]));
+    let from = &context.args[1];
+    let to = &context.args[2];
+    let name = with_hash_prefix(&context.args[3]);
     let (mut source, previous) = context.set(from)?;
     if source.len() == 0 {
         context.reply.flag(false);

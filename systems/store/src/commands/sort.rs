@@ -93,7 +93,8 @@ impl<'a> Pattern<'a> {
     /// Parses `weight_*` or `object_*->field`; `None` without an asterisk.
     fn parse(pattern: &'a [u8]) -> Option<Self> {
         let asterisk = pattern.iter().position(|byte| *byte == b'*')?;
-        let (before, behind) = (&pattern[..asterisk], &pattern[asterisk + 1..]);
+        let before = &pattern[..asterisk];
+        let behind = &pattern[asterisk + 1..];
         let arrow = behind.windows(2).position(|pair| pair == b"->");
         match arrow.map(|arrow| (&behind[..arrow], &behind[arrow + 2..])) {
             Some((behind, field @ [_, ..])) => Some(Self { before, behind, field: Some(field) }),
@@ -147,7 +148,8 @@ fn items_of(
     else {
         return refuse(WRONG_TYPE);
     };
-    let (tables, mut items) = (&context.keyspace.tables, Vec::new());
+    let tables = &context.keyspace.tables;
+    let mut items = Vec::new();
     tables.add_work(tree.len())?;
     tree.walk(tables, 0..tree.len(), Direction::Forward, |item| {
         items.push(Bytes::copy_from_slice(match &stored.value {

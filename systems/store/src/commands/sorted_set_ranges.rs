@@ -128,7 +128,8 @@ impl<'w> Bound<'w> {
         sorted: &SortedSet,
         is_end: bool,
     ) -> Result<u64, CommandError> {
-        let (tables, order) = (&context.keyspace.tables, &sorted.order);
+        let tables = &context.keyspace.tables;
+        let order = &sorted.order;
         match self {
             Self::Rank(_) => unreachable!("ranks are handled by the caller"),
             Self::Min => Ok(0),
@@ -158,7 +159,8 @@ fn find_range(
     key: &[u8],
     options: &RangeOptions<'_>,
 ) -> Result<(SortedSet, PreviousEntry, Range<u64>), CommandError> {
-    let (from, to) = (Bound::read(options.by, options.from)?, Bound::read(options.by, options.to)?);
+    let from = Bound::read(options.by, options.from)?;
+    let to = Bound::read(options.by, options.to)?;
     let (sorted, previous) = context.sorted_set(key)?;
     let range = index_range_of(context, &sorted, (from, to), options)?;
     Ok((sorted, previous, range))
@@ -224,7 +226,8 @@ fn lex_range_across_scores(
     (low, high): (Bound<'_>, Bound<'_>),
     direction: Direction,
 ) -> Result<(u64, u64), CommandError> {
-    let (tables, length) = (&context.keyspace.tables, sorted.order.len());
+    let tables = &context.keyspace.tables;
+    let length = sorted.order.len();
     for (index, bound, is_end) in [(0, high, true), (length - 1, low, false)] {
         let item = sorted.order.item_at(tables, index)?;
         if item.is_none_or(|(key, _)| !bound.admits(decode_ordered(&key).1, is_end)) {
@@ -233,7 +236,8 @@ fn lex_range_across_scores(
     }
     let is_forward = direction == Direction::Forward;
     let (near, far) = if is_forward { (low, high) } else { (high, low) };
-    let (mut skipped, mut count) = (0, 0);
+    let mut skipped = 0;
+    let mut count = 0;
     sorted.order.walk(tables, 0..length, direction, |item| {
         let member = decode_ordered(item.key).1;
         if count == 0 && !near.admits(member, !is_forward) {
@@ -299,7 +303,8 @@ fn parse_options<'w>(
 
 /// `ZRANGE`, `ZREVRANGE`, `ZRANGEBYSCORE`, `ZREVRANGEBYSCORE`, `ZRANGEBYLEX`, `ZREVRANGEBYLEX`.
 pub(super) fn zrange(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    let (name, args) = (context.name(), context.args);
+    let name = context.name();
+    let args = context.args;
     let by = match () {
         () if name.ends_with("byscore") => RangeBy::Score,
         () if name.ends_with("bylex") => RangeBy::Lex,
@@ -318,7 +323,8 @@ pub(super) fn zrange(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let options = parse_options(options, context.args_from(4), name == "zrange", follows_redis_7)?;
     let (sorted, _, range) = find_range(context, &args[1], &options)?;
     let format = MemberFormat { with_scores: options.with_scores, nest_pairs: true };
-    let (tables, count) = (&context.keyspace.tables, range.end - range.start);
+    let tables = &context.keyspace.tables;
+    let count = range.end - range.start;
     // A damaged set may have fewer members than it counts.
     if count > STREAMED_MEMBERS_MAX || !tables.has_repaired_all() {
         let found = sorted.read(tables, range, options.direction)?;
@@ -374,7 +380,8 @@ pub(super) fn zcount(context: &mut CommandContext<'_, '_>) -> CommandResult {
 
 /// `ZREMRANGEBYRANK`, `ZREMRANGEBYSCORE`, `ZREMRANGEBYLEX`.
 pub(super) fn zremrange(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    let (name, args) = (context.name(), context.args);
+    let name = context.name();
+    let args = context.args;
     let by = match () {
         () if name.ends_with("rank") => RangeBy::Rank,
         () if name.ends_with("score") => RangeBy::Score,

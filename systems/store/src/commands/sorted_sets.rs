@@ -32,7 +32,8 @@ struct ZaddOptions {
 }
 
 fn parse_zadd_options(args: &[Bytes]) -> Result<(ZaddOptions, &[Bytes]), CommandError> {
-    let (mut options, mut rest) = (ZaddOptions::default(), args);
+    let mut options = ZaddOptions::default();
+    let mut rest = args;
     while let Some((arg, tail)) = rest.split_first() {
         match () {
             () if is(arg, "nx") => options.only_new = true,
@@ -68,7 +69,9 @@ pub(super) fn zadd(context: &mut CommandContext<'_, '_>) -> CommandResult {
         pairs.chunks(2).map(|pair| parse_score(&pair[0])).collect::<Result<Vec<_>, _>>()?;
     let key = &context.args[1];
     let (mut set, previous) = context.sorted_set(key)?;
-    let (mut added, mut changed, mut last_score) = (0, 0, None);
+    let mut added = 0;
+    let mut changed = 0;
+    let mut last_score = None;
     for (pair, score) in pairs.chunks(2).zip(scores) {
         let entry = set.find(&context.keyspace.tables, &pair[1])?;
         let old = entry.score;
@@ -119,7 +122,8 @@ fn add_scores(left: f64, right: f64) -> Result<f64, CommandError> {
 }
 
 pub(super) fn zincrby(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    let (key, by) = (&context.args[1], parse_score(&context.args[2])?);
+    let key = &context.args[1];
+    let by = parse_score(&context.args[2])?;
     let (mut set, previous) = context.sorted_set(key)?;
     let score =
         add_scores(set.score(&context.keyspace.tables, &context.args[3])?.unwrap_or(0.0), by)?;
@@ -326,9 +330,10 @@ fn parse_aggregate_options(
     mut rest: &[Bytes],
 ) -> Result<AggregateOptions, CommandError> {
     // Earlier formats ignore options that have no meaning for the command.
-    let (name, ignores) = (context.name(), !context.follows_redis_7());
-    let (has_scores, has_aggregate) =
-        (ignores || !name.ends_with("store"), ignores || !name.starts_with("zdiff"));
+    let name = context.name();
+    let ignores = !context.follows_redis_7();
+    let has_scores = ignores || !name.ends_with("store");
+    let has_aggregate = ignores || !name.starts_with("zdiff");
     let mut options = AggregateOptions {
         weights: Vec::from_iter((0..keys).map(|_| 1.0)),
         aggregate: add_or_zero,
@@ -413,7 +418,8 @@ pub(super) fn combine(context: &mut CommandContext<'_, '_>) -> CommandResult {
         for (member, score) in scores_of(context, key, options.weights[number])? {
             match combined.get_mut(&member) {
                 Some((total, set_count)) => {
-                    (*total, *set_count) = ((options.aggregate)(*total, score), *set_count + 1);
+                    *total = (options.aggregate)(*total, score);
+                    *set_count += 1;
                 }
                 None if number == 0 || name.starts_with("zunion") => {
                     combined.insert(member, (score, 1));
@@ -480,7 +486,9 @@ pub(super) fn zintercard(context: &mut CommandContext<'_, '_>) -> CommandResult 
     // Sets and sorted sets have the same tree keys. The smallest one decides how many are compared.
     members.sort_by_key(Tree::len);
     let (smallest, others) = members.split_first().expect("there is at least one key");
-    let (tables, mut count, mut error) = (&context.keyspace.tables, 0, None);
+    let tables = &context.keyspace.tables;
+    let mut count = 0;
+    let mut error = None;
     smallest.walk(tables, 0..smallest.len(), Direction::Forward, |item| {
         let is_in = |other: &Tree| other.seek(tables, item.key).map(|(_, is_there)| is_there);
         for other in others {

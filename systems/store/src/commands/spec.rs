@@ -86,7 +86,8 @@ impl CommandSpec {
     }
 
     pub(super) const fn with_keys(mut self, keys: KeyAccess) -> Self {
-        (self.positions, self.access) = (keys.positions, keys.access);
+        self.positions = keys.positions;
+        self.access = keys.access;
         match keys.positions {
             KeyPositions::Range { first, last, step } => {
                 self.keys = (first as i32, last, step as i32);

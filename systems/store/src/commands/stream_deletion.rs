@@ -93,7 +93,8 @@ impl DeletionPolicy {
         {
             end = end.min(stream.entries_after(tables, read_by_all, 0)?.start);
         }
-        let (mut kept, mut deleted) = (0, 0);
+        let mut kept = 0;
+        let mut deleted = 0;
         while deleted < count && kept + deleted < end {
             let step = ENTRIES_PER_STEP.min(count - deleted).min(end - kept - deleted);
             for id in stream.ids(tables, kept..kept + step)? {
@@ -111,7 +112,8 @@ impl DeletionPolicy {
 
 /// Parses a policy and `IDS count id ...`, in any order.
 fn parse_deletion(mut rest: &[Bytes]) -> Result<(DeletionPolicy, &[Bytes]), CommandError> {
-    let (mut policy, mut ids) = (None, None);
+    let mut policy = None;
+    let mut ids = None;
     while let Some(arg) = rest.split_off_first() {
         if policy.is_none()
             && let Some((_, named)) = DeletionPolicy::parse(arg)
@@ -135,7 +137,8 @@ fn parse_deletion(mut rest: &[Bytes]) -> Result<(DeletionPolicy, &[Bytes]), Comm
 
 /// `XDELEX`, and `XACKDEL`, which deletes only the entries that it can acknowledge for its group.
 pub(super) fn xdelex(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    let (key, acknowledges) = (&context.args[1], is(&context.args[0], "xackdel"));
+    let key = &context.args[1];
+    let acknowledges = is(&context.args[0], "xackdel");
     let stored = context.keyspace.find(key)?;
     let mut stream = match stored.as_ref().map(|stored| &stored.value) {
         None => Stream::default(),
@@ -150,7 +153,8 @@ pub(super) fn xdelex(context: &mut CommandContext<'_, '_>) -> CommandResult {
         ids.iter().for_each(|_| context.reply.integer(NOT_FOUND));
         return Ok(());
     };
-    let (groups, length) = (policy.groups(tables, &stream)?, stream.entries.len());
+    let groups = policy.groups(tables, &stream)?;
+    let length = stream.entries.len();
     for id in ids.iter().map(|id| parse_id(id, 0)).collect::<Result<Vec<_>, _>>()? {
         context.reply.integer(match &group {
             Some(group) if !stream.groups.remove_pending(tables, group, id)? => NOT_FOUND,

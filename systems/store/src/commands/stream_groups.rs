@@ -45,7 +45,8 @@ impl<'a> OpenGroup<'a> {
         let Value::Stream(stream) = stored.value else {
             return refuse(WRONG_TYPE);
         };
-        let (revision, expires) = (stored.revision, stored.expires);
+        let revision = stored.revision;
+        let expires = stored.expires;
         let group = stream.groups.find(&context.keyspace.tables, name)?;
         Ok(group.map(|group| Self { key, name, revision, expires, stream, group }))
     }
@@ -179,7 +180,9 @@ const NO_STREAM: &str = "ERR The XGROUP subcommand requires the key to exist. No
 /// `XGROUP CREATE`
 fn create(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let options = parse_group_options(context, true)?;
-    let (key, name, id) = (&context.args[2], &context.args[3], &context.args[4]);
+    let key = &context.args[2];
+    let name = &context.args[3];
+    let id = &context.args[4];
     let stored = context.keyspace.find(key)?;
     let (revision, previous) =
         stored.as_ref().map_or((0, PreviousEntry::Nothing), |old| (old.revision, old.previous()));
@@ -214,7 +217,8 @@ fn change(context: &mut CommandContext<'_, '_>, subcommand: &str) -> CommandResu
         "setid" => Some(parse_group_options(context, false)?),
         _ => None,
     };
-    let (key, name) = (&context.args[2], &context.args[3]);
+    let key = &context.args[2];
+    let name = &context.args[3];
     let (stream, previous) = context.stream(key)?;
     if previous == PreviousEntry::Nothing {
         return refuse(NO_STREAM);
@@ -224,7 +228,8 @@ fn change(context: &mut CommandContext<'_, '_>, subcommand: &str) -> CommandResu
             context.reply.integer(0);
             return Ok(());
         }
-        let (name, key) = (text(name), text(key));
+        let name = text(name);
+        let key = text(key);
         return refuse_with(format!(
             "NOGROUP No such consumer group '{name}' for key name '{key}'"
         ));
@@ -262,7 +267,8 @@ fn change(context: &mut CommandContext<'_, '_>, subcommand: &str) -> CommandResu
             context.reply.flag(is_new);
         }
         _ => {
-            let (tables, consumer_name) = (&mut context.keyspace.tables, &context.args[4]);
+            let tables = &mut context.keyspace.tables;
+            let consumer_name = &context.args[4];
             let mut pending = 0;
             if let Some(consumer) = groups.consumer(tables, &opened.group, consumer_name)? {
                 let removed = (&consumer_name[..], &consumer);
@@ -380,7 +386,8 @@ fn claim_idle(
     consumer: &[u8],
     options: &ReadOptions<'_>,
 ) -> Result<Vec<(StreamId, u64, u64)>, CommandError> {
-    let (now_ms, mut claimed) = (context.keyspace.now.wall_ms, Vec::new());
+    let now_ms = context.keyspace.now.wall_ms;
+    let mut claimed = Vec::new();
     let Some(idle_ms_min) = options.claim_idle_ms.filter(|idle_ms| *idle_ms <= now_ms) else {
         return Ok(claimed);
     };
@@ -411,7 +418,8 @@ fn deliver_pending<'a>(
     (consumer, after, count): (&[u8], StreamId, u64),
 ) -> Result<(OpenGroup<'a>, Delivery), CommandError> {
     let consumer = opened.see_consumer(context, consumer, false)?;
-    let (tables, groups) = (&mut context.keyspace.tables, &mut opened.stream.groups);
+    let tables = &mut context.keyspace.tables;
+    let groups = &mut opened.stream.groups;
     let from = after.next().expect("the last id stands for new entries");
     let ids = groups.pending_from(tables, &consumer, (from, count))?;
     for id in &ids {
@@ -484,8 +492,10 @@ pub(super) fn xack(context: &mut CommandContext<'_, '_>) -> CommandResult {
 
 /// `XSETID`
 pub(super) fn xsetid(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    let (key, id) = (&context.args[1], parse_id(&context.args[2], 0)?);
-    let (mut entries_added, mut max_deleted_id) = (None, StreamId::default());
+    let key = &context.args[1];
+    let id = parse_id(&context.args[2], 0)?;
+    let mut entries_added = None;
+    let mut max_deleted_id = StreamId::default();
     for option in context.args_from(3).chunks(2) {
         match option {
             [arg, count] if is(arg, "entriesadded") => match integer(count)? {

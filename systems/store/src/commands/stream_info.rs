@@ -106,9 +106,11 @@ fn reply_progress(
 /// `XINFO CONSUMERS`
 fn consumers(context: &mut CommandContext<'_, '_>) -> CommandResult {
     find_stream(context)?;
-    let (key, name) = (&context.args[2], &context.args[3]);
+    let key = &context.args[2];
+    let name = &context.args[3];
     let Some(OpenGroup { stream, group, .. }) = OpenGroup::find(context, key, name)? else {
-        let (name, key) = (text(name), text(key));
+        let name = text(name);
+        let key = text(key);
         return refuse_with(alloc::format!(
             "NOGROUP No such consumer group '{name}' for key name '{key}'"
         ));

@@ -78,7 +78,8 @@ fn parse_trim_options<'a>(
     context: &CommandContext<'a, '_>,
     is_add: bool,
 ) -> Result<(TrimOptions, &'a [Bytes]), CommandError> {
-    let (is_strict, is_redis_7) = (context.rejects_extra_args(), context.follows_redis_7());
+    let is_strict = context.rejects_extra_args();
+    let is_redis_7 = context.follows_redis_7();
     let mut options = TrimOptions {
         strategy: None,
         policy: None,
@@ -86,7 +87,9 @@ fn parse_trim_options<'a>(
         is_approximate: false,
         creates: true,
     };
-    let (mut rest, mut limit, mut is_behind_strategy) = (context.args_from(2), None, false);
+    let mut rest = context.args_from(2);
+    let mut limit = None;
+    let mut is_behind_strategy = false;
     loop {
         let accepts_limit = is_redis_7 || is_behind_strategy;
         is_behind_strategy = false;
@@ -296,7 +299,8 @@ pub(super) fn reply_entries(
     direction: Direction,
 ) -> CommandResult {
     context.reply.list(range.end - range.start);
-    let (tables, reply) = (&context.keyspace.tables, &mut *context.reply);
+    let tables = &context.keyspace.tables;
+    let reply = &mut *context.reply;
     stream.entries.walk(tables, range, direction, |item| {
         reply_entry(reply, StreamId::of_key(item.key), item.value);
         ControlFlow::Continue(())
@@ -358,8 +362,8 @@ pub(super) fn xrange(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let direction =
         if is(&context.args[0], "xrevrange") { Direction::Backward } else { Direction::Forward };
     let (low, high) = if direction == Direction::Backward { (3, 2) } else { (2, 3) };
-    let (from, to) =
-        (parse_bound(&context.args[low], false)?, parse_bound(&context.args[high], true)?);
+    let from = parse_bound(&context.args[low], false)?;
+    let to = parse_bound(&context.args[high], true)?;
     let count = match context.args_from(4) {
         [] => u64::MAX,
         [arg, count] if is(arg, "count") => u64::try_from(integer(count)?).unwrap_or(0),
@@ -409,8 +413,11 @@ pub(super) fn parse_read_options<'a>(
     context: &CommandContext<'a, '_>,
 ) -> Result<ReadOptions<'a>, CommandError> {
     let has_groups = is(&context.args[0], "xreadgroup");
-    let (mut count, mut group, mut makes_pending) = (u64::MAX, None, true);
-    let (mut rest, mut claim_idle_ms) = (context.args_from(1), None);
+    let mut count = u64::MAX;
+    let mut group = None;
+    let mut makes_pending = true;
+    let mut rest = context.args_from(1);
+    let mut claim_idle_ms = None;
     let streams = loop {
         rest = match rest {
             [arg, number, rest @ ..] if is(arg, "count") => {
@@ -455,8 +462,8 @@ pub(super) fn parse_read_options<'a>(
     };
     if !streams.len().is_multiple_of(2) {
         if context.follows_redis_7_4() {
-            let (name, ids) =
-                (context.name(), if has_groups { " or '>'" } else { ", '+', or '$'" });
+            let name = context.name();
+            let ids = if has_groups { " or '>'" } else { ", '+', or '$'" };
             return refuse_with(format!(
                 "ERR Unbalanced '{name}' list of streams: for each stream key an ID{ids} must be specified."
             ));

@@ -63,7 +63,8 @@ pub(super) fn parse_set_options<'a>(
     context: &CommandContext<'_, '_>,
     mut rest: &'a [Bytes],
 ) -> Result<SetOptions<'a>, CommandError> {
-    let (mut options, mut expiry) = (SetOptions::default(), None);
+    let mut options = SetOptions::default();
+    let mut expiry = None;
     while let Some((arg, tail)) = rest.split_first() {
         rest = tail;
         if let Some(new) = Comparison::parse(context, arg, rest.first())? {
@@ -196,7 +197,8 @@ pub(super) fn getdel(context: &mut CommandContext<'_, '_>) -> CommandResult {
 }
 
 pub(super) fn getex(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    let (mut persists, mut expiry) = (false, None);
+    let mut persists = false;
+    let mut expiry = None;
     match context.args_from(2) {
         [] => {}
         [arg] if is(arg, "persist") => persists = true,
@@ -328,7 +330,8 @@ pub(super) fn strlen(context: &mut CommandContext<'_, '_>) -> CommandResult {
 }
 
 pub(super) fn getrange(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    let (from, to) = (integer(&context.args[2])?, integer(&context.args[3])?);
+    let from = integer(&context.args[2])?;
+    let to = integer(&context.args[3])?;
     let found = context.string(&context.args[1])?;
     let (string, _) = found.unwrap_or((StringValue::Whole(Bytes::new()), PreviousEntry::Nothing));
     // Two indexes from the end in the wrong order are an empty range, whatever the length.
@@ -402,7 +405,8 @@ pub(super) fn add_decimals(
         let text = if has_exponents { format!("{sum}") } else { crate::reply::float(sum) };
         return Ok(text.into_bytes());
     };
-    let (whole, part) = (exact.unsigned_abs() / SCALE, exact.unsigned_abs() % SCALE);
+    let whole = exact.unsigned_abs() / SCALE;
+    let part = exact.unsigned_abs() % SCALE;
     let sign = if exact < 0 { "-" } else { "" };
     let text = format!("{sign}{whole}.{part:017}");
     Ok(text.trim_end_matches('0').trim_end_matches('.').into())

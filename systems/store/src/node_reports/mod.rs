@@ -134,7 +134,8 @@ pub(crate) fn apply(
     }
     let continued =
         stored.filter(|row| row.incarnation == report.incarnation && row.is_recent(now));
-    let (is_known, session) = (continued.is_some(), continued.map_or(entry, |row| row.session));
+    let is_known = continued.is_some();
+    let session = continued.map_or(entry, |row| row.session);
     let row = NodeRow {
         incarnation: report.incarnation,
         session,
@@ -189,7 +190,8 @@ pub(crate) fn expire_subscriptions(
         None => tables.uncounted(|tables| has_subscriptions(tables))?.then(|| next_check(now)),
     };
     if let Some(overhead) = &mut tables.overhead {
-        (overhead.reports_check_at, overhead.checked_sessions) = (check_at, checked_sessions);
+        overhead.reports_check_at = check_at;
+        overhead.checked_sessions = checked_sessions;
     }
     Ok(())
 }
@@ -312,7 +314,8 @@ fn subscriptions(
     tables: &mut StoreTables<'_>,
     kind: SubscriptionKind,
 ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
-    let (mut found, end) = (Vec::new(), [kind as u8 + 1]);
+    let mut found = Vec::new();
+    let end = [kind as u8 + 1];
     let mut from = Bytes::copy_from_slice(&[kind as u8]);
     loop {
         let rows = tables.scan(NODE_REPORTS, (&from, Some(&end)), ROWS_PER_STEP)?;

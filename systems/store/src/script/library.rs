@@ -261,8 +261,11 @@ fn named_arguments(
     lua: &mut Lua,
     table: lua::TableId,
 ) -> Result<Result<(LibraryFunction, Value), &'static str>, Error> {
-    let (mut name, mut callback, mut description) = (None, None, None);
-    let (mut flags, mut last) = (ScriptFlags::default(), Value::Nil);
+    let mut name = None;
+    let mut callback = None;
+    let mut description = None;
+    let mut flags = ScriptFlags::default();
+    let mut last = Value::Nil;
     while let Some((key, value)) = lua.next(table, last) {
         last = key;
         lua.charge(1)?;

@@ -59,7 +59,8 @@ impl Environment {
             lua.protect(os);
             lua.set_global("os", Value::Table(os))?;
         }
-        let (version, mut library) = (RedisVersion::of_format(format), LibraryHost::default());
+        let version = RedisVersion::of_format(format);
+        let mut library = LibraryHost::default();
         let redis = match kind {
             ProgramKind::Script => set_redis(lua, version, |name| name != "register_function")?,
             ProgramKind::Library => {
@@ -68,8 +69,8 @@ impl Environment {
                 redis
             }
         };
-        let (steps, clock_steps) =
-            (steps_at_start - lua.steps_left(), steps_at_clock - lua.steps_left());
+        let steps = steps_at_start - lua.steps_left();
+        let clock_steps = steps_at_clock - lua.steps_left();
         Ok(Arc::new(Self { redis, library, steps, clock_steps }))
     }
 }

@@ -141,7 +141,8 @@ fn a_warm_cache_changes_neither_replies_nor_work() {
         (&["eval", script, "1", "a", "b"], "*5\r\n$16"),
         (&["evalsha", &library_digest, "0"], "-NOSCRIPT"),
     ];
-    let (mut warm, mut cold) = (store().0, store().0);
+    let mut warm = store().0;
+    let mut cold = store().0;
     for (call, start) in calls.iter().cycle().take(12) {
         cold.machine.rebuild(&cold.tables.read_view()).unwrap();
         let reply = warm.run(None, &[call]);

@@ -37,7 +37,8 @@ impl ScriptTrace {
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {
-        let (mut trace, mut writer) = (Writer::default(), Writer::default());
+        let mut trace = Writer::default();
+        let mut writer = Writer::default();
         trace.put_u64(self.revision);
         for (database, call) in &self.calls {
             trace.put_u8(*database);

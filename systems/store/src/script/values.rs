@@ -26,7 +26,8 @@ pub(crate) struct UnsupportedValue;
 
 /// A table with one string field.
 pub(crate) fn table_with(lua: &mut Lua, name: &str, text: &str) -> Result<Value, Error> {
-    let (table, text) = (lua.table()?, lua.string(text.as_bytes())?);
+    let table = lua.table()?;
+    let text = lua.string(text.as_bytes())?;
     lua.set_field(table, name, text)?;
     Ok(Value::Table(table))
 }
@@ -83,7 +84,8 @@ fn read_collection(
     kind: &str,
     count: usize,
 ) -> Result<Value, Error> {
-    let (items, table) = (lua.table()?, lua.table()?);
+    let items = lua.table()?;
+    let table = lua.table()?;
     for _ in 0..count {
         let name = read(lua, rest)?;
         let value = if kind == "map" { read(lua, rest)? } else { Value::Boolean(true) };

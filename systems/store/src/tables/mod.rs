@@ -418,7 +418,8 @@ impl<'t> StoreTables<'t> {
     /// Undoes all writes and messages since a savepoint.
     pub(crate) fn roll_back(&mut self, savepoint: StoreSavepoint) -> Result<(), FatalError> {
         (self.dirty_nodes, self.garbage_cursor) = Default::default();
-        (self.metadata, self.overhead) = (savepoint.metadata, savepoint.overhead);
+        self.metadata = savepoint.metadata;
+        self.overhead = savepoint.overhead;
         self.messages.truncate(savepoint.messages);
         self.audience = None;
         self.writable().rollback_to(savepoint.rows)
@@ -455,9 +456,11 @@ impl<'t> StoreTables<'t> {
 
     /// The size of an object's rows.
     pub(crate) fn object_bytes(&mut self, object: u64) -> Result<usize, FatalError> {
-        let (mut bytes, mut number) = (0, 0);
+        let mut bytes = 0;
+        let mut number = 0;
         loop {
-            let (from, end) = (node_key(object, number), (object + 1).to_be_bytes());
+            let from = node_key(object, number);
+            let end = (object + 1).to_be_bytes();
             let nodes = self.scan(NODES, (&from, Some(&end)), 64)?;
             bytes += nodes.iter().map(|(name, node)| name.len() + node.len()).sum::<usize>();
             match nodes.last() {

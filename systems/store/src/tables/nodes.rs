@@ -15,7 +15,8 @@ const STAYS_HOT: &str = "a dirty node without a copy is hot";
 
 impl StoreTables<'_> {
     pub(crate) fn node(&self, object: u64, number: u32) -> Result<NodeBytes<'_>, TreeError> {
-        let (key, name) = (hot_key(object, number), node_key(object, number));
+        let key = hot_key(object, number);
+        let name = node_key(object, number);
         let hot = match &self.source {
             Source::Read(view) => view.get_hot(key)?,
             Source::Write(tables) => {
@@ -105,8 +106,8 @@ impl StoreTables<'_> {
     }
 
     fn write_node(&mut self, dirty: &DirtyNode) -> Result<(), FatalError> {
-        let (key, name) =
-            (hot_key(dirty.object, dirty.number), node_key(dirty.object, dirty.number));
+        let key = hot_key(dirty.object, dirty.number);
+        let name = node_key(dirty.object, dirty.number);
         if let Some(copy) = &dirty.copy {
             self.write_row(NODES, &name, copy)?;
         } else {

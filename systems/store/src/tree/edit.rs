@@ -97,7 +97,8 @@ impl Tree {
         }
         let mut change =
             Change { index: range.start, removes: removed == 1, new: items.first().copied() };
-        let (mut node, mut path) = (self.root(), Vec::new());
+        let mut node = self.root();
+        let mut path = Vec::new();
         while !is_leaf(&node) {
             let Some(step) = change.descend(&path, &node).filter(|step| change.fits(step)) else {
                 return Ok(false);
@@ -157,7 +158,8 @@ impl Change<'_> {
     fn descend(&mut self, path: &[Step], node: &[u8]) -> Option<Step> {
         let mut cursor = Cursor::new(node);
         loop {
-            let (offset, child) = (cursor.offset, cursor.child()?);
+            let offset = cursor.offset;
+            let child = cursor.child()?;
             if child.count > self.index || child.count == self.index && !self.removes {
                 return Some(Step::after(path, node, offset, child));
             }
@@ -221,7 +223,8 @@ impl Change<'_> {
 
 /// Replaces a range of a node's bytes.
 pub(crate) fn replace_range(node: &mut Vec<u8>, range: Range<usize>, new: &[u8]) {
-    let (end, length) = (node.len(), node.len() - range.len() + new.len());
+    let end = node.len();
+    let length = node.len() - range.len() + new.len();
     if length != end {
         node.resize(length.max(end), 0);
         node.copy_within(range.end..end, range.start + new.len());

@@ -84,21 +84,25 @@ impl Tree {
         read: impl FnOnce(&NodeBytes<'_>, &[u8]) -> T,
     ) -> Result<(Position, Option<T>), TreeError> {
         tables.add_search()?;
-        let (mut node, mut index, target) = (self.root(), 0, Target::new(key));
-        let (mut path, first_bytes) = (Vec::new(), target.first_bytes.unwrap_or(0));
+        let mut node = self.root();
+        let mut index = 0;
+        let target = Target::new(key);
+        let mut path = Vec::new();
+        let first_bytes = target.first_bytes.unwrap_or(0);
         while !is_leaf(&node) {
             if path.len() >= Self::height_max(tables) {
                 return Err(TreeError::Damaged);
             }
             let mut cursor = Cursor::new(&node);
             index += cursor.skip_children(first_bytes);
-            let (mut offset, mut child) =
-                (cursor.offset, cursor.child().expect("an inner node has children"));
+            let mut offset = cursor.offset;
+            let mut child = cursor.child().expect("an inner node has children");
             while let (next_offset, Some(next_child)) = (cursor.offset, cursor.child())
                 && target.order_of(next_child.first_key).is_le()
             {
                 index += child.count;
-                (offset, child) = (next_offset, next_child);
+                offset = next_offset;
+                child = next_child;
             }
             path.push(Step::after(&path, &node, offset, child));
             node = tables.node(self.object, child.node)?;
@@ -107,7 +111,8 @@ impl Tree {
             }
         }
         tables.budget().reserve(copy_cost(node.len()))?;
-        let (mut cursor, mut previous) = (Cursor::new(&node), None);
+        let mut cursor = Cursor::new(&node);
+        let mut previous = None;
         let value = loop {
             let (mut offset, Some(item)) = (cursor.offset, cursor.item()) else { break None };
             match target.order_of(item.key) {
@@ -115,7 +120,8 @@ impl Tree {
                     if previous.is_none() {
                         index += cursor.skip_items(first_bytes, item.value.len(), &mut offset);
                     }
-                    (index, previous) = (index + 1, Some(offset));
+                    index += 1;
+                    previous = Some(offset);
                 }
                 Ordering::Equal => break Some(read(&node, item.value)),
                 Ordering::Greater => break None,

@@ -117,7 +117,8 @@ impl Tree {
             self.root = tables.node(self.object, only)?.into_bytes();
             tables.delete_node(self.object, only)?;
         }
-        (self.object, self.next) = (0, 0);
+        self.object = 0;
+        self.next = 0;
         Ok(())
     }
 
@@ -149,7 +150,8 @@ impl Tree {
         if affected.end > children.len() {
             return Err(TreeError::Damaged);
         }
-        let (mut new_nodes, mut rest) = (Vec::new(), items);
+        let mut new_nodes = Vec::new();
+        let mut rest = items;
         for span in &children[affected.clone()] {
             let first = span.items.start;
             let inside = range.start.max(first) - first..range.end.min(span.items.end) - first;
@@ -166,7 +168,8 @@ impl Tree {
         if items.is_empty() && is_underfull && children.len() > affected.len() {
             self.join_neighbour(tables, &children, &mut affected, &mut new_nodes)?;
         }
-        let (first, last) = (&children[affected.start], &children[affected.end - 1]);
+        let first = &children[affected.start];
+        let last = &children[affected.end - 1];
         let mut free_numbers = children[affected.clone()].iter().map(|span| span.child.node);
         let mut bytes_after = node[..first.bytes.start].to_vec();
         for node in new_nodes {
@@ -258,7 +261,8 @@ fn add_child(parent: &mut Vec<u8>, node: u32, bytes: &[u8]) {
 }
 
 fn children(node: &[u8]) -> Vec<ChildSpan<'_>> {
-    let (mut cursor, mut first_item) = (Cursor::new(node), 0);
+    let mut cursor = Cursor::new(node);
+    let mut first_item = 0;
     let mut children = Vec::new();
     loop {
         let start = cursor.offset;
@@ -290,7 +294,8 @@ fn splice_leaf(leaf: &[u8], range: Range<u64>, items: &[NewItem<'_>]) -> Vec<Vec
     for _ in range.clone() {
         cursor.item();
     }
-    let (end, is_end) = (cursor.offset, cursor.offset == leaf.len());
+    let end = cursor.offset;
+    let is_end = cursor.offset == leaf.len();
     let new: usize = items.iter().map(|(key, value)| key.len() + value.len() + 12).sum();
     let mut bytes_after = Vec::with_capacity(leaf.len() + new);
     bytes_after.extend_from_slice(&leaf[..start]);
@@ -365,7 +370,8 @@ fn split_inner(
         "a split keeps each child once"
     );
     let bytes_of = |group: Range<usize>| {
-        let (first, last) = (&children[group.start], &children[group.end - 1]);
+        let first = &children[group.start];
+        let last = &children[group.end - 1];
         first.start.min(last.start)..first.end.max(last.end)
     };
     let nodes = groups.into_iter().map(|group| [&node[..1], &node[bytes_of(group)]].concat());
@@ -410,7 +416,8 @@ fn split(node: Vec<u8>, insert_position: InsertPosition) -> Vec<Vec<u8>> {
     if insert_position == InsertPosition::Front {
         ranges.reverse();
     }
-    let (mut groups, mut group_items): (Vec<Range<usize>>, usize) = (Vec::new(), 0);
+    let mut groups: Vec<Range<usize>> = Vec::new();
+    let mut group_items: usize = 0;
     let item_count = ranges.len();
     for range in ranges {
         match groups.last_mut() {
@@ -443,7 +450,8 @@ fn split(node: Vec<u8>, insert_position: InsertPosition) -> Vec<Vec<u8>> {
 /// The range of bytes of each item or child.
 fn item_ranges(node: &[u8]) -> Vec<Range<usize>> {
     let mut cursor = Cursor::new(node);
-    let (mut ranges, mut start) = (Vec::new(), cursor.offset);
+    let mut ranges = Vec::new();
+    let mut start = cursor.offset;
     while if is_leaf(node) { cursor.item().is_some() } else { cursor.child().is_some() } {
         ranges.push(start..cursor.offset);
         start = cursor.offset;

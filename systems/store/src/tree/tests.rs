@@ -55,7 +55,8 @@ fn editing_in_place_leaves_the_same_bytes_as_rebuilding() {
         let rng = &mut Rng::new(seed);
         let mut both =
             Both { edited: (Tree::default(), tables()), rebuilt: (Tree::default(), tables()) };
-        let (is_list, longest) = (seed % 2 == 0, [8, 60, 700][seed as usize % 3]);
+        let is_list = seed % 2 == 0;
+        let longest = [8, 60, 700][seed as usize % 3];
         let mut keys: Vec<Vec<u8>> = Vec::new();
         for step in 0..3_000_u32 {
             let inserts = rng.ratio(if step < 2_000 { 3 } else { 1 }, 4);
@@ -71,7 +72,8 @@ fn editing_in_place_leaves_the_same_bytes_as_rebuilding() {
                 (true, _) => (usize::try_from(rng.below(keys.len() as u64 + 1)).unwrap(), false),
                 (false, found) => (found.unwrap_or_else(|index| index), found.is_ok()),
             };
-            let (at, by_key) = (index as u64, !is_list && rng.ratio(2, 3));
+            let at = index as u64;
+            let by_key = !is_list && rng.ratio(2, 3);
             if inserts {
                 both.change(
                     at..at + u64::from(is_there),
@@ -96,7 +98,8 @@ fn editing_in_place_leaves_the_same_bytes_as_rebuilding() {
 
 #[test]
 fn a_list_that_is_never_empty_outlasts_its_node_numbers() {
-    let (mut tree, mut tables) = (Tree::default(), tables());
+    let mut tree = Tree::default();
+    let mut tables = tables();
     let mut tables = StoreTables::read_write(&mut tables).unwrap();
     for number in 0..250_u8 {
         let end = tree.len();
@@ -114,7 +117,8 @@ fn a_list_that_is_never_empty_outlasts_its_node_numbers() {
 
 /// The number of nodes from the root to a leaf.
 fn height(tree: &Tree, tables: &StoreTables<'_>) -> usize {
-    let (mut node, mut height) = (tree.root(), 1);
+    let mut node = tree.root();
+    let mut height = 1;
     while !is_leaf(&node) {
         let child = Cursor::new(&node).child().expect("an inner node has children").node;
         node = tables.node(tree.object, child).unwrap();
@@ -131,7 +135,8 @@ fn a_tree_of_long_keys_stays_low() {
             let length = usize::try_from(rng.below(longest)).unwrap();
             [&number.to_be_bytes()[..], &[b'x'].repeat(length)].concat()
         };
-        let (mut tree, mut tables) = (Tree::default(), tables());
+        let mut tree = Tree::default();
+        let mut tables = tables();
         let mut tables = StoreTables::read_write(&mut tables).unwrap();
         // Hundreds at the end at once; then one by one at the front, and downwards at one place in the middle.
         let mut keys: Vec<Vec<u8>> = (10_000..13_000).map(&mut key).collect();

@@ -77,7 +77,8 @@ impl Tree {
         };
         // Only a backward walk has to collect the children first.
         let mut children = Vec::new();
-        let (mut cursor, mut first) = (Cursor::new(node), 0);
+        let mut cursor = Cursor::new(node);
+        let mut first = 0;
         while let Some(child) = cursor.child()
             && first < range.end
         {

@@ -31,7 +31,8 @@ struct Model {
 
 /// All ids in a reply, with `None` for what is null.
 fn ids(reply: &[u8]) -> Vec<u64> {
-    let (mut rest, mut found) = (reply, Vec::new());
+    let mut rest = reply;
+    let mut found = Vec::new();
     while !rest.is_empty() {
         if let RespItem::Bytes(text) = RespItem::next(&mut rest)
             && let Some(ms) = std::str::from_utf8(text).unwrap().strip_suffix("-0")
@@ -133,7 +134,8 @@ impl Run {
             if !self.model.entries.contains(id) {
                 model.pending.remove(id);
             } else if let Some((owner, deliveries)) = model.pending.get_mut(id) {
-                (*owner, *deliveries) = (consumer.to_owned(), *deliveries + 1);
+                *owner = consumer.to_owned();
+                *deliveries += 1;
                 claimed.push(*id);
             }
         }

@@ -97,7 +97,8 @@ fn a_damaged_set_is_repaired_under_another_name_too() {
 /// Removals that remove nothing among random changes, so that nodes of damaged trees are missing, split and merged as
 /// well.
 fn damage(seed: u64) -> Replica {
-    let (mut rng, mut replica) = (Rng::new(seed), Replica::new(DAMAGING_FORMAT));
+    let mut rng = Rng::new(seed);
+    let mut replica = Replica::new(DAMAGING_FORMAT);
     let many = *rng.pick(&[60, 300, 3_000]).expect("there are some");
     let long = *rng.pick(&[1, 60, 300]).expect("there are some");
     for _ in 0..800 {

@@ -44,9 +44,12 @@ fn change_fields(
     (key, hash): (usize, &mut Deadlines),
     now_ms: u64,
 ) {
-    let (first, ms) = (rng.below(500), 1 + rng.below(60));
-    let (range, deadline) = (first..first + 1 + rng.below(300), now_ms + ms);
-    let (names, pairs) = (fields(range.clone(), ""), fields(range.clone(), " v"));
+    let first = rng.below(500);
+    let ms = 1 + rng.below(60);
+    let range = first..first + 1 + rng.below(300);
+    let deadline = now_ms + ms;
+    let names = fields(range.clone(), "");
+    let pairs = fields(range.clone(), " v");
     let (request, new) = match rng.below(8) {
         0 => (format!("hsetex {key} px {ms} {pairs}"), Some(deadline)),
         1 => (format!("hsetex {key} pxat {deadline} {pairs}"), Some(deadline)),
@@ -94,8 +97,10 @@ fn transfer(replica: &mut Replica, rng: &mut Rng, from: usize, model: &mut [Dead
 
 #[test]
 fn random_commands_see_exactly_the_fields_that_have_not_expired() {
-    let (replica, rng) = (&mut start(), &mut Rng::new(1));
-    let (mut model, mut now_ms) = ([Deadlines::new(), Deadlines::new()], START_MS);
+    let replica = &mut start();
+    let rng = &mut Rng::new(1);
+    let mut model = [Deadlines::new(), Deadlines::new()];
+    let mut now_ms = START_MS;
     for _ in 0..400 {
         let key = usize::from(rng.ratio(1, 2));
         match rng.below(12) {

@@ -119,7 +119,8 @@ fn a_library_that_is_refused_is_not_stored() {
 /// The same rule in both versions of a group: the replies of the earlier one stay as they were.
 #[test]
 fn scripts_follow_the_rules_of_redis_once_all_members_do() {
-    let (new, old) = (&mut Replica::new(FormatVersion(7)), &mut Replica::new(FormatVersion(6)));
+    let new = &mut Replica::new(FormatVersion(7));
+    let old = &mut Replica::new(FormatVersion(6));
     for (script, before, after) in [
         (
             "#!lua flags=no-writes\nreturn redis.call('set', 'a', 1)",

@@ -12,7 +12,8 @@ const ENTRIES: u64 = 120;
 
 /// Long members give the trees several levels, and more nodes than an entry has slots for dirty ones.
 fn draw_command(rng: &mut Rng, grows: bool) -> CommandArgs {
-    let (number, member) = (rng.below(200), rng.below(1500));
+    let number = rng.below(200);
+    let member = rng.below(1500);
     let member = format!("{member}{}", "x".repeat(member as usize % 400));
     parse_command(&match (rng.below(20), grows) {
         (0, _) => format!("zrange z {number} {} withscores", number + 3),
@@ -58,7 +59,8 @@ struct Outcome {
 }
 
 fn apply(replica: &mut Replica, entry: &Entry, work_max: u64) -> Outcome {
-    let (single, mut responses) = (&mut **replica, AppliedResponses::default());
+    let single = &mut **replica;
+    let mut responses = AppliedResponses::default();
     let tables = &mut single.tables;
     apply_with_limit(&mut single.machine, entry, work_max, (tables, &mut responses))
         .expect("the tables are whole");
@@ -81,7 +83,9 @@ fn no_result_depends_on_which_nodes_are_hot() {
         replica.tables.set_hot_bytes_max(bytes);
         replica
     });
-    let (rng, mut refused, mut peaks) = (&mut Rng::new(1), 0, [0; 3]);
+    let rng = &mut Rng::new(1);
+    let mut refused = 0;
+    let mut peaks = [0; 3];
     for index in 1..=ENTRIES {
         let entry = draw_entry(rng, index);
         let work_max = if rng.ratio(1, 4) { rng.below(5_000) } else { WORK_MAX };

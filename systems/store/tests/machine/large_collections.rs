@@ -178,7 +178,8 @@ fn large_collections_are_those_of_the_model() {
         if seed >= SAMPLED_SEEDS && largest > LARGE && !sweep::is_exhaustive() {
             break;
         }
-        let (mut generator, mut model) = (RequestGenerator::new(seed), Model::default());
+        let mut generator = RequestGenerator::new(seed);
+        let mut model = Model::default();
         let mut replica = Replica::new(FormatVersion::LATEST);
         for step in 0..STEPS {
             for args in generator.next_requests() {

@@ -112,7 +112,9 @@ fn replies_are_those_of_a_store_that_changes_key_by_key() {
         let mut rng = Rng::new(seed);
         let mut replicas = [FormatVersion::LATEST, KEY_BY_KEY].map(Replica::new);
         for step in 0..100 {
-            let (database, other, key) = (rng.below(3), rng.below(3), rng.below(900));
+            let database = rng.below(3);
+            let other = rng.below(3);
+            let key = rng.below(900);
             let command = match rng.below(12) {
                 0 => "flushall".to_owned(),
                 1 | 2 => "flushdb".to_owned(),
@@ -121,7 +123,8 @@ fn replies_are_those_of_a_store_that_changes_key_by_key() {
                 7 => format!("pexpire key{key} 300"),
                 _ => format!("get key{key}"),
             };
-            let (fills, wait_ns) = (rng.ratio(1, 4), rng.below(300_000_000));
+            let fills = rng.ratio(1, 4);
+            let wait_ns = rng.below(300_000_000);
             let [new, old] = replicas.each_mut().map(|replica| {
                 replica.now = ClusterTime(replica.now.0 + wait_ns);
                 if fills {

@@ -24,7 +24,8 @@ fn execute(replica: &mut Replica, commands: Vec<CommandArgs>) -> Option<Bytes> {
     };
     let batch = Batch { commands, is_transaction: true, ..Batch::default() };
     let entry = Entry::new(head, &Command::Batch(batch).to_bytes());
-    let (digest, mut responses) = (replica.tables.digest(), AppliedResponses::default());
+    let digest = replica.tables.digest();
+    let mut responses = AppliedResponses::default();
     let is_applied = apply_with_limit(
         &mut replica.machine,
         &entry,
@@ -48,7 +49,8 @@ fn eval(replica: &mut Replica, script: &str) -> Option<String> {
 
 /// A replica in which a string, a field, a member and an entry of a stream have a MiB each.
 fn with_long_values(format: FormatVersion) -> Replica {
-    let (mut replica, long) = (Replica::new(format), "x".repeat(MIB));
+    let mut replica = Replica::new(format);
+    let long = "x".repeat(MIB);
     for command in
         ["set string", "hset hash field", "sadd set", "zadd sorted 1", "xadd stream 1 field"]
     {
@@ -66,8 +68,8 @@ fn many(words: &str) -> String {
 
 #[test]
 fn a_reply_that_repeats_a_value_is_refused() {
-    let (replica, command) =
-        (&mut with_long_values(FormatVersion::LATEST), format!("mget{}", many("string")));
+    let replica = &mut with_long_values(FormatVersion::LATEST);
+    let command = format!("mget{}", many("string"));
     assert!(replica.run_read_only(&command).starts_with(b"-OOM"));
     assert_eq!(execute(replica, vec![parse_command("set a 1"), parse_command(&command)]), None);
 }
@@ -78,7 +80,8 @@ fn in_an_earlier_format_only_a_single_member_refuses_excessive_writes() {
     let script = "for i = 1, 5 do redis.call('setrange', 'key' .. i, 60e6, 'x') end return 1";
     assert_eq!(eval(&mut Replica::new(FormatVersion::LATEST), script), None);
     assert_eq!(eval(&mut Replica::new(EARLIER), script).as_deref(), Some("*1\r\n:1\r\n"));
-    let (mut single, name) = (Replica::new(EARLIER), String::new);
+    let mut single = Replica::new(EARLIER);
+    let name = String::new;
     let member = Member {
         name: name(),
         peer_address: name(),

@@ -59,8 +59,9 @@ fn the_store_does_what_the_model_does() {
     for seed in 0..SEEDS {
         // Some groups have members that do not know the latest format.
         let format = if seed % 3 == 0 { FormatVersion(5) } else { FormatVersion::LATEST };
-        let (mut rng, mut model, mut replica) =
-            (Rng::new(seed), Model::default(), Replica::new(format));
+        let mut rng = Rng::new(seed);
+        let mut model = Model::default();
+        let mut replica = Replica::new(format);
         for step in 1..=STEPS {
             replica.now = ClusterTime(replica.now.0 + rng.below(3_000_000));
             model.now = replica.now;

@@ -44,7 +44,9 @@ fn text(bytes: usize) -> String {
 
 fn report(replica: &mut Replica, node: u64, channels: impl IntoIterator<Item = String>) {
     let changes = channels.into_iter().map(|name| (SubscriptionKind::Channel, name.into(), 1));
-    let (node, incarnation, changes) = (NodeId(node), Incarnation(1), changes.collect());
+    let node = NodeId(node);
+    let incarnation = Incarnation(1);
+    let changes = changes.collect();
     replica.apply(&Command::Report(NodeReport {
         node,
         incarnation,
@@ -93,7 +95,8 @@ fn load(replica: &mut Replica, script: &str) -> String {
 #[test]
 fn temporary_rows_evict_no_key_and_are_deleted_in_an_idle_store() {
     let replica = &mut nearly_full_cache(FormatVersion::LATEST);
-    let (used, stored) = (used_bytes(replica), replica.tables.growth_bytes());
+    let used = used_bytes(replica);
+    let stored = replica.tables.growth_bytes();
     cause_temporary_rows(replica);
     assert_eq!(replica.run("set key0 v"), "+OK\r\n");
     assert_eq!((replica.run("dbsize"), used_bytes(replica)), (":100\r\n".to_owned(), used));

@@ -83,7 +83,8 @@ fn restore(replica: &mut Replica, key: &str, payload: &Bytes, options: &str) -> 
 
 #[test]
 fn a_restored_value_is_the_dumped_one() {
-    let (source, mut target) = (filled(), Replica::new(FormatVersion::LATEST));
+    let source = filled();
+    let mut target = Replica::new(FormatVersion::LATEST);
     for read in READS {
         let key = key_of(read);
         let payload = dump(&source, key);

@@ -12,7 +12,8 @@ fn since_format_14_no_command_of_a_pipeline_follows_too_many_bytes_of_replies() 
         is_transaction,
         ..Batch::default()
     };
-    let (read, read_and_write) = (&["get long"][..], &["get long", "incr a"][..]);
+    let read = &["get long"][..];
+    let read_and_write = &["get long", "incr a"][..];
     let entries = [
         (Command::Batch(batch(read, false)), true),
         (Command::Batch(batch(read_and_write, true)), true),

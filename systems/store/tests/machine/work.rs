@@ -59,7 +59,8 @@ impl Replica {
 
     /// True if these commands can be executed within a limit.
     fn fits(&mut self, work_max: u64, commands: &[&[&str]]) -> bool {
-        let (entry, mut outcome) = (self.entry(commands), AppliedResponses::default());
+        let entry = self.entry(commands);
+        let mut outcome = AppliedResponses::default();
         let results = (&mut self.tables, &mut outcome);
         let applied = apply_with_limit(&mut self.machine, &entry, work_max, results);
         self.tables.advance(entry.id(), entry.cluster_time());

@@ -7,7 +7,8 @@ use parsers::history_line::{self, Lines};
 
 /// The history before the first line that is not valid.
 fn parse_history(text: &str) -> History {
-    let (mut lines, mut history) = (Lines::default(), History::default());
+    let mut lines = Lines::default();
+    let mut history = History::default();
     for (time_ns, text) in (0..).zip(text.lines()) {
         let Ok(line) = lines.read(text) else { break };
         let event = Event { time_ns, process: line.process, kind: line.kind };

@@ -8,7 +8,8 @@ const DATAGRAM_BYTES_MAX: usize = 1500;
 
 fn node() -> Dht {
     let endpoint = Endpoint { ip: [127, 0, 0, 1], port: 1 };
-    let (id, bootstrap) = (Id([1; 20]), vec![Endpoint { port: 2, ..endpoint }]);
+    let id = Id([1; 20]);
+    let bootstrap = vec![Endpoint { port: 2, ..endpoint }];
     let scope = Scope::Loopback;
     let settings = Settings { id, endpoint, scope, bootstrap, is_read_only: false, paths: 1 };
     Dht::new(settings, [2; 20])
@@ -18,7 +19,8 @@ pub(super) fn run(data: &[u8]) {
     if let Ok(value) = Raw::parse(data) {
         assert_eq!(value.bytes(), data, "a value contains all of its bytes");
     }
-    let (mut node, mut effects) = (node(), Vec::new());
+    let mut node = node();
+    let mut effects = Vec::new();
     let node_id = Endpoint { ip: [127, 0, 0, 1], port: 3 }.node_id();
     let from = PeerId { node: node_id, incarnation: Incarnation(0) };
     let message = Datagram(data.to_vec().into());

@@ -20,7 +20,8 @@ fn check_requests(data: &[u8], chunk_bytes: usize, is_unauthenticated: bool) {
 
 /// The replies before the first malformed one, and whether there was one.
 fn replies(data: &[u8], chunk_bytes: usize) -> (Vec<resp::Reply>, bool) {
-    let (mut received, mut replies) = (Vec::new(), Vec::new());
+    let mut received = Vec::new();
+    let mut replies = Vec::new();
     for chunk in data.chunks(chunk_bytes) {
         received.extend_from_slice(chunk);
         loop {
@@ -41,6 +42,7 @@ pub(super) fn run(data: &[u8]) {
     let Some((first, data)) = data.split_first() else { return };
     let chunk_bytes = usize::from(first & 0x7f).max(1);
     check_requests(data, chunk_bytes, first & 0x80 != 0);
-    let (whole, chunked) = (replies(data, usize::MAX), replies(data, chunk_bytes));
+    let whole = replies(data, usize::MAX);
+    let chunked = replies(data, chunk_bytes);
     assert_eq!(whole, chunked, "the replies do not depend on the chunks");
 }

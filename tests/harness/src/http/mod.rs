@@ -112,7 +112,8 @@ pub fn begin(port: u16, method: &str, path: &str, headers: &str, body: &str) -> 
     let text = text_of(method, path, headers, body);
     let mut stream =
         open((Ipv4Addr::LOCALHOST, port), text.as_bytes(), TIMEOUT).expect("a node listens");
-    let (mut response, mut piece) = (Vec::new(), [0; 4096]);
+    let mut response = Vec::new();
+    let mut piece = [0; 4096];
     loop {
         let count = stream.read(&mut piece).expect("a node that listens gives an answer");
         response.extend_from_slice(&piece[..count]);

@@ -76,7 +76,9 @@ impl Draw {
     /// Returns a request, and whether it is read-only.
     fn request(&mut self) -> (String, bool) {
         let tube = self.one_of(&TUBES);
-        let (job, priority, delay) = (self.job(), self.priority(), self.delay());
+        let job = self.job();
+        let priority = self.priority();
+        let delay = self.delay();
         match self.below(40) {
             0..8 => (self.put(priority, delay), false),
             8..15 => ("reserve-with-timeout 0".to_owned(), false),

@@ -33,7 +33,8 @@ pub(super) struct Endpoint {
 impl Endpoint {
     pub(super) fn new(port: u16) -> Self {
         let connections = (0..CONNECTIONS).map(|_| connect(port)).collect();
-        let (observer, lateness) = (connect(port), Duration::ZERO);
+        let observer = connect(port);
+        let lateness = Duration::ZERO;
         let mut endpoint =
             Self { port, connections, observer, jobs: Vec::new(), was_slow: false, lateness };
         (0..CONNECTIONS).for_each(|connection| endpoint.greet(connection));
@@ -71,8 +72,8 @@ impl Endpoint {
                 Vec::new()
             }
             Step::Lasting { ms, steps } => {
-                let ((mut replies, took), timer) =
-                    (self.measure(steps), Duration::from_millis(*ms));
+                let (mut replies, took) = self.measure(steps);
+                let timer = Duration::from_millis(*ms);
                 self.lateness = self.lateness.max(took.saturating_sub(timer));
                 replies
                     .extend((took + ROUNDING < timer).then(|| format!("too soon, after {took:?}")));

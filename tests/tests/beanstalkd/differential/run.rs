@@ -18,7 +18,8 @@ pub(super) struct Difference {
 
 /// Runs a script on a new beanstalkd and on a new cluster of ours, in which it uses only the node with index `node`.
 pub(super) fn run(script: &[Step], node: usize) -> Result<Duration, Difference> {
-    let (theirs, ours) = (Server::beanstalkd(), Server::archipel(members()));
+    let theirs = Server::beanstalkd();
+    let ours = Server::archipel(members());
     compare(script, theirs.ports[0], ours.ports[node % ours.ports.len()])
 }
 
@@ -58,7 +59,8 @@ fn check(
     for (index, first) in expected.iter().enumerate() {
         let second = endpoint.perform_in_time(&script[index])?;
         if *first != second {
-            let (script, first) = (script[..=index].to_vec(), first.clone());
+            let script = script[..=index].to_vec();
+            let first = first.clone();
             return Some(Err(Difference { script, first, second }));
         }
     }

@@ -62,7 +62,8 @@ fn benchmark_timers_end_in_time() {
 #[test]
 #[ignore = "needs beanstalkd: `cargo xtask ci --only foreign` runs it"]
 fn a_server_that_differs_is_found() {
-    let (one, other) = (Server::beanstalkd(), Server::beanstalkd());
+    let one = Server::beanstalkd();
+    let other = Server::beanstalkd();
     let script: Vec<Step> = vec![send(0, "put 1 0 10 1\r\na"), send(0, "peek-ready")];
     assert!(compare(&script, one.ports[0], other.ports[0]).is_ok());
     let delayed = vec![send(1, "put 9 1000 10 1\r\nb"), send(1, "reserve-with-timeout 0")];

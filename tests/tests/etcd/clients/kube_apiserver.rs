@@ -33,7 +33,8 @@ struct ApiServer {
 impl ApiServer {
     fn start(cluster: &Cluster) -> Self {
         require_program("curl");
-        let (port, folder) = (free_port(), cluster.folder.join("kubernetes"));
+        let port = free_port();
+        let folder = cluster.folder.join("kubernetes");
         run(archipel().args(["certs", "node", "api", "127.0.0.1", "--dir"]).arg(&folder)).success();
         fs::write(folder.join("tokens"), format!("{TOKEN},admin,1,system:masters\n")).unwrap();
         let mut server = command(foreign("kubernetes-server/bin/kube-apiserver"));

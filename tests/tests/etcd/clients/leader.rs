@@ -59,7 +59,8 @@ fn clients_that_require_a_leader_get_an_error_without_one() {
         let range = RangeRequest { key: Bytes::from_static(b"k"), ..Default::default() };
         let refused = KvClient::new(channel.clone()).range(with_leader(range)).await;
         assert_no_leader(&refused.unwrap_err());
-        let (port, header) = (cluster.nodes[0].client_port, "Grpc-Metadata-hasleader: true\r\n");
+        let port = cluster.nodes[0].client_port;
+        let header = "Grpc-Metadata-hasleader: true\r\n";
         let refused = send(port, "POST", "/v3/maintenance/status", header, "{}");
         assert!(refused.status == 503 && refused.text.contains("no leader"), "{refused:?}");
         assert!(

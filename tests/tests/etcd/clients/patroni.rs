@@ -75,7 +75,8 @@ impl Database {
         let patroni = foreign("python-patroni/bin/patroni");
         let folder = cluster.folder.join(name);
         fs::create_dir_all(&folder).unwrap();
-        let (port, control) = (free_port(), free_port());
+        let port = free_port();
+        let control = free_port();
         let settings = CONFIGURATION
             .replace("NAME", name)
             .replace("HOSTS", &cluster.addresses())
@@ -113,7 +114,8 @@ impl Database {
 
     fn ask(&self, path: &str) -> Option<client::Value> {
         let cluster = client::Cluster::new(vec![format!("127.0.0.1:{}", self.control)]);
-        let (address, request) = (&cluster.addresses()[0], client::Request::get(path));
+        let address = &cluster.addresses()[0];
+        let request = client::Request::get(path);
         block_on(cluster.ask_one(address, &request, TIMEOUT)).ok().map(|reply| reply.body)
     }
 }

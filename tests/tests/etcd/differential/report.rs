@@ -101,7 +101,8 @@ pub(crate) fn run(
     });
     let runtime = Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {
-        let (first, second) = (&first.url(0), &second.url(0));
+        let first = &first.url(0);
+        let second = &second.url(0);
         let (first, second) = tokio::join!(Endpoint::connect(first), Endpoint::connect(second));
         let mut pair = Pair { first, second, flaw: plan.flaw };
         pair.run(operations).await

@@ -78,7 +78,8 @@ impl Stream {
             last: BTreeMap::new(),
             has_past_watch: false,
         };
-        let (key, range_end) = (Bytes::from_static(&[0]), Bytes::from_static(&[0]));
+        let key = Bytes::from_static(&[0]);
+        let range_end = Bytes::from_static(&[0]);
         let watch_id = EVERYTHING;
         let everything =
             WatchCreateRequest { key, range_end, watch_id, prev_kv: true, ..Default::default() };

@@ -73,7 +73,8 @@ fn a_lock_that_expires_before_its_key_is_committed_is_not_held() {
     let term = || cluster.status(0).expect("the node responds")["term"].clone();
     let mut names = (0..).map(|number| format!("lock{number}"));
     wait_until("another client gets the lock", || {
-        let (name, term_before) = (names.next().unwrap(), term());
+        let name = names.next().unwrap();
+        let term_before = term();
         cluster.nodes[1].pause();
         assert_eq!(lock(&name, 1, "300m"), Err(Code::DeadlineExceeded));
         cluster.nodes[1].resume();
@@ -120,7 +121,8 @@ fn calls_that_expire_while_the_node_is_paused_leave_a_watch_running() {
     socket.write_all(&call_frames(1, WATCH, &plain(&watch("a")))).unwrap();
     wait_for_data(&socket, 1);
 
-    let (mut streams, request) = ((3..).step_by(2), plain(&LeaseTimeToLiveRequest::default()));
+    let mut streams = (3..).step_by(2);
+    let request = plain(&LeaseTimeToLiveRequest::default());
     let mut expired_calls = |count| {
         let streams: Vec<u32> = streams.by_ref().take(count).collect();
         let calls = streams.iter().flat_map(|stream| call_frames(*stream, TIME_TO_LIVE, &request));

@@ -35,7 +35,8 @@ async fn status_over_http(cluster: &Cluster, request: Request<'_>) -> u16 {
 fn large_reads_wait_for_memory_and_small_ones_do_not() {
     let cluster = start();
     block_on(async {
-        let (client, slow) = (Client::connect(&cluster).await, Client::connect(&cluster).await);
+        let client = Client::connect(&cluster).await;
+        let slow = Client::connect(&cluster).await;
         for number in 0..7 {
             let large = put(&format!("large/{number}"), VALUE_BYTES);
             client.call(PUT, &[], plain(&large)).await.unwrap();
@@ -74,7 +75,8 @@ fn large_writes_wait_for_memory() {
     let cluster = start();
     let json = format!(r#"{{"key": "a", "value": "{}"}}"#, "x".repeat(VALUE_BYTES));
     block_on(async {
-        let (client, body) = (Client::connect(&cluster).await, plain(&put("a", VALUE_BYTES)));
+        let client = Client::connect(&cluster).await;
+        let body = plain(&put("a", VALUE_BYTES));
         let by_grpc = join_all((0..14).map(|_| client.call(PUT, &[], body.clone())));
         let over_http = (0..6).map(|_| status_over_http(&cluster, Request::post("/kv", &json)));
         let (by_grpc, over_http) = join(by_grpc, join_all(over_http)).await;

@@ -302,7 +302,8 @@ struct Ngircd {
 
 impl Ngircd {
     fn start() -> Self {
-        let (folder, port) = (Folder::new("ngircd"), free_port());
+        let folder = Folder::new("ngircd");
+        let port = free_port();
         let config = folder.join("ngircd.conf");
         let text = format!(
             "[Global]\nName = irc.test.here\nInfo = here\nListen = 127.0.0.1\nPorts = {port}\n[Limits]\n\

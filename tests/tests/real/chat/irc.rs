@@ -54,7 +54,8 @@ impl IrcClient {
     /// Returns all lines up to and including the first one that contains this text.
     #[track_caller]
     pub(super) fn read_until(&mut self, text: &str) -> String {
-        let (mut received, start) = (String::new(), Instant::now());
+        let mut received = String::new();
+        let start = Instant::now();
         while !received.lines().last().is_some_and(|line| line.contains(text)) {
             // The server's pings keep the socket from timing out.
             assert!(start.elapsed() < TIMEOUT, "no line has {text:?}:\n{received}");

@@ -53,7 +53,8 @@ fn items<'a>(lines: &'a str, marker: &str) -> Vec<&'a str> {
 fn long_lists_are_split_and_lose_no_item() {
     const USERS: usize = 13;
     let (_cluster, mut users) = start("chat-irc-long-lists", USERS);
-    let (operator, den) = (&mut users[0], channel(0));
+    let operator = &mut users[0];
+    let den = channel(0);
     let nicks: Vec<String> = (0..USERS).map(nick).collect();
     let all_nicks = nicks.join(" ");
 
@@ -93,7 +94,8 @@ fn long_lists_are_split_and_lose_no_item() {
 fn long_texts_are_cut_and_long_messages_are_split() {
     let (_cluster, mut users) = start("chat-irc-long-texts", 3);
     let [anna, bo, vic] = &mut users[..] else { unreachable!() };
-    let (den, text) = (channel(0), long_text());
+    let den = channel(0);
+    let text = long_text();
 
     anna.ask(&format!("AWAY :{text}"));
     bo.read_line_with(" AWAY :ä");
@@ -134,7 +136,9 @@ fn long_texts_are_cut_and_long_messages_are_split() {
 #[test]
 fn no_reply_to_overlong_parameters_is_too_long() {
     let (_cluster, mut users) = start("chat-irc-long-parameters", 1);
-    let (client, den, long) = (&mut users[0], channel(0), "ß".repeat(1000));
+    let client = &mut users[0];
+    let den = channel(0);
+    let long = "ß".repeat(1000);
     client.send("HELP");
     let commands = client.read_line_with(" 705 ");
     let commands = items(&commands, " 705 ");

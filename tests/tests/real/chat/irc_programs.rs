@@ -76,7 +76,8 @@ fn the_program_ii_works_unchanged() {
 #[ignore = "needs irssi: `cargo xtask ci --only real` runs it"]
 fn the_program_irssi_works_unchanged() {
     let mut meeting = ProgramTest::with("irssi");
-    let (folder, port) = (meeting.folder(), meeting.port);
+    let folder = meeting.folder();
+    let port = meeting.port;
     let config = format!(
         "servers = ( {{ address = \"127.0.0.1\"; chatnet = \"here\"; port = \"{port}\"; autoconnect = \"yes\"; }} );\n\
          chatnets = {{ here = {{ type = \"IRC\"; }}; }};\n\
@@ -100,7 +101,8 @@ fn the_program_irssi_works_unchanged() {
 #[ignore = "needs weechat: `cargo xtask ci --only real` runs it"]
 fn the_program_weechat_works_unchanged() {
     let mut meeting = ProgramTest::with("weechat-headless");
-    let (folder, port) = (meeting.folder(), meeting.port);
+    let folder = meeting.folder();
+    let port = meeting.port;
     let server = format!("/server add here 127.0.0.1/{port} -nicks=weeny -autojoin=#general");
     let mut command = command("weechat-headless");
     // WeeChat otherwise writes its log only from time to time.

@@ -204,8 +204,8 @@ async fn reading_a_closed_room_counts_as_using_it() {
     node.create_public_room().await;
     let mut vic = node.take_over("vic");
     vic.ask("MODE #general +iI c*!*@*\r\nPRIVMSG #general :secret!");
-    let ((_, of_carol), (mut cleo, of_cleo)) =
-        (node.log_in("carol").await, node.log_in("cleo").await);
+    let (_, of_carol) = node.log_in("carol").await;
+    let (mut cleo, of_cleo) = node.log_in("cleo").await;
     node.http_history(&of_carol);
     cleo.send_until(json!({ "type": "history" }), "history").await;
     node.quit(vic, "vic");

@@ -122,7 +122,8 @@ async fn a_slow_reader_is_removed_too_and_misses_no_first_message() {
     if !received.contains("KICK #den anna") {
         received += &anna.read_until("KICK #den anna");
     }
-    let (mut is_out, mut has_word) = (false, false);
+    let mut is_out = false;
+    let mut has_word = false;
     while !is_out || !has_word {
         let message = carl.next().await.expect("the connection stays");
         is_out |= message["type"] == "left" && message["data"]["room"] == "den";

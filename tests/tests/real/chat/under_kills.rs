@@ -27,8 +27,11 @@ type Messages = Vec<String>;
 /// Sends this user's messages and reads until everybody's messages have arrived, and changes the node when the
 /// connection is lost.
 async fn talk(ports: Vec<u16>, number: usize, acks: Arc<AtomicU64>) -> Messages {
-    let (name, mut messages, mut epoch) = (format!("guest{number}"), Messages::new(), Value::Null);
-    let (secret, mut sent) = (format!("the secret of {name}"), 0);
+    let name = format!("guest{number}");
+    let mut messages = Messages::new();
+    let mut epoch = Value::Null;
+    let secret = format!("the secret of {name}");
+    let mut sent = 0;
     for port in ports.iter().cycle().skip(number) {
         let Some(mut client) = WebSocketClient::connect(*port).await else {
             // This is a poll in async code.
@@ -99,7 +102,8 @@ fn take(name: &str, messages: &mut Messages, line: &Value) {
 #[ignore = "long: `cargo xtask ci --only real` runs it"]
 async fn every_user_sees_every_message_once_and_in_one_order_while_nodes_are_killed() {
     let mut cluster = Cluster::start("chat-under-kills", 3, &SYSTEM);
-    let (ports, acks) = (cluster.client_ports(), Arc::new(AtomicU64::new(0)));
+    let ports = cluster.client_ports();
+    let acks = Arc::new(AtomicU64::new(0));
     let people: Vec<_> = (0..PEOPLE)
         .map(|number| tokio::spawn(talk(ports.clone(), number, Arc::clone(&acks))))
         .collect();

@@ -37,8 +37,8 @@ async fn request(client: &mut WebSocketClient, request: Value, kind: &str) -> Re
 impl Chat {
     /// A new user posts messages of this size in a random room.
     fn post(&self, trial: &mut Trial, bytes: u64) -> Result<(), DiskFull> {
-        let (user, room) =
-            (format!("user{}", trial.next_id()), format!("room{}", trial.rng.below(ROOMS)));
+        let user = format!("user{}", trial.next_id());
+        let room = format!("room{}", trial.rng.below(ROOMS));
         self.runtime.block_on(async {
             let mut client = WebSocketClient::connect_as(self.port, &user).await;
             request(&mut client, json!({ "type": "join", "room": room }), "joined").await?;

@@ -20,7 +20,8 @@ impl Workload for Dynamo {
     }
 
     fn step(&mut self, trial: &mut Trial) -> Result<(), DiskFull> {
-        let (id, shared) = (trial.next_id(), trial.rng.below(50));
+        let id = trial.next_id();
+        let shared = trial.rng.below(50);
         let name = format!("{id}{}", filler(trial.size(200)));
         let (method, path, body) = match trial.rng.below(12) {
             0 => ("POST", format!("/set/s{shared}"), json!({ "insert": [name] }).to_string()),

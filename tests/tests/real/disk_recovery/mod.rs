@@ -143,7 +143,8 @@ fn check<W: Workload>() {
     for seed in seeds() {
         let mut trial = Trial::start(W::SYSTEM, seed);
         let mut workload = W::new(&mut trial);
-        let (mut steps, mut refusals) = (0, 0);
+        let mut steps = 0;
+        let mut refusals = 0;
         while refusals < REFUSALS {
             refusals += u64::from(workload.step(&mut trial).is_err());
             trial.kill_sometimes(W::STEPS_PER_KILL);

@@ -34,8 +34,10 @@ impl Workload for Store {
     }
 
     fn step(&mut self, trial: &mut Trial) -> Result<(), DiskFull> {
-        let (id, bytes) = (trial.next_id(), trial.size(8000));
-        let (count, value) = ((1_000_000 / bytes).min(2000), filler(bytes));
+        let id = trial.next_id();
+        let bytes = trial.size(8000);
+        let count = (1_000_000 / bytes).min(2000);
+        let value = filler(bytes);
         let items = |before: &str, after: &str| {
             (0..count)
                 .map(|item| format!("{before}{id}:{item}{after}"))

@@ -76,7 +76,8 @@ impl Request {
         // A head this long is refused before any route, and its connection is closed.
         let parameters = operation["parameters"].as_array().filter(|_| name.len() < 10_000);
         for parameter in parameters.into_iter().flatten() {
-            let (key, value) = (parameter["name"].as_str().unwrap(), encode(name));
+            let key = parameter["name"].as_str().unwrap();
+            let value = encode(name);
             match parameter["in"].as_str().unwrap() {
                 "path" => vary(&|it| it.path = with_parameter(template, &value)),
                 "header" => vary(&|it| it.headers.push((key.into(), value.clone()))),
@@ -153,10 +154,12 @@ fn sweep_routes(system: &str, example_files: &[&str]) {
     let mut examples: Vec<_> = examples.lines().filter_map(Request::of_example).collect();
     examples.retain(|it| !SET_ADDRESSES.contains(&(&it.method, &it.path)));
     examples.iter().for_each(|example| example.send(client));
-    let (document, mut count) = (client.get("/openapi.json").unwrap().json(), 0);
+    let document = client.get("/openapi.json").unwrap().json();
+    let mut count = 0;
     for (template, operations) in document["paths"].as_object().unwrap() {
         for (method, operation) in operations.as_object().unwrap() {
-            let (method, operation) = (method.to_uppercase(), resolve(&document, operation, 9));
+            let method = method.to_uppercase();
+            let operation = resolve(&document, operation, 9);
             if SET_ADDRESSES.contains(&(&method, template)) {
                 continue;
             }

@@ -14,8 +14,9 @@ use super::{HOUR_MS, dequeue, email, end, get, put, start, take, waiting_consume
 #[test]
 fn a_task_goes_from_its_producer_to_its_result() {
     let cluster = start("queue-life");
-    let (mut producer, mut worker, mut looker) =
-        (cluster.client(0), cluster.client(1), cluster.client(2));
+    let mut producer = cluster.client(0);
+    let mut worker = cluster.client(1);
+    let mut looker = cluster.client(2);
     let response = producer.post("/task", &email(json!({ "to": "ada" }))).unwrap();
     assert_eq!(response.status, 202);
     let accepted = response.json();
@@ -54,7 +55,8 @@ fn empty_and_null_payloads_are_valid() {
 #[test]
 fn a_failed_task_is_tried_again_later_and_is_then_a_dead_letter() {
     let cluster = start("queue-retries");
-    let (mut client, mut other) = (cluster.client(0), cluster.client(2));
+    let mut client = cluster.client(0);
+    let mut other = cluster.client(2);
     let mut task = email("x");
     task["backoffMs"] = json!(30);
     let id = put(&mut client, &task);
@@ -107,7 +109,8 @@ fn dead_letters_are_tried_again_or_deleted_all_together() {
 #[test]
 fn a_lost_lease_cannot_complete_a_task() {
     let cluster = start("queue-stale");
-    let (mut slow, mut quick) = (cluster.client(0), cluster.client(1));
+    let mut slow = cluster.client(0);
+    let mut quick = cluster.client(1);
     let mut task = email("x");
     (task["leaseMs"], task["backoffMs"]) = (json!(200), json!(1));
     let id = put(&mut slow, &task);
@@ -133,10 +136,12 @@ fn an_extended_lease_does_not_expire() {
     let id = wait_for("all requests for a task arrive within its lease", || {
         let id = put(&mut client, &once);
         let mut renewed_at = Instant::now();
-        let (task, start) = (take(&mut client, "?leaseMs=1000"), Instant::now());
+        let task = take(&mut client, "?leaseMs=1000");
+        let start = Instant::now();
         // A request may only be refused if a busy machine has delayed it for about as long as the lease lasts.
         let mut send_in_time = |how: &str| {
-            let (sent_at, status) = (Instant::now(), end(&mut client, how, &task, json!({})));
+            let sent_at = Instant::now();
+            let status = end(&mut client, how, &task, json!({}));
             let age = mem::replace(&mut renewed_at, sent_at).elapsed();
             let has_expired = status == 409 && age > Duration::from_millis(950);
             assert!(status == 200 || has_expired, "{how}: {status} after {age:?}");
@@ -228,7 +233,8 @@ fn a_waiting_worker_gets_a_new_task() {
 #[test]
 fn a_queue_has_settings_and_can_be_full_or_paused() {
     let cluster = start("queue-settings");
-    let (mut client, mut other) = (cluster.client(0), cluster.client(1));
+    let mut client = cluster.client(0);
+    let mut other = cluster.client(1);
     let settings = json!({ "maxLength": 2, "leaseMs": 5000, "maxRetries": 1 });
     let body = settings.to_string();
     let response = client.request("PUT", "/queues/print", &[], body.as_bytes()).unwrap();
@@ -254,7 +260,8 @@ fn a_queue_has_settings_and_can_be_full_or_paused() {
 #[test]
 fn deduplication_keys_and_sessions_prevent_duplicate_tasks() {
     let cluster = start("queue-once");
-    let (mut client, mut other) = (cluster.client(0), cluster.client(1));
+    let mut client = cluster.client(0);
+    let mut other = cluster.client(1);
     let mut task = email("x");
     task["key"] = json!("nightly");
     let id = put(&mut client, &task);

@@ -23,8 +23,10 @@ fn a_dead_workers_task_is_delivered_again_after_its_lease() {
     // The worker is a separate process. It is killed while its command runs.
     let arguments = ["queue", "work", "--exec", "sleep 3600", "--cluster", &cluster.addresses()];
     let mut worker = Process::watch(harness::archipel().args(arguments));
-    let (mut deliveries, mut since) = (Value::Null, Instant::now());
-    let (mut probed_at, mut has_stalled) = (Instant::now(), false);
+    let mut deliveries = Value::Null;
+    let mut since = Instant::now();
+    let mut probed_at = Instant::now();
+    let mut has_stalled = false;
     wait_until("heartbeats renew the lease", || {
         let known = get(&mut client, &id);
         has_stalled |= probed_at.elapsed() >= STALL;
@@ -34,7 +36,8 @@ fn a_dead_workers_task_is_delivered_again_after_its_lease() {
             "the lease is lost without a stall: {known}"
         );
         if known["status"] != "processing" || known["deliveries"] != deliveries {
-            (deliveries, since) = (known["deliveries"].clone(), Instant::now());
+            deliveries = known["deliveries"].clone();
+            since = Instant::now();
         }
         since.elapsed() > 2 * STEADY_LEASE
     });
@@ -104,7 +107,8 @@ fn accepted_tasks_survive_a_kill_of_all_nodes() {
 fn delays_pass_while_no_node_runs_and_leases_do_not() {
     let mut cluster = start("queue-rest");
     cluster.wait_for_latest_format();
-    let (lease, outage) = (Duration::from_secs(7), Duration::from_secs(8));
+    let lease = Duration::from_secs(7);
+    let outage = Duration::from_secs(8);
     let task = |delay: Duration| json!({ "type": "t", "payload": 1, "delayMs": delay.as_millis() });
     let mut client = cluster.client(0);
     let held = put(&mut client, &task(Duration::ZERO));

@@ -81,7 +81,8 @@ impl Recorder {
             _ => None,
         });
         let cluster_times: Vec<u64> = times.collect();
-        let (first, last) = (cluster_times.iter().min(), cluster_times.iter().max());
+        let first = cluster_times.iter().min();
+        let last = cluster_times.iter().max();
         let passed = last.zip(first).map_or(0, |(last, first)| last - first);
         let started = self.started.get_or_init(Instant::now);
         u64::try_from(started.elapsed().as_nanos()).unwrap_or(u64::MAX).saturating_sub(passed)
@@ -110,7 +111,8 @@ impl<C: HttpClient> RecordedClient<'_, C> {
             backoff_limit_ns: 1000 * MILLISECOND,
             jitter_percent: 20,
         };
-        let (name, queue) = (name.as_bytes().to_vec(), QUEUE.to_vec());
+        let name = name.as_bytes().to_vec();
+        let queue = QUEUE.to_vec();
         let call =
             QueueInput::Put(Task { name, queue, priority: PRIORITY, retry, ..Task::default() });
         let result = self.request(call, "POST", "/task", &task, |result| QueueOutput::Accepted {

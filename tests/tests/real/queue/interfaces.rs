@@ -77,7 +77,8 @@ impl Beanstalk {
 #[test]
 fn both_interfaces_show_the_same_tasks() {
     let (cluster, ports) = start_with_beanstalkd("queue-both");
-    let (mut http, mut jobs) = (cluster.client(0), Beanstalk::connect(ports[1]));
+    let mut http = cluster.client(0);
+    let mut jobs = Beanstalk::connect(ports[1]);
     let id = put(&mut http, &email(json!({ "to": "ada" })));
     let line = jobs.request("reserve");
     assert_eq!(line, format!("RESERVED {id} 12"));

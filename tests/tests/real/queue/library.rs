@@ -44,7 +44,8 @@ fn a_lease_is_renewed_while_a_worker_runs() {
     let queue = queue_of(&cluster);
     let hold_task = async || {
         let id = queue.put(&quick("long").lease(STEADY_LEASE).attempts(Some(1))).await.unwrap();
-        let (probed_at, has_stalled) = (Cell::new(Instant::now()), Cell::new(false));
+        let probed_at = Cell::new(Instant::now());
+        let has_stalled = Cell::new(false);
         let probe = || {
             let gap = probed_at.replace(Instant::now()).elapsed();
             has_stalled.set(has_stalled.get() || gap >= STALL);
@@ -53,7 +54,8 @@ fn a_lease_is_renewed_while_a_worker_runs() {
         assert_eq!((&task.id, &task.payload, task.lease), (&id, &json!("long"), STEADY_LEASE));
         // The length of the work is the input. Its writes are delayed whenever renewals are.
         let work = async {
-            let (start, later) = (Instant::now(), quick("probe").delay(Duration::from_secs(3600)));
+            let start = Instant::now();
+            let later = quick("probe").delay(Duration::from_secs(3600));
             while start.elapsed() < 2 * STEADY_LEASE {
                 queue.put(&later).await.unwrap();
                 sleep(STALL / 10).await;
@@ -115,7 +117,8 @@ fn a_worker_survives_failed_tasks_and_finishes_on_shutdown() {
             let task = quick(name).attempts(Some(1)).lease(20 * SHORT);
             ids.push(queue.put(&task).await.unwrap());
         }
-        let (work_started, stop) = (Arc::new(Notify::new()), Arc::new(Notify::new()));
+        let work_started = Arc::new(Notify::new());
+        let stop = Arc::new(Notify::new());
         let first = Arc::clone(&work_started);
         let perform = move |task: Task| {
             let work_started = Arc::clone(&first);
@@ -186,7 +189,8 @@ fn library_requests_take_effect_once_during_failovers() {
     let options = [&SYSTEM[..], &SHORT_REQUEST_TIMEOUT[..]].concat();
     let mut cluster = Cluster::start("queue-library-kills", 3, &options);
     let queue = queue_of(&cluster);
-    let (is_over, put) = (AtomicBool::new(false), Mutex::new(Vec::new()));
+    let is_over = AtomicBool::new(false);
+    let put = Mutex::new(Vec::new());
     let done = Arc::new(Mutex::new(BTreeSet::new()));
     thread::scope(|scope| {
         let _stop = SetOnDrop(&is_over);

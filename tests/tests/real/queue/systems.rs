@@ -35,7 +35,8 @@ fn a_node_does_not_join_a_cluster_of_another_system() {
 #[test]
 fn up_remembers_its_system_and_gives_each_node_a_port_for_beanstalkd() {
     let folder = Folder::new("queue-up");
-    let (data, port) = (folder.join("data"), free_ports(1));
+    let data = folder.join("data");
+    let port = free_ports(1);
     let mut up = Up::start_with(&SYSTEM, &data, port, 1, &[]);
     let mut stream = TcpStream::connect(("127.0.0.1", port + 8299)).unwrap();
     stream.set_read_timeout(Some(TIMEOUT)).unwrap();

@@ -51,16 +51,21 @@ pub(super) fn during_work<C: HttpClient>(
     disturb: impl FnOnce(&mut Cluster, &Recorder),
 ) -> String {
     let recorder = Recorder::default();
-    let (is_over, may_end) = (AtomicBool::new(false), AtomicBool::new(false));
+    let is_over = AtomicBool::new(false);
+    let may_end = AtomicBool::new(false);
     let ports = cluster.client_ports();
     thread::scope(|scope| {
         let _stop = [SetOnDrop(&is_over), SetOnDrop(&may_end)];
         for number in 0..3 {
-            let (recorder, is_over, ports) = (&recorder, &is_over, &ports);
+            let recorder = &recorder;
+            let is_over = &is_over;
+            let ports = &ports;
             scope.spawn(move || produce::<C>(recorder, is_over, ports, number));
         }
         for number in 0..5 {
-            let (recorder, may_end, ports) = (&recorder, &may_end, &ports);
+            let recorder = &recorder;
+            let may_end = &may_end;
+            let ports = &ports;
             let random = Rng::new(seed ^ (number << 32));
             scope.spawn(move || work::<C>(recorder, may_end, ports, random));
         }

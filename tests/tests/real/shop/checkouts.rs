@@ -87,11 +87,15 @@ fn check_out(test: &str, expected: u64, kills: u64) {
         let body = json!({ "cardNumber": number(index), "balance": balance });
         services.bank.request_ok("POST", "/cards", "", &body);
     }
-    let (done, started_at) = (AtomicU64::new(0), Instant::now());
-    let (services, done) = (&services, &done);
-    let (is_closed, is_empty) = (&AtomicBool::new(false), &AtomicBool::new(false));
+    let done = AtomicU64::new(0);
+    let started_at = Instant::now();
+    let services = &services;
+    let done = &done;
+    let is_closed = &AtomicBool::new(false);
+    let is_empty = &AtomicBool::new(false);
     let results: Vec<_> = thread::scope(|scope| {
-        let (closing, _stock_ends) = (SetOnDrop(is_closed), SetOnDrop(is_empty));
+        let closing = SetOnDrop(is_closed);
+        let _stock_ends = SetOnDrop(is_empty);
         let customers: Vec<_> = (0..CUSTOMERS)
             .map(|index| scope.spawn(move || shop(services, index, done, is_closed)))
             .collect();

@@ -76,7 +76,8 @@ fn customers_see_their_own_orders_and_root_sees_all() {
         own.map(|(_, number)| *number).collect()
     };
     let list = |services: &ShopAndBank, query: &str, token: &str| -> Vec<u64> {
-        let (mut found, mut after) = (Vec::new(), 0);
+        let mut found = Vec::new();
+        let mut after = 0;
         // Each page has one order until there are no more.
         loop {
             let path = format!("/orders?limit=1&after={after}{query}");

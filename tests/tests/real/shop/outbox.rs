@@ -33,7 +33,8 @@ fn start_bank() -> u16 {
 /// Responds to the requests of one connection.
 fn serve(mut stream: BufReader<TcpStream>) {
     loop {
-        let (mut head, mut length) = (String::new(), 0);
+        let mut head = String::new();
+        let mut length = 0;
         while !head.ends_with("\r\n\r\n") {
             let start = head.len();
             if stream.read_line(&mut head).unwrap_or_default() == 0 {
@@ -81,10 +82,12 @@ fn an_order_is_paid_while_the_bank_has_not_decided_about_many_others() {
         let basket = shop.request_ok("PUT", &path, &token, &Value::Null);
         let path = format!("/orders/{}", basket["number"]);
         // The response would wait for the bank.
-        let (service, order_path, order_token) = (shop.clone(), path.clone(), token.clone());
+        let service = shop.clone();
+        let order_path = path.clone();
+        let order_token = token.clone();
         thread::spawn(move || {
-            let (client, body) =
-                (Client::new(service.port).with_retries(), json!({ "cardNumber": number(1) }));
+            let client = Client::new(service.port).with_retries();
+            let body = json!({ "cardNumber": number(1) });
             service.send(client, "POST", &order_path, &order_token, &body)
         });
         wait_until("the order is placed", || {

@@ -156,7 +156,8 @@ impl Script {
             body["amount"] = basket["amount"].clone();
             body["animals"] = animals.iter().map(|animal| animal["id"].clone()).collect();
         }
-        let (services, name) = (&self.services, format!("{customer} {}", self.run));
+        let services = &self.services;
+        let name = format!("{customer} {}", self.run);
         let press = || {
             // Each device has its own token.
             let token = services.log_in(&name);

@@ -151,7 +151,8 @@ impl ShopAndBank {
     /// All cards, payments and orders at present.
     pub(super) fn books(&self) -> AccountRecords {
         let pages = |index: &Service, what: &str, key: &str| {
-            let (mut rows, mut after) = (Vec::new(), String::new());
+            let mut rows = Vec::new();
+            let mut after = String::new();
             loop {
                 let page = index.request_ok("GET", &format!("/{what}{after}"), "", &Value::Null);
                 let found = page[what].as_array().unwrap().clone();

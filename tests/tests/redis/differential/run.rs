@@ -44,7 +44,8 @@ fn connect_to_empty(port: u16) -> Connection {
 
 /// Scans from the first to the last cursor. Returns everything that was found, each item once.
 fn scan_all(connection: &mut Connection, request: &Request, cursor: usize) -> io::Result<Reply> {
-    let (mut request, mut found) = (request.clone(), BTreeSet::new());
+    let mut request = request.clone();
+    let mut found = BTreeSet::new();
     request[cursor] = "0".to_owned();
     let has_pairs = ["hscan", "zscan"].contains(&request[0].as_str());
     loop {
@@ -69,8 +70,8 @@ fn scan_all(connection: &mut Connection, request: &Request, cursor: usize) -> io
 impl Pair {
     /// Runs requests on both servers, each over one connection.
     pub(super) fn run(self, requests: &[Request]) -> Result<(), Difference> {
-        let (mut redis, mut archipel) =
-            (connect_to_empty(self.redis), connect_to_empty(self.archipel));
+        let mut redis = connect_to_empty(self.redis);
+        let mut archipel = connect_to_empty(self.archipel);
         let begin = Instant::now();
         for (index, request) in requests.iter().enumerate() {
             let execute = |connection: &mut Connection| {
@@ -82,7 +83,8 @@ impl Pair {
                 let none = |error: io::Error| Reply::Error(format!("no reply: {error}"));
                 comparable(request, reply.unwrap_or_else(none))
             };
-            let (redis, archipel) = (execute(&mut redis), execute(&mut archipel));
+            let redis = execute(&mut redis);
+            let archipel = execute(&mut archipel);
             if !are_equal(request, &redis, &archipel, begin.elapsed()) {
                 return Err(Difference { requests: requests[..=index].to_vec(), redis, archipel });
             }

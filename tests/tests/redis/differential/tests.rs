@@ -15,7 +15,8 @@ fn number(name: &str, default: u64) -> u64 {
 /// Runs the requests of some seeds on both servers. `ARCHIPEL_SEED` is the first seed, `ARCHIPEL_REDIS_SEEDS` their
 /// number.
 fn compare(seeds: u64, requests: impl Fn(u64) -> Vec<Request>) {
-    let (redis, archipel) = (Server::release(Release::Redis8, &[]), Server::archipel(members()));
+    let redis = Server::release(Release::Redis8, &[]);
+    let archipel = Server::archipel(members());
     let first = number("ARCHIPEL_SEED", 1);
     let goes_on = env::var_os("ARCHIPEL_GO_ON").is_some();
     let mut found = 0;
@@ -49,8 +50,8 @@ fn large_collections_get_the_replies_of_redis() {
 #[test]
 #[ignore = "needs redis-server: `cargo xtask ci --only foreign` runs it"]
 fn a_server_that_differs_is_found() {
-    let (one, other) =
-        (Server::release(Release::Redis8, &[]), Server::release(Release::Redis8, &[]));
+    let one = Server::release(Release::Redis8, &[]);
+    let other = Server::release(Release::Redis8, &[]);
     let request = |args: &[&str]| -> Request { args.iter().map(|arg| (*arg).to_owned()).collect() };
     let pair = Pair { redis: one.ports[0], archipel: other.ports[0] };
     assert!(pair.run(&[request(&["set", "a", "1"]), request(&["get", "a"])]).is_ok());

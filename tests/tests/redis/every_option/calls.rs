@@ -110,7 +110,8 @@ fn value(command: &str, name: &str) -> String {
 
 /// The required arguments, then each other choice by itself, then all of them together.
 fn combinations(arguments: &[Argument], command: &str, key: &str) -> Vec<Vec<String>> {
-    let (mut base, mut others) = (Vec::new(), Vec::new());
+    let mut base = Vec::new();
+    let mut others = Vec::new();
     for (index, argument) in arguments.iter().enumerate() {
         let mut variants = argument.variants(command, key);
         if argument.is_repeated {
@@ -177,7 +178,8 @@ pub(super) fn all(
 ) -> BTreeSet<Request> {
     let mut all = BTreeSet::new();
     for pair in list(docs).chunks(2) {
-        let (name, docs) = (text(&pair[0]), &pair[1]);
+        let name = text(&pair[0]);
+        let docs = &pair[1];
         if SKIPPED.split_whitespace().any(|skipped| skipped == name) || !known.contains(&pair[0]) {
             continue;
         }

@@ -56,7 +56,8 @@ fn requests(text: &str) -> Vec<Request> {
 
 /// Sends a request with the values before it, and returns its reply and those of the reads after it.
 fn run(connection: &mut Connection, request: &Request) -> Vec<Reply> {
-    let (values, reads) = (requests(VALUES), requests(READS));
+    let values = requests(VALUES);
+    let reads = requests(READS);
     let all: Vec<&Request> = values.iter().chain([request]).chain(&reads).collect();
     let bytes: Vec<Vec<u8>> = all.iter().map(|request| encode(request)).collect();
     connection.send_raw(&bytes.concat()).unwrap();
@@ -71,14 +72,16 @@ fn compare(ports: [u16; 2], database: usize, requests: &[Request]) -> String {
     for connection in &mut connections {
         connection.execute(&["select", &database.to_string()]).unwrap();
     }
-    let (reads, mut found) = (self::requests(READS), String::new());
+    let reads = self::requests(READS);
+    let mut found = String::new();
     for request in requests {
         let begin = Instant::now();
         let [redis, archipel] = connections.each_mut().map(|it| run(it, request));
         let is_random = RANDOM.contains(&&request[0][..]);
         let sent = [request].into_iter().chain(&reads);
         for ((asked, redis), archipel) in sent.zip(redis).zip(archipel) {
-            let (redis, archipel) = (comparable(asked, redis), comparable(asked, archipel));
+            let redis = comparable(asked, redis);
+            let archipel = comparable(asked, archipel);
             let are_random = is_random && !matches!(redis, Reply::Error(_));
             let is_new_id = request[0] == "xadd" && request.iter().any(|arg| arg == "*");
             if !are_equal(asked, &redis, &archipel, begin.elapsed()) && !are_random && !is_new_id {
@@ -101,7 +104,8 @@ fn every_option_gets_the_replies_of_redis() {
     for (_, row) in DIFFERENCES {
         assert!(docs.contains(row), "docs/store.md explains {row}");
     }
-    let (redis, archipel) = (Server::release(Release::Redis8, &[]), Server::archipel(1));
+    let redis = Server::release(Release::Redis8, &[]);
+    let archipel = Server::archipel(1);
     let ports = [redis.ports[0], archipel.ports[0]];
     let described = Connection::open(ports[0]).unwrap().execute(&["command", "docs"]).unwrap();
     let Reply::List(known) = archipel.open(0).execute(&["command", "list"]).unwrap() else {

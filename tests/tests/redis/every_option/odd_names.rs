@@ -44,7 +44,8 @@ fn the_commands_of_redis_survive_odd_names() {
     let fill = |request: &Request, name: &str| -> Request {
         request.iter().map(|arg| arg.replace('$', name)).collect()
     };
-    let (all, names) = (calls::all(&docs, &known, with_placeholder), names());
+    let all = calls::all(&docs, &known, with_placeholder);
+    let names = names();
     assert!(all.len() > 500, "only {} requests were made", all.len());
     for request in &all {
         let mut pipeline = requests(VALUES);

@@ -130,7 +130,8 @@ fn portable_course(member: &Crate, workspace: &Workspace) -> Vec<Finding> {
     {
         return Vec::new();
     }
-    let (mut used, mut unread) = (BTreeSet::new(), vec![member]);
+    let mut used = BTreeSet::new();
+    let mut unread = vec![member];
     while let Some(user) = unread.pop() {
         let is_harmless = |name: &&str| {
             matches!(*name, "host/folder-listing" | "host/notation" | "host/process-table")

@@ -95,7 +95,8 @@ mod tests {
 
     #[test]
     fn a_line_has_a_limit_where_it_can_be_wrapped() {
-        let (wide, narrow) = ("é".repeat(121), "é".repeat(120));
+        let wide = "é".repeat(121);
+        let narrow = "é".repeat(120);
         assert_eq!(lines("a.rs", &format!("{narrow}\n{wide}\n")), [2]);
         assert_eq!(lines("core/raft/tests/scripts/vote", &wide), NOWHERE);
         assert_eq!(lines("a.md", &format!("| {wide} |")), NOWHERE);

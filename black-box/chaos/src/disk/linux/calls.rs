@@ -112,7 +112,8 @@ impl Caller<'_> {
         let Some(file) = self.metadata(fd)?.filter(Metadata::is_file) else {
             return Ok(Response::Continue);
         };
-        let ((position, flags), (offset, bytes)) = (self.position_and_flags(fd)?, extent(self)?);
+        let (position, flags) = self.position_and_flags(fd)?;
+        let (offset, bytes) = extent(self)?;
         if bytes > 0 && self.log.locate(&self.link(fd), &file) && file.len() == 0 {
             self.log.reach(Moment::NewFile);
         }

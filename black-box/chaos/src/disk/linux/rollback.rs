@@ -98,7 +98,8 @@ const fn explain(exemption: Exemption) -> &'static str {
 
 /// The regular files below a folder, each with all its names there. No symbolic link is followed.
 fn list_files(root: &Path) -> io::Result<BTreeMap<FileId, (Metadata, Vec<PathBuf>)>> {
-    let (mut files, mut folders) = (BTreeMap::new(), vec![root.to_owned()]);
+    let mut files = BTreeMap::new();
+    let mut folders = vec![root.to_owned()];
     while let Some(folder) = folders.pop() {
         let entries = match fs::read_dir(folder) {
             Err(error) if error.kind() == ErrorKind::PermissionDenied => continue,

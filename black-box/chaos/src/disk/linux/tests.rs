@@ -50,12 +50,14 @@ impl Machine {
     }
 
     fn run(&self, script: &str) -> &Self {
-        let ((mut errors, writer), mut python) = (io::pipe().unwrap(), Command::new("python3"));
+        let (mut errors, writer) = io::pipe().unwrap();
+        let mut python = Command::new("python3");
         python
             .args(["-c", &format!("{PRELUDE}{script}")])
             .current_dir(self.folder())
             .stderr(writer);
-        let (_process, mut printed) = (self.supervisor.start(python).unwrap(), String::new());
+        let _process = self.supervisor.start(python).unwrap();
+        let mut printed = String::new();
         errors.read_to_string(&mut printed).unwrap();
         assert_eq!(printed, "", "{script}");
         self

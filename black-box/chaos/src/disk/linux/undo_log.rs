@@ -282,8 +282,8 @@ impl UndoLog {
                         content[at as usize..][..page.len()].copy_from_slice(page);
                     }
                 }
-                (rename.replaced, rename.flushed) =
-                    (Some(content), self.state(identify(&old)).flushed);
+                rename.replaced = Some(content);
+                rename.flushed = self.state(identify(&old)).flushed;
             }
         }
         Ok(Undo { rename: Some(rename), ..undo })

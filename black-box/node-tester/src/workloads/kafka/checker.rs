@@ -366,7 +366,8 @@ impl Log {
 }
 
 fn invented_message(poll: usize, key: &str, offset: i64, value: &Value) -> Violation {
-    let (key, value) = (show(&key.into()), show(value));
+    let key = show(&key.into());
+    let value = show(value);
     Violation {
         rule: "invented-value",
         guarantee: "A poll may return only messages that a client has sent to that log.".to_owned(),

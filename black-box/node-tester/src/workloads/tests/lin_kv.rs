@@ -131,7 +131,8 @@ fn is_linearizable(history: &[Operation]) -> bool {
 
 #[test]
 fn the_verdict_equals_that_of_trying_all_orders_and_its_evidence_is_invalid_by_itself() {
-    let (mut rng, mut invalid) = (Rng::new(1), 0);
+    let mut rng = Rng::new(1);
+    let mut invalid = 0;
     for _ in 0..2000 {
         let mut script = Script::new(WorkloadKind::LinKv);
         for start in 0..rng.between(2, 7) {

@@ -51,8 +51,11 @@ impl Script {
             order: (ms << 21) + (rank << 20) + number,
             ns: ms * MILLISECOND_NS,
         };
-        let (start, end, is_final) = (moment(start, 0), moment(end, 1), self.is_final);
-        let (client, is_interrupted) = (node, false);
+        let start = moment(start, 0);
+        let end = moment(end, 1);
+        let is_final = self.is_final;
+        let client = node;
+        let is_interrupted = false;
         self.history.push(Operation {
             client,
             node,

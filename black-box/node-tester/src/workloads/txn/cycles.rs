@@ -189,7 +189,8 @@ impl<'a, 'b> Search<'a, 'b> {
     }
 
     fn real_time_edge(&self, state: usize, start: usize) -> Option<Dependency<'a>> {
-        let (from, to) = (state / 2, start / 2);
+        let from = state / 2;
+        let to = start / 2;
         let exists = self.order == Order::RealTime
             && start.is_multiple_of(2)
             && self.transactions.precedes(from, to);
@@ -201,9 +202,12 @@ impl<'a, 'b> Search<'a, 'b> {
 fn components(successors: &[Vec<usize>]) -> Vec<usize> {
     const NONE: usize = usize::MAX;
     let count = successors.len();
-    let (mut numbers, mut lowest, mut components) =
-        (vec![NONE; count], vec![NONE; count], vec![NONE; count]);
-    let (mut open, mut path, mut visited) = (Vec::new(), Vec::new(), 0);
+    let mut numbers = vec![NONE; count];
+    let mut lowest = vec![NONE; count];
+    let mut components = vec![NONE; count];
+    let mut open = Vec::new();
+    let mut path = Vec::new();
+    let mut visited = 0;
     for root in 0..count {
         if numbers[root] == NONE {
             path.push((root, 0));

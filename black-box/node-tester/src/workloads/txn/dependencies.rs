@@ -221,8 +221,8 @@ impl<'a> Inference<'a, '_> {
             return;
         }
         let certain: Vec<i64> = self.transactions.certain_writes(self.key).collect();
-        let (after_null, first_to_end) =
-            (self.first_to_end(certain.iter().copied()), self.first_to_end_from(&certain));
+        let after_null = self.first_to_end(certain.iter().copied());
+        let first_to_end = self.first_to_end_from(&certain);
         for read in self.key.reads.iter().filter(|read| read.own.is_empty()) {
             let missed = read.found.last().map_or(Some(&after_null), |value| successors.get(value));
             for value in missed.into_iter().flatten().take(MISSED_WRITES_MAX) {

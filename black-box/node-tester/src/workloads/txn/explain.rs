@@ -34,7 +34,8 @@ pub(super) fn explain_cycle(
     let mut names = Names(cycle.iter().map(|edge| edge.from).collect());
     let mut sentences: Vec<String> = Vec::new();
     for edge in &cycle {
-        let (from, to) = (names.of(edge.from), names.of(edge.to));
+        let from = names.of(edge.from);
+        let to = names.of(edge.to);
         let reason = describe(transactions, edge, &mut names);
         sentences.push(format!("{from} must come before {to}, because {reason}."));
     }
@@ -68,7 +69,8 @@ pub(super) fn explain_contradiction(
     contradiction: &Contradiction,
     model: ConsistencyModel,
 ) -> Violation {
-    let (mut names, count) = (Names(Vec::new()), contradiction.involved.len());
+    let mut names = Names(Vec::new());
+    let count = contradiction.involved.len();
     let mut summary = format!("No order of {count} transactions explains what they have read.");
     if let Some((key, mut writers)) = contradiction.writers {
         writers.sort_unstable();
@@ -171,16 +173,18 @@ const fn guarantee(model: ConsistencyModel) -> &'static str {
 }
 
 fn describe(transactions: &Transactions<'_>, edge: &Dependency<'_>, names: &mut Names) -> String {
-    let (from, to) = (names.of(edge.from), names.of(edge.to));
+    let from = names.of(edge.from);
+    let to = names.of(edge.to);
     let Some(reason) = edge.reason else {
         return match edge.kind {
             Kind::Session => format!("the same client sent {to} after {from} had ended"),
             _ => format!("{from} had ended before {to} began"),
         };
     };
-    let (key, value) = (reason.key, reason.value);
-    let (wrote, found) =
-        (transactions.describe_write(key, value), transactions.show(&reason.read.found));
+    let key = reason.key;
+    let value = reason.value;
+    let wrote = transactions.describe_write(key, value);
+    let found = transactions.show(&reason.read.found);
     if let Some((seen_key, seen_value)) = reason.seen {
         let reader = names.of(reason.read.transaction);
         return format!(

@@ -14,7 +14,8 @@ pub(super) fn find_anomaly(
     isolation: Isolation,
 ) -> Option<Violation> {
     type Search = fn(&KeyCheck<'_>) -> Option<Violation>;
-    let (has_lists, is_clean) = (transactions.has_lists, isolation.forbids_dirty_reads());
+    let has_lists = transactions.has_lists;
+    let is_clean = isolation.forbids_dirty_reads();
     let searches: [(bool, Search); 7] = [
         (has_lists, |check| check.find_duplicate()),
         (is_clean, |check| check.find_aborted_read()),
@@ -95,8 +96,8 @@ impl KeyCheck<'_> {
                 self.transactions.fates[self.key.writes[value].transaction] == Fate::Aborted
             };
             let value = *read.found.iter().find(is_aborted)?;
-            let (wrote, found) =
-                (self.transactions.describe_write(self.name, value), self.describe_read(read));
+            let wrote = self.transactions.describe_write(self.name, value);
+            let found = self.describe_read(read);
             let summary = format!(
                 "T1 {wrote}, but ended with an error that promises no effect. Yet T2 {found}."
             );
@@ -118,10 +119,8 @@ impl KeyCheck<'_> {
             if write.is_last || write.transaction == read.transaction {
                 return None;
             }
-            let (wrote, last) = (
-                self.transactions.describe_write(self.name, value),
-                self.key.last_writes[&write.transaction],
-            );
+            let wrote = self.transactions.describe_write(self.name, value);
+            let last = self.key.last_writes[&write.transaction];
             let summary = format!(
                 "T1 {wrote}, and then {last}. T2 {}, in the middle of T1.",
                 self.describe_read(read)
@@ -183,9 +182,11 @@ impl KeyCheck<'_> {
     }
 
     fn find_incompatible_order(&self) -> Option<Violation> {
-        let (one, other) = (longest_read(self.key)?, incompatible_read(self.key)?);
+        let one = longest_read(self.key)?;
+        let other = incompatible_read(self.key)?;
         let position = one.found.iter().zip(&other.found).position(|(one, other)| one != other)?;
-        let (ours, theirs) = (one.found[position], other.found[position]);
+        let ours = one.found[position];
+        let theirs = other.found[position];
         let mut involved = vec![one.transaction, other.transaction];
         involved.dedup();
         let summary = format!(

@@ -290,14 +290,16 @@ fn for_workload(workload: WorkloadKind, mut steps: Value) -> Value {
 /// A few overlapping transactions of a store that applies them in a random order, and lets them read old states, now
 /// and then a different one for each key.
 fn random_history(workload: WorkloadKind, rng: &mut Rng) -> Script {
-    let (count, mut script) = (rng.between(4, 5), Script::new(workload));
+    let count = rng.between(4, 5);
+    let mut script = Script::new(workload);
     script.options.max_txn_length = 5;
     script.options.key_count = Some(rng.between(2, 3) as usize);
     let mut generator = Txn::new(&script.options);
     let requests: Vec<Value> = (0..count).map(|number| generator.request(number, 0, rng)).collect();
     let mut order: Vec<usize> = (0..requests.len()).collect();
     order.sort_by_cached_key(|index| *index as u64 + rng.below(3));
-    let (mut states, mut replies) = (vec![State::new()], vec![Value::Null; requests.len()]);
+    let mut states = vec![State::new()];
+    let mut replies = vec![Value::Null; requests.len()];
     for index in order {
         let mut newest = states.last().unwrap().clone();
         let mut snapshot =
@@ -401,7 +403,8 @@ fn compare_with_brute_force(seed: u64, count: usize) {
     let mut rng = Rng::new(seed);
     for workload in [TxnListAppend, TxnRwRegister] {
         for model in ConsistencyModel::ALL.iter().filter(|model| **model >= MonotonicAtomicView) {
-            let (isolation, mut impossible) = (Isolation::of(*model), 0);
+            let isolation = Isolation::of(*model);
+            let mut impossible = 0;
             let brute_force = if *model >= SnapshotIsolation { is_possible } else { is_atomic };
             for _ in 0..count {
                 let mut script = random_history(workload, &mut rng);
@@ -458,7 +461,8 @@ fn overlapping_history(
         events.extend([(snapshot, number as usize, false), (commit, number as usize, true)]);
     }
     events.sort_unstable();
-    let (mut state, mut replies) = (State::new(), vec![Value::Null; requests.len()]);
+    let mut state = State::new();
+    let mut replies = vec![Value::Null; requests.len()];
     let mut snapshots = BTreeMap::new();
     for (_, index, is_commit) in events {
         let steps = &requests[index]["txn"];
@@ -549,9 +553,11 @@ fn shortest_by_all_paths(
 
 #[test]
 fn the_cycle_is_as_short_as_any_in_a_random_graph() {
-    let (mut rng, mut lengths) = (Rng::new(1), BTreeMap::<Option<usize>, usize>::new());
+    let mut rng = Rng::new(1);
+    let mut lengths = BTreeMap::<Option<usize>, usize>::new();
     for _ in 0..1500 {
-        let (count, mut script) = (rng.between(3, 8) as usize, Script::new(TxnListAppend));
+        let count = rng.between(3, 8) as usize;
+        let mut script = Script::new(TxnListAppend);
         for start in 0..count as u64 {
             script.during(
                 (start, start + rng.between(1, 9)),
@@ -599,9 +605,11 @@ fn the_cycle_is_as_short_as_any_in_a_random_graph() {
 
 /// 30,000 transactions, one after the other. With `lag`, those that only read see a state that is so much older.
 fn long_history(workload: WorkloadKind, lag: usize) -> Script {
-    let (mut rng, mut script) = (Rng::new(1), Script::new(workload));
+    let mut rng = Rng::new(1);
+    let mut script = Script::new(workload);
     let mut generator = Txn::new(&script.options);
-    let (mut state, mut old_state) = (State::new(), State::new());
+    let mut state = State::new();
+    let mut old_state = State::new();
     for number in 0..30_000_usize {
         let request = generator.request(number as u64, 0, &mut rng);
         if let Some(old) = number.checked_sub(lag + 1) {

@@ -24,7 +24,8 @@ impl TopologicalOrder {
     /// a cycle. Where they leave a choice, the lower rank comes first.
     pub(super) fn new(ranks: &[usize], expected: &[(usize, usize)]) -> Self {
         let count = ranks.len();
-        let (mut successors, mut waiting) = (vec![Vec::new(); count], vec![0; count]);
+        let mut successors = vec![Vec::new(); count];
+        let mut waiting = vec![0; count];
         for (from, to) in expected {
             successors[*from].push(*to);
             waiting[*to] += 1;

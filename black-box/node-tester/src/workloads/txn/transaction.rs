@@ -115,7 +115,8 @@ impl<'a> Transactions<'a> {
     fn add_reads(&mut self, transaction: usize, replied: &[Value]) -> Result<(), Box<Violation>> {
         let requested = items(&self.history[transaction].request["txn"]);
         if requested.len() != replied.len() {
-            let (requested, replied) = (counted(requested.len(), "step"), replied.len());
+            let requested = counted(requested.len(), "step");
+            let replied = replied.len();
             return Err(wrong_steps(
                 transaction,
                 format!("The request has {requested}, but the reply has {replied}."),
@@ -166,7 +167,8 @@ impl<'a> Transactions<'a> {
             }
             value => std::slice::from_ref(value),
         };
-        let (history, writes) = (self.history, &self.keys.entry(key).or_default().writes);
+        let history = self.history;
+        let writes = &self.keys.entry(key).or_default().writes;
         let mut parse = |value: &Value| {
             let value = integer(value)?;
             let write = writes.get(&value)?;

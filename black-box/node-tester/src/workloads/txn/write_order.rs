@@ -133,7 +133,8 @@ impl Events {
         }));
         let all: Vec<usize> = (0..self.count).collect();
         for &transaction in &all {
-            let (start, commit) = (Self::start(transaction), self.commit(transaction));
+            let start = Self::start(transaction);
+            let commit = self.commit(transaction);
             edges.extend(self.has_snapshots.then_some((start, commit)));
             if order == Order::RealTime {
                 let link = |transaction: usize| 2 * self.count + transaction;
@@ -228,7 +229,8 @@ impl<'a> Search<'a> {
 
     /// The edges that put two versions in this order.
     fn edges(&self, pair: Pair) -> impl Iterator<Item = (usize, usize)> + use<'a> {
-        let (events, keys) = (self.events, self.keys);
+        let events = self.events;
+        let keys = self.keys;
         let [earlier, later] = pair.versions.map(|version| &keys[pair.key].1[version]);
         let readers = earlier.readers.iter().filter(move |reader| **reader != later.writer);
         let overwrite = (events.commit(earlier.writer), Events::start(later.writer));
@@ -256,7 +258,8 @@ impl<'a> Search<'a> {
     fn choose(&mut self, pair: Pair) -> Result<(), WriteOrder> {
         let mut open = vec![pair];
         while let Some(pair) = open.pop() {
-            let (pair, edge_count) = (self.in_current_order(pair), self.order.edge_count());
+            let pair = self.in_current_order(pair);
+            let edge_count = self.order.edge_count();
             let mut choice = Choice { pair, edge_count, opposite: None };
             while let Err(conflict) = self.impose(choice.pair) {
                 open.extend(choice.opposite.is_some().then_some(choice.pair));
@@ -296,7 +299,8 @@ impl<'a> Search<'a> {
             let latest =
                 conflict.choices.last().and_then(|latest| self.choices.drain(*latest..).next());
             let Some(latest) = latest else {
-                let (writers, involved) = (Some((*name, writers)), conflict.transactions);
+                let writers = Some((*name, writers));
+                let involved = conflict.transactions;
                 return Err(WriteOrder::Impossible(Contradiction { writers, involved }));
             };
             choice = latest;

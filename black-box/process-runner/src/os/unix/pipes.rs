@@ -29,7 +29,9 @@ pub(crate) fn raise_open_files_limit() -> u64 {
 
 /// Gives a command its standard input, output and error, and returns their other ends.
 pub(crate) fn attach(command: &mut Command) -> io::Result<(Writer, Reader, Reader)> {
-    let ((stdin, input), (output, stdout), (log, stderr)) = (io::pipe()?, io::pipe()?, io::pipe()?);
+    let (stdin, input) = io::pipe()?;
+    let (output, stdout) = io::pipe()?;
+    let (log, stderr) = io::pipe()?;
     command.stdin(stdin).stdout(stdout).stderr(stderr);
     ioctl_fionbio(&input, true)?;
     Ok((Writer(input), Reader::new(output)?, Reader::new(log)?))

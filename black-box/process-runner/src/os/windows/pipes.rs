@@ -33,7 +33,9 @@ pub(crate) const fn raise_open_files_limit() -> u64 {
 
 /// Gives a command its standard input, output and error, and returns their other ends.
 pub(crate) fn attach(command: &mut Command) -> io::Result<(Writer, Reader, Reader)> {
-    let ((stdin, input), (output, stdout), (log, stderr)) = (io::pipe()?, io::pipe()?, io::pipe()?);
+    let (stdin, input) = io::pipe()?;
+    let (output, stdout) = io::pipe()?;
+    let (log, stderr) = io::pipe()?;
     let marker = stderr.try_clone()?;
     command.stdin(stdin).stdout(stdout).stderr(stderr);
     Ok((Writer::new(input)?, Reader::new(output, None)?, Reader::new(log, Some(marker))?))
@@ -107,7 +109,8 @@ pub(crate) struct Reader {
 impl Reader {
     fn new(pipe: PipeReader, marker: Option<PipeWriter>) -> io::Result<Self> {
         let inbox = Arc::new(Inbox::default());
-        let (filled, has_marks) = (Arc::clone(&inbox), marker.is_some());
+        let filled = Arc::clone(&inbox);
+        let has_marks = marker.is_some();
         thread::Builder::new().spawn(move || filled.fill(pipe, has_marks))?;
         Ok(Self { inbox, marker })
     }
@@ -116,7 +119,8 @@ impl Reader {
     pub(crate) fn read(&mut self, buffer: &mut Vec<u8>) -> Option<usize> {
         let awaits_mark = self.marker.as_mut().is_some_and(|marker| {
             let mut state = self.inbox.lock();
-            (state.is_catching_up, state.has_seen_mark) = (true, false);
+            state.is_catching_up = true;
+            state.has_seen_mark = false;
             drop(state);
             self.inbox.changed.notify_all();
             marker.write_all(&[MARK]).is_ok()
@@ -154,8 +158,8 @@ pub(crate) struct Writer {
 
 impl Writer {
     fn new(mut pipe: PipeWriter) -> io::Result<Self> {
-        let ((queue, queued), queued_bytes) =
-            (mpsc::channel::<Vec<u8>>(), Arc::<AtomicU64>::default());
+        let (queue, queued) = mpsc::channel::<Vec<u8>>();
+        let queued_bytes = Arc::<AtomicU64>::default();
         let remaining = Arc::clone(&queued_bytes);
         thread::Builder::new().spawn(move || {
             for bytes in queued.iter().take_while(|bytes| pipe.write_all(bytes).is_ok()) {

@@ -243,7 +243,8 @@ impl<'a> Grading<'a> {
         wants_json: bool,
     ) -> CommandResult<Self> {
         options.reports().try_for_each(|path| check_writable(path))?;
-        let (assignment, language) = (rubric.assignment(), rubric.language());
+        let assignment = rubric.assignment();
+        let language = rubric.language();
         let start =
             ["lab", "check", "--json", "--lang", language.tag(), "--lab", assignment.argument()];
         let mut part = part.clone();
@@ -317,7 +318,8 @@ impl<'a> Grading<'a> {
         let assignment = self.grader.rubric().assignment();
         let language = self.grader.rubric().language();
         let mut rows = self.check_all(class, journal);
-        let (passed, total) = (rows.iter().filter(|row| row.has_passed()).count(), rows.len());
+        let passed = rows.iter().filter(|row| row.has_passed()).count();
+        let total = rows.len();
         let unscored = rows.iter().filter(|row| row.score.is_none()).count();
         let mut summary = translate!(
             language,
@@ -342,7 +344,8 @@ impl<'a> Grading<'a> {
         if let Some((Filled { text, warnings, .. }, sheet, path)) = filled {
             write_sheet(&path, &text, language)?;
             warnings.iter().for_each(|warning| warn(warning));
-            let (path, column) = (path.display(), sheet.column());
+            let path = path.display();
+            let column = sheet.column();
             warn(&translate!(
                 language,
                 "{path} has the grades in the column `{column}`.",
@@ -423,8 +426,9 @@ fn line(row: &Row, language: Language) -> String {
         None => format!("{:<10}", "?"),
     };
     let failure = row.result().and_then(|result| {
-        let (passed, total, rule) =
-            (result.counts().passed, result.counts().total, &result.failure.as_ref()?.rule);
+        let passed = result.counts().passed;
+        let total = result.counts().total;
+        let rule = &result.failure.as_ref()?.rule;
         if result.stages.is_some() {
             return Some(translate!(
                 language,

@@ -75,7 +75,8 @@ impl Experience {
         };
         request.lasted = request.sent_at.elapsed();
         request.outcome = outcome;
-        let (is_done, sent_at) = (request.outcome == Outcome::Done, request.sent_at);
+        let is_done = request.outcome == Outcome::Done;
+        let sent_at = request.sent_at;
         match self.interruptions.back_mut().filter(|it| it.lasted.is_none()) {
             Some(interruption) if is_done => {
                 interruption.lasted = Some(interruption.started_at.elapsed());
@@ -90,7 +91,9 @@ impl Experience {
         let waiting = self.requests.back().filter(|it| it.outcome == Outcome::Waiting);
         let waiting = waiting.filter(|it| now.duration_since(it.sent_at) > DELAY_MAX);
         let is_interrupted = self.interruptions.back().is_some_and(|it| it.lasted.is_none());
-        if let Some(sent_at) = waiting.map(|it| it.sent_at).filter(|_| !is_interrupted) {
+        if let Some(sent_at) = waiting.map(|it| it.sent_at)
+            && !is_interrupted
+        {
             self.interrupt(sent_at);
         }
     }
@@ -173,7 +176,8 @@ mod tests {
 
     #[test]
     fn a_client_that_waits_is_interrupted() {
-        let (mut experience, start) = (Experience::default(), Instant::now());
+        let mut experience = Experience::default();
+        let start = Instant::now();
         experience.send("write");
         wait_until("it is interrupted", || !experience.report().interruptions.is_empty());
         assert!(start.elapsed() >= DELAY_MAX);

@@ -83,7 +83,8 @@ impl Clients {
             return Ok(());
         }
         let (stop, stopped) = watch::channel(false);
-        let (mut experiences, mut tasks) = (Vec::new(), Vec::new());
+        let mut experiences = Vec::new();
+        let mut tasks = Vec::new();
         for (index, (name, _)) in self.nodes.iter().enumerate() {
             let mut addresses: VecDeque<_> =
                 self.nodes.iter().map(|(_, port)| format!("127.0.0.1:{port}")).collect();
@@ -211,7 +212,8 @@ impl SteadyClient {
     }
 
     async fn exchange(&mut self, request: &ClientRequest) -> Result<Response, String> {
-        let (mut bytes, mut response) = (Vec::new(), Response::default());
+        let mut bytes = Vec::new();
+        let mut response = Response::default();
         request.as_request().write(&self.headers, &mut bytes);
         let mut connection = match self.connection.take() {
             Some(connection) => connection,

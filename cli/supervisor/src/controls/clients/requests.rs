@@ -87,8 +87,9 @@ impl Workload {
     /// The next request.
     pub(super) fn next(&mut self) -> ClientRequest {
         self.count += 1;
-        let (key, count) = (&self.key, self.count);
-        if count % 2 == 0 {
+        let key = &self.key;
+        let count = self.count;
+        if count.is_multiple_of(2) {
             return ClientRequest::read(match self.style {
                 Style::KeyValueStore => format!("/kv/{key}"),
                 Style::Store => format!("/key/{key}"),
@@ -100,7 +101,8 @@ impl Workload {
         let write = |method, path: String, body| ClientRequest::new("write", method, path, body);
         match self.style {
             Style::KeyValueStore => {
-                let (key, value) = (key.clone(), Some(count.to_string()));
+                let key = key.clone();
+                let value = Some(count.to_string());
                 write("POST", "/kv".into(), to_json(&PutPair { key, value, ..PutPair::default() }))
             }
             Style::Store => write("PUT", format!("/key/{key}"), count.to_string()),
@@ -113,7 +115,8 @@ impl Workload {
             Style::Queue => match self.tasks.last() {
                 Some(task) => write("DELETE", format!("/task/{task}"), String::new()),
                 None => {
-                    let (r#type, queue) = ("steady-client".into(), Some(key.clone()));
+                    let r#type = "steady-client".into();
+                    let queue = Some(key.clone());
                     let task =
                         PutTask { r#type, queue, payload: count.into(), ..PutTask::default() };
                     write("POST", "/task".into(), to_json(&task))

@@ -101,7 +101,8 @@ impl Tree {
             for ((node, slot, is_found), pair) in places.iter_mut().zip(&mut pairs) {
                 match &node.slots {
                     Slots::Nodes(nodes) => {
-                        (*node, has_descended) = (&child(nodes, *slot).node, true);
+                        *node = &child(nodes, *slot).node;
+                        has_descended = true;
                     }
                     Slots::Writes(writes) => {
                         let found = writes[*slot].as_ref().expect(SLOT_IS_USED).pair();
@@ -153,7 +154,8 @@ impl Tree {
 impl Node {
     /// A node for any keys.
     fn new(slots: Slots, count: usize) -> Self {
-        let (heads, vacancy) = ([u64::MAX; WIDTH], Vacancy::default());
+        let heads = [u64::MAX; WIDTH];
+        let vacancy = Vacancy::default();
         let mut node =
             Self { prefix_len: 0, shared: 0, shared_len: 0, count, heads, slots, vacancy };
         node.compute_heads();
@@ -223,7 +225,8 @@ impl Node {
     /// As [`Node::find`], where `slot` is the first one with the head of the key. Only this reads the node's keys.
     #[inline(never)]
     fn find_from(&self, mut slot: usize, key: &[u8]) -> Result<usize, usize> {
-        let (head, heads) = (self.heads[slot], &self.heads[slot..self.count]);
+        let head = self.heads[slot];
+        let heads = &self.heads[slot..self.count];
         let mut end = slot + heads.iter().take_while(|slot_head| **slot_head == head).count();
         while slot < end {
             let middle = slot.midpoint(end);
@@ -396,7 +399,8 @@ impl<'a> Iterator for Iter<'a> {
     fn next(&mut self) -> Option<&'a Write> {
         loop {
             let (node, next) = self.path.last_mut()?;
-            let (node, slot) = (*node, *next);
+            let node = *node;
+            let slot = *next;
             *next += 1;
             match &node.slots {
                 _ if slot == node.count => drop(self.path.pop()),
@@ -431,7 +435,8 @@ mod tests {
                 heights[0]
             }
         };
-        let (first_key, last_key) = (&keys[first_position], keys.last().unwrap());
+        let first_key = &keys[first_position];
+        let last_key = keys.last().unwrap();
         assert!(
             common_prefix_len(first_key, last_key) >= node.prefix_len,
             "all keys of a node begin as it says"
@@ -471,10 +476,12 @@ mod tests {
             2 => [&[9; 3], &step.to_be_bytes()[..]].concat(),
             _ => rng.below(700).to_le_bytes()[..2].to_vec(),
         };
-        let (mut tree, mut model) = (Tree::default(), Model::new());
+        let mut tree = Tree::default();
+        let mut model = Model::new();
         let mut earlier = (tree.clone(), model.clone());
         for step in 0..6_000_u32 {
-            let (at, value) = (key(rng, step), step.to_be_bytes());
+            let at = key(rng, step);
+            let value = step.to_be_bytes();
             let is_new = model.insert(at.clone(), value.to_vec()).is_none();
             let before = tree.insert(&at, Write::put(&at, &value));
             assert_eq!(before.is_none(), is_new);

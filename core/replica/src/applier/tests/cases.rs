@@ -48,8 +48,8 @@ fn checkpoints_pause_while_a_flush_lacks_space() {
     let tables = Tables::new(storage.read_view(), storage.meta.clone());
     let mut applier = Applier::new(peer(1), Alarm, tables).unwrap();
     let next_tick = |applier: &mut Applier<Alarm>, index| {
-        let (entry, mut outputs) =
-            (Entry::new(EntryHead { origin: None, ..head(index) }, &[]), Vec::new());
+        let entry = Entry::new(EntryHead { origin: None, ..head(index) }, &[]);
+        let mut outputs = Vec::new();
         applier.apply(&[entry], &mut outputs).unwrap();
         applier.allow_flush(Index(index));
         let Some(ApplierOutput::Applied { next_deadline, .. }) = outputs.pop() else { panic!() };

@@ -112,7 +112,8 @@ fn minutes(count: u64) -> ClusterTime {
 
 /// The tables of a group that writes `format`.
 fn base_of(format: FormatVersion) -> MapStorage {
-    let (key, row) = (full_key(FORMATS, &[]), format.to_bytes());
+    let key = full_key(FORMATS, &[]);
+    let row = format.to_bytes();
     let mut storage = MapStorage::default();
     storage.meta.digest = pair_hash(&key, &row);
     storage.pairs.insert(key, row);

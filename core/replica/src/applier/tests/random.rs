@@ -145,7 +145,9 @@ impl Simulation {
             let entry = self.random_entry();
             let expected = self.model.apply(&entry);
             let origin = entry.origin().expect("every entry here has an origin");
-            if let Some(expected) = expected.filter(|_| origin.peer == peer(self.incarnation)) {
+            if let Some(expected) = expected
+                && origin.peer == peer(self.incarnation)
+            {
                 self.expected.insert(origin.ticket, expected);
             }
             self.log.push(entry);
@@ -277,7 +279,9 @@ impl Simulation {
 
     /// Restores the last finished flush. A flush in progress may have become durable or not.
     fn crash(&mut self) {
-        if let Some(flush) = self.in_flight.take().filter(|_| self.rng.ratio(1, 2)) {
+        if let Some(flush) = self.in_flight.take()
+            && self.rng.ratio(1, 2)
+        {
             self.storage.apply_flush(&flush);
         }
         self.restart();

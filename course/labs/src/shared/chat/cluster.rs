@@ -74,7 +74,9 @@ impl<'s, 'a> Cluster<'s, 'a> {
     ) -> Result<Option<Message>, Stop> {
         let deadline_ns = self.after_ms(milliseconds);
         while let Some(message) = self.receive(deadline_ns)? {
-            if let Some(reply) = self.reply_of_peer(&message).filter(|_| self.is_connected) {
+            if let Some(reply) = self.reply_of_peer(&message)
+                && self.is_connected
+            {
                 self.send(&reply.src, reply.body);
             }
             self.sent.push(message.clone());

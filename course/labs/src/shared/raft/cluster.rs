@@ -102,7 +102,8 @@ impl Leader {
     /// The `append` with all entries behind this index.
     pub(crate) fn append_after(&self, index: usize) -> Append {
         let (before, entries) = self.log.split_at(index);
-        let (term, commit) = (self.term, self.commit);
+        let term = self.term;
+        let commit = self.commit;
         Append { term, previous: LogEnd::of(before), entries: entries.to_vec(), commit }
     }
 
@@ -174,7 +175,8 @@ impl<'s, 'n> Cluster<'s, 'n> {
         }
         self.term = self.term.max(sent.term().unwrap_or(0));
         if let Some(Peer { snapshots_to_lose: left @ 1.., is_cut_off: false, .. }) =
-            self.peers.get_mut(&message.dest).filter(|_| message.kind() == "snapshot")
+            self.peers.get_mut(&message.dest)
+            && message.kind() == "snapshot"
         {
             *left -= 1;
             return Ok(Some((message.dest, sent)));
@@ -182,7 +184,8 @@ impl<'s, 'n> Cluster<'s, 'n> {
         match &sent {
             Sent::Append(append) if !self.peer(&message.dest).is_cut_off => {
                 let peer = self.peer(&message.dest);
-                let ((success, index), term) = (peer.append(append), peer.term);
+                let (success, index) = peer.append(append);
+                let term = peer.term;
                 self.stage.send(&message.dest, appended(term, success, index));
             }
             Sent::Reply(body) if message.in_reply_to() == Some(1) => {
@@ -262,7 +265,8 @@ impl Cluster<'_, '_> {
 
     /// Lets the node win an election with the votes of these peers, and returns its term.
     pub(crate) fn elect(&mut self, voters: &[&str]) -> Result<u64, Stop> {
-        let (before, deadline_ns) = (self.term, self.stage.after_ms(TIMEOUT_MS));
+        let before = self.term;
+        let deadline_ns = self.stage.after_ms(TIMEOUT_MS);
         while let Some((dest, sent)) = self.next(deadline_ns)? {
             match sent {
                 Sent::RequestVote { term, .. } if term > before && voters.contains(&&*dest) => {
@@ -363,14 +367,17 @@ impl Cluster<'_, '_> {
     pub(crate) fn spread(&mut self, leader: &Leader, peers: &[&str]) {
         for name in peers.iter().chain([&leader.name]) {
             let peer = self.peer(name);
-            (peer.term, peer.log) = (leader.term, leader.log.clone());
+            peer.term = leader.term;
+            peer.log = leader.log.clone();
         }
     }
 
     /// Sends the entries behind `previous`, and earlier ones after a rejection. Returns at the moment when the node has
     /// acknowledged the whole log.
     pub(crate) fn replicate(&mut self, leader: &Leader, mut previous: usize) -> Result<(), Stop> {
-        let (name, term, length) = (leader.name, leader.term, leader.log.len());
+        let name = leader.name;
+        let term = leader.term;
+        let length = leader.log.len();
         let deadline_ns = self.stage.after_ms(TIMEOUT_MS);
         while self.stage.now_ns() < deadline_ns {
             self.send_append(name, &leader.append_after(previous));

@@ -150,7 +150,8 @@ impl Invariants {
     fn check_majority(&self, at: &Moment, term: u64) -> Judged {
         let key = (term, at.name.clone());
         let voters = self.voters.get(&key);
-        let (votes, node_count) = (1 + voters.map_or(0, BTreeMap::len), at.names.len());
+        let votes = 1 + voters.map_or(0, BTreeMap::len);
+        let node_count = at.names.len();
         if votes > node_count / 2 || at.setting == Setting::Served {
             return Ok(());
         }
@@ -194,7 +195,8 @@ impl Invariants {
 /// Logs.
 impl Invariants {
     fn add_offer(&mut self, at: &Moment, follower: &str, append: &Append) {
-        let (key, index) = ((append.term, follower.to_owned()), append.last_index());
+        let key = (append.term, follower.to_owned());
+        let index = append.last_index();
         if self.offered.first(at, key.clone(), index).0 < index {
             self.offered.0.insert(key, (index, at.event));
         }
@@ -222,7 +224,8 @@ impl Invariants {
             let is_same =
                 |it: &SentEntry| (it.previous_term, it.op_hash) == (previous_term, op_hash);
             if !self.entries.0.get(&place).is_some_and(|(known, _)| is_same(known)) {
-                let (sender, op_text) = (leader.to_owned(), describe_op(op));
+                let sender = leader.to_owned();
+                let op_text = describe_op(op);
                 let entry = SentEntry { sender, previous_term, op_hash, op_text };
                 let (first, event) = self.entries.first(at, place, entry.clone());
                 if !is_same(&first) {
@@ -350,8 +353,10 @@ fn mismatch(
              {op_text}."
         )
     };
-    let (SentEntry { previous_term, op_text, .. }, sender) = (entry, &first.sender);
-    let (first_previous_term, first_op_text) = (first.previous_term, &first.op_text);
+    let SentEntry { previous_term, op_text, .. } = entry;
+    let sender = &first.sender;
+    let first_previous_term = first.previous_term;
+    let first_op_text = &first.op_text;
     violation!(
         at,
         rules::LOG_MATCHING,

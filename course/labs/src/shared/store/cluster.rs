@@ -107,7 +107,8 @@ impl<'s, 'a, P: Peers> Cluster<'s, 'a, P> {
 
     /// Sends a message to the node, and quotes it in the story when it arrives.
     pub(crate) fn send_and_tell(&mut self, src: &str, body: Value) {
-        let (language, text) = (self.language(), format_body(&body));
+        let language = self.language();
+        let text = format_body(&body);
         let sentence =
             translate!(language, "{src} sent you {text}.", "{src} vous a envoyé {text}.");
         self.send_told(src, body, sentence);

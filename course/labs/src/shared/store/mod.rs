@@ -67,7 +67,9 @@ pub(crate) fn stopped_nodes(options: &Options) -> Option<BTreeSet<usize>> {
 pub(crate) fn check_final_requests(options: &Options, history: &[Operation]) -> Option<Violation> {
     let has_failed = |operation: &Operation| operation.is_final && !is_answered(options, operation);
     let index = history.iter().position(has_failed)?;
-    let (language, node, kind) = (options.language, history[index].node, history[index].kind());
+    let language = options.language;
+    let node = history[index].node;
+    let kind = history[index].kind();
     let summary = translate!(
         language,
         "A final `{kind}` at n{node} did not succeed.",

@@ -73,13 +73,15 @@ impl Promise {
 
     /// Puts this reply in front of a violation that contradicts it, and the possible causes behind it.
     pub(crate) fn explain(&self, at: &Moment, violation: RuleViolation) -> RuleViolation {
-        let (src, request) = (&*self.request.src, format_body(&self.request.body));
+        let src = &*self.request.src;
+        let request = format_body(&self.request.body);
         let src = if src == at.name {
             at.language.choose(["your own node", "votre propre nœud"])
         } else {
             src
         };
-        let (reply, reason) = (format_body(&self.reply), &violation.sentence);
+        let reply = format_body(&self.reply);
+        let reason = &violation.sentence;
         let mut sentence = translate!(
             at.language,
             "But earlier, you had answered {request} of {src} with {reply}. {reason}",

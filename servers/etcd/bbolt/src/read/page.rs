@@ -42,7 +42,8 @@ impl Page {
         if data > bytes.len() {
             return Err(PageFlaw::Count { count: header.count });
         }
-        let (is_leaf, count) = (kind == Kind::Leaf, header.count);
+        let is_leaf = kind == Kind::Leaf;
+        let count = header.count;
         Ok(Self { id, bytes, is_leaf, count, next: 0, data })
     }
 

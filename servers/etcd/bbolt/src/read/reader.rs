@@ -155,7 +155,8 @@ impl<S: Source> Reader<S> {
 
     /// The position and length of `count` pages from `id` on, in bytes.
     fn byte_range(&self, id: PageId, count: u64) -> Result<(u64, usize), PageFlaw> {
-        let (end, file_bytes) = (self.meta.end, self.source.bytes());
+        let end = self.meta.end;
+        let file_bytes = self.source.bytes();
         let is_within = id.0.checked_add(count).is_some_and(|end_id| end_id <= end.0);
         if id < FREELIST_PAGE || !is_within {
             return Err(PageFlaw::OutOfBounds { end });

@@ -31,7 +31,8 @@ impl Pending {
     /// Adds a pair or a bucket to a leaf.
     pub(super) fn push_pair(&mut self, flags: u32, key: &[u8], value: &[u8]) {
         assert!(self.kind == Kind::Leaf, "pairs stand in leaves");
-        let (key_bytes, value_bytes) = (length(key), length(value));
+        let key_bytes = length(key);
+        let value_bytes = length(value);
         self.elements.push(Element::Leaf { flags, key_bytes, value_bytes });
         self.data.extend_from_slice(key);
         self.data.extend_from_slice(value);

@@ -57,7 +57,8 @@ impl<S: Sink> Writer<S> {
         let last_name = self.open.as_ref().map_or(&[][..], |open| &open.name);
         check_key(name, last_name)?;
         self.close_bucket()?;
-        let (name, last_key) = (name.to_vec(), Vec::new());
+        let name = name.to_vec();
+        let last_key = Vec::new();
         self.open = Some(OpenBucket { name, last_key, tree: Tree::new() });
         Ok(())
     }

@@ -31,7 +31,8 @@ impl Audit<'_> {
     /// The pairs of a tree.
     fn tree(&mut self, page: usize) -> Vec<Pair> {
         let start = page * PAGE_BYTES;
-        let (flags, count) = (number(self.file, start + 8, 2), number(self.file, start + 10, 2));
+        let flags = number(self.file, start + 8, 2);
+        let count = number(self.file, start + 10, 2);
         assert_eq!(number(self.file, start, 8), page, "a page says its number");
         for used in page..=page + number(self.file, start + 12, 4) {
             assert!(self.used.insert(used), "page {used} is used once");

@@ -44,7 +44,8 @@ fn a_flipped_bit_gives_an_error_or_a_bounded_file() {
             Ok(found) => assert!(is_bounded(found, &file)),
             Err(_) => refused += 1,
         }
-        let (page, page_offset) = (offset / 4096, offset % 4096);
+        let page = offset / 4096;
+        let page_offset = offset % 4096;
         if page < 3 {
             assert_eq!(found.as_ref(), Ok(&model), "the other meta is used; byte {offset}");
         } else if page_offset < 16 && is_header(&file, page) {
@@ -125,7 +126,8 @@ fn other_files_are_refused_as_no_bbolt_file() {
     let mut file = write(&small());
     file[16 + 4] = 3;
     file[4096 + 16 + 60] ^= 1;
-    let (first, second) = (MetaFlaw::Version { found: 3 }, MetaFlaw::Checksum);
+    let first = MetaFlaw::Version { found: 3 };
+    let second = MetaFlaw::Checksum;
     assert_eq!(read(&file[..]), Err(ReadError::Metas { first, second }));
 }
 

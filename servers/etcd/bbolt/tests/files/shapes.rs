@@ -100,7 +100,8 @@ fn random_files_survive_the_round_trip() {
     for _ in 0..300 {
         let mut model = Model::new();
         for _ in 0..rng.number(0..6) {
-            let (keys, values) = (rng.number(2..600), rng.pick(&[1, 20, 300, 4100]));
+            let keys = rng.number(2..600);
+            let values = rng.pick(&[1, 20, 300, 4100]);
             let count_max = rng.pick(&[2, 20, 400]);
             let count = rng.number(0..count_max);
             let pairs = (0..count).map(|_| (rng.bytes(1..keys), rng.bytes(0..values)));

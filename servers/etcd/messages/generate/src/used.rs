@@ -31,7 +31,8 @@ impl ServiceGenerator for UsedServices {
 
 /// Keeps the parts of pbjson's code that read requests and write responses, and the opposite for [`JSON_CLIENTS`].
 pub fn used_json(code: &str, pool: &DescriptorPool) -> String {
-    let (mut read, mut written) = (BTreeSet::new(), BTreeSet::new());
+    let mut read = BTreeSet::new();
+    let mut written = BTreeSet::new();
     for service in pool.services() {
         for method in service.methods() {
             add_with_fields(&mut read, &method.input());

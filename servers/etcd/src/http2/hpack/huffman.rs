@@ -37,9 +37,11 @@ const SYMBOLS: [(u32, &[u8]); 21] = [
 
 /// Decodes a string; `None` if it is invalid.
 pub(super) fn decode(coded: &[u8]) -> Option<Vec<u8>> {
-    let (mut text, mut coded) = (Vec::with_capacity(coded.len() * 8 / 5), coded.iter());
+    let mut text = Vec::with_capacity(coded.len() * 8 / 5);
+    let mut coded = coded.iter();
     // The bits that are not decoded yet, from the most significant one on.
-    let (mut bits, mut count) = (0_u64, 0);
+    let mut bits = 0_u64;
+    let mut count = 0;
     loop {
         while count <= u64::BITS - 8
             && let Some(byte) = coded.next()
@@ -59,14 +61,16 @@ pub(super) fn decode(coded: &[u8]) -> Option<Vec<u8>> {
 
 /// The length and the symbol of the code at the beginning of `bits`.
 fn first_symbol(bits: u64) -> Option<(u32, u8)> {
-    let (mut first_code, mut previous_length) = (0, 0);
+    let mut first_code = 0;
+    let mut previous_length = 0;
     for (length, symbols) in SYMBOLS {
         first_code <<= length - previous_length;
         let position = (bits >> (u64::BITS - length)) - first_code;
         if let Some(symbol) = symbols.get(usize::try_from(position).ok()?) {
             return Some((length, *symbol));
         }
-        (first_code, previous_length) = (first_code + symbols.len() as u64, length);
+        first_code += symbols.len() as u64;
+        previous_length = length;
     }
     None
 }

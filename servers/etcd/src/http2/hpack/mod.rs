@@ -79,7 +79,9 @@ impl Default for Decoder {
 impl Decoder {
     /// Decodes a block; `None` if it is invalid. No later block can be decoded then.
     pub(super) fn decode(&mut self, mut block: &[u8]) -> Option<FieldList> {
-        let (mut fields, mut decoded_bytes, mut is_too_large) = (Vec::with_capacity(8), 0, false);
+        let mut fields = Vec::with_capacity(8);
+        let mut decoded_bytes = 0;
+        let mut is_too_large = false;
         while let Some(first) = block.first() {
             let field = match first {
                 0x80.. => Arc::clone(self.field(take_integer(&mut block, 7)?)?),
@@ -223,7 +225,8 @@ mod tests {
     #[test]
     fn a_value_of_any_length_survives_the_round_trip() {
         for length in [0, 126, 127, 128, 254, 255, 300, 20_000] {
-            let (long, mut block) = ("a".repeat(length), Vec::new());
+            let long = "a".repeat(length);
+            let mut block = Vec::new();
             put_field(&mut block, b"name", long.as_bytes());
             assert_eq!(decode(&mut Decoder::default(), &block), Some(format!("name={long}")));
         }

@@ -51,7 +51,8 @@ fn below(rng: &mut Rng, end: usize) -> usize {
 fn draw_fields(rng: &mut Rng) -> Vec<(&'static str, String)> {
     let mut fields = VALID.map(|(name, value)| (name, value.to_owned())).to_vec();
     for _ in 0..below(rng, 3) {
-        let (position, (name, value)) = (below(rng, fields.len()), ODD[below(rng, ODD.len())]);
+        let position = below(rng, fields.len());
+        let (name, value) = ODD[below(rng, ODD.len())];
         match below(rng, 8) {
             0 => drop(fields.remove(position)),
             1 => fields.insert(position, (name, value.to_owned())),
@@ -69,7 +70,8 @@ fn draw_fields(rng: &mut Rng) -> Vec<(&'static str, String)> {
 
 /// The frames of a request with the body `body`, split at random.
 fn draw_frames(rng: &mut Rng, stream: u32, fields: &[(&str, String)]) -> BytesMut {
-    let (mut block, mut frames) = (Vec::new(), BytesMut::new());
+    let mut block = Vec::new();
+    let mut frames = BytesMut::new();
     fields
         .iter()
         .for_each(|(name, value)| put_field(&mut block, name.as_bytes(), value.as_bytes()));
@@ -116,7 +118,8 @@ async fn outcome(client: &mut RawClient, stream: u32, frames: &[u8]) -> Outcome 
 async fn a_request_ends_alike_on_both_paths_and_never_ends_the_connection() {
     let seed = std::env::var("ARCHIPEL_SEED").map_or(SEED, |seed| seed.parse().unwrap());
     let mut rng = Rng::new(seed);
-    let (mut direct, mut hyper) = (RawClient::connect().await, RawClient::connect().await);
+    let mut direct = RawClient::connect().await;
+    let mut hyper = RawClient::connect().await;
     hyper.shared.declines.store(true, Ordering::Relaxed);
     let mut resets = 0;
     // There are more resets than the 1,024 after which hyper would end a connection by default.

@@ -71,9 +71,12 @@ fn repeat(request: &Request<Bytes>) -> Bytes {
 
 /// Starts a server and returns the client's end of a socket with this capacity.
 fn connect(capacity: usize) -> (DuplexStream, Arc<Shared>) {
-    let ((client, socket), (ours, hypers)) = (duplex(capacity), pipe());
-    let (shared, service) = (Arc::<Shared>::default(), Arc::clone);
-    let (for_hyper, direct) = (service(&shared), service(&shared));
+    let (client, socket) = duplex(capacity);
+    let (ours, hypers) = pipe();
+    let shared = Arc::<Shared>::default();
+    let service = Arc::clone;
+    let for_hyper = service(&shared);
+    let direct = service(&shared);
     let respond = service_fn(|request: Request<Incoming>| async {
         let (head, body) = request.into_parts();
         let request = Request::from_parts(head.clone(), body.collect().await?.to_bytes());
@@ -135,7 +138,8 @@ async fn calls_on_both_paths_share_a_connection_with_any_windows() {
 }
 
 fn call_frames(stream: u32, [authority, path, times, body]: [&str; 4]) -> BytesMut {
-    let (mut block, mut bytes) = (b"\x83\x86".to_vec(), BytesMut::new());
+    let mut block = b"\x83\x86".to_vec();
+    let mut bytes = BytesMut::new();
     for (name, value) in
         [(":authority", authority), (":path", path), ("content-type", GRPC), ("times", times)]
     {
@@ -257,7 +261,8 @@ async fn a_server_that_stops_does_not_invite_the_client_to_repeat_a_direct_call(
     client.call(3, ["host", "/direct", "70000", "a"]).await;
     assert!(client.ping().await);
     client.shared.stop.notify_one();
-    let (ping, mut pong) = (client.next(PING).await.unwrap(), BytesMut::new());
+    let ping = client.next(PING).await.unwrap();
+    let mut pong = BytesMut::new();
     Frame { flags: 1, ..ping }.put_into(&mut pong);
     client.socket.write_all(&pong).await.unwrap();
     assert_eq!(client.next(GOAWAY).await.unwrap().payload[..4], 3_u32.to_be_bytes());
@@ -333,7 +338,8 @@ async fn the_next_header_block_confirms_a_new_size_of_the_table() {
 
 #[tokio::test]
 async fn calls_that_arrive_with_their_resets_are_not_started() {
-    let (mut client, mut frames) = (RawClient::connect().await, BytesMut::new());
+    let mut client = RawClient::connect().await;
+    let mut frames = BytesMut::new();
     let streams = (1..800).step_by(2);
     for stream in streams.clone() {
         let path = if stream % 4 == 1 { "/direct" } else { "/other" };
@@ -363,7 +369,8 @@ async fn the_data_of_calls_that_are_reset_does_not_use_up_a_window() {
 
 #[tokio::test(start_paused = true)]
 async fn a_client_that_causes_resets_without_reading_them_is_disconnected() {
-    let ((mut socket, _), mut frames) = (connect(1 << 10), BytesMut::new());
+    let (mut socket, _) = connect(1 << 10);
+    let mut frames = BytesMut::new();
     frames.extend_from_slice(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
     put_frame(&mut frames, (SETTINGS, 0), 0, b"");
     // A request with `:status` is malformed.

@@ -154,7 +154,9 @@ impl ChatClient {
         mut before: u64,
         limit: usize,
     ) -> Result<(Page, Option<u64>), ApiError> {
-        let (text, mut found, mut searched) = (text.to_lowercase(), Vec::new(), 0);
+        let text = text.to_lowercase();
+        let mut found = Vec::new();
+        let mut searched = 0;
         loop {
             let mut page = self.read_messages(room, HistoryRange::Before(before), PAGE_MAX).await?;
             let messages = std::mem::take(&mut page.messages);
@@ -192,7 +194,8 @@ impl ChatClient {
         let view = self.service.local_view().await?;
         let mut conversations = Vec::new();
         for name in names {
-            let (room, user) = (direct_room(&name, &self.user), self.user.clone());
+            let room = direct_room(&name, &self.user);
+            let user = self.user.clone();
             let response = (Query::Room { room, user }).respond(&view);
             let response = response.map_err(|fault| outcome::storage_error(&fault))?;
             if let Response::Room(details) = into_result(response)? {

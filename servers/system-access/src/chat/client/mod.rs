@@ -149,7 +149,8 @@ impl ChatClient {
         let has_modes = self.server.written_format() >= MODES_SINCE;
         let inaccessible =
             self.subscription.claim_nick(claim, has_modes).await.map_err(chat_error)?;
-        (self.user, self.client_id) = (name, client);
+        self.user = name;
+        self.client_id = client;
         self.has_entered_password = self.subscription.has_password() && enters_password;
         Ok(inaccessible)
     }
@@ -198,7 +199,9 @@ impl ChatClient {
             _ => Bytes::new(),
         };
         let user = String::from_utf8_lossy(&casefold(name)).into_owned();
-        if let Some(password) = password.filter(|_| !stored_hash.is_empty()) {
+        if let Some(password) = password
+            && !stored_hash.is_empty()
+        {
             let login = Login { address: self.client_info.address, user };
             let is_correct =
                 self.server.passwords.verify(login, password, stored_hash.clone()).await.map_err(
@@ -280,7 +283,9 @@ impl ChatClient {
         let hash = hashed.expect("hashing does not panic").map_err(|_| {
             ApiError::bad_request("bad_password", "A password may have at most 72 bytes.")
         })?;
-        let (name, client, secret) = (self.user.clone(), self.client_id, random_key());
+        let name = self.user.clone();
+        let client = self.client_id;
+        let secret = random_key();
         let command = Command::Register {
             name,
             client,
@@ -426,8 +431,8 @@ impl ChatClient {
         key: Option<&str>,
     ) -> Result<JoinedRoom, ApiError> {
         self.ensure_nick_claimed().await?;
-        let (cluster, has_modes) =
-            (self.server.cluster, self.server.written_format() >= MODES_SINCE);
+        let cluster = self.server.cluster;
+        let has_modes = self.server.written_format() >= MODES_SINCE;
         let joining = self
             .subscription
             .join_room(room, since, key, has_modes, |epoch| epoch_id(cluster, epoch));
@@ -471,7 +476,8 @@ impl ChatClient {
         } else {
             secret_rooms::check_outsider(&view, room, &self.user)
         };
-        let (room, user) = (room.clone(), self.user.clone());
+        let room = room.clone();
+        let user = self.user.clone();
         match self.service.query_room(
             &view,
             &Query::History { room, user, range, limit },

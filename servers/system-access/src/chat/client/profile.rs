@@ -19,7 +19,8 @@ impl ChatClient {
     ) -> Result<(), ApiError> {
         self.require_modes()?;
         self.ensure_nick_claimed().await?;
-        let (room, user) = (room.clone(), self.user.clone());
+        let room = room.clone();
+        let user = self.user.clone();
         match self.service.execute(&Command::SendUnstored { room, user, message }, None).await? {
             Response::Done => Ok(()),
             response => Err(unexpected_response(&response)),

@@ -61,7 +61,8 @@ impl DurableView for Disk {
         bytes_max: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
         let range = self.pairs.range(Bytes::copy_from_slice(from)..Bytes::copy_from_slice(to));
-        let (mut rows, mut bytes) = (Vec::new(), 0);
+        let mut rows = Vec::new();
+        let mut bytes = 0;
         for (key, value) in range.take(limit) {
             rows.push((key.clone(), value.clone()));
             bytes += key.len() + value.len();
@@ -115,7 +116,8 @@ impl<S: StateMachine + Default> Replica<S> {
                 None => disk.pairs.remove(write.key()),
             };
         }
-        (self.disk, self.meta) = (Arc::new(disk), flush.meta);
+        self.disk = Arc::new(disk);
+        self.meta = flush.meta;
         self.applier.finish_flush(self.disk.clone(), &mut Vec::new());
     }
 
@@ -146,10 +148,12 @@ impl<S: StateMachine + Default> Replica<S> {
 
     /// Runs a turn, and checks its work. The output of a test shows how long each one took.
     fn in_turn<T>(&mut self, what: &str, work: impl FnOnce(&mut Applier<S>, &Budget) -> T) -> T {
-        let (budget, start) = (Budget::new(TURN_WORK_MAX), Instant::now());
+        let budget = Budget::new(TURN_WORK_MAX);
+        let start = Instant::now();
         self.disk.work.store(0, Ordering::Relaxed);
         let result = work(&mut self.applier, &budget);
-        let (used, read) = (budget.used(), self.disk.work.load(Ordering::Relaxed));
+        let used = budget.used();
+        let read = self.disk.work.load(Ordering::Relaxed);
         println!("{:>7} us {used:>6} units  {what}", start.elapsed().as_micros());
         assert!(used <= WORK_MAX && read <= WORK_MAX, "{what}: {used} units, {read} from the disk");
         result
@@ -180,7 +184,9 @@ impl<S: StateMachine + Default> Replica<S> {
     fn check_entry(&self, what: &str, kind: EntryKind, data: &[u8]) -> Vec<Bytes> {
         let count = (COMMITTED_BYTES_MAX / data.len().max(1)).clamp(1, COPIES);
         let entries = self.entries(kind, data, count);
-        let (mut in_turns, mut plain, mut outputs) = (self.copy(), self.copy(), Vec::new());
+        let mut in_turns = self.copy();
+        let mut plain = self.copy();
+        let mut outputs = Vec::new();
         let (short_responses, progress) = in_turns.turn(what, &entries);
         plain.applier.apply(&entries[..progress.applied], &mut outputs).unwrap();
         assert!(short_responses == responses(&outputs), "{what}: other responses");

@@ -133,7 +133,8 @@ fn read(replica: &mut Replica<StoreMachine>, what: &str, calls: &[CommandArgs]) 
 fn every_command_of_the_store_stays_within_a_turn() {
     let mut replica = filled(DATA);
     replica.flush();
-    let (mut names, mut too_long) = (Vec::new(), Vec::new());
+    let mut names = Vec::new();
+    let mut too_long = Vec::new();
     for (lines, is_long) in [(LONG, true), (OTHERS, false)] {
         for line in lines.split(';').map(str::trim) {
             let call = parse(line);
@@ -156,8 +157,9 @@ fn every_command_of_the_store_stays_within_a_turn() {
     assert!(missing.is_empty(), "add the largest form of {missing:?}");
 
     let pattern = |number| (SubscriptionKind::Pattern, Bytes::from(format!("{number}*")), 1);
-    let (node, incarnation, changes) =
-        (NodeId(1), Incarnation(1), (0..10_000).map(pattern).collect());
+    let node = NodeId(1);
+    let incarnation = Incarnation(1);
+    let changes = (0..10_000).map(pattern).collect();
     let increment = Batch { commands: vec![parse("incr key1"); 100], ..Batch::default() };
     replica.run(&Command::Track);
     replica.check_all(&[
@@ -198,7 +200,8 @@ fn the_cost_of_iterating_over_keys_follows_the_live_ones() {
             assert!(cost < cost_max, "{line}: {cost} units");
         }
         // `INFO` counts the keys that expire.
-        let (view, budget) = (replica.applier.read_view().unwrap(), kernel::Budget::new(2000));
+        let view = replica.applier.read_view().unwrap();
+        let budget = kernel::Budget::new(2000);
         store::expiring_keys(&view).unwrap();
         assert_eq!(store::expiring_keys(&view.with_budget(&budget)).unwrap()[0].count, 0);
     }
@@ -216,7 +219,8 @@ fn a_script_has_the_same_result_with_any_budget() {
     let expected = replica.copy().run(&command);
     assert!(expected.starts_with(b"*9"), "{expected:?}");
     let fits = |limit: &u64| {
-        let (budget, mut outputs) = (&kernel::Budget::new(*limit), Vec::new());
+        let budget = &kernel::Budget::new(*limit);
+        let mut outputs = Vec::new();
         let limits = replica::ShortLimits { work_max: u64::MAX, budget };
         replica.applier.apply_short(&entries, limits, &mut outputs).unwrap();
         let responses = super::responses(&outputs);

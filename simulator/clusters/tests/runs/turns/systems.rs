@@ -13,7 +13,9 @@ fn transaction(success: Vec<kv::Operation>) -> kv::Command {
 }
 
 fn put(key: Bytes, value: Bytes, lease: kv::LeaseId) -> kv::Operation {
-    let (return_previous, keep_value, keep_lease) = (true, false, false);
+    let return_previous = true;
+    let keep_value = false;
+    let keep_lease = false;
     kv::Operation::Put(kv::Put { key, value, lease, return_previous, keep_value, keep_lease })
 }
 
@@ -87,7 +89,8 @@ fn the_cost_of_a_take_follows_the_live_tasks() {
         for task in (1..=5000).map(TaskId) {
             replica.run(&Command::Delete { task, claim: None });
         }
-        let (queues, kinds) = (vec!["q".into()], Vec::new());
+        let queues = vec!["q".into()];
+        let kinds = Vec::new();
         let take = Take { queues, kinds, count: 1, lease_ms: None, holder: None };
         let cost = replica.repeated_cost(&Command::Take(take));
         assert!(cost < 600, "{cost} units");
@@ -120,7 +123,8 @@ fn a_long_search_for_the_next_deadline_is_left_to_the_applier() {
 fn every_command_of_the_key_value_store_stays_within_a_turn() {
     use kv::{Command, Expect, LeaseId, Operation, Range};
     let mut replica = store_with_keys(450);
-    let (key, value) = (filler(kv::KEY_BYTES_MAX), filler(kv::VALUE_BYTES_MAX));
+    let key = filler(kv::KEY_BYTES_MAX);
+    let value = filler(kv::VALUE_BYTES_MAX);
     let largest = Command::Put { key: key.clone(), value, expect: Expect::Any };
     replica.run(&largest);
     let leases: Vec<_> = (2..).map(LeaseId).take(kv::KEEP_ALIVE_MANY_MAX).collect();
@@ -173,7 +177,9 @@ fn every_command_of_the_key_value_store_stays_within_a_turn() {
 fn every_command_of_the_queue_stays_within_a_turn() {
     use queue::{Command, ConnectionId, KickSource, LeaseOwner, Put, Schedule, Take, TaskId};
     let mut replica = Replica::<queue::QueueMachine>::new();
-    let (node, incarnation, queue) = (NodeId(1), Incarnation(1), Bytes::from("q"));
+    let node = NodeId(1);
+    let incarnation = Incarnation(1);
+    let queue = Bytes::from("q");
     let holder = ConnectionId { node, incarnation, connection: 1 };
     let put = |bytes, schedule| Put {
         queue: queue.clone(),
@@ -198,7 +204,8 @@ fn every_command_of_the_queue_stays_within_a_turn() {
     for _ in 0..4 {
         replica.run(&take(vec![queue.clone()], Vec::new()));
     }
-    let (task, claim) = (TaskId(1), LeaseOwner::Connection(holder));
+    let task = TaskId(1);
+    let claim = LeaseOwner::Connection(holder);
     let error = filler(queue::ERROR_BYTES_MAX);
     let names = |count| (0..count).map(|number| numbered("q", number)).collect();
     replica.check_all(&[
@@ -230,7 +237,8 @@ const ROOM: Bytes = Bytes::from_static(b"room");
 const OWNER: Bytes = Bytes::from_static(b"ann");
 
 fn claim(name: Bytes, client: u128) -> chat::Command {
-    let (client, password_hash) = (ClientId(client), Bytes::new());
+    let client = ClientId(client);
+    let password_hash = Bytes::new();
     chat::Command::ClaimNick(chat::ClaimNick {
         name,
         client,
@@ -247,7 +255,8 @@ fn fields() -> Vec<(Bytes, Bytes)> {
 }
 
 fn post(user: Bytes) -> chat::Command {
-    let (kind, text) = (chat::MessageKind::Message, filler(chat::TEXT_BYTES_MAX));
+    let kind = chat::MessageKind::Message;
+    let text = filler(chat::TEXT_BYTES_MAX);
     chat::Command::PostMessage(chat::PostMessage {
         room: ROOM,
         user,
@@ -262,7 +271,8 @@ fn report(incarnation: u64, first: usize) -> chat::Command {
     let present = chat::PresenceChange::Present(chat::PresenceStatus::Online);
     let change = |number| (ROOM, numbered("user", number), present.clone());
     let changes = (first..first + chat::REPORT_MAX).map(change).collect();
-    let (node, incarnation) = (NodeId(1), Incarnation(incarnation));
+    let node = NodeId(1);
+    let incarnation = Incarnation(incarnation);
     chat::Command::ReportPresence(chat::PresenceReport { node, incarnation, changes })
 }
 
@@ -286,7 +296,9 @@ fn every_command_of_the_chat_stays_within_a_turn() {
     for number in 0..20 {
         replica.run(&report(1, number * chat::REPORT_MAX));
     }
-    let (guest, hash, text) = (Bytes::from("user1"), filler(60), filler(chat::TEXT_BYTES_MAX));
+    let guest = Bytes::from("user1");
+    let hash = filler(60);
+    let text = filler(chat::TEXT_BYTES_MAX);
     let command = chat::UnstoredCommand::Message;
     let message = chat::UnstoredMessage { command, text: text.clone(), tags: fields() };
     replica.check_all(&[
@@ -326,8 +338,11 @@ fn every_command_of_the_chat_stays_within_a_turn() {
 fn every_command_of_the_shop_stays_within_a_turn() {
     use shop::{AnimalId, Command, OrderId};
     let mut replica = Replica::<shop::ShopMachine>::new();
-    let (text, customer) = (filler(shop::TEXT_BYTES_MAX), Bytes::from("ann"));
-    let (species, name, picture) = (text.clone(), text.clone(), text.clone());
+    let text = filler(shop::TEXT_BYTES_MAX);
+    let customer = Bytes::from("ann");
+    let species = text.clone();
+    let name = text.clone();
+    let picture = text.clone();
     let animal =
         Command::AddAnimal(shop::Animal { species, name, price: 1, picture, order: OrderId(0) });
     let add_customer =

@@ -65,7 +65,8 @@ fn a_guest_does_not_become_operator_while_the_format_would_delete_messages_for_i
         [(FormatVersion(16), Role::Guest), (FormatVersion::LATEST, Role::Operator)]
     {
         let mut node = TestNode::<ChatMachine>::new(format);
-        let (service, room) = (ChatService::start(node.local.clone()), Bytes::from("den"));
+        let service = ChatService::start(node.local.clone());
+        let room = Bytes::from("den");
         node.write(&claim(USER));
         node.write(&Command::EnterRoom {
             room: room.clone(),
@@ -99,7 +100,8 @@ fn without_room_for_its_key_a_message_is_deleted_once_but_neither_posted_nor_edi
     node.write(&post("den"));
     node.refuse_keys();
     let mut write = |command: Command| {
-        let (service, session) = (service.clone(), Some(Session::new(ClientId(7), 1)));
+        let service = service.clone();
+        let session = Some(Session::new(ClientId(7), 1));
         node.call(async move { service.write(&command, session).await.ok() }).result().unwrap()
     };
     let edit = |text: &'static str| {

@@ -137,7 +137,8 @@ impl<M: StateMachine + Default + Debug> TestNode<M> {
     pub(super) fn cost_of_writes<C: Wire>(&mut self, command: impl Fn(u64) -> C) -> Cost {
         self.runtime.replica().flush();
         self.write(&command(0));
-        let (polls, entries) = (self.polls, self.entries());
+        let polls = self.polls;
+        let entries = self.entries();
         let reads = self.runtime.replica().reads();
         (1..=20).for_each(|number| self.write(&command(number)));
         let reads = self.runtime.replica().reads() - reads;

@@ -40,7 +40,8 @@ fn history(script: &str) -> ChatHistory {
         let (call, response) = match tokens[..] {
             [verb @ ("say" | "born" | "edit" | "forge"), ref rest @ ..] => post(verb, rest),
             ["read", after, first, ref lines @ ..] => {
-                let (after, first) = (number(after), number(first));
+                let after = number(after);
+                let first = number(first);
                 let numbered = ((after + 1).max(first)..).zip(lines);
                 let lines: Vec<ShownMessage> =
                     numbered.map(|(number, token)| message(number, token)).collect();
@@ -49,7 +50,8 @@ fn history(script: &str) -> ChatHistory {
             }
             ["hole", after, first, last, ref lines @ ..] => {
                 let lines = lines.iter().map(|token| numbered_message(token)).collect();
-                let (first, last) = (number(first), number(last));
+                let first = number(first);
+                let last = number(last);
                 let page = ChatOutput::Page { epoch: 1, first, last, lines };
                 (ChatInput::Read { room, after: number(after) }, page)
             }
@@ -85,7 +87,8 @@ fn history(script: &str) -> ChatHistory {
 
 /// A message that is posted or edited, and the response.
 fn post(verb: &str, tokens: &[&str]) -> (ChatInput, ChatOutput) {
-    let (room, number) = (b"r".to_vec(), |token: &str| token.parse::<u64>().unwrap());
+    let room = b"r".to_vec();
+    let number = |token: &str| token.parse::<u64>().unwrap();
     let posted = |epoch, at| ChatOutput::Posted { epoch, number: number(at) };
     match (verb, tokens) {
         ("say", [text, at, reply @ ..]) => {
@@ -97,7 +100,9 @@ fn post(verb: &str, tokens: &[&str]) -> (ChatInput, ChatOutput) {
             (call, posted(number(epoch), at))
         }
         (_, [edited, text, at]) => {
-            let (number, text, is_author) = (number(edited), (*text).into(), verb == "edit");
+            let number = number(edited);
+            let text = (*text).into();
+            let is_author = verb == "edit";
             (ChatInput::EditMessage { room, number, text, is_author }, posted(1, at))
         }
         _ => panic!("{verb} {tokens:?}"),

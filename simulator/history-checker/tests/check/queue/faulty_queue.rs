@@ -70,7 +70,8 @@ impl Queue {
         self.numbers += 1;
         let delay_ns = if self.bug == Bug::IgnoresDelays { 0 } else { task.delay_ns };
         let ready_ns = self.now_ns + delay_ns;
-        let (task, number) = (task.clone(), self.numbers);
+        let task = task.clone();
+        let number = self.numbers;
         let stored = StoredTask { task, number, deliveries: 0, ready_ns, is_held: false };
         if self.bug != Bug::ForgetsPuts || !rng.one_in(5) {
             self.tasks.insert(stored.task.name.clone(), stored);
@@ -171,7 +172,8 @@ impl Queue {
 /// some responses are lost. At the end the queue is drained.
 fn run(seed: u64, bug: Bug) -> QueueHistory {
     let mut rng = TestRng(seed);
-    let (tasks, dead) = (BTreeMap::new(), Vec::new());
+    let tasks = BTreeMap::new();
+    let dead = Vec::new();
     let mut queue = Queue { bug, now_ns: 0, numbers: 0, tasks, dead };
     let mut history = QueueHistory::default();
     let mut workers: Vec<(u64, Option<Delivery>)> = (0..4).map(|worker| (worker, None)).collect();
@@ -192,7 +194,8 @@ fn run(seed: u64, bug: Bug) -> QueueHistory {
             }
             Some((_, Some(_))) if rng.one_in(12) => {
                 push(&mut history, *process, Event::Info);
-                (*process, *delivery) = (next_process, None);
+                *process = next_process;
+                *delivery = None;
                 next_process += 1;
             }
             Some((call, Some(response))) => {

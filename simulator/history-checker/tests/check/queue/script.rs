@@ -136,7 +136,8 @@ fn delivery_operation(args: &[&str]) -> Option<(QueueInput, QueueOutput)> {
         ),
         ["fail", target, next] => (QueueInput::Fail(delivery(target)), retry_output(next)),
         ["release", target, delay, next] => {
-            let (delivery, delay_ns) = (delivery(target), number(delay));
+            let delivery = delivery(target);
+            let delay_ns = number(delay);
             (QueueInput::Release { delivery, delay_ns }, retry_output(next))
         }
         ["bury", target] => (QueueInput::Bury(delivery(target)), QueueOutput::Buried),

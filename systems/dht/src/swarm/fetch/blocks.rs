@@ -22,7 +22,8 @@ impl Fetch {
     /// The next block to request from a peer: one of a piece that it has begun, or else of the next missing piece that
     /// it has.
     fn next_block(&mut self, now: Instant, at: Endpoint) -> Option<Block> {
-        let (info, missing) = (self.info.as_ref()?, self.missing.as_mut()?);
+        let info = self.info.as_ref()?;
+        let missing = self.missing.as_mut()?;
         let peer = self.peers.get_mut(&at)?;
         if !peer.has_room(now) {
             return None;

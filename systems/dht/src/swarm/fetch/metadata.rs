@@ -24,7 +24,10 @@ impl Fetch {
         let number = peer.extensions.ut_metadata.filter(|number| *number != 0);
         let has_metadata =
             (1..=METADATA_BYTES_MAX).contains(&peer.extensions.metadata_size.unwrap_or(0));
-        if let Some(number) = number.filter(|_| has_metadata && !peer.has_metadata_request) {
+        if let Some(number) = number
+            && has_metadata
+            && !peer.has_metadata_request
+        {
             let piece =
                 u32::try_from(peer.metadata.len()).expect("it is short") / METADATA_PIECE_BYTES;
             peer.has_metadata_request = true;

@@ -219,7 +219,9 @@ impl Fetch {
         for at in self.peers.keys().copied().collect::<Vec<_>>() {
             let before = effects.len();
             self.request_next(now, at, effects);
-            if let Some(peer) = self.peers.get_mut(&at).filter(|_| effects.len() > before) {
+            if let Some(peer) = self.peers.get_mut(&at)
+                && effects.len() > before
+            {
                 peer.last_activity = now;
             }
         }

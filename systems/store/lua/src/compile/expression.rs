@@ -120,7 +120,8 @@ impl BinaryOperator {
 
     /// The instruction that compares a register with a constant on the right.
     fn test_constant(self, b: u8, k: u8) -> Instruction {
-        let (when, to) = (true, 0);
+        let when = true;
+        let to = 0;
         match self {
             Self::Equal => Instruction::EqualConstant { b, k, when, to },
             Self::NotEqual => Instruction::EqualConstant { b, k, when: false, to },
@@ -132,7 +133,8 @@ impl BinaryOperator {
     }
 
     fn test(self, b: u8, c: u8) -> Instruction {
-        let (when, to) = (true, 0);
+        let when = true;
+        let to = 0;
         match self {
             Self::Equal => Instruction::Equal { b, c, when, to },
             Self::NotEqual => Instruction::Equal { b, c, when: false, to },
@@ -459,7 +461,9 @@ impl Parser<'_> {
         }
         let builder = self.builder();
         let is_open = last.as_mut().is_some_and(|last| builder.open_results(last));
-        if let Some(mut last) = last.filter(|_| !is_open) {
+        if let Some(mut last) = last
+            && !is_open
+        {
             builder.put_in_next_register(&mut last);
         }
         let arguments =
@@ -491,7 +495,9 @@ impl Parser<'_> {
         let mut table: Operand = Location::Pending(index).into();
         let register = self.builder().put_in_next_register(&mut table);
         self.advance()?;
-        let (mut fields, mut items, mut pending) = (0_usize, 0_usize, 0);
+        let mut fields = 0_usize;
+        let mut items = 0_usize;
+        let mut pending = 0;
         // The last item may have several values, so each item waits until another one follows.
         let mut last_item: Option<Operand> = None;
         loop {
@@ -536,7 +542,8 @@ impl Parser<'_> {
         }
         self.store_items(register, &mut pending, items);
         self.expect_closing(Token::Symbol(b'}'), Token::Symbol(b'{'), line)?;
-        let (items, fields) = (items.min(60_000) as u16, fields.min(60_000) as u16);
+        let items = items.min(60_000) as u16;
+        let fields = fields.min(60_000) as u16;
         self.builder().code[index] = Instruction::NewTable { a: register, items, fields };
         Ok(Location::Register(register).into())
     }
@@ -552,7 +559,8 @@ impl Parser<'_> {
     /// Emits the instruction that moves pending items from their registers into the table.
     fn store_items(&mut self, table: u8, pending: &mut usize, items: usize) {
         if *pending > 0 {
-            let (count, first) = (*pending as u8, (items - *pending + 1) as u32);
+            let count = *pending as u8;
+            let first = (items - *pending + 1) as u32;
             self.builder().emit(Instruction::Items { a: table, count, is_open: false, first });
             self.builder().free = usize::from(table) + 1;
             *pending = 0;

@@ -145,10 +145,11 @@ impl Builder {
         if let Location::Jump(location) = operand.location {
             operand.if_true.push(location);
         }
-        let (if_true, if_false) =
-            (mem::take(&mut operand.if_true), mem::take(&mut operand.if_false));
+        let if_true = mem::take(&mut operand.if_true);
+        let if_false = mem::take(&mut operand.if_false);
         if !if_true.is_empty() || !if_false.is_empty() {
-            let (mut on_true, mut on_false) = (0, 0);
+            let mut on_true = 0;
+            let mut on_false = 0;
             let lacks_value =
                 |jump: &usize| !matches!(self.code[*jump], Instruction::TestValue { .. });
             if if_true.iter().chain(&if_false).any(lacks_value) {

@@ -108,7 +108,8 @@ impl<'a> Parser<'a> {
         if line == self.lexer.line {
             return Err(self.expected(token));
         }
-        let (token, opening) = (token.describe(), opening.describe());
+        let token = token.describe();
+        let opening = opening.describe();
         Err(self.error(&format!("'{token}' expected (to close '{opening}' at line {line})")))
     }
 
@@ -179,7 +180,8 @@ impl<'a> Parser<'a> {
             }
             let captures = &mut self.builders[level].captures;
             captures.push(Capture { name, is_local, index });
-            (is_local, index) = (false, (captures.len() - 1) as u8);
+            is_local = false;
+            index = (captures.len() - 1) as u8;
         }
         Ok(Location::Upvalue(index))
     }

@@ -103,7 +103,8 @@ impl Heap {
 
     fn sweep(&mut self, is_reachable: &[bool]) {
         let mut used_bytes = 0;
-        let (strings, first_string) = (&self.strings, self.first_string);
+        let strings = &self.strings;
+        let first_string = self.first_string;
         self.index.retain(|name| strings[(name.0 - first_string) as usize].is_marked);
         for (index, text) in self.strings.iter_mut().enumerate() {
             if core::mem::take(&mut text.is_marked) {

@@ -308,7 +308,8 @@ impl Heap {
         if one.0.max(other.0) < self.first_string {
             return false;
         }
-        let (one, other) = (self.bytes(one), self.bytes(other));
+        let one = self.bytes(one);
+        let other = self.bytes(other);
         let is_equal = one == other;
         let steps = if one.len() == other.len() { one.len() as u64 / 64 } else { 0 };
         self.steps_left = self.steps_left.saturating_sub(steps);

@@ -281,7 +281,8 @@ impl Table {
     pub(crate) fn length(&self) -> usize {
         match self.items.last() {
             Some(Value::Nil) => {
-                let (mut present, mut absent) = (0, self.items.len());
+                let mut present = 0;
+                let mut absent = self.items.len();
                 while absent - present > 1 {
                     let middle = usize::midpoint(present, absent);
                     if self.items[middle - 1].is_nil() { absent = middle } else { present = middle }

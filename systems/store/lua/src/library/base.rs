@@ -212,7 +212,8 @@ fn xpcall(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
 }
 
 fn raw_equal(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
-    let (one, other) = (call.any(0)?, call.any(1)?);
+    let one = call.any(0)?;
+    let other = call.any(1)?;
     Ok(call.lua.heap.is_equal(one, other).into())
 }
 
@@ -225,7 +226,8 @@ fn raw_get(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
 
 fn raw_set(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
     call.table(0)?;
-    let (key, value) = (call.any(1)?, call.any(2)?);
+    let key = call.any(1)?;
+    let value = call.any(2)?;
     let table = call.writable_table(0)?;
     call.lua.write_raw(table, key, value)?;
     Ok(Value::Table(table).into())

@@ -28,7 +28,8 @@ struct FormatSpec {
 pub(super) fn format(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
     let format = call.string(0)?;
     let mut text = Buffer::new(call.lua.heap.bytes_left());
-    let (mut offset, mut argument) = (0, 0);
+    let mut offset = 0;
+    let mut argument = 0;
     while let Some(byte) = call.bytes(format).get(offset).copied() {
         offset += 1;
         if byte != b'%' {

@@ -88,14 +88,17 @@ fn search_start(call: &mut Call<'_>, length: usize) -> Result<usize, Error> {
 }
 
 pub(super) fn find(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
-    let (text, pattern) = (call.string(0)?, call.string(1)?);
+    let text = call.string(0)?;
+    let pattern = call.string(1)?;
     let from = search_start(call, call.bytes(text).len())?;
     let is_special = |byte: &u8| b"^$*+?.([%-".contains(byte);
     let is_plain = call.get(3).is_true() || !call.bytes(pattern).iter().any(is_special);
     if is_plain {
-        let (bytes, needle) = (call.bytes(text), call.bytes(pattern));
+        let bytes = call.bytes(text);
+        let needle = call.bytes(pattern);
         let found = find_bytes(&bytes[from..], needle);
-        let (length, scanned) = (needle.len(), found.unwrap_or(bytes.len() - from));
+        let length = needle.len();
+        let scanned = found.unwrap_or(bytes.len() - from);
         call.lua.heap.charge(scanned as u64 / 8)?;
         let Some(position) = found else {
             return Ok(Value::Nil.into());
@@ -129,7 +132,8 @@ fn find_bytes(text: &[u8], needle: &[u8]) -> Option<usize> {
 }
 
 pub(super) fn match_pattern(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
-    let (text, pattern) = (call.string(0)?, call.string(1)?);
+    let text = call.string(0)?;
+    let pattern = call.string(1)?;
     let from = search_start(call, call.bytes(text).len())?;
     let Some(found) = search(call, text, pattern, from)? else {
         return Ok(Value::Nil.into());
@@ -140,7 +144,8 @@ pub(super) fn match_pattern(call: &mut Call<'_>) -> Result<ReturnValues, Error> 
 
 /// Returns an iterator over all matches.
 pub(super) fn gmatch(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
-    let (text, pattern) = (call.string(0)?, call.string(1)?);
+    let text = call.string(0)?;
+    let pattern = call.string(1)?;
     let bound_values = [Value::String(text), Value::String(pattern), Value::Number(0.0)];
     call.lua.heap.bind_function(super::NEXT_MATCH, &bound_values).map(ReturnValues::One)
 }
@@ -181,7 +186,8 @@ fn search_unanchored(
 }
 
 pub(super) fn gsub(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
-    let (text, pattern) = (call.string(0)?, call.string(1)?);
+    let text = call.string(0)?;
+    let pattern = call.string(1)?;
     let length = call.bytes(text).len();
     let replacement = match call.get(2) {
         Value::Number(_) => Value::String(call.string(2)?),
@@ -192,7 +198,9 @@ pub(super) fn gsub(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
     let count_max = call.integer_or(3, length as i64 + 1)?;
     let is_anchored = call.bytes(pattern).first() == Some(&b'^');
     // `copied` is the end of the part of the text that is in the result already.
-    let (mut copied, mut position, mut count) = (0, 0, 0);
+    let mut copied = 0;
+    let mut position = 0;
+    let mut count = 0;
     let mut result = Buffer::new(call.lua.heap.bytes_left());
     while count < count_max && position <= length {
         let Some(found) = search(call, text, pattern, position)? else {
@@ -254,7 +262,8 @@ fn replace(
 
 /// How often a replacement string has `%0`.
 fn whole_matches(replacement: &[u8]) -> usize {
-    let (mut bytes, mut count) = (replacement.iter(), 0);
+    let mut bytes = replacement.iter();
+    let mut count = 0;
     while bytes.any(|byte| *byte == b'%') {
         count += usize::from(bytes.next() == Some(&b'0'));
     }

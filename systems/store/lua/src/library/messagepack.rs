@@ -96,7 +96,10 @@ fn write_table(
     depth: u32,
     buffer: &mut Buffer,
 ) -> Result<(), Error> {
-    let (mut count, mut position, mut last, mut is_array) = (0, 0, 0.0, true);
+    let mut count = 0;
+    let mut position = 0;
+    let mut last = 0.0;
+    let mut is_array = true;
     while let Some((next, key, _)) = call.lua.heap.at(table).next_from(position) {
         match key {
             Value::Number(number) if number > 0.0 && f64::from(number as i32) == number => {
@@ -104,7 +107,8 @@ fn write_table(
             }
             _ => is_array = false,
         }
-        (count, position) = (count + 1, next);
+        count += 1;
+        position = next;
     }
     call.lua.heap.charge(position as u64 / 4)?;
     let is_array = is_array && last == count as f64;

@@ -24,7 +24,8 @@ pub(super) fn sort(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
     if length > 1 {
         sorter.sort(1, length)?;
     }
-    let (sorted, heap) = (&call.lua.pinned[start..], &mut call.lua.heap);
+    let sorted = &call.lua.pinned[start..];
+    let heap = &mut call.lua.heap;
     let items = &mut heap.at_mut(table).items;
     let count = length.min(items.len());
     items[..count].copy_from_slice(&sorted[..count]);
@@ -94,7 +95,8 @@ impl Sorter<'_, '_> {
     /// Moves the items that are less than the pivot in front of it, and returns the new index of the pivot.
     fn partition(&mut self, low: usize, high: usize) -> Result<usize, Error> {
         let pivot = self.get(high - 1);
-        let (mut up, mut down) = (low, high - 1);
+        let mut up = low;
+        let mut down = high - 1;
         loop {
             up += 1;
             while self.is_less(self.get(up), pivot)? {

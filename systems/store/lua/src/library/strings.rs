@@ -33,7 +33,8 @@ pub(super) const FUNCTIONS: &[(&str, Function)] = &[
 fn substring_range(length: usize, first: i64, last: i64) -> (usize, usize) {
     let length = length as i64;
     let from_end = |index: i64| if index < 0 { (length + index + 1).max(0) } else { index };
-    let (first, last) = (from_end(first).max(1), from_end(last).min(length));
+    let first = from_end(first).max(1);
+    let last = from_end(last).min(length);
     if first > last { (0, 0) } else { (first as usize - 1, last as usize) }
 }
 

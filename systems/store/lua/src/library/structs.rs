@@ -130,7 +130,8 @@ impl Layout {
 
 fn pack(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
     let mut layout = Layout::new(call)?;
-    let (mut bytes, mut argument) = (Vec::new(), 1);
+    let mut bytes = Vec::new();
+    let mut argument = 1;
     while let Some(field) = layout.next(call)? {
         call.lua.heap.charge(1)?;
         let padding = layout.padding(bytes.len() as u64, field) as usize;

@@ -39,7 +39,8 @@ fn set_n(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
 /// The largest numeric key.
 fn max_n(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
     let table = call.table(0)?;
-    let (mut max, mut position) = (0.0, 0);
+    let mut max = 0.0;
+    let mut position = 0;
     while let Some((next, key, _)) = call.lua.heap.at(table).next_from(position) {
         call.lua.heap.charge((next - position) as u64)?;
         position = next;
@@ -69,7 +70,9 @@ fn concat(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
                 return Err(call.error(&message));
             }
         }
-        if let Some(separator) = separator.filter(|_| item != last) {
+        if let Some(separator) = separator
+            && item != last
+        {
             text.append(call.bytes(separator));
         }
         call.lua.heap.charge(2)?;
@@ -111,7 +114,8 @@ fn remove(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
     call.writable_table(0)?;
     call.lua.heap.charge((length - position) as u64 / 8)?;
     let items = &mut call.lua.heap.at_mut(table).items;
-    let (first, last) = (position as usize - 1, length as usize - 1);
+    let first = position as usize - 1;
+    let last = length as usize - 1;
     let removed = items[first];
     items[first..=last].rotate_left(1);
     items[last] = Value::Nil;

@@ -144,8 +144,10 @@ impl Lua {
         match (left, right) {
             (Value::Number(left), Value::Number(right)) => return Ok(left < right),
             (Value::String(left), Value::String(right)) => {
-                let (left, right) = (self.heap.bytes(left), self.heap.bytes(right));
-                let (is_less, steps) = (left < right, left.len().min(right.len()) as u64 / 64);
+                let left = self.heap.bytes(left);
+                let right = self.heap.bytes(right);
+                let is_less = left < right;
+                let steps = left.len().min(right.len()) as u64 / 64;
                 self.heap.charge(steps)?;
                 return Ok(is_less);
             }
@@ -199,7 +201,8 @@ impl Lua {
     }
 
     fn comparison_error(&mut self, left: Value, right: Value) -> Error {
-        let (left, right) = (left.type_name(), right.type_name());
+        let left = left.type_name();
+        let right = right.type_name();
         let message = if left == right {
             format!("attempt to compare two {left} values")
         } else {
@@ -224,7 +227,8 @@ impl Lua {
             let joined = if texts >= 2 {
                 self.join(start, end)?
             } else {
-                let (left, right) = (self.stack[start], self.stack[end]);
+                let left = self.stack[start];
+                let right = self.stack[end];
                 match self.call_metamethod(host, library::CONCAT, left, right)? {
                     Some(joined) => joined,
                     None => {

@@ -70,7 +70,8 @@ impl Call<'_> {
 
     /// Returns all arguments from this one on.
     pub(crate) fn return_rest(&mut self, argument: usize) -> ReturnValues {
-        let (start, end) = (self.first + argument.min(self.count), self.first + self.count);
+        let start = self.first + argument.min(self.count);
+        let end = self.first + self.count;
         self.lua.return_values.clear();
         self.lua.return_values.extend_from_slice(&self.lua.stack[start..end]);
         ReturnValues::Many
@@ -136,7 +137,9 @@ impl Call<'_> {
         function: Value,
         arguments: &[Value],
     ) -> Result<Result<(), Value>, Error> {
-        let (frames, free, nested) = (self.lua.frames.len(), self.lua.free, self.lua.nested);
+        let frames = self.lua.frames.len();
+        let free = self.lua.free;
+        let nested = self.lua.nested;
         let pinned = self.lua.pinned.len();
         match self.call(function, arguments) {
             Ok(()) => Ok(Ok(())),
@@ -144,7 +147,8 @@ impl Call<'_> {
                 self.lua.frames.truncate(frames);
                 self.lua.pinned.truncate(pinned);
                 self.lua.close(free);
-                (self.lua.free, self.lua.nested) = (free, nested);
+                self.lua.free = free;
+                self.lua.nested = nested;
                 self.lua.is_in_library = true;
                 self.lua.raised_at = None;
                 Ok(Err(value))
@@ -316,7 +320,8 @@ impl Lua {
             Value::Host(function) => {
                 // Most calls have few arguments, which are copied without an allocation.
                 let passed = &self.stack[slot + 1..slot + 1 + count];
-                let (mut few, mut many) = ([Value::Nil; 8], Vec::new());
+                let mut few = [Value::Nil; 8];
+                let mut many = Vec::new();
                 let arguments = match few.get_mut(..count) {
                     Some(few) => {
                         few.copy_from_slice(passed);

@@ -140,8 +140,10 @@ impl Lua {
         self.frames.truncate(resumer.frames);
         self.pinned.truncate(resumer.pinned);
         self.close(resumer.free);
-        (self.free, self.nested) = (resumer.free, resumer.nested);
-        (self.is_in_library, self.raised_at) = (true, None);
+        self.free = resumer.free;
+        self.nested = resumer.nested;
+        self.is_in_library = true;
+        self.raised_at = None;
         if self.heap.coroutines[id as usize].status == Status::Active {
             self.heap.coroutines[id as usize] = Coroutine::default();
         }
@@ -181,11 +183,9 @@ impl Lua {
     ) -> Result<(), Error> {
         let first = self.free;
         let coroutine = &mut self.heap.coroutines[id as usize];
-        let (stack, mut frames, open) = (
-            core::mem::take(&mut coroutine.stack),
-            core::mem::take(&mut coroutine.frames),
-            core::mem::take(&mut coroutine.open),
-        );
+        let stack = core::mem::take(&mut coroutine.stack);
+        let mut frames = core::mem::take(&mut coroutine.frames);
+        let open = core::mem::take(&mut coroutine.open);
         if self.frames.len() + frames.len() > self.depth_max {
             return Err(Error::TooDeep);
         }

@@ -155,7 +155,8 @@ impl Lua {
             let writer = last_write(&function.code, before, register)?;
             match function.code[writer] {
                 Instruction::Move { b, .. } if b < register => {
-                    (register, before) = (b, writer);
+                    register = b;
+                    before = writer;
                 }
                 Instruction::ReadGlobal { key, .. } => {
                     return Some(("global", self.name_text(key)));
@@ -177,7 +178,8 @@ impl Lua {
 
 /// The last instruction before `before` that has written to a register.
 fn last_write(code: &[Instruction], before: usize, register: u8) -> Option<usize> {
-    let (mut index, mut last) = (0, None);
+    let mut index = 0;
+    let mut last = None;
     while index < before {
         if writes(code[index], register) {
             last = Some(index);

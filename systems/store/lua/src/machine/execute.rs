@@ -27,8 +27,9 @@ impl Lua {
         loop {
             let frame = self.frames.last().expect("a function was entered before");
             let function = &chunk.functions[frame.function as usize];
-            let (mut next, base, closure) =
-                (frame.next as usize, frame.base as usize, frame.closure);
+            let mut next = frame.next as usize;
+            let base = frame.base as usize;
+            let closure = frame.closure;
             let end = base + r(function.registers);
             loop {
                 next = self.run_simple(function, closure, next, base);
@@ -74,7 +75,8 @@ impl Lua {
             return false;
         }
         let function = &chunk.functions[called.function as usize];
-        let (arguments, parameters) = (r(count) - 1, r(function.parameters));
+        let arguments = r(count) - 1;
+        let parameters = r(function.parameters);
         let has_room = slot + 1 + WINDOW <= self.stack.len() && self.frames.len() < self.depth_max;
         if function.is_vararg || !has_room {
             return false;
@@ -112,8 +114,10 @@ impl Lua {
             return false;
         }
         self.heap.steps_left -= steps;
-        let (first, to) = (base + r(a), frame.results_base as usize);
-        let (count, wanted) = (r(count) - 1, r(frame.results) - 1);
+        let first = base + r(a);
+        let to = frame.results_base as usize;
+        let count = r(count) - 1;
+        let wanted = r(frame.results) - 1;
         if count == 1 && wanted == 1 {
             self.stack[to] = self.stack[first];
         } else if wanted > 0 {
@@ -135,7 +139,9 @@ impl Lua {
         next: usize,
         base: usize,
     ) -> usize {
-        let (code, constants, heap) = (&function.code[..], &function.constants[..], &mut self.heap);
+        let code = &function.code[..];
+        let constants = &function.constants[..];
+        let heap = &mut self.heap;
         let (below, regs) = self.stack.split_at_mut(base);
         let regs: &mut Registers = regs.first_chunk_mut().expect("each frame has its window");
         let mut at = next;
@@ -187,8 +193,10 @@ impl Lua {
 /// Executes arithmetic on numbers. The functions of this file are inlined into one.
 #[inline(always)]
 fn calculate(regs: &mut Registers, constants: &[Value], instruction: Op, at: &mut usize) -> bool {
-    let (add, subtract) = (|left, right| left + right, |left, right| left - right);
-    let (multiply, divide) = (|left, right| left * right, |left, right| left / right);
+    let add = |left, right| left + right;
+    let subtract = |left, right| left - right;
+    let multiply = |left, right| left * right;
+    let divide = |left, right| left / right;
     match instruction {
         Op::Add { a, b, c } => numbers(regs, a, regs[r(b)], regs[r(c)], add),
         Op::Subtract { a, b, c } => numbers(regs, a, regs[r(b)], regs[r(c)], subtract),
@@ -335,7 +343,8 @@ fn upvalue<'a>(
     match &mut heap.upvalues[index as usize] {
         Upvalue::Closed(value) => value,
         Upvalue::Open(at) => {
-            let (at, start) = (*at as usize, below.len());
+            let at = *at as usize;
+            let start = below.len();
             if at < start { &mut below[at] } else { &mut registers[at - start] }
         }
     }

@@ -221,7 +221,8 @@ impl Lua {
     pub fn add_coroutines(&mut self) -> Result<(), Error> {
         let table = self.heap.table(0, 0)?;
         let built = self.heap.at_mut(table);
-        (built.unbuilt_library, built.is_readonly) = (Some(library::COROUTINES), true);
+        built.unbuilt_library = Some(library::COROUTINES);
+        built.is_readonly = true;
         self.set_global("coroutine", Value::Table(table))
     }
 

@@ -275,7 +275,8 @@ impl Lua {
         self.frames.pop();
         self.enter(&chunk.functions, closure, results_base, count, frame.results)?;
         if let Some(entered) = self.frames.last_mut() {
-            (entered.is_entry, entered.is_tail) = (frame.is_entry, true);
+            entered.is_entry = frame.is_entry;
+            entered.is_tail = true;
         }
         Ok(Flow::Frame)
     }
@@ -313,7 +314,9 @@ impl Lua {
     ) -> Result<Flow, Error> {
         let next = self.frames.last().map_or(0, |frame| frame.next);
         self.heap.charge(u64::from(next.saturating_sub(to)))?;
-        let (generator, state, control) = (self.stack[a], self.stack[a + 1], self.stack[a + 2]);
+        let generator = self.stack[a];
+        let state = self.stack[a + 1];
+        let control = self.stack[a + 2];
         let mut iteration = None;
         match (generator, state) {
             // A loop over `pairs` stores its position instead of searching the last key each time.
@@ -437,7 +440,8 @@ impl Lua {
     /// Copies the extra arguments, `...`, to registers.
     fn varargs(&mut self, a: usize, count: u8) -> Result<(), Error> {
         let frame = self.frames.last().expect("a function runs");
-        let (base, available) = (frame.base as usize, frame.varargs as usize);
+        let base = frame.base as usize;
+        let available = frame.varargs as usize;
         let wanted = usize::from(count).checked_sub(1).unwrap_or(available);
         self.reserve(a + wanted)?;
         for index in 0..wanted {

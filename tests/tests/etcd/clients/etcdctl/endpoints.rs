@@ -66,7 +66,8 @@ fn leadership_moves_to_the_requested_member() {
         .collect();
     let index = ids.iter().position(|id| *id == leader).unwrap();
     let next = (index + 1) % 3;
-    let (from, to) = (format!("{leader:x}"), format!("{:x}", ids[next]));
+    let from = format!("{leader:x}");
+    let to = format!("{:x}", ids[next]);
     // Only the leader can transfer leadership, so etcdctl looks for it among the endpoints.
     let output = etcdctl.ok(&["move-leader", &to]);
     assert_eq!(output, format!("Leadership transferred from {from} to {to}\n"));

@@ -16,7 +16,8 @@ impl Secure {
     /// Runs a command with the certificate of a user.
     fn run_as(&self, user: &str, args: &[&str]) -> CommandResult {
         let at = |name: &str| self.0.cert_file(name);
-        let (cert, key) = (at(&format!("{user}.crt")), at(&format!("{user}.key")));
+        let cert = at(&format!("{user}.crt"));
+        let key = at(&format!("{user}.key"));
         let options = ["--cacert", &at("ca.crt"), "--cert", &cert, "--key", &key];
         run_at(&self.0.urls().join(","), &[&options[..], args].concat())
     }

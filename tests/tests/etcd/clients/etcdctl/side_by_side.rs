@@ -23,14 +23,16 @@ struct TerminalOutput {
 /// Runs the commands on a new etcd and on a new cluster of ours.
 fn compare(script: &str) {
     let start = |program| Etcdctl::start_program(program, 1);
-    let (theirs, ours) = (start(Program::Etcd), start(Program::Archipel));
+    let theirs = start(Program::Etcd);
+    let ours = start(Program::Archipel);
     let mut wrong = Vec::new();
     for line in script.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
         let (command, differs) = match line.strip_prefix("~ ") {
             Some(command) => (command, true),
             None => (line, false),
         };
-        let (their, our) = (theirs.see(command), ours.see(command));
+        let their = theirs.see(command);
+        let our = ours.see(command);
         if (their == our) == differs {
             wrong.push(format!("{line}\n  etcd: {their:?}\n  ours: {our:?}"));
         }

@@ -87,7 +87,8 @@ fn etcd_restores_our_snapshot() {
     let etcd = Cluster::new(Program::Etcd, 1);
     let member = &etcd.nodes[0];
     let peer = format!("http://127.0.0.1:{}", member.peer_port);
-    let (folder, cluster) = (member.folder.display().to_string(), format!("member1={peer}"));
+    let folder = member.folder.display().to_string();
+    let cluster = format!("member1={peer}");
     let options = ["--data-dir", &folder, "--name", "member1", "--initial-cluster", &cluster];
     let args = ["snapshot", "restore", &file, "--initial-advertise-peer-urls", &peer];
     etcdctl.ok(&[&args[..], &options].concat());

@@ -77,7 +77,8 @@ impl Ledger {
 
     /// The node sends a request to a peer. Returns the latest one of its clients that this may stand for.
     pub(super) fn add_relay(&mut self, message: &Message, event: usize) -> Option<RequestId> {
-        let (body, key) = (&message.body, (message.dest.clone(), message.body["msg_id"].as_u64()?));
+        let body = &message.body;
+        let key = (message.dest.clone(), message.body["msg_id"].as_u64()?);
         self.relays.insert(key, Relay { body: body.clone(), event, replies: Vec::new() });
         let (id, request) = (self.requests.iter_mut())
             .filter(|(_, it)| {
@@ -161,12 +162,13 @@ impl Ledger {
         request: &Value,
         skips_copies: bool,
     ) -> Value {
-        let (mut value, mut applied) = (None, BTreeSet::new());
+        let mut value = None;
+        let mut applied = BTreeSet::new();
         let mut sessions = BTreeMap::new();
         for op in entries.filter_map(|entry| self.op_of(entry)) {
             if self.has_snapshots && skips_copies {
-                let (last, msg_id) =
-                    (sessions.entry(&op.client).or_default(), op.request["msg_id"].as_u64());
+                let last = sessions.entry(&op.client).or_default();
+                let msg_id = op.request["msg_id"].as_u64();
                 if msg_id < *last {
                     continue;
                 }

@@ -29,7 +29,8 @@ pub(super) struct DurabilityTracker {
 impl DurabilityTracker {
     pub(super) fn begin_turn(&mut self) {
         self.promised_ballots.clear();
-        (self.promised_index, self.has_received) = (0, false);
+        self.promised_index = 0;
+        self.has_received = false;
     }
 
     pub(super) fn promise_ballot(&mut self, ballot: Ballot) {

@@ -181,7 +181,8 @@ impl Facts {
     ) -> RuleViolation {
         let of_peer = |peer| self.progress.get(&(term, peer))?.acknowledged;
         let describe = |peer: usize| {
-            let (name, index) = (&self.names[peer], of_peer(peer).map_or(0, |(index, _)| index));
+            let name = &self.names[peer];
+            let index = of_peer(peer).map_or(0, |(index, _)| index);
             translate!(self.language, "{index} from {name}", "{index} de {name}")
         };
         let indexes = self.peers().map(describe).collect::<Vec<_>>().join(", ");

@@ -153,8 +153,8 @@ impl State {
             Permit::Refusal { to: peer, rule, term: of } if peer == to => Some((rule, of)),
             _ => None,
         });
-        let (peer, end @ LogEnd { term: last_term, index }) =
-            (&facts.names[to], self.log.first_end());
+        let peer = &facts.names[to];
+        let end @ LogEnd { term: last_term, index } = self.log.first_end();
         Err(Some(match refusal {
             Some(((rules::ONE_VOTE, of), _)) if of == term => return Err(None),
             Some(((rule @ rules::OLD_TERM, own), event)) => {
@@ -204,8 +204,8 @@ impl State {
             return Ok(());
         }
         self.check_term("vote", term, facts)?;
-        let (peer, end @ LogEnd { term: last_term, index }) =
-            (&facts.names[to], self.log.first_end());
+        let peer = &facts.names[to];
+        let end @ LogEnd { term: last_term, index } = self.log.first_end();
         let request = self.find_permit(|it| (*it == Permit::Grant { to, term }).then_some(()));
         let Some(((), event)) = request else {
             return Err(Some(violation!(

@@ -78,7 +78,8 @@ impl Log {
     pub(super) fn truncate(&mut self, length: usize) {
         if length <= self.terms.len() {
             Arc::make_mut(&mut self.terms).truncate(length);
-            (self.sure, self.tail) = (self.sure.min(length), None);
+            self.sure = self.sure.min(length);
+            self.tail = None;
         }
     }
 
@@ -169,7 +170,8 @@ impl Stored {
         let has_it = |log: &Log| log.at(entry.index) == Some(entry);
         let Some(first) = self.logs.iter().position(has_it) else { return };
         self.logs.drain(..first);
-        let (mut kept, mut before) = (entry.index, self.logs[0].clone());
+        let mut kept = entry.index;
+        let mut before = self.logs[0].clone();
         for log in &mut self.logs {
             kept = kept.min(log.common_length(&before));
             log.sure = log.sure.max(kept);

@@ -187,7 +187,8 @@ impl Raft {
         &mut self,
         check: impl Fn(&mut State, &Facts) -> Judged,
     ) -> Result<(), RuleViolation> {
-        let (mut failed, mut first) = (Vec::new(), None);
+        let mut failed = Vec::new();
+        let mut first = None;
         for mut state in std::mem::take(&mut self.states) {
             let Err(violation) = check(&mut state, &self.facts) else {
                 self.states.push(state);
@@ -234,7 +235,9 @@ impl Raft {
 impl Raft {
     fn receive_request(&mut self, message: &Message) {
         let Facts { ledger, event, announced: (_, commit), is_scene, .. } = &mut self.facts;
-        if let Some(id) = ledger.add_request(message, *event, *commit).filter(|_| *is_scene) {
+        if let Some(id) = ledger.add_request(message, *event, *commit)
+            && *is_scene
+        {
             self.change(|state, facts| state.on_request(id.clone(), facts));
         }
     }
@@ -271,7 +274,9 @@ impl Raft {
         let is_marked = message.body.as_object().is_some_and(|it| it.len() > APPENDED_FIELDS);
         let sent =
             acknowledged.and_then(|index| self.facts.ledger.event_of(LogEnd { term, index }));
-        if let Some(since) = is_marked.then_some(event).or(sent).filter(|_| term == led_term) {
+        if let Some(since) = is_marked.then_some(event).or(sent)
+            && term == led_term
+        {
             let latest = self.facts.confirmations.entry(from).or_default();
             *latest = since.max(*latest);
         }
@@ -301,7 +306,8 @@ impl Raft {
         } else if let Some(refusal) = request.filter(|it| !it.is_repeated).and_then(|it| it.refused)
             && *level >= Level::Leaders
         {
-            let (client, request) = (&op.client, format_body(&op.request));
+            let client = &op.client;
+            let request = format_body(&op.request);
             violation!(
                 self.facts,
                 rules::REFUSAL,
@@ -316,7 +322,8 @@ impl Raft {
     }
 
     fn send_reply(&mut self, at: &Moment, message: &Message) -> Result<(), RuleViolation> {
-        let (client, reply) = (&message.dest, &message.body);
+        let client = &message.dest;
+        let reply = &message.body;
         let is_client = !at.names.contains(client);
         let Some(id) = message.in_reply_to().map(|msg_id| (client.clone(), msg_id)) else {
             let body = abbreviate(reply, 120);
@@ -516,7 +523,9 @@ impl Model for Raft {
         if at.is_timer_due {
             self.timer_ns = at.now_ns;
         }
-        if let Some(state) = self.states.first().filter(|_| at.is_scene()) {
+        if let Some(state) = self.states.first()
+            && at.is_scene()
+        {
             self.durability.end_turn(state, at);
         }
         self.late.take().map_or_else(|| self.check_time(at), Err)
@@ -530,11 +539,13 @@ impl Model for Raft {
         // The node may have written the vote of a campaign that it never announced.
         self.guess_timeouts(0);
         self.set_clock(at);
-        (self.durability, self.timer_ns) = (DurabilityTracker::default(), at.now_ns);
+        self.durability = DurabilityTracker::default();
+        self.timer_ns = at.now_ns;
         let facts = &mut self.facts;
         facts.power_cuts.add(at);
-        (facts.started_ns, facts.followed, facts.last_append_event) =
-            (facts.now_ns, (0, 0, 0), None);
+        facts.started_ns = facts.now_ns;
+        facts.followed = (0, 0, 0);
+        facts.last_append_event = None;
         facts.ledger.unconfirmed.clear();
         facts.ledger.requests.values_mut().for_each(|request| request.is_waiting = false);
         self.advance(|State { stored, commit, .. }, facts| {

@@ -38,7 +38,8 @@ impl State {
     }
 
     fn check_error(&self, id: &RequestId, code: i64, facts: &Facts) -> Result<(), RuleViolation> {
-        let (client, ledger) = (&id.0, &facts.ledger);
+        let client = &id.0;
+        let ledger = &facts.ledger;
         if self.owes(&Debt::Forward(id.clone())) {
             let violation = violation!(
                 facts,
@@ -80,7 +81,9 @@ impl State {
         reply: &Value,
         facts: &Facts,
     ) -> Result<(), RuleViolation> {
-        let (client, said, ledger) = (&id.0, format_body(reply), &facts.ledger);
+        let client = &id.0;
+        let said = format_body(reply);
+        let ledger = &facts.ledger;
         let in_log = ledger.places(id).iter().filter(|it| self.log.at(it.index) == Some(**it));
         let mut indexes: Vec<usize> = in_log.map(|entry| entry.index).collect();
         indexes.sort_unstable();
@@ -120,8 +123,8 @@ impl State {
         reply: &Value,
         facts: &Facts,
     ) -> Result<(), RuleViolation> {
-        let (said, is_follower) =
-            (format_body(reply), matches!(self.role, Role::Follower(Some(_))));
+        let said = format_body(reply);
+        let is_follower = matches!(self.role, Role::Follower(Some(_)));
         let rule = if facts.level == Level::Clients { rules::FRESH_READ } else { rules::SERVE };
         let confirmations = facts.confirmations.values().filter(|event| **event > read.event);
         if confirmations.count() < if is_follower { 1 } else { facts.names.len() / 2 } {
@@ -169,7 +172,9 @@ impl State {
         reply: &Value,
         facts: &Facts,
     ) -> Result<(), RuleViolation> {
-        let (client, said, ledger) = (&op.client, format_body(reply), &facts.ledger);
+        let client = &op.client;
+        let said = format_body(reply);
+        let ledger = &facts.ledger;
         if indexes.is_empty() {
             let violation = violation!(
                 facts,
@@ -205,7 +210,9 @@ impl State {
         reply: &Value,
         facts: &Facts,
     ) -> Result<(), RuleViolation> {
-        let (Op { client, request, .. }, ledger, first) = (op, &facts.ledger, indexes[0]);
+        let Op { client, request, .. } = op;
+        let ledger = &facts.ledger;
+        let first = indexes[0];
         if request["type"] != "read" && ledger.is_superseded(&self.log, first) {
             let said = format_body(reply);
             return Err(violation!(
@@ -227,8 +234,9 @@ impl State {
             return Ok(());
         }
         let applies_copies = gives(indexes, false);
-        let (said, asked, due) =
-            (format_body(reply), format_body(request), format_body(&result(first, true)));
+        let said = format_body(reply);
+        let asked = format_body(request);
+        let due = format_body(&result(first, true));
         let violation = violation!(
             facts,
             if applies_copies { rules::ONCE } else { rules::SERVE },
@@ -260,7 +268,9 @@ impl State {
             Some((op, copy, *ledger.places(&id_of(op)).iter().find(is_original)?))
         });
         let Some((Op { client, request, .. }, copy, original)) = copy else { return violation };
-        let (body, index, earlier) = (format_body(request), copy.index, original.index);
+        let body = format_body(request);
+        let index = copy.index;
+        let earlier = original.index;
         violation.sentence += &translate!(
             facts.language,
             " Your reply is what results if copies take effect again: entry {index}, with {body} of {client}, is a \
@@ -280,7 +290,8 @@ impl State {
         mut violation: RuleViolation,
         facts: &Facts,
     ) -> RuleViolation {
-        let (ledger, entries) = (&facts.ledger, || self.log.through(index - 1));
+        let ledger = &facts.ledger;
+        let entries = || self.log.through(index - 1);
         let replaced =
             |entry: LogEnd| ledger.unconfirmed.get(&entry.index).filter(|it| it.0 != entry);
         let applied = entries().map(|entry| replaced(entry).map_or(entry, |old| old.0));

@@ -191,7 +191,8 @@ impl State {
                 own.until_ns = own.until_ns.max(other.until_ns);
             }
             self.stored.merge_ballots(&other.stored);
-            let (own, other) = (&mut self.timer, other.timer);
+            let own = &mut self.timer;
+            let other = other.timer;
             own.earliest_ns = own.earliest_ns.min(other.earliest_ns);
             own.latest_ns = own.latest_ns.max(other.latest_ns);
             own.previous_until_ns = own.previous_until_ns.max(other.previous_until_ns);
@@ -222,7 +223,8 @@ impl State {
     }
 
     fn set_ballot(&mut self, term: u64, vote: Option<usize>) {
-        (self.term, self.vote) = (term, vote);
+        self.term = term;
+        self.vote = vote;
         self.stored.write_ballot((term, vote));
     }
 
@@ -232,7 +234,8 @@ impl State {
             *previous_until_ns = facts.now_ns + FLUSHES_NS;
         }
         *earliest_ns = facts.now_ns + TIMEOUT_MIN_NS;
-        (self.timer.cause, self.timer.event) = (Some((cause, facts.event)), facts.event);
+        self.timer.cause = Some((cause, facts.event));
+        self.timer.event = facts.event;
         self.timer.latest_ns = facts.now_ns + TIMEOUT_MAX_NS;
     }
 
@@ -257,7 +260,8 @@ impl State {
             }
         }
         self.debts.clear();
-        (self.is_guess, self.excused) = (false, None);
+        self.is_guess = false;
+        self.excused = None;
     }
 
     /// `step-down`.
@@ -282,14 +286,16 @@ impl State {
         self.set_ballot(self.term, Some(facts.own));
         self.role = Role::Candidate([facts.own].into());
         self.restart_timer(rules::CAMPAIGN, facts);
-        (self.timer.previous_until_ns, self.timer.follows_lost_election) = (0, false);
+        self.timer.previous_until_ns = 0;
+        self.timer.follows_lost_election = false;
         facts.peers().for_each(|peer| self.owe(Debt::RequestVote(peer), facts));
     }
 
     /// The node turns out to have campaigned, perhaps later than was guessed.
     pub(super) fn confirm_campaign(&mut self, facts: &Facts) {
         if std::mem::take(&mut self.is_guess) {
-            (self.excused, self.timer.event) = (None, facts.event);
+            self.excused = None;
+            self.timer.event = facts.event;
             self.timer.cause = Some((rules::CAMPAIGN, facts.event));
             self.allow_timer_restart(facts);
         }
@@ -403,7 +409,9 @@ impl State {
 
     /// `acknowledge`, `keep-entries` and `commit-limit`.
     fn accept(mut self, to: usize, append: &Append, facts: &Facts) -> Self {
-        let (term, index, previous) = (self.term, append.last_index(), append.previous);
+        let term = self.term;
+        let index = append.last_index();
+        let previous = append.previous;
         self.log.store(previous, &append.entries);
         self.stored.write_log(&self.log);
         // One answer may stand for several. With snapshots, it may also name what is committed, which always matches.
@@ -429,7 +437,8 @@ impl State {
         if self.role != Role::Leader {
             return;
         }
-        let (length, node_count) = (self.log.terms().len(), facts.names.len());
+        let length = self.log.terms().len();
+        let node_count = facts.names.len();
         let index = facts.acknowledged_by(self.term, node_count / 2).min(length);
         if self.log.at(index).is_some_and(|entry| entry.term == self.term) {
             if index > self.commit && facts.is_scene {

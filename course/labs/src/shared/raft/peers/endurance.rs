@@ -45,7 +45,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
                 self.forward_crowd(play, other)?;
             }
 
-            let (peer, seconds) = (NAMES[silent], self.sit_out(play, SILENT_PEER_MS)?);
+            let peer = NAMES[silent];
+            let seconds = self.sit_out(play, SILENT_PEER_MS)?;
             tell!(
                 play,
                 "After {seconds} seconds, the link to {peer} came back.",
@@ -127,8 +128,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
 
     /// Returns the seconds that have passed.
     fn sit_out(&mut self, play: &mut Play<'_, '_>, milliseconds: u64) -> Result<u64, Stop> {
-        let (began_ns, turns_max) =
-            (play.stage.now_ns(), play.stage.turn_count() + OUTAGE_TURNS_MAX);
+        let began_ns = play.stage.now_ns();
+        let turns_max = play.stage.turn_count() + OUTAGE_TURNS_MAX;
         self.wait_until(play, milliseconds, |_, play| {
             play.stage.turn_count() > turns_max || play.stage.is_nearly_full()
         })?;
@@ -160,8 +161,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         if self.level < Level::Clients || ops.is_empty() {
             return play.skip();
         }
-        let (Op { request, client, .. }, from) =
-            (&ops[choose(play, &ops)], self.shuffled_peers(play)[0]);
+        let Op { request, client, .. } = &ops[choose(play, &ops)];
+        let from = self.shuffled_peers(play)[0];
         let value = request.get("from").cloned().unwrap_or_else(|| json!("newer"));
         let write = json!({ "type": "write", "key": self.keys[0], "value": value });
         let ops =

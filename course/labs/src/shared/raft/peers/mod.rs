@@ -357,7 +357,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
             && play.stage.link(NAMES[voter]) == Link::Slow
             && play.rng.ratio(1, 3)
         {
-            (member.peer.term, member.vote) = (term, (term, voter));
+            member.peer.term = term;
+            member.vote = (term, voter);
         }
         let is_granted = self.may_vote(voter, self.own, term, end);
         let member = &mut self.members[voter];
@@ -370,7 +371,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
     }
 
     fn answer_append(&mut self, play: &mut Play<'_, '_>, follower: usize, append: &Append) {
-        let (previous, node_count) = (append.previous.index, self.members.len());
+        let previous = append.previous.index;
+        let node_count = self.members.len();
         let Member { peer, misleads, last_append, .. } = &mut self.members[follower];
         let (success, mut index) = peer.append(append);
         *last_append = (previous, append.entries.len(), success);
@@ -409,7 +411,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         has_own_vote: bool,
     ) -> Option<usize> {
         let log = self.members[node].peer.log.clone();
-        let (end, needed) = (LogEnd::of(&log), self.members.len() / 2 - usize::from(has_own_vote));
+        let end = LogEnd::of(&log);
+        let needed = self.members.len() / 2 - usize::from(has_own_vote);
         let others = self.shuffled_peers(play).into_iter().filter(|voter| *voter != node);
         let voters: Vec<usize> =
             others.filter(|voter| self.may_vote(*voter, node, term, end)).take(needed).collect();
@@ -427,7 +430,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         }
         // A new leader may know less about what is committed than its followers do.
         let commit = play.pick(&[0, self.committed.min(log.len())]);
-        let (matched, previous) = (vec![0; self.members.len()], log.len());
+        let matched = vec![0; self.members.len()];
+        let previous = log.len();
         self.reigns.push(Reign {
             node,
             leader: Leader { name: NAMES[node], term, log, commit },

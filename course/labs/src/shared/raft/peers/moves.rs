@@ -78,7 +78,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
             };
             self.push(reign, op);
         }
-        let (length, reached) = (self.reigns[reign].leader.log.len(), play.pick(&[0, 0, 1, 2, 4]));
+        let length = self.reigns[reign].leader.log.len();
+        let reached = play.pick(&[0, 0, 1, 2, 4]);
         for follower in self.shuffled_peers(play).into_iter().take(reached) {
             self.spread(reign, follower, length.saturating_sub(play.pick(&[0, 0, 0, 1, 2])));
         }
@@ -96,7 +97,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         };
         let length = self.reigns[reign].leader.log.len();
         let span = play.pick(&[1, 3, 6, length + 1]).min(length + 1);
-        let (previous, count) = (length - below(play, span), play.pick(&[0, 0, 1, 2, usize::MAX]));
+        let previous = length - below(play, span);
+        let count = play.pick(&[0, 0, 1, 2, usize::MAX]);
         self.send_entries(play, reign, previous, count);
         Ok(())
     }
@@ -109,8 +111,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         let Some(reign) = self.new_reign(play, term_min) else { return Ok(()) };
         let length = self.reigns[reign].leader.log.len();
         self.extend(play, reign);
-        let (previous, count) =
-            (length.saturating_sub(play.pick(&[0, 0, 1, 3])), play.pick(&[0, 1, usize::MAX]));
+        let previous = length.saturating_sub(play.pick(&[0, 0, 1, 3]));
+        let count = play.pick(&[0, 1, usize::MAX]);
         self.send_entries(play, reign, previous, count);
         Ok(())
     }
@@ -125,7 +127,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         }
         for candidate in free.into_iter().take(play.pick(&[1, 1, 2])) {
             let member = &mut self.members[candidate];
-            (member.peer.term, member.vote) = (term, (term, candidate));
+            member.peer.term = term;
+            member.vote = (term, candidate);
             let mut end = LogEnd::of(&member.peer.log);
             if self.level == Level::Vote || play.rng.ratio(1, 3) {
                 self.candidate = Some((candidate, term, false));
@@ -191,7 +194,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
             return play.skip();
         }
         let Some(first) = self.current_reign(play) else { return Ok(()) };
-        let (node, length) = (self.reigns[first].node, self.reigns[first].leader.log.len());
+        let node = self.reigns[first].node;
+        let length = self.reigns[first].leader.log.len();
         self.peers().for_each(|peer| self.spread(first, peer, length));
         let term = self.peers().map(|peer| self.members[peer].peer.term).max().unwrap_or_default();
         let rival = self.peers().find(|peer| *peer != node).unwrap_or_default();
@@ -215,7 +219,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
 
     /// A follower's rejection of some early `append` arrives only now.
     pub(super) fn reject_late(&mut self, play: &mut Play<'_, '_>) -> Moved {
-        let (View { term, is_leader, end, .. }, from) = (view(play), self.shuffled_peers(play)[0]);
+        let View { term, is_leader, end, .. } = view(play);
+        let from = self.shuffled_peers(play)[0];
         if !is_leader || end.index == 0 || self.members[from].peer.term != term {
             return play.skip();
         }
@@ -481,7 +486,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
 
     fn fail_to_replicate(&self, play: &mut Play<'_, '_>, peer: usize) -> Stop {
         let (previous, count, has_fitted) = self.members[peer].last_append;
-        let (peer, last) = (NAMES[peer], view(play).end.index);
+        let peer = NAMES[peer];
+        let last = view(play).end.index;
         let advice = play.language().choose(if has_fitted {
             [
                 "It fitted. After every success, go on behind its `index`.",

@@ -17,7 +17,8 @@ use crate::shared::raft::messages::{Append, Entry, LogEnd, Op, Sent};
 const ENTRIES_TOLD_MAX: usize = 6;
 
 pub(super) fn tell_beginning(play: &mut Play<'_, '_>) {
-    let (name, count) = (play.stage.name().to_owned(), play.stage.names().len());
+    let name = play.stage.name().to_owned();
+    let count = play.stage.names().len();
     tell!(
         play,
         "You were {name}, one of {count} nodes.",
@@ -26,7 +27,8 @@ pub(super) fn tell_beginning(play: &mut Play<'_, '_>) {
 }
 
 pub(super) fn describe_request(op: &Op, language: Language) -> String {
-    let (client, request) = (&op.client, format_body(&op.request));
+    let client = &op.client;
+    let request = format_body(&op.request);
     translate!(
         language,
         "The client {client} sent you {request}.",
@@ -40,7 +42,9 @@ fn tell_reply(play: &mut Play<'_, '_>, client: &str, reply: &Value) {
 }
 
 fn describe_op(op: &Op, language: Language) -> String {
-    let (request, client, msg_id) = (format_body(&op.request), &op.client, &op.request["msg_id"]);
+    let request = format_body(&op.request);
+    let client = &op.client;
+    let msg_id = &op.request["msg_id"];
     translate!(
         language,
         "request {msg_id} of {client}, {request}",
@@ -144,7 +148,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
         message: &Message,
         sent: &Sent,
     ) {
-        let (dest, language) = (&message.dest, play.language());
+        let dest = &message.dest;
+        let language = play.language();
         let (subject, sentence) = match sent {
             Sent::RequestVote { term, .. } => (
                 ("campaign", 0),
@@ -207,7 +212,8 @@ impl<const POWER_CUTS: u64> World<POWER_CUTS> {
 
     /// Tells that the node leads, and each entry of its term when it is first sent.
     fn tell_append(&mut self, play: &mut Play<'_, '_>, append: &Append) {
-        let (term, language) = (append.term, play.language());
+        let term = append.term;
+        let language = play.language();
         let sentence = translate!(
             language,
             "You became the leader of term {term}.",

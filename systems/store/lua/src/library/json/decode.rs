@@ -85,7 +85,8 @@ pub(super) fn decode(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
 
 impl Reader {
     fn expected(&self, call: &mut Call<'_>, what: &str, found: Token) -> Error {
-        let (found, position) = (found.name(), self.start + 1);
+        let found = found.name();
+        let position = self.start + 1;
         call.error(&format!("Expected {what} but found {found} at character {position}"))
     }
 
@@ -113,7 +114,8 @@ impl Reader {
             // A value may complete its table, which is then added to the next outer table.
             loop {
                 let Some(level) = levels.last() else { return Ok(value) };
-                let (table, is_object) = (level.table, level.is_object);
+                let table = level.table;
+                let is_object = level.is_object;
                 if is_object {
                     call.lua.heap.set(table, level.key, value)?;
                 } else {

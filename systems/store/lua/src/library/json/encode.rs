@@ -28,7 +28,8 @@ pub(super) fn encode(call: &mut Call<'_>) -> Result<ReturnValues, Error> {
         return Err(call.bad_argument(0, "expected 1 argument"));
     }
     let settings = call.lua.settings.json;
-    let (mut text, mut levels) = (Buffer::new(call.lua.heap.bytes_left()), Vec::new());
+    let mut text = Buffer::new(call.lua.heap.bytes_left());
+    let mut levels = Vec::new();
     write(call, &settings, call.get(0), &mut text, &mut levels)?;
     while let Some(level) = levels.last_mut() {
         text.check(&call.lua.heap)?;
@@ -167,14 +168,18 @@ fn array_length(
     settings: &Json,
     table: TableId,
 ) -> Result<Option<usize>, Error> {
-    let (mut last, mut count, mut position) = (0.0, 0.0, 0);
+    let mut last = 0.0;
+    let mut count = 0.0;
+    let mut position = 0;
     let content = call.lua.heap.at(table);
     while let Some((next, key, _)) = content.next_from(position) {
         let Value::Number(number) = key else { return Ok(None) };
         if number < 1.0 || number::floor(number) != number {
             return Ok(None);
         }
-        (last, count, position) = (number.max(last), count + 1.0, next);
+        last = number.max(last);
+        count += 1.0;
+        position = next;
     }
     call.lua.heap.charge(position as u64 / 4)?;
     if settings.sparse_ratio > 0

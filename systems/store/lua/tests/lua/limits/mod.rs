@@ -275,7 +275,8 @@ fn random_scripts_end_the_same_way_twice() {
     for seed in 0..random_scripts::count() {
         let script = random_scripts::script(seed);
         let limits = Limits { steps: 200_000, memory_bytes: 4 << 20, depth: 200 };
-        let (first, second) = (run_within(limits, &script), run_within(limits, &script));
+        let first = run_within(limits, &script);
+        let second = run_within(limits, &script);
         assert_eq!(first, second, "seed {seed}: {script}");
     }
 }
