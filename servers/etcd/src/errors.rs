@@ -134,8 +134,7 @@ pub(super) fn write_error(error: RequestError) -> Status {
 }
 
 /// The idempotency key belongs to another request. Only HTTP clients can send one.
-pub(super) const KEY_REUSED: &str =
-    "not done: another request of this client had this X-Serial, which is its idempotency key";
+pub(super) const KEY_REUSED: &str = "not done: this client has already used this X-Serial (its idempotency key) for a different request";
 
 /// A read failed.
 pub(super) fn read_error(error: RequestError) -> Status {

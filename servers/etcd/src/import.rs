@@ -126,8 +126,8 @@ impl EtcdSnapshot {
         file.rewind().map_err(unreadable)?;
         if length < HASH_BYTES || length % SECTOR_BYTES != HASH_BYTES {
             return Err(format!(
-                "{name} does not end with a hash, so it is no complete snapshot. Make one with `etcdctl snapshot \
-                 save`."
+                "{name} does not end with a hash, so it is not a complete snapshot. Create a snapshot with \
+                 `etcdctl snapshot save`."
             ));
         }
         let bytes = length - HASH_BYTES;
@@ -214,7 +214,8 @@ impl EtcdSnapshot {
         let mut summary = SnapshotSummary { revision: 1, ..SnapshotSummary::default() };
         self.for_each_pair("key", |key, value| {
             let change = exported_change(key, value)?;
-            (summary.revision, summary.changes) = (change.revision, summary.changes + 1);
+            summary.revision = change.revision;
+            summary.changes += 1;
             Ok(())
         })?;
         self.for_each_pair("lease", |_, value| {

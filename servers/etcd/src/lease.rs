@@ -137,7 +137,7 @@ impl EtcdService {
         let mut leases = Vec::new();
         loop {
             let renewed = tokio::select! {
-                gathered = self.collect_requests(&mut requests, &mut leases, (is_batching, &mut is_first)) => {
+                gathered = self.collect_requests(&mut requests, &mut leases, is_batching, &mut is_first) => {
                     match gathered {
                         Ok(true) if leases.is_empty() => return,
                         Err(status) if leases.is_empty() => Err(status),
@@ -167,7 +167,8 @@ impl EtcdService {
         &self,
         requests: &mut Streaming<LeaseKeepAliveRequest>,
         leases: &mut Vec<LeaseId>,
-        (is_batching, is_first): (bool, &mut bool),
+        is_batching: bool,
+        is_first: &mut bool,
     ) -> Result<bool, Status> {
         let mut deadline = None;
         while leases.len() < KEEP_ALIVE_MANY_MAX {

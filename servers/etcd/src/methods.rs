@@ -130,10 +130,12 @@ impl Method {
     pub(crate) fn find(path: &str) -> Result<&'static Self, Status> {
         METHODS.iter().find(|method| method.path == path).ok_or_else(|| {
             let (service, name) = split_path(path);
-            Status::unimplemented(match METHODS.iter().any(|it| split_path(it.path).0 == service) {
-                true => format!("unknown method {name} for service {service}"),
-                false => format!("unknown service {service}"),
-            })
+            Status::unimplemented(
+                match METHODS.iter().any(|method| split_path(method.path).0 == service) {
+                    true => format!("unknown method {name} for service {service}"),
+                    false => format!("unknown service {service}"),
+                },
+            )
         })
     }
 
@@ -185,7 +187,10 @@ mod tests {
                 }
             }
         }
-        assert_eq!(declared, METHODS.iter().map(|it| (it.path.to_owned(), it.kind())).collect());
+        assert_eq!(
+            declared,
+            METHODS.iter().map(|method| (method.path.to_owned(), method.kind())).collect()
+        );
     }
 
     #[test]

@@ -92,7 +92,7 @@ fn peers(node_server: &NodeServer, page: &mut MetricsPage) {
     let name = "network_peer_round_trip_time_seconds";
     page.describe(
         name,
-        "Round-trip times to another member, while this one was the leader.",
+        "Round-trip times to another member, while this node was the leader.",
         "histogram",
     );
     for (peer, counts) in others() {

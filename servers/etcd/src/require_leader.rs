@@ -88,7 +88,7 @@ impl EtcdService {
         }
         let check = || async {
             let may_submit = self.has_leader() || self.node_server.node.is_stopped();
-            may_submit.then_some(()).ok_or(RequestError::Refused(Refusal::NoLeader))
+            if may_submit { Ok(()) } else { Err(RequestError::Refused(Refusal::NoLeader)) }
         };
         let budget = RetryBudget::from(self.node_server.limits.request_timeout);
         budget.run(&HostClock, check).await.map_err(|_| no_leader())

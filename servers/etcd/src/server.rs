@@ -45,13 +45,8 @@ pub(crate) async fn serve(stream: Stream, etcd: EtcdService, stop: watch::Receiv
     let (pipe, hypers_end) = http2::pipe();
     // A task of its own, so that direct calls do not poll it. It ends with the pipe.
     tokio::spawn(serve_with_hyper(hypers_end, etcd.clone(), stop));
-    http2::serve(
-        (stream, pipe),
-        etcd,
-        &node_server.traffic.bytes,
-        node_server.limits.client_timeout,
-    )
-    .await;
+    http2::serve(stream, pipe, etcd, &node_server.traffic.bytes, node_server.limits.client_timeout)
+        .await;
 }
 
 async fn serve_with_hyper(pipe: DuplexStream, etcd: EtcdService, mut stop: watch::Receiver<bool>) {
@@ -132,7 +127,7 @@ impl EtcdService {
             return status.into_http();
         }
         let content_type = request.headers().get(CONTENT_TYPE);
-        let is_grpc = content_type.is_some_and(|it| unary::is_grpc(it.as_bytes()));
+        let is_grpc = content_type.is_some_and(|value| unary::is_grpc(value.as_bytes()));
         if request.headers().contains_key(http2::TOO_LARGE_HEADER) {
             if is_grpc {
                 return metadata_too_large(http2::HEADER_LIST_BYTES_MAX).into_http();

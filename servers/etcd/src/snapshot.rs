@@ -63,14 +63,14 @@ impl<E> From<WriteError<E>> for SnapshotError {
         match error {
             WriteError::Sink(_) => Self::Disconnected,
             WriteError::NoBucket => Self::Unsupported("a pair before the first bucket".to_owned()),
-            WriteError::EmptyKey => Self::Unsupported("a key without bytes".to_owned()),
+            WriteError::EmptyKey => Self::Unsupported("an empty key".to_owned()),
             WriteError::LongKey { bytes } => Self::Unsupported(format!("a key of {bytes} bytes")),
             WriteError::LongValue { bytes } => {
                 Self::Unsupported(format!("a value of {bytes} bytes"))
             }
             WriteError::OutOfOrder => Self::Unsupported("keys out of order".to_owned()),
             WriteError::NotAsMeasured => {
-                Self::Unsupported("other contents in the second pass".to_owned())
+                Self::Unsupported("different contents in the second pass".to_owned())
             }
         }
     }
@@ -81,9 +81,9 @@ pub(super) fn send(view: &ReadView, header: Option<ResponseHeader>, chunks: &Chu
     let status = match write_snapshot(view, header, chunks) {
         Ok(()) | Err(SnapshotError::Disconnected) => return,
         Err(SnapshotError::Fatal(error)) => errors::fatal_error(&error),
-        Err(SnapshotError::Unsupported(reason)) => {
-            Status::internal(format!("the store has {reason}"))
-        }
+        Err(SnapshotError::Unsupported(reason)) => Status::internal(format!(
+            "cannot write a snapshot, because the store returned {reason}"
+        )),
     };
     // If the receiver has disconnected, it needs no error.
     let _ = chunks.blocking_send(Err(status));

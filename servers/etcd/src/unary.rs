@@ -68,7 +68,7 @@ pub(super) fn is_grpc(content_type: &[u8]) -> bool {
 /// Decodes the only message of a body.
 pub(super) fn decode_message<M: Message + Default>(mut bytes: Bytes) -> Result<M, Status> {
     if !is_complete(&bytes) {
-        return Err(Status::internal("one message was expected, and it is incomplete"));
+        return Err(Status::internal("the request message is incomplete"));
     }
     bytes.advance(PREFIX_BYTES);
     M::decode(bytes).map_err(|error| Status::internal(error.to_string()))
@@ -167,7 +167,7 @@ fn check_prefix(bytes: &[u8], encoding: Encoding) -> Result<(), Status> {
         return Err(errors::message_too_large(length, MESSAGE_BYTES_MAX));
     }
     if bytes.len() > PREFIX_BYTES + length {
-        return Err(Status::internal("one message was expected, and there is more"));
+        return Err(Status::internal("expected one request message, but more data follows"));
     }
     Ok(())
 }

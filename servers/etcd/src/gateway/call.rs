@@ -50,7 +50,8 @@ where
     Resp: Serialize + Send + 'static,
 {
     let requests = parse::parse_all::<Req>(&body)?.into_iter();
-    let frames: Bytes = requests.flat_map(|it| encode_message(&it, it.encoded_len())).collect();
+    let frames: Bytes =
+        requests.flat_map(|request| encode_message(&request, request.encoded_len())).collect();
     let requests = streaming::decode(Body::new(Full::new(frames)), MESSAGE_BYTES_MAX);
     Ok(json_lines::respond(Ok(method(requests))).await)
 }

@@ -82,8 +82,9 @@ impl EtcdService {
     async fn for_http_request(&self, head: &mut Parts, body: &[u8]) -> Result<Self, ApiError> {
         let route = strip_prefix(head.uri.path()).unwrap_or_default();
         let headers = &mut head.headers;
-        // Other requests are not repeated in a session, and may contain a password.
-        let session = session_of(headers)?.filter(|_| route.starts_with("kv/"));
+        let session = session_of(headers)?;
+        // Only key/value requests are retried in a session. The other requests may contain a password.
+        let session = if route.starts_with("kv/") { session } else { None };
         // A request is the same under either prefix.
         let fingerprint = || fingerprint::fingerprint_of(&[&format!("{PREFIX}{route}")], body);
         let session = session
@@ -116,7 +117,7 @@ where
         ("OPTIONS", _) => response::preflight(),
         _ if body.len() > BODY_BYTES_MAX => {
             error::into_response(Status::resource_exhausted(format!(
-                "the body is longer than {BODY_BYTES_MAX} bytes; a message may have {MESSAGE_BYTES_MAX}"
+                "the body is longer than {BODY_BYTES_MAX} bytes; a message is limited to {MESSAGE_BYTES_MAX} bytes"
             )))
         }
         ("POST", Some(method)) => call(method).await.unwrap_or_else(error::into_response),

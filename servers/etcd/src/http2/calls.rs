@@ -87,7 +87,10 @@ impl<S: DirectService> Calls<S> {
         let is_call = value_of(":method")? == "POST"
             && matches!(&value_of(":scheme")?[..], b"http" | b"https")
             && is_grpc(value_of("content-type")?);
-        let path = value_of(":path").filter(|_| is_call)?;
+        if !is_call {
+            return None;
+        }
+        let path = value_of(":path")?;
         self.uris.iter().find(|uri| uri.path() == path)
     }
 
@@ -98,7 +101,8 @@ impl<S: DirectService> Calls<S> {
             return None;
         }
         let mut request = Request::new(body);
-        (*request.method_mut(), *request.version_mut()) = (Method::POST, Version::HTTP_2);
+        *request.method_mut() = Method::POST;
+        *request.version_mut() = Version::HTTP_2;
         *request.uri_mut() = self.uri(fields)?.clone();
         let headers = fields.iter().skip_while(|field| field.name.starts_with(b":"));
         for field in headers.filter(|field| UNREAD_HEADERS.iter().all(|name| field.name != name)) {

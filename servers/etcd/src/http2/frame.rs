@@ -58,7 +58,8 @@ impl Frame {
 
     /// Removes the first frame from `bytes`, if all of it has arrived.
     pub(super) fn take(bytes: &mut BytesMut) -> Option<Self> {
-        let length = Self::payload_length(bytes).filter(|it| bytes.len() >= HEAD_BYTES + it)?;
+        let length =
+            Self::payload_length(bytes).filter(|length| bytes.len() >= HEAD_BYTES + length)?;
         bytes.advance(3);
         let kind = bytes.get_u8();
         let flags = bytes.get_u8();
@@ -72,7 +73,8 @@ impl Frame {
 
     /// The data or the part of a header block, without padding and priority.
     pub(super) fn content(&self) -> Result<Bytes, ConnectionError> {
-        let padding = if self.has(PADDED) { self.payload.first().map_or(0, |it| *it) } else { 0 };
+        let padding =
+            if self.has(PADDED) { self.payload.first().map_or(0, |length| *length) } else { 0 };
         let has_priority = self.kind == HEADERS && self.has(PRIORITY);
         let start = usize::from(self.has(PADDED)) + 5 * usize::from(has_priority);
         let end = self.payload.len().checked_sub(usize::from(padding)).filter(|end| *end >= start);
@@ -87,16 +89,11 @@ impl Frame {
     }
 
     pub(super) fn put_into(&self, bytes: &mut BytesMut) {
-        put_frame(bytes, (self.kind, self.flags), self.stream, &self.payload);
+        put_frame(bytes, self.kind, self.flags, self.stream, &self.payload);
     }
 }
 
-pub(super) fn put_frame(
-    bytes: &mut BytesMut,
-    (kind, flags): (u8, u8),
-    stream: u32,
-    payload: &[u8],
-) {
+pub(super) fn put_frame(bytes: &mut BytesMut, kind: u8, flags: u8, stream: u32, payload: &[u8]) {
     bytes.reserve(HEAD_BYTES + payload.len());
     bytes.put_uint(payload.len() as u64, 3);
     bytes.put_slice(&[kind, flags]);
@@ -109,12 +106,12 @@ pub(super) fn put_headers(bytes: &mut BytesMut, stream: u32, mut block: &[u8], e
     let mut kind = HEADERS;
     let mut flags = if ends_stream { END_STREAM } else { 0 };
     while block.len() > PAYLOAD_BYTES_MAX {
-        put_frame(bytes, (kind, flags), stream, &block[..PAYLOAD_BYTES_MAX]);
+        put_frame(bytes, kind, flags, stream, &block[..PAYLOAD_BYTES_MAX]);
         kind = CONTINUATION;
         flags = 0;
         block = &block[PAYLOAD_BYTES_MAX..];
     }
-    put_frame(bytes, (kind, flags | END_HEADERS), stream, block);
+    put_frame(bytes, kind, flags | END_HEADERS, stream, block);
 }
 
 /// Bytes of data that a peer may send again on the connection. They are granted in portions, to save frames.
@@ -131,7 +128,7 @@ impl Credit {
         if self.0 >= PAYLOAD_BYTES_MAX {
             let bytes =
                 u32::try_from(std::mem::take(&mut self.0)).expect("credit is granted often");
-            put_frame(to_peer, (WINDOW_UPDATE, 0), 0, &bytes.to_be_bytes());
+            put_frame(to_peer, WINDOW_UPDATE, 0, 0, &bytes.to_be_bytes());
         }
     }
 }

@@ -84,7 +84,8 @@ pub(crate) fn hyper_builder() -> Builder<TokioExecutor> {
 /// Serves a client until it disconnects or hyper ends the connection. A client is disconnected if it sends no first
 /// frame or accepts no response within `client_timeout`.
 pub(crate) async fn serve<C: AsyncRead + AsyncWrite + Unpin>(
-    (client, hyper): (C, DuplexStream),
+    client: C,
+    hyper: DuplexStream,
     service: impl DirectService,
     byte_counters: &ByteCounters,
     client_timeout: Duration,

@@ -117,7 +117,7 @@ impl Router {
         while self.has_room() {
             match self.items.pop_front() {
                 Some(Item::Headers { stream, ends_stream, list }) => {
-                    if !self.route_headers((stream, ends_stream), &list, sender, calls)? {
+                    if !self.route_headers(stream, ends_stream, &list, sender, calls)? {
                         self.items.push_front(Item::Headers { stream, ends_stream, list });
                         return Ok(Some(stream));
                     }
@@ -134,7 +134,9 @@ impl Router {
 
     fn parse(&mut self) -> Result<(), ConnectionError> {
         loop {
-            if Frame::payload_length(&self.received).is_some_and(|it| it > PAYLOAD_BYTES_MAX) {
+            if Frame::payload_length(&self.received)
+                .is_some_and(|length| length > PAYLOAD_BYTES_MAX)
+            {
                 return Err(ConnectionError::FrameSize);
             }
             let Some(frame) = Frame::take(&mut self.received) else {
@@ -186,13 +188,16 @@ impl Router {
     /// Starts a direct call, or passes headers on to hyper. False if they have to wait for their body.
     fn route_headers(
         &mut self,
-        (stream, ends_stream): (u32, bool),
+        stream: u32,
+        ends_stream: bool,
         list: &FieldList,
         sender: &mut Sender,
         calls: &mut impl DirectCalls,
     ) -> Result<bool, ConnectionError> {
         let is_new = stream > self.last_stream && stream % 2 == 1;
-        if let Some(is_dropped) = self.resets.get_mut(&stream).filter(|it| is_new || **it) {
+        if let Some(is_dropped) =
+            self.resets.get_mut(&stream).filter(|is_dropped| is_new || **is_dropped)
+        {
             *is_dropped = true;
             self.last_stream = self.last_stream.max(stream);
             return Ok(true);

@@ -202,7 +202,7 @@ impl Sender {
         }
         self.remove(id);
         let code = ConnectionError::FlowControl as u32;
-        put_frame(&mut self.to_client, (RST_STREAM, 0), id, &code.to_be_bytes());
+        put_frame(&mut self.to_client, RST_STREAM, 0, id, &code.to_be_bytes());
         false
     }
 
@@ -233,12 +233,13 @@ impl Sender {
     /// Tells the client why the connection is closed. Any stream may have been processed.
     pub(super) fn close(&mut self, error: ConnectionError) {
         let payload = [u32::MAX >> 1, error as u32].map(u32::to_be_bytes);
-        put_frame(&mut self.to_client, (GOAWAY, 0), 0, payload.as_flattened());
+        put_frame(&mut self.to_client, GOAWAY, 0, 0, payload.as_flattened());
     }
 
     /// Counts a period of time for all direct responses that wait. Returns the most periods without progress.
     pub(super) fn count_stall(&mut self) -> u32 {
-        let waiting = self.streams.values_mut().filter(|it| it.is_direct && !it.parts.is_empty());
+        let waiting =
+            self.streams.values_mut().filter(|stream| stream.is_direct && !stream.parts.is_empty());
         let count = |stream: &mut Stream| {
             stream.stalls += 1;
             stream.stalls
@@ -331,7 +332,7 @@ impl Sender {
                     has_ended |= *ends_stream;
                 }
                 Part::Reset(code) => {
-                    put_frame(&mut self.to_client, (RST_STREAM, 0), id, code);
+                    put_frame(&mut self.to_client, RST_STREAM, 0, id, code);
                     has_ended = true;
                     break;
                 }
@@ -346,7 +347,7 @@ impl Sender {
                     let payload = data.split_to(before.min(PAYLOAD_BYTES_MAX).min(window));
                     has_ended |= *ends_stream && data.is_empty();
                     let flags = if has_ended { END_STREAM } else { 0 };
-                    put_frame(&mut self.to_client, (DATA, flags), id, &payload);
+                    put_frame(&mut self.to_client, DATA, flags, id, &payload);
                     has_sent_data = true;
                     self.window -= payload.len() as i64;
                     stream.window -= payload.len() as i64;

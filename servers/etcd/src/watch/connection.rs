@@ -116,7 +116,10 @@ impl WatchClient for Connection {
         let message = &mut pending.response;
         message.header = self.etcd.header(revision);
         match response {
-            WatchResponse::Created(watch) => (message.watch_id, message.created) = (watch, true),
+            WatchResponse::Created(watch) => {
+                message.watch_id = watch;
+                message.created = true;
+            }
             WatchResponse::Refused(reason) => {
                 message.watch_id = NO_WATCH;
                 message.created = true;

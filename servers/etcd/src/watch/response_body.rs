@@ -49,7 +49,7 @@ pub(super) struct PendingResponse {
 /// A change as an etcd event, with the previous pair if that is wanted.
 fn event_message(change: &Change, with_previous: bool) -> mvccpb::Event {
     let kind = if change.is_deletion { EventType::Delete } else { EventType::Put };
-    let prev_kv = change.previous.clone().filter(|_| with_previous).map(key_value);
+    let prev_kv = if with_previous { change.previous.clone().map(key_value) } else { None };
     mvccpb::Event { r#type: kind.into(), kv: Some(key_value(change.item.clone())), prev_kv }
 }
 

@@ -57,25 +57,39 @@ impl FakeServices {
     /// Calls the method with this path in gRPC.
     pub(super) async fn call(&self, path: &str, body: Bytes) -> Result<Response<Body>, Status> {
         match path.rsplit_once('/').unwrap().1 {
-            "Range" => call::unary(body, |it: RangeRequest| self.unary::<RangeResponse>(it)).await,
-            "Put" => call::unary(body, |it: PutRequest| self.unary::<PutResponse>(it)).await,
-            "Status" => {
-                call::unary(body, |it: StatusRequest| self.unary::<StatusResponse>(it)).await
-            }
-            "LeaseGrant" => {
-                call::unary(body, |it: LeaseGrantRequest| self.unary::<LeaseGrantResponse>(it))
+            "Range" => {
+                call::unary(body, |request: RangeRequest| self.unary::<RangeResponse>(request))
                     .await
             }
+            "Put" => {
+                call::unary(body, |request: PutRequest| self.unary::<PutResponse>(request)).await
+            }
+            "Status" => {
+                call::unary(body, |request: StatusRequest| self.unary::<StatusResponse>(request))
+                    .await
+            }
+            "LeaseGrant" => {
+                call::unary(body, |request: LeaseGrantRequest| {
+                    self.unary::<LeaseGrantResponse>(request)
+                })
+                .await
+            }
             "Snapshot" => {
-                let method =
-                    |it: SnapshotRequest| ready(Ok(self.respond::<SnapshotResponse>(&[it])));
+                let method = |request: SnapshotRequest| {
+                    ready(Ok(self.respond::<SnapshotResponse>(&[request])))
+                };
                 call::server_stream(body, method).await
             }
             "Watch" => {
-                call::bidi_stream(body, |it| self.stream::<WatchRequest, WatchResponse>(it)).await
+                call::bidi_stream(body, |requests| {
+                    self.stream::<WatchRequest, WatchResponse>(requests)
+                })
+                .await
             }
             "LeaseKeepAlive" => {
-                let method = |it| self.stream::<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(it);
+                let method = |requests| {
+                    self.stream::<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(requests)
+                };
                 call::bidi_stream(body, method).await
             }
             other => panic!("no test calls {other}"),

@@ -76,19 +76,19 @@ fn draw_frames(rng: &mut Rng, stream: u32, fields: &[(&str, String)]) -> BytesMu
         .iter()
         .for_each(|(name, value)| put_field(&mut block, name.as_bytes(), value.as_bytes()));
     let (first, rest) = block.split_at(below(rng, block.len().min(200)));
-    put_frame(&mut frames, (HEADERS, 0), stream, first);
-    rest.chunks(16 << 10).for_each(|part| put_frame(&mut frames, (CONTINUATION, 0), stream, part));
-    put_frame(&mut frames, (CONTINUATION, END_HEADERS), stream, b"");
+    put_frame(&mut frames, HEADERS, 0, stream, first);
+    rest.chunks(16 << 10).for_each(|part| put_frame(&mut frames, CONTINUATION, 0, stream, part));
+    put_frame(&mut frames, CONTINUATION, END_HEADERS, stream, b"");
     let (first, rest) = b"body".split_at(below(rng, 5));
-    put_frame(&mut frames, (DATA, 0), stream, first);
+    put_frame(&mut frames, DATA, 0, stream, first);
     match below(rng, 12) {
-        0 => put_frame(&mut frames, (WINDOW_UPDATE, 0), stream, &[0, 0, 0, 1]),
-        1 => put_frame(&mut frames, (WINDOW_UPDATE, 0), stream, &[0x7f, 0xff, 0xff, 0xff]),
-        2 => put_frame(&mut frames, (0x77, 0), stream, b"of an unknown kind"),
-        3 => (0..150).for_each(|_| put_frame(&mut frames, (DATA, 0), stream, b"")),
+        0 => put_frame(&mut frames, WINDOW_UPDATE, 0, stream, &[0, 0, 0, 1]),
+        1 => put_frame(&mut frames, WINDOW_UPDATE, 0, stream, &[0x7f, 0xff, 0xff, 0xff]),
+        2 => put_frame(&mut frames, 0x77, 0, stream, b"of an unknown kind"),
+        3 => (0..150).for_each(|_| put_frame(&mut frames, DATA, 0, stream, b"")),
         _ => {}
     }
-    put_frame(&mut frames, (DATA, END_STREAM | PADDED), stream, &[&[2], rest, &[0; 2]].concat());
+    put_frame(&mut frames, DATA, END_STREAM | PADDED, stream, &[&[2], rest, &[0; 2]].concat());
     frames
 }
 
@@ -127,8 +127,9 @@ async fn a_request_ends_alike_on_both_paths_and_never_ends_the_connection() {
         let fields = draw_fields(&mut rng);
         let frames = draw_frames(&mut rng, stream, &fields);
         let expected = outcome(&mut hyper, stream, &frames).await;
-        let shown =
-            || fields.iter().map(|(name, it)| format!("{name}={it:.20} ")).collect::<String>();
+        let shown = || {
+            fields.iter().map(|(name, value)| format!("{name}={value:.20} ")).collect::<String>()
+        };
         assert!(!matches!(expected, Outcome::GoAway(_)), "{expected:?} for {}", shown());
         assert_eq!(outcome(&mut direct, stream, &frames).await, expected, "{}", shown());
         resets += usize::from(matches!(expected, Outcome::Reset(_)));

@@ -65,7 +65,7 @@ impl DirectService for Arc<Shared> {
 
 fn repeat(request: &Request<Bytes>) -> Bytes {
     let times =
-        request.headers().get("times").map_or(1, |it| it.to_str().unwrap().parse().unwrap());
+        request.headers().get("times").map_or(1, |times| times.to_str().unwrap().parse().unwrap());
     Bytes::from(request.body().repeat(times))
 }
 
@@ -98,7 +98,7 @@ fn connect(capacity: usize) -> (DuplexStream, Arc<Shared>) {
         }
         let _ = connection.await;
     });
-    tokio::spawn(async move { serve((socket, ours), direct, &Default::default(), TIMEOUT).await });
+    tokio::spawn(async move { serve(socket, ours, direct, &Default::default(), TIMEOUT).await });
     (client, shared)
 }
 
@@ -146,7 +146,7 @@ fn call_frames(stream: u32, [authority, path, times, body]: [&str; 4]) -> BytesM
         put_field(&mut block, name.as_bytes(), value.as_bytes());
     }
     put_headers(&mut bytes, stream, &block, false);
-    put_frame(&mut bytes, (DATA, END_STREAM), stream, body.as_bytes());
+    put_frame(&mut bytes, DATA, END_STREAM, stream, body.as_bytes());
     bytes
 }
 
@@ -169,7 +169,7 @@ impl RawClient {
 
     async fn send(&mut self, kind: u8, stream: u32, payload: &[u8]) {
         let mut bytes = BytesMut::new();
-        put_frame(&mut bytes, (kind, 0), stream, payload);
+        put_frame(&mut bytes, kind, 0, stream, payload);
         self.socket.write_all(&bytes).await.unwrap();
     }
 
@@ -345,7 +345,7 @@ async fn calls_that_arrive_with_their_resets_are_not_started() {
         let path = if stream % 4 == 1 { "/direct" } else { "/other" };
         frames.extend(call_frames(stream, ["host", path, "1", "a"]));
     }
-    streams.for_each(|stream| put_frame(&mut frames, (RST_STREAM, 0), stream, &[0, 0, 0, 8]));
+    streams.for_each(|stream| put_frame(&mut frames, RST_STREAM, 0, stream, &[0, 0, 0, 8]));
     client.socket.write_all(&frames).await.unwrap();
     client.call(801, ["host", "/other", "1", "a"]).await;
     assert_eq!(client.next(HEADERS).await.unwrap().stream, 801);
@@ -372,7 +372,7 @@ async fn a_client_that_causes_resets_without_reading_them_is_disconnected() {
     let (mut socket, _) = connect(1 << 10);
     let mut frames = BytesMut::new();
     frames.extend_from_slice(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
-    put_frame(&mut frames, (SETTINGS, 0), 0, b"");
+    put_frame(&mut frames, SETTINGS, 0, 0, b"");
     // A request with `:status` is malformed.
     (1..200_000).step_by(2).for_each(|stream| put_headers(&mut frames, stream, b"\x88", true));
     assert!(tokio::time::timeout(TIMEOUT, socket.write_all(&frames)).await.unwrap().is_err());
