@@ -71,7 +71,8 @@ impl Attempts<'_> {
         loop {
             match Trial::run(
                 config,
-                (self.scenario, self.rng.fork()),
+                self.scenario,
+                self.rng.fork(),
                 self.schedule,
                 folder,
                 self.on_step,

@@ -5,8 +5,7 @@ use std::{collections::BTreeSet, time::Duration};
 use node_tester::language::Language;
 
 use crate::{
-    FaultKind, Operation, Outcome, Scenario, ScenarioReport, config::node_name,
-    sentences::list_nodes,
+    FaultKind, Outcome, Scenario, ScenarioReport, config::node_name, sentences::list_nodes,
 };
 
 /// What has followed from a fault on the leader.
@@ -101,25 +100,27 @@ impl ScenarioReport {
     /// What a pass of this scenario does not show, as a sentence.
     #[must_use]
     pub fn caveat(&self) -> Option<String> {
-        let fault = self.leader_faults.last().filter(|it| it.effect == Effect::NoTakeover)?;
-        let is_alone =
-            self.leader_faults.iter().all(|it| !matches!(it.effect, Effect::Takeover { .. }));
+        let fault = self.leader_faults.last().filter(|fault| fault.effect == Effect::NoTakeover)?;
+        let has_takeover =
+            self.leader_faults.iter().any(|fault| matches!(fault.effect, Effect::Takeover { .. }));
+        if has_takeover || !self.expects_failover {
+            return None;
+        }
+
         let idle: Vec<usize> =
-            (0..self.nodes.len()).filter(|it| self.outcomes_at(*it).done == 0).collect();
+            (0..self.nodes.len()).filter(|node| self.outcomes_at(*node).done == 0).collect();
         let idle = if idle.is_empty() {
             String::new()
         } else {
             format!(", and {} served no request", names(&idle))
         };
         let longest =
-            self.leader_faults.iter().max_by_key(|it| self.duration_of(it)).unwrap_or(fault);
-        (self.expects_failover && is_alone).then(|| {
-            format!(
-                "No node took over while {} {}{idle}.",
-                node_name(longest.node),
-                self.describe_fault(longest)
-            )
-        })
+            self.leader_faults.iter().max_by_key(|fault| self.duration_of(fault)).unwrap_or(fault);
+        Some(format!(
+            "No node took over while {} {}{idle}.",
+            node_name(longest.node),
+            self.describe_fault(longest)
+        ))
     }
 
     fn duration_of(&self, fault: &LeaderFault) -> Duration {
@@ -138,18 +139,14 @@ impl ScenarioReport {
     fn describe_nodes(&self) -> String {
         let describe = |node| {
             let NodeOutcomes { done, not_done, unknown, redirected } = self.outcomes_at(node);
-            let (count, verb) = match done {
-                0 => [(not_done, "refused"), (redirected, "redirected"), (unknown, "failed")]
-                    .into_iter()
-                    .max(),
-                _ => None,
-            }
-            .unwrap_or((done, "served"));
-            format!(
-                "{} {verb} {count}{}",
-                node_name(node),
-                if node == 0 { " requests" } else { "" }
-            )
+            // A node that served nothing is described by its most frequent other outcome.
+            let (count, verb) = if done > 0 {
+                (done, "served")
+            } else {
+                (not_done, "refused").max((redirected, "redirected")).max((unknown, "failed"))
+            };
+            let unit = if node == 0 { " requests" } else { "" };
+            format!("{} {verb} {count}{unit}", node_name(node))
         };
         (0..self.nodes.len()).map(describe).collect::<Vec<_>>().join(", ")
     }
@@ -165,15 +162,15 @@ impl ScenarioReport {
             }
             Effect::Takeover { successor, after } => {
                 let others: Vec<usize> =
-                    (0..self.nodes.len()).filter(|it| *it != last.node).collect();
-                let successor = successor.map_or_else(
-                    || format!("{} served again", names(&others)),
-                    |node| format!("{} took over", node_name(node)),
-                );
+                    (0..self.nodes.len()).filter(|node| *node != last.node).collect();
+                let successor = match successor {
+                    Some(node) => format!("{} took over", node_name(node)),
+                    None => format!("{} served again", names(&others)),
+                };
                 format!("{name} {led}, and {fault}; {successor} after {}", seconds(after))
             }
             Effect::Unaffected => {
-                let nodes: Vec<usize> = self.leader_faults.iter().map(|it| it.node).collect();
+                let nodes: Vec<usize> = self.leader_faults.iter().map(|fault| fault.node).collect();
                 let state = if last.kind == FaultKind::Partition { "cut off" } else { "down" };
                 let were = if nodes.len() == 1 {
                     format!("was {state}")
@@ -197,23 +194,24 @@ impl ScenarioReport {
 
     fn describe_restart(&self) -> Option<String> {
         let kill = self.faults.last()?;
-        let later =
-            self.operations.iter().filter(|it| it.began > kill.began && it.result().is_some());
-        let service = later.filter_map(|it: &Operation| it.ended).min().map_or_else(
-            || "no request was served afterwards".to_owned(),
-            |time| format!("requests were served again after {}", seconds(time - kill.began)),
-        );
-        Some(format!(
-            "{} {} killed; {service}",
-            names(&kill.nodes),
-            if kill.nodes.len() == 1 { "was" } else { "were" }
-        ))
+        let served_later = self
+            .operations
+            .iter()
+            .filter(|operation| operation.began > kill.began && operation.result().is_some());
+        let service = match served_later.filter_map(|operation| operation.ended).min() {
+            Some(time) => {
+                format!("requests were served again after {}", seconds(time - kill.began))
+            }
+            None => "no request was served afterwards".to_owned(),
+        };
+        let were = if kill.nodes.len() == 1 { "was" } else { "were" };
+        Some(format!("{} {were} killed; {service}", names(&kill.nodes)))
     }
 
     fn describe_power_cuts(&self) -> String {
         let count = self.faults.len();
         let bytes: u64 =
-            self.faults.iter().flat_map(|it| &it.losses).map(|(_, loss)| loss.bytes).sum();
+            self.faults.iter().flat_map(|fault| &fault.losses).map(|(_, loss)| loss.bytes).sum();
         let mut stretches = vec![0_usize; count + 1];
         for write in self.operations.iter().filter(|operation| operation.is_acknowledged_write()) {
             stretches[self.faults.partition_point(|cut| cut.began < write.began)] += 1;
@@ -236,8 +234,8 @@ impl ScenarioReport {
         };
         let faults = FaultKind::ALL.iter().filter_map(count).collect::<Vec<_>>().join(", ");
         let faults = if faults.is_empty() { "none with an effect" } else { &faults };
-        let time = |it: &LeaderFault| {
-            if let Effect::Takeover { after, .. } = it.effect { Some(after) } else { None }
+        let time = |fault: &LeaderFault| {
+            if let Effect::Takeover { after, .. } = fault.effect { Some(after) } else { None }
         };
         let times: Vec<Duration> = self.leader_faults.iter().filter_map(time).collect();
         match (times.len(), times.iter().max()) {

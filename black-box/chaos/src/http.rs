@@ -82,6 +82,7 @@ impl Request {
         for (name, value) in headers {
             head += &format!("{name}: {value}\r\n");
         }
+
         if find_header(headers, "content-type").is_none() && !body.is_empty() {
             head += match body.as_bytes()[0] {
                 b'{' | b'[' | b'"' => "Content-Type: application/json\r\n",
@@ -157,9 +158,13 @@ fn parse(bytes: &[u8], is_closed: bool, interim_max: usize) -> io::Result<Option
     let httparse::Status::Complete(length) = response.parse(bytes).map_err(|_| invalid())? else {
         return Ok(None);
     };
+
     let text = |bytes| String::from_utf8_lossy(bytes).trim().to_owned();
-    let headers: Vec<_> =
-        response.headers.iter().map(|it| (it.name.to_owned(), text(it.value))).collect();
+    let headers: Vec<_> = response
+        .headers
+        .iter()
+        .map(|header| (header.name.to_owned(), text(header.value)))
+        .collect();
     let header = |name: &str| find_header(&headers, name);
     let status = response.code.unwrap_or_default();
     let rest = &bytes[length..];

@@ -98,6 +98,7 @@ pub fn run(
     if options.scenarios.contains(&Scenario::PowerCut) && !config.cuts_power() {
         config.faults.push(FaultKind::PowerCut);
     }
+
     for &scenario in options.scenarios {
         if scenario == Scenario::Random && !have_all_passed {
             continue;
@@ -107,11 +108,13 @@ pub fn run(
         if scenario == Scenario::PowerCut && options.scenarios.contains(&Scenario::Random) {
             schedule.planned_end -= planned_end.saturating_duration_since(Instant::now()) / 2;
         }
+
         let folder = options.folder.join(scenario.name());
         let mut on_step = |step: &str| observer.on_step(scenario, step);
         let mut attempts =
             Attempts { scenario, rng: &mut rng, schedule: &mut schedule, on_step: &mut on_step };
         let report = attempts.run(&mut config, &folder)?;
+
         let is_undecided = matches!(report.verdict, ScenarioVerdict::Undecided(_));
         have_all_passed &=
             matches!(report.verdict, ScenarioVerdict::Passed | ScenarioVerdict::Skipped(_));

@@ -50,8 +50,10 @@ pub struct Operation {
     /// The node that was asked first, and whether a node has reacted.
     pub(crate) asked: usize,
     pub(crate) is_answered: bool,
-    /// The positions of its beginning and its end among those of all operations.
-    pub(crate) positions: (usize, Option<usize>),
+    /// The position of the operation's start in the sequence of all start and end events.
+    pub(crate) start_position: usize,
+    /// The position of the operation's end in the sequence of all start and end events.
+    pub(crate) end_position: Option<usize>,
 }
 
 impl Operation {
@@ -76,14 +78,17 @@ impl Operation {
 
     /// The value, task or message that a write tries to store. No other write has it.
     pub(crate) fn stored(&self) -> Option<&str> {
-        let mut fields = ["value", "to", "task", "text"].into_iter().filter(|_| self.is_write());
-        fields.find_map(|field| self.request[field].as_str())
+        if !self.is_write() {
+            return None;
+        }
+        ["value", "to", "task", "text"].into_iter().find_map(|field| self.request[field].as_str())
     }
 
     /// The values, tasks or messages that it has returned.
     pub(crate) fn observed(&self) -> impl Iterator<Item = &str> {
         let result = self.result().unwrap_or(&Value::Null);
-        let texts = result["messages"].as_array().into_iter().flatten().map(|it| &it["text"]);
+        let texts =
+            result["messages"].as_array().into_iter().flatten().map(|message| &message["text"]);
         texts.chain([&result["value"], &result["task"]]).filter_map(Value::as_str)
     }
 
@@ -94,29 +99,63 @@ impl Operation {
 
     /// True if it had ended before the other one began.
     pub(crate) fn precedes(&self, other: &Self) -> bool {
-        self.positions.1.is_some_and(|end| end < other.positions.0)
+        self.end_position.is_some_and(|end| end < other.start_position)
     }
 }
 
-/// The beginnings and ends of these operations in their order: an index, and true for an end.
+/// The start or the end of an operation.
+pub(crate) struct OperationEvent {
+    position: usize,
+    /// The index of the operation.
+    pub(crate) index: usize,
+    pub(crate) is_end: bool,
+}
+
+/// Returns the start and end events of the operations at `indexes`, in the order in which they were recorded.
 pub(crate) fn events(
     operations: &[Operation],
     indexes: impl IntoIterator<Item = usize>,
-) -> Vec<(usize, bool)> {
+) -> Vec<OperationEvent> {
     let mut events = Vec::new();
     for index in indexes {
-        let (beginning, end) = operations[index].positions;
-        events.push((beginning, index, false));
-        events.extend(end.map(|end| (end, index, true)));
+        let operation = &operations[index];
+        events.push(OperationEvent { position: operation.start_position, index, is_end: false });
+        if let Some(position) = operation.end_position {
+            events.push(OperationEvent { position, index, is_end: true });
+        }
     }
-    events.sort_unstable();
-    events.into_iter().map(|(_, index, is_end)| (index, is_end)).collect()
+    events.sort_unstable_by_key(|event| event.position);
+    events
 }
 
-const LOST_ON_PURPOSE: &str = "the response was lost on purpose";
+/// A response, as the thread of its request hands it to the recorder.
+struct Arrival {
+    /// The index of the operation.
+    index: usize,
+    response: Response,
+    arrived: Instant,
+    /// True if the fault `lose-response` withheld a successful response from the client.
+    is_withheld: bool,
+}
 
-/// A response, with the index of its operation and the time of its arrival.
-type Arrival = (usize, Response, Instant);
+/// A request that is still in flight.
+pub(crate) struct OpenRequest {
+    /// The index of the operation.
+    pub(crate) index: usize,
+    pub(crate) node: usize,
+}
+
+/// A logical client, which sends all its requests to one node.
+struct ClientSession {
+    node: usize,
+    client: u64,
+}
+
+struct NodeKill {
+    node: usize,
+    /// How many operations had begun when the node was killed.
+    operation_count: usize,
+}
 
 /// The requests of a scenario. Each one that is open has a thread.
 pub(crate) struct Recorder {
@@ -125,16 +164,16 @@ pub(crate) struct Recorder {
     began: Instant,
     timeout: Duration,
     is_http: bool,
-    /// The index of each open operation, and the node that it was sent to.
-    pub(crate) open: Vec<(usize, usize)>,
-    /// The clients without a request, with their nodes.
-    idle: Vec<(usize, u64)>,
-    /// The clients that have a request, and that continue after it.
-    busy: Vec<(usize, u64)>,
-    /// Each kill of a node, with the number of operations before it.
-    killed: Vec<(usize, usize)>,
+    pub(crate) open: Vec<OpenRequest>,
+    /// The clients that can send another request.
+    idle: Vec<ClientSession>,
+    /// The clients that are waiting for a response, and may send another request afterwards.
+    busy: Vec<ClientSession>,
+    kills: Vec<NodeKill>,
     event_count: usize,
-    arrivals: (mpsc::Sender<Arrival>, mpsc::Receiver<Arrival>),
+    lost_count: u64,
+    arrival_sender: mpsc::Sender<Arrival>,
+    arrivals: mpsc::Receiver<Arrival>,
     client_count: u64,
     last_number: usize,
     /// The wording of a response that was found to mean that a key has no value.
@@ -149,25 +188,20 @@ impl Recorder {
         config: &Config,
         last_number: usize,
     ) -> Self {
-        let timeout = config.timeout;
-        let is_http = config.client.protocol == Protocol::Http;
-        let operations = Vec::new();
-        let arrivals = mpsc::channel();
-        let open = Vec::new();
-        let idle = Vec::new();
-        let busy = Vec::new();
-        let killed = Vec::new();
+        let (arrival_sender, arrivals) = mpsc::channel();
         Self {
-            operations,
+            operations: Vec::new(),
             client,
             began,
-            timeout,
-            is_http,
-            open,
-            idle,
-            busy,
-            killed,
+            timeout: config.timeout,
+            is_http: config.client.protocol == Protocol::Http,
+            open: Vec::new(),
+            idle: Vec::new(),
+            busy: Vec::new(),
+            kills: Vec::new(),
             event_count: 0,
+            lost_count: 0,
+            arrival_sender,
             arrivals,
             client_count: 0,
             last_number,
@@ -181,24 +215,30 @@ impl Recorder {
     }
 
     /// How many responses were withheld from their clients.
-    pub(crate) fn lost_count(&self) -> u64 {
-        self.operations.iter().filter(|operation| operation.response == LOST_ON_PURPOSE).count()
-            as u64
+    pub(crate) const fn lost_count(&self) -> u64 {
+        self.lost_count
     }
 
     /// From now on, a response to a read with this wording means that the key has no value.
     pub(crate) fn learn_missing(&mut self, words: Vec<String>) {
-        let alike = self.operations.iter_mut().filter(|it| wording(&it.response) == words);
+        let alike =
+            self.operations.iter_mut().filter(|operation| wording(&operation.response) == words);
         alike.for_each(|operation| operation.doubt = None);
         self.missing = Some(words);
     }
 
+    /// Takes an idle client of this node, or creates a client if there is none.
+    fn take_client(&mut self, node: usize) -> u64 {
+        if let Some(position) = self.idle.iter().rposition(|session| session.node == node) {
+            return self.idle.remove(position).client;
+        }
+        self.client_count += 1;
+        self.client_count
+    }
+
     /// Sends a request. If its response `is_lost`, the client does not look at it.
     pub(crate) fn send(&mut self, node: usize, request: Value, is_lost: bool) {
-        let known =
-            self.idle.iter().rposition(|(own, _)| *own == node).map(|at| self.idle.remove(at).1);
-        self.client_count += u64::from(known.is_none());
-        let client = known.unwrap_or(self.client_count);
+        let client = self.take_client(node);
         let index = self.operations.len();
         let call = Call {
             node,
@@ -206,6 +246,7 @@ impl Recorder {
             request: request.clone(),
             deadline: Instant::now() + self.timeout,
         };
+
         self.operations.push(Operation {
             client,
             node,
@@ -217,21 +258,30 @@ impl Recorder {
             ended: None,
             asked: node,
             is_answered: false,
-            positions: (self.event_count, None),
+            start_position: self.event_count,
+            end_position: None,
         });
         self.event_count += 1;
-        self.open.push((index, node));
-        self.busy.push((node, client));
+        self.open.push(OpenRequest { index, node });
+        self.busy.push(ClientSession { node, client });
+        self.spawn_call(index, call, is_lost);
+    }
+
+    /// Makes the call on a new thread. Exactly one [`Arrival`] follows, even if the thread cannot be started.
+    fn spawn_call(&self, index: usize, call: Call, is_lost: bool) {
+        let node = call.node;
         let client = Arc::clone(&self.client);
-        let arrivals = self.arrivals.0.clone();
+        let arrivals = self.arrival_sender.clone();
         let spawned = thread::Builder::new().spawn(move || {
             let mut response = client.call(&call);
             drop(client);
-            if is_lost && matches!(response.outcome, Outcome::Done(_)) {
+            let is_withheld = is_lost && matches!(response.outcome, Outcome::Done(_));
+            if is_withheld {
                 response.outcome = Outcome::Unknown;
-                response.text = LOST_ON_PURPOSE.to_owned();
+                response.text = "the response was lost on purpose".to_owned();
             }
-            let _ = arrivals.send((index, response, Instant::now()));
+            let _ =
+                arrivals.send(Arrival { index, response, arrived: Instant::now(), is_withheld });
         });
         if let Err(error) = spawned {
             let response = Response {
@@ -241,42 +291,55 @@ impl Recorder {
                 is_answered: false,
                 doubt: None,
             };
-            let _ = self.arrivals.0.send((index, response, Instant::now()));
+            let arrival = Arrival { index, response, arrived: Instant::now(), is_withheld: false };
+            let _ = self.arrival_sender.send(arrival);
         }
     }
 
     /// Records the next response, and returns the index of its operation. `None` if none comes until then.
     pub(crate) fn receive(&mut self, until: Instant) -> Option<usize> {
-        let (index, mut response, arrived) =
-            self.arrivals.1.recv_timeout(until.saturating_duration_since(Instant::now())).ok()?;
-        self.open.retain(|(open, _)| *open != index);
+        let timeout = until.saturating_duration_since(Instant::now());
+        let Arrival { index, mut response, arrived, is_withheld } =
+            self.arrivals.recv_timeout(timeout).ok()?;
+        self.open.retain(|open| open.index != index);
+        self.lost_count += u64::from(is_withheld);
         let operation = &mut self.operations[index];
         response.text = response.text.chars().take(TEXT_CHARACTERS_MAX).collect();
         let is_doubtful_read = response.doubt.is_some() && operation.kind() == "read";
         if is_doubtful_read
-            && self.missing.as_ref().is_some_and(|it| *it == wording(&response.text))
+            && self.missing.as_ref().is_some_and(|words| *words == wording(&response.text))
         {
             response.outcome = Outcome::Done(json!({ "value": null }));
             response.doubt = None;
         }
-        let is_interrupted =
-            self.killed.iter().any(|(node, count)| *node == response.node && index < *count);
+
+        let is_interrupted = self
+            .kills
+            .iter()
+            .any(|kill| kill.node == response.node && index < kill.operation_count);
         // A body that ends with its connection may have been cut short by the kill, or even its headers.
         if self.is_http && is_interrupted && matches!(operation.kind(), "read" | "take") {
             response.outcome = Outcome::Unknown;
             response.doubt = None;
         }
-        let continues = self.busy.iter().position(|(_, client)| *client == operation.client);
-        let continues = continues.map(|at| self.busy.remove(at));
-        // After an unknown outcome, the next request of that client could overlap this one.
-        self.idle.extend(continues.filter(|_| response.outcome != Outcome::Unknown));
+
+        if let Some(position) =
+            self.busy.iter().position(|session| session.client == operation.client)
+        {
+            let session = self.busy.remove(position);
+            // A request with an unknown outcome could overlap the client's next request, so that client is retired.
+            if response.outcome != Outcome::Unknown {
+                self.idle.push(session);
+            }
+        }
+
         operation.node = response.node;
         operation.outcome = response.outcome;
         operation.is_answered = response.is_answered;
         operation.response = response.text;
         operation.doubt = response.doubt;
         operation.ended = Some(arrived.duration_since(self.began));
-        operation.positions.1 = Some(self.event_count);
+        operation.end_position = Some(self.event_count);
         self.event_count += 1;
         Some(index)
     }
@@ -284,8 +347,9 @@ impl Recorder {
     /// Notes that these nodes were killed. The sessions of their clients end, since the weaker models promise nothing
     /// across a restart. Their open reads get an unknown outcome.
     pub(crate) fn interrupt(&mut self, nodes: &[usize]) {
-        self.idle.retain(|(own, _)| !nodes.contains(own));
-        self.busy.retain(|(own, _)| !nodes.contains(own));
-        self.killed.extend(nodes.iter().map(|node| (*node, self.operations.len())));
+        self.idle.retain(|session| !nodes.contains(&session.node));
+        self.busy.retain(|session| !nodes.contains(&session.node));
+        let operation_count = self.operations.len();
+        self.kills.extend(nodes.iter().map(|&node| NodeKill { node, operation_count }));
     }
 }

@@ -153,7 +153,9 @@ impl ScenarioReport {
     /// The numbers of requests that were done, that were not done, and whose outcome is unknown.
     #[must_use]
     pub fn outcomes(&self) -> [usize; 3] {
-        let count = |outcome| self.operations.iter().filter(|it| it.outcome == outcome).count();
+        let count = |outcome| {
+            self.operations.iter().filter(|operation| operation.outcome == outcome).count()
+        };
         let not_done = count(Outcome::NotDone);
         let unknown = count(Outcome::Unknown);
         [self.operations.len() - not_done - unknown, not_done, unknown]
@@ -163,7 +165,8 @@ impl ScenarioReport {
     #[must_use]
     pub fn span(&self, violation: &Violation) -> (Duration, Duration) {
         let operations = violation.evidence.iter().map(|index| &self.operations[*index]);
-        let times = operations.flat_map(|it| [it.began, it.ended.unwrap_or(it.began)]);
+        let times = operations
+            .flat_map(|operation| [operation.began, operation.ended.unwrap_or(operation.began)]);
         let times: BTreeSet<Duration> =
             times.chain(violation.crash.map(|(_, time)| time)).collect();
         (times.first().copied().unwrap_or_default(), times.last().copied().unwrap_or_default())
@@ -176,22 +179,28 @@ impl ScenarioReport {
         asked.chain(violation.crash.map(|(node, _)| node)).collect()
     }
 
-    /// The operations of a violation, and the faults and repairs at their time.
-    #[must_use]
-    pub fn story(&self, violation: &Violation, language: Language) -> Vec<StoryLine> {
-        let (first, last) = self.span(violation);
+    /// Selects the faults that were active between `first` and `last`, and the last few that ended shortly before.
+    fn faults_around(&self, first: Duration, last: Duration) -> Vec<&Fault> {
         let is_told = |fault: &&Fault| {
             fault.began <= last && fault.ended.is_none_or(|end| end + RECENT >= first)
         };
         let mut faults: Vec<&Fault> = self.faults.iter().filter(is_told).collect();
         let mut earlier =
-            faults.iter().filter(|it| it.ended.is_some_and(|end| end < first)).count();
+            faults.iter().filter(|fault| fault.ended.is_some_and(|end| end < first)).count();
         faults.retain(|fault| {
             let is_dropped =
                 earlier > EARLIER_FAULTS_MAX && fault.ended.is_some_and(|end| end < first);
             earlier -= usize::from(is_dropped);
             !is_dropped
         });
+        faults
+    }
+
+    /// Tells the story of a violation: its operations, interleaved with the faults and repairs around them.
+    #[must_use]
+    pub fn story(&self, violation: &Violation, language: Language) -> Vec<StoryLine> {
+        let (first, last) = self.span(violation);
+        let mut faults = self.faults_around(first, last);
         let line = |time, text| StoryLine { time, operation: None, text };
         let mut lines = Vec::new();
         if faults.len() > FAULTS_MAX {
@@ -207,24 +216,29 @@ impl ScenarioReport {
                 ),
             ));
         }
+
         for fault in faults {
             lines.push(line(fault.began, fault.text.get(language).to_owned()));
-            lines.extend(
-                sentences::losses(&fault.losses, language)
-                    .into_iter()
-                    .map(|text| line(fault.began, text)),
-            );
+            for text in sentences::losses(&fault.losses, language) {
+                lines.push(line(fault.began, text));
+            }
+
             // One partition may take the place of another.
             let is_replaced = |end: &Duration| {
                 let mut partitions =
-                    self.faults.iter().filter(|it| it.kind == FaultKind::Partition);
+                    self.faults.iter().filter(|other| other.kind == FaultKind::Partition);
                 fault.kind == FaultKind::Partition
-                    && partitions.any(|it| it.began.abs_diff(*end).as_millis() < 2)
+                    && partitions.any(|other| other.began.abs_diff(*end).as_millis() < 2)
             };
-            let ended = fault.ended.filter(|end| *end <= last && !is_replaced(end));
-            let repair = sentences::repaired(fault.kind, &fault.nodes);
-            lines.extend(ended.map(|end| line(end, repair.get(language).to_owned())));
+            if let Some(end) = fault.ended
+                && end <= last
+                && !is_replaced(&end)
+            {
+                let repair = sentences::repaired(fault.kind, &fault.nodes);
+                lines.push(line(end, repair.get(language).to_owned()));
+            }
         }
+
         lines.extend(violation.evidence.iter().map(|&index| {
             let operation = &self.operations[index];
             StoryLine {

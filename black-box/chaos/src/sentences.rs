@@ -98,6 +98,7 @@ fn describe_loss(name: &str, loss: &Loss, language: Language) -> String {
             "{name} perd le nouveau {file:?}, faute de fsync sur son dossier"
         );
     }
+
     let mut text = translate!(
         language,
         "{name} loses {bytes} byte{s} of {file:?}, ",
@@ -266,8 +267,9 @@ fn got(what: &str, language: Language) -> String {
 }
 
 fn describe_messages(messages: &[Value], language: Language) -> String {
-    let show =
-        |it: &Value| format!("{} ({})", it["number"], it["text"].as_str().unwrap_or_default());
+    let show = |message: &Value| {
+        format!("{} ({})", message["number"], message["text"].as_str().unwrap_or_default())
+    };
     match messages {
         [] => translate!(language, "got none", "n'en a obtenu aucun"),
         [first, _, _, .., last] => {

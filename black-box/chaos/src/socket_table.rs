@@ -54,6 +54,7 @@ pub(crate) fn find_inode(local: SocketAddr, remote: SocketAddr) -> io::Result<Op
         &[255; 8],
     ]
     .concat();
+
     let protocol = Some(netlink::SOCK_DIAG);
     let socket =
         socket_with(AddressFamily::NETLINK, SocketType::DGRAM, SocketFlags::CLOEXEC, protocol)?;

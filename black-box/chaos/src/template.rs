@@ -1,26 +1,35 @@
 //! Texts with placeholders such as `{port}`, and commands as a shell would divide them into words.
 
-/// The pieces of a template, each with true if it is the name of a placeholder. The braces of JSON and of a shell's
-/// `${NAME}` are plain text.
-fn pieces(template: &str) -> Vec<(&str, bool)> {
+enum Piece<'a> {
+    Text(&'a str),
+    Placeholder(&'a str),
+}
+
+/// Splits a template into text and placeholders. The braces of JSON and of a shell's `${NAME}` are plain text.
+fn pieces(template: &str) -> Vec<Piece<'_>> {
     let mut pieces = Vec::new();
     let mut done = 0;
     for (open, _) in template.match_indices('{') {
         let name = template[open + 1..].split_once('}').map_or("", |(name, _)| name);
-        let is_name = name.starts_with(|it: char| it.is_ascii_alphabetic())
-            && name.chars().all(|it| it.is_ascii_alphanumeric() || "_-.".contains(it));
+        let is_name = name.starts_with(|character: char| character.is_ascii_alphabetic())
+            && name
+                .chars()
+                .all(|character| character.is_ascii_alphanumeric() || "_-.".contains(character));
         if is_name && !template[..open].ends_with('$') {
-            pieces.extend([(&template[done..open], false), (name, true)]);
+            pieces.extend([Piece::Text(&template[done..open]), Piece::Placeholder(name)]);
             done = open + name.len() + 2;
         }
     }
-    pieces.push((&template[done..], false));
+    pieces.push(Piece::Text(&template[done..]));
     pieces
 }
 
 /// The names of the placeholders.
 pub(crate) fn placeholders(template: &str) -> impl Iterator<Item = &str> {
-    pieces(template).into_iter().filter_map(|(text, is_name)| is_name.then_some(text))
+    pieces(template).into_iter().filter_map(|piece| match piece {
+        Piece::Placeholder(name) => Some(name),
+        Piece::Text(_) => None,
+    })
 }
 
 /// Replaces the placeholders. The error is the first one that has no value.
@@ -28,10 +37,14 @@ pub(crate) fn fill(
     template: &str,
     value_of: impl Fn(&str) -> Option<String>,
 ) -> Result<String, String> {
-    let text = |(text, is_name): (&str, bool)| {
-        if is_name { value_of(text).ok_or_else(|| text.to_owned()) } else { Ok(text.to_owned()) }
-    };
-    pieces(template).into_iter().map(text).collect()
+    let mut filled = String::new();
+    for piece in pieces(template) {
+        match piece {
+            Piece::Text(text) => filled += text,
+            Piece::Placeholder(name) => filled += &value_of(name).ok_or_else(|| name.to_owned())?,
+        }
+    }
+    Ok(filled)
 }
 
 /// Divides a command at spaces outside quotes. A backslash is an ordinary character, as in the paths of Windows.
@@ -43,7 +56,11 @@ pub fn split_words(command: &str) -> Option<Vec<String>> {
     let mut quote = None;
     for character in command.replace("\\\n", " ").chars() {
         match (quote, character) {
-            (None, '"' | '\'') => (quote, _) = (Some(character), word.get_or_insert_default()),
+            (None, '"' | '\'') => {
+                quote = Some(character);
+                // An empty pair of quotes is a word too.
+                word.get_or_insert_default();
+            }
             (Some(open), _) if open == character => quote = None,
             (None, _) if character.is_whitespace() => words.extend(word.take()),
             _ => word.get_or_insert_default().push(character),

@@ -35,7 +35,7 @@ struct Connection {
 struct Way<'a> {
     is_response: bool,
     /// True if the last piece of the connection went to the receiver.
-    is_asked: &'a AtomicBool,
+    awaits_response: &'a AtomicBool,
     /// True after [`Fate::Silence`].
     is_silent: &'a AtomicBool,
     inspector: Option<&'a dyn Inspector>,
@@ -180,7 +180,8 @@ impl Direction {
 
     /// Closes all connections. The nodes find that the other side has reset them.
     pub fn reset(&self) {
-        for connection in self.connections().drain(..).filter_map(|it| it.upgrade()) {
+        for connection in self.connections().drain(..).filter_map(|connection| connection.upgrade())
+        {
             self.close(&connection);
         }
     }
@@ -196,6 +197,7 @@ impl Direction {
         if self.is_removed() {
             return Ok(());
         }
+
         thread::sleep(self.delay());
         let receiver = TcpStream::connect(to)?;
         sender.set_nodelay(true)?;
@@ -208,15 +210,17 @@ impl Direction {
     fn carry(&self, connection: Connection, early: &[u8]) {
         let connection = Arc::new(connection);
         let mut connections = self.connections();
-        connections.retain(|it| it.strong_count() > 0);
+        connections.retain(|connection| connection.strong_count() > 0);
         connections.push(Arc::downgrade(&connection));
         drop(connections);
+
         let Connection { sender, receiver } = &*connection;
-        let is_asked = &AtomicBool::new(false);
+        let awaits_response = &AtomicBool::new(false);
         let is_silent = &AtomicBool::new(false);
         let inspector = self.tap.get().map(|tap| tap.open());
         let carry_one_way = |from, to: &TcpStream, is_response: bool| {
-            let way = Way { is_response, is_asked, is_silent, inspector: inspector.as_deref() };
+            let way =
+                Way { is_response, awaits_response, is_silent, inspector: inspector.as_deref() };
             let end =
                 if is_response || early.is_empty() { None } else { self.pass(early, to, way) };
             let end = end.unwrap_or_else(|| self.copy(from, to, way).unwrap_or(End::Broken));
@@ -231,6 +235,7 @@ impl Direction {
                 self.close(&connection);
             }
         };
+
         thread::scope(|scope| {
             let carry_responses = || carry_one_way(receiver, sender, true);
             // If the system has no thread left, the connection is closed.
@@ -300,7 +305,10 @@ impl Direction {
         if way.is_silent.load(Ordering::Relaxed) {
             return None;
         }
-        match way.inspector.map_or(Fate::Pass, |it| it.inspect(piece, way.is_response)) {
+        match way
+            .inspector
+            .map_or(Fate::Pass, |inspector| inspector.inspect(piece, way.is_response))
+        {
             Fate::Pass => {}
             Fate::Break => return Some(End::Broken),
             Fate::Silence => {
@@ -308,18 +316,23 @@ impl Direction {
                 return None;
             }
         }
+
         let interval = self.loss_interval.load(Ordering::Relaxed);
         // Only the beginning of a response is lost. A part of one could pass for all of it.
-        let was_asked = way.is_asked.swap(!way.is_response, Ordering::Relaxed);
+        let was_awaited = way.awaits_response.swap(!way.is_response, Ordering::Relaxed);
         let is_lost = way.is_response
-            && was_asked
+            && was_awaited
             && interval > 0
             && self.response_count.fetch_add(1, Ordering::Relaxed).is_multiple_of(interval);
         self.passed_bytes.fetch_add(piece.len() as u64, Ordering::Relaxed);
         if is_lost {
             self.record(Impact::Lost);
+            return Some(End::Broken);
         }
-        (is_lost || to.write_all(piece).is_err()).then_some(End::Broken)
+        if to.write_all(piece).is_err() {
+            return Some(End::Broken);
+        }
+        None
     }
 
     fn report_held(&self, piece: &[u8], is_response: bool) {

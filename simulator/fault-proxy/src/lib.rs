@@ -91,6 +91,7 @@ impl Link {
         let limit = ConnectionLimit::new(PORT_CONNECTIONS_MAX);
         let limits: Vec<_> = [Arc::clone(&limit)].into_iter().chain(network_limit).collect();
         let link = Self { port: address.port(), direction, address, limit };
+
         let direction = Arc::clone(&link.direction);
         let choose = Arc::new(choose);
         thread::Builder::new().spawn(move || {

@@ -105,6 +105,7 @@ impl Network {
             self.ports.push(reached);
             return Ok(());
         }
+
         for (to, port) in ports.iter().enumerate() {
             let mut column: Vec<_> =
                 self.directions.iter().map(|row| Arc::clone(&row[to])).collect();
@@ -172,12 +173,15 @@ impl Network {
 
     /// Cuts the connections that one node opens to another.
     pub fn cut(&self, from: usize, to: usize) {
-        [from, to].into_iter().for_each(|sender| self.directions[sender][to].set_cut(true));
+        self.directions[from][to].set_cut(true);
+        // A connection from an unknown sender might come from `from`, so it must be cut too.
+        self.directions[to][to].set_cut(true);
     }
 
     /// Delays everything to and from a node.
     pub fn slow_down(&self, node: usize, delay: Duration) {
-        self.between(|from, to| from == node || to == node).for_each(|it| it.set_delay(delay));
+        self.between(|from, to| from == node || to == node)
+            .for_each(|direction| direction.set_delay(delay));
     }
 
     /// Lets all links [lose responses](Direction::lose_responses).
@@ -294,7 +298,7 @@ mod tests {
     #[test]
     fn a_node_reaches_its_own_ports_through_their_proxies_during_a_cut() {
         let listeners = [(); 4].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
-        let ports = listeners.each_ref().map(|it| it.local_addr().unwrap().port());
+        let ports = listeners.each_ref().map(|listener| listener.local_addr().unwrap().port());
         let mut network = Network::per_node(&ports[..2], |_| Some(1)).unwrap();
         network.add_proxies(&ports[2..]).unwrap();
         network.partition(&[0]);

@@ -51,6 +51,7 @@ impl Routes {
             }
             Entry::Vacant(entry) => entry,
         };
+
         let loopback: IpAddr = match destination {
             SocketAddr::V4(_) => Ipv4Addr::LOCALHOST.into(),
             SocketAddr::V6(_) => Ipv6Addr::LOCALHOST.into(),

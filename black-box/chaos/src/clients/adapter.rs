@@ -62,6 +62,7 @@ impl Adapters {
             let words: Vec<String> = context.config.adapter.iter().map(fill).collect();
             let mut command = cluster::command(&words, folder)?;
             let name = format!("adapter-{}", node_name(node));
+
             let start = || {
                 let (input, mut stdin) = io::pipe()?;
                 let (stdout, output) = io::pipe()?;
@@ -105,11 +106,10 @@ fn pass_replies(stdout: PipeReader, waiting: &Waiting) {
         .by_ref()
         .take(RESPONSE_BYTES_MAX as u64)
         .read_until(b'\n', &mut line)
-        .is_ok_and(|it| it > 0)
+        .is_ok_and(|bytes| bytes > 0)
     {
-        let body =
-            serde_json::from_slice::<Value>(&line).ok().and_then(|it| it.get("body").cloned());
-        let body = body.unwrap_or_default();
+        let message: Value = serde_json::from_slice(&line).unwrap_or_default();
+        let body = message["body"].clone();
         if let Some(sender) = body["in_reply_to"].as_u64().and_then(|id| lock(waiting).remove(&id))
         {
             let _ = sender.send(body);
@@ -125,7 +125,7 @@ impl Client for Adapters {
         let mut body = call.request.clone();
         body["msg_id"] = id.into();
         // In `[ready]` and `[leader]`, the `request` is the type of the message.
-        if let Some(kind) = self.config.requests.get(call.kind()).filter(|it| !it.is_empty()) {
+        if let Some(kind) = self.config.requests.get(call.kind()).filter(|kind| !kind.is_empty()) {
             body["type"] = kind.as_str().into();
         }
         if let Some(taken) = body.as_object_mut().and_then(|fields| fields.shift_remove("taken")) {

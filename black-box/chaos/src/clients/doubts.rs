@@ -54,7 +54,7 @@ pub(super) fn find(call: &Call, body: &Value, result: &Value) -> Option<Doubt> {
         "read" if call.request["key"].is_string() => {
             let is_understood = result["value"]
                 .as_str()
-                .map_or_else(|| is_blank(body), |it| it.parse::<i64>().is_ok());
+                .map_or_else(|| is_blank(body), |text| text.parse::<i64>().is_ok());
             return (!is_understood).then_some(Doubt::NoValue);
         }
         "read" if result["messages"].as_array().is_some_and(Vec::is_empty) => Doubt::ErrorForRead,
@@ -113,7 +113,7 @@ fn denies_error(value: &Value) -> bool {
 
 /// What stays the same in the responses for different keys: the words without a digit. Every key has one.
 pub(crate) fn wording(response: &str) -> Vec<String> {
-    let words = response.split(|it: char| !it.is_alphanumeric());
+    let words = response.split(|character: char| !character.is_alphanumeric());
     words
         .filter(|word| !word.is_empty() && !word.contains(char::is_numeric))
         .map(str::to_owned)

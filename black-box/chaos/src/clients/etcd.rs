@@ -6,14 +6,16 @@ use serde_json::{Value, json};
 use super::{Call, Client, Response, http};
 use crate::{Outcome, config::Meaning, http::Request};
 
-pub(super) struct Etcd(pub(super) http::Http);
+pub(super) struct Etcd {
+    pub(super) gateway: http::Http,
+}
 
 impl Client for Etcd {
     fn call(&self, call: &Call) -> Response {
-        let Self(client @ http::Http(context)) = self;
+        let context = &self.gateway.context;
         // The file may ask whether a node is ready, or leads, with any request over HTTP.
         if !context.template(call).is_empty() {
-            return client.call(call);
+            return self.gateway.call(call);
         }
         let encoded = |field| BASE64_STANDARD.encode(call.text(field));
         let key = encoded("key");
@@ -34,6 +36,7 @@ impl Client for Etcd {
             Ok(exchanged) => exchanged,
             Err(failure) => return failure,
         };
+
         let response: Value = serde_json::from_str(&received.body).unwrap_or_default();
         if received.is_error || response["header"].is_null() {
             let is_refused =

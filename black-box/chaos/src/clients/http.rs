@@ -14,17 +14,20 @@ use crate::{
     http::{self, Request},
 };
 
-pub(super) struct Http(pub(super) Context);
+pub(super) struct Http {
+    pub(super) context: Context,
+}
 
 impl Client for Http {
     fn call(&self, call: &Call) -> Response {
         let respond = || {
-            let (method, rest) = first_word(self.0.template(call));
+            let (method, rest) = first_word(self.context.template(call));
             let (path, body) = first_word(rest);
-            let path = self.0.fill(path, call, percent::encode)?;
-            let body = self.0.fill(body, call, escape_for_json)?;
-            let (call, received) = exchange(&self.0, call, Request::new(method, path).body(body))?;
-            Ok(self.0.interpret(&call, &received))
+            let path = self.context.fill(path, call, percent::encode)?;
+            let body = self.context.fill(body, call, escape_for_json)?;
+            let (call, received) =
+                exchange(&self.context, call, Request::new(method, path).body(body))?;
+            Ok(self.context.interpret(&call, &received))
         };
         respond().unwrap_or_else(|failure| failure)
     }
@@ -54,13 +57,18 @@ pub(super) fn exchange(
             None => failure,
         })?;
         let sent = stream.write_all(encode(context, &call, request.clone()).as_bytes());
-        let response = sent.and_then(|()| http::Response::read(TimedReader(&stream, &call)));
+        let response =
+            sent.and_then(|()| http::Response::read(TimedReader { stream: &stream, call: &call }));
         let response = response.map_err(|error| call.fail(&error))?;
+
         let status = response.status;
         let location = response.header("location").map(str::to_owned);
         let is_error = !(200..300).contains(&status);
         let received = Received { status: Some(status), is_error, body: response.body };
-        let Some(location) = location.filter(|_| matches!(status, 301 | 302 | 307 | 308)) else {
+        if !matches!(status, 301 | 302 | 307 | 308) {
+            return Ok((call, received));
+        }
+        let Some(location) = location else {
             return Ok((call, received));
         };
         // Some servers send 301 or 302 after they have done the request. 307 and 308 ask for it to be repeated.

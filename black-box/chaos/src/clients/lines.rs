@@ -9,7 +9,9 @@ use super::{
     responses::Received,
 };
 
-pub(super) struct Lines(pub(super) Context);
+pub(super) struct Lines {
+    pub(super) context: Context,
+}
 
 impl Client for Lines {
     fn call(&self, call: &Call) -> Response {
@@ -19,19 +21,21 @@ impl Client for Lines {
 
 impl Lines {
     fn exchange(&self, call: &Call) -> Result<Response, Response> {
-        let request = self.0.fill(self.0.template(call), call, escape_for_json)? + "\n";
-        let mut stream = self.0.connect(call)?;
+        let request = self.context.fill(self.context.template(call), call, escape_for_json)? + "\n";
+        let mut stream = self.context.connect(call)?;
         let mut body = String::new();
         stream.write_all(request.as_bytes()).map_err(|error| call.fail(&error))?;
-        let reader = TimedReader(&stream, call).take(RESPONSE_BYTES_MAX as u64);
+        let reader = TimedReader { stream: &stream, call }.take(RESPONSE_BYTES_MAX as u64);
         BufReader::new(reader).read_line(&mut body).map_err(|error| call.fail(&error))?;
         if !body.ends_with('\n') {
             return Err(call.fail(&io::ErrorKind::UnexpectedEof.into()));
         }
+
         let mut received = Received { status: None, is_error: false, body };
-        let replies = &self.0.config.reply;
-        received.is_error = !replies.is_empty() && !replies.iter().any(|it| received.matches(it));
+        let replies = &self.context.config.reply;
+        received.is_error =
+            !replies.is_empty() && !replies.iter().any(|pattern| received.matches(pattern));
         let words = |line: &str| json!({ "words": line.split_whitespace().collect::<Vec<_>>() });
-        Ok(self.0.interpret_with(call, &received, words))
+        Ok(self.context.interpret_with(call, &received, words))
     }
 }

@@ -82,7 +82,8 @@ struct Context {
 pub(crate) fn create(
     config: &Config,
     addresses: Addresses,
-    (logs, began): (&Path, Instant),
+    logs: &Path,
+    began: Instant,
 ) -> Result<Arc<dyn Client>, String> {
     let context = Context {
         config: config.client.clone(),
@@ -91,11 +92,11 @@ pub(crate) fn create(
         setup: OnceLock::new(),
     };
     Ok(match config.client.protocol {
-        Protocol::Http => Arc::new(http::Http(context)),
-        Protocol::Redis => Arc::new(redis::Redis(context)),
-        Protocol::Etcd => Arc::new(etcd::Etcd(http::Http(context))),
+        Protocol::Http => Arc::new(http::Http { context }),
+        Protocol::Redis => Arc::new(redis::Redis { context }),
+        Protocol::Etcd => Arc::new(etcd::Etcd { gateway: http::Http { context } }),
         Protocol::WebSocket => Arc::new(websocket::WebSockets::new(context)),
-        Protocol::Lines => Arc::new(lines::Lines(context)),
+        Protocol::Lines => Arc::new(lines::Lines { context }),
         Protocol::Adapter => {
             Arc::new(adapter::Adapters::start(&context, &config.folder, logs, began)?)
         }
@@ -135,12 +136,15 @@ impl Call {
 }
 
 /// Reads until the deadline of a call.
-struct TimedReader<'a>(&'a TcpStream, &'a Call);
+struct TimedReader<'a> {
+    stream: &'a TcpStream,
+    call: &'a Call,
+}
 
 impl Read for TimedReader<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.0.set_read_timeout(Some(self.1.remaining()?))?;
-        self.0.read(buffer)
+        self.stream.set_read_timeout(Some(self.call.remaining()?))?;
+        self.stream.read(buffer)
     }
 }
 

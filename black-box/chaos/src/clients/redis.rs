@@ -13,7 +13,9 @@ use super::{
 };
 use crate::{Outcome, template::split_words};
 
-pub(super) struct Redis(pub(super) Context);
+pub(super) struct Redis {
+    pub(super) context: Context,
+}
 
 impl Client for Redis {
     fn call(&self, call: &Call) -> Response {
@@ -23,11 +25,12 @@ impl Client for Redis {
 
 impl Redis {
     fn exchange(&self, mut call: Call) -> Result<Response, Response> {
-        let mut is_asked = false;
+        let mut follows_ask = false;
         for _ in 0..=REDIRECTS_MAX {
-            let command = self.fill(self.0.template(&call), &call)?;
-            let mut stream = self.open(&call, is_asked)?;
+            let command = self.fill(self.context.template(&call), &call)?;
+            let mut stream = self.open(&call, follows_ask)?;
             let reply = ask(&mut stream, &command, &call).map_err(|error| call.fail(&error))?;
+
             let error = reply.error().unwrap_or_default();
             let [kind @ ("MOVED" | "ASK"), _, address] = error.split(' ').collect::<Vec<_>>()[..]
             else {
@@ -35,22 +38,27 @@ impl Redis {
             };
             let elsewhere =
                 || call.end(Outcome::NotDone, format!("{error}, which is no node of this cluster"));
-            call.node = self.0.addresses.node_at(address).ok_or_else(elsewhere)?;
-            is_asked = kind == "ASK";
+            call.node = self.context.addresses.node_at(address).ok_or_else(elsewhere)?;
+            follows_ask = kind == "ASK";
         }
         Err(call.end(Outcome::NotDone, "too many redirects"))
     }
 
     fn fill(&self, template: &str, call: &Call) -> Result<Vec<String>, Response> {
         let words = split_words(template).expect("the templates are checked");
-        words.iter().map(|word| self.0.fill(word, call, str::to_owned)).collect()
+        words.iter().map(|word| self.context.fill(word, call, str::to_owned)).collect()
     }
 
     /// Connects, and sends the commands of `hello`. If one of them fails, the request is not sent.
-    fn open(&self, call: &Call, is_asked: bool) -> Result<TcpStream, Response> {
-        let mut stream = self.0.connect(call)?;
-        for template in
-            self.0.config.hello.iter().map(String::as_str).chain(is_asked.then_some("ASKING"))
+    fn open(&self, call: &Call, follows_ask: bool) -> Result<TcpStream, Response> {
+        let mut stream = self.context.connect(call)?;
+        for template in self
+            .context
+            .config
+            .hello
+            .iter()
+            .map(String::as_str)
+            .chain(follows_ask.then_some("ASKING"))
         {
             let command = self.fill(template, call)?;
             let reply = ask(&mut stream, &command, call);
@@ -70,17 +78,20 @@ impl Redis {
             return call.end(Outcome::Done(json!({ "refused": true })), to_text(reply));
         }
         let is_error = reply.error().is_some();
-        self.0.interpret(call, &Received { status: None, is_error, body: to_text(reply) })
+        self.context.interpret(call, &Received { status: None, is_error, body: to_text(reply) })
     }
 
     /// A write counts as acknowledged only if `confirm` reports as many copies as it asks for.
     fn confirm(&self, stream: &mut TcpStream, call: &Call, response: Response) -> Response {
-        let command = &self.0.config.confirm;
+        let command = &self.context.config.confirm;
         let is_change =
             matches!(call.kind(), "write" | "cas" | "put" | "complete" | "post" | "pay");
         let is_done =
             matches!(&response.outcome, Outcome::Done(result) if result["refused"] != true);
-        let ([name, wanted @ .., _timeout], true) = (&command[..], is_change && is_done) else {
+        if !is_change || !is_done {
+            return response;
+        }
+        let [name, wanted @ .., _timeout] = &command[..] else {
             return response;
         };
         let counts = match ask(stream, command, call) {

@@ -32,11 +32,13 @@ impl Received {
             Meaning::Mismatch => kind == "cas",
             Meaning::Declined => kind == "pay",
         };
-        let found =
-            config.meanings.iter().filter(|(pattern, it)| applies(*it) && self.matches(pattern));
+        let found = config
+            .meanings
+            .iter()
+            .filter(|(pattern, meaning)| applies(*meaning) && self.matches(pattern));
         found
             .max_by_key(|(pattern, _)| (pattern.text.len(), pattern.status.is_some()))
-            .map(|(_, it)| *it)
+            .map(|(_, meaning)| *meaning)
     }
 
     pub(super) fn text(&self) -> String {
@@ -68,7 +70,8 @@ impl Context {
             None if !received.is_error => {
                 let result = extract(&self.config, call, &parsed());
                 let plain = serde_json::from_str(body).unwrap_or_else(|_| body.into());
-                let doubt = result.as_ref().ok().and_then(|it| doubts::find(call, &plain, it));
+                let doubt =
+                    result.as_ref().ok().and_then(|result| doubts::find(call, &plain, result));
                 if let Some(doubt) = doubt
                     && !self.is_trusted
                 {
@@ -104,6 +107,7 @@ pub(super) fn extract(config: &ClientConfig, call: &Call, body: &Value) -> Resul
     };
     let text = |name| field(name).and_then(text_of).filter(|text| !text.is_empty()).map(shorten);
     let integer = |name| field(name).and_then(integer_of);
+
     Ok(match call.kind() {
         "read" if call.request["key"].is_string() => json!({ "value": text("value") }),
         "read" if call.request["after"].is_number() => {
@@ -112,7 +116,8 @@ pub(super) fn extract(config: &ClientConfig, call: &Call, body: &Value) -> Resul
             // A request that cannot say where to begin gets the messages from the first one on.
             let template = config.requests.get("join").or_else(|| config.requests.get("read"));
             if template.is_some_and(|text| !text.is_empty() && !text.contains("{after}")) {
-                messages.retain(|it| it["number"].as_i64() > call.request["after"].as_i64());
+                messages
+                    .retain(|message| message["number"].as_i64() > call.request["after"].as_i64());
             }
             json!({ "messages": messages })
         }

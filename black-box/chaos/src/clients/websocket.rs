@@ -27,21 +27,25 @@ const READ_TIME: Duration = Duration::from_millis(40);
 
 type Socket = tungstenite::WebSocket<TcpStream>;
 /// The node of a connection, and the reader that has joined on it.
-type Owner = (usize, Option<u64>);
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct PoolKey {
+    node: usize,
+    reader: Option<u64>,
+}
 
 pub(super) struct WebSockets {
     context: Context,
     /// The connections that are not in use.
-    idle: Mutex<BTreeMap<Owner, Vec<Socket>>>,
+    idle: Mutex<BTreeMap<PoolKey, Vec<Socket>>>,
 }
 
 impl Client for WebSockets {
     fn call(&self, call: &Call) -> Response {
-        let reader = call.request["reader"]
-            .as_u64()
-            .filter(|_| self.context.config.requests.contains_key("join"));
+        let has_join = self.context.config.requests.contains_key("join");
+        let reader = if has_join { call.request["reader"].as_u64() } else { None };
+        let key = PoolKey { node: call.node, reader };
         let idle = || self.idle.lock().unwrap_or_else(PoisonError::into_inner);
-        let socket = idle().entry((call.node, reader)).or_default().pop();
+        let socket = idle().entry(key).or_default().pop();
         let exchange = || {
             let is_new_reader = socket.is_none() && reader.is_some();
             let mut socket = socket.map_or_else(|| self.open(call, reader.is_some()), Ok)?;
@@ -53,7 +57,7 @@ impl Client for WebSockets {
             response.is_answered |= is_new_reader;
             // The reply may still come, and the next request would take it for its own.
             if response.outcome != Outcome::Unknown {
-                idle().entry((call.node, reader)).or_default().push(socket);
+                idle().entry(key).or_default().push(socket);
             }
             Ok(response)
         };
@@ -85,6 +89,7 @@ impl WebSockets {
                 header.ok_or_else(|| refused(format!("{name} is no valid header")))?;
             request.headers_mut().insert(name, value);
         }
+
         let limits = WebSocketConfig::default()
             .read_buffer_size(8 << 10)
             .max_message_size(Some(RESPONSE_BYTES_MAX));
@@ -99,7 +104,8 @@ impl WebSockets {
             HandshakeError::Failure(tungstenite::Error::Io(error)) => failed(error),
             HandshakeError::Failure(error) => refused(error.to_string()),
         })?;
-        for text in config.hello.iter().chain(config.requests.get("join").filter(|_| joins)) {
+        let join = if joins { config.requests.get("join") } else { None };
+        for text in config.hello.iter().chain(join) {
             let message = Message::text(context.fill(text, call, escape_for_json)?);
             socket.send(message).map_err(|error| refused(error.to_string()))?;
         }
@@ -113,8 +119,8 @@ impl WebSockets {
         socket.send(Message::text(text)).map_err(|error| call.fail(&to_io_error(error)))?;
         loop {
             let received = receive(socket, call.deadline).map_err(|error| call.fail(&error))?;
-            let is_reply =
-                config.reply.is_empty() || config.reply.iter().any(|it| received.matches(it));
+            let is_reply = config.reply.is_empty()
+                || config.reply.iter().any(|pattern| received.matches(pattern));
             if is_reply || received.meaning(config, call.kind()).is_some() {
                 return Ok(self.context.interpret(call, &received));
             }
@@ -150,7 +156,7 @@ impl WebSockets {
         // A node that hangs keeps its connections open too.
         let is_answered = !pushes.is_empty() || !is_open;
         let result = responses::extract(config, call, &pushes.into());
-        if !is_open && result.as_ref().is_ok_and(|it| it["messages"][0].is_null()) {
+        if !is_open && result.as_ref().is_ok_and(|result| result["messages"][0].is_null()) {
             return Err(
                 call.end(Outcome::Unknown, format!("the connection has ended after {last}"))
             );
@@ -162,7 +168,8 @@ impl WebSockets {
 
 fn receive(socket: &mut Socket, deadline: Instant) -> io::Result<Received> {
     loop {
-        let remaining = deadline.checked_duration_since(Instant::now()).filter(|it| !it.is_zero());
+        let remaining =
+            deadline.checked_duration_since(Instant::now()).filter(|time| !time.is_zero());
         socket.get_ref().set_read_timeout(Some(remaining.ok_or(io::ErrorKind::TimedOut)?))?;
         let message = socket.read().map_err(to_io_error)?;
         if message.is_text() || message.is_binary() {
@@ -199,7 +206,7 @@ mod tests {
         let ports = vec![listener.local_addr().unwrap().port()];
         let config = Config::parse(ROOM, folder).unwrap();
         let addresses = Addresses { ports, aliases: Vec::new() };
-        (listener, create(&config, addresses, (folder, Instant::now())).unwrap())
+        (listener, create(&config, addresses, folder, Instant::now()).unwrap())
     }
 
     fn read_within(timeout: Duration) -> Call {

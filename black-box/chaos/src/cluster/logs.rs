@@ -89,7 +89,7 @@ impl Log {
                 .by_ref()
                 .take(LINE_BYTES_MAX)
                 .read_until(b'\n', &mut line)
-                .is_ok_and(|it| it > 0)
+                .is_ok_and(|bytes| bytes > 0)
             {
                 // With a full disk, the node must still be able to print.
                 let _ = writer

@@ -108,14 +108,15 @@ impl Cluster {
             }
         };
         for number in 1..=config.ports.len() {
-            network.add_proxies(
-                &(0..count).map(|node| ports.get(FOR_PEERS + number, node)).collect::<Vec<_>>(),
-            )?;
+            let named: Vec<u16> =
+                (0..count).map(|node| ports.get(FOR_PEERS + number, node)).collect();
+            network.add_proxies(&named)?;
         }
         let router = match config.layout() {
             Proxy::Redirected => Some(Arc::new(Router::new(&network)?)),
             Proxy::PerLink | Proxy::PerNode => None,
         };
+
         fs::create_dir_all(logs)?;
         let mut nodes = Vec::new();
         for name in (0..count).map(node_name) {
@@ -127,6 +128,7 @@ impl Cluster {
                 supervisor: None,
             });
         }
+
         Ok(Self {
             config,
             nodes,
@@ -236,9 +238,13 @@ impl Cluster {
     pub(crate) fn write_files(&self, node: usize) -> Result<(), String> {
         for (name, text) in &self.config.nodes[node].files {
             let path = self.data_folder(node).join(name);
-            let write = |()| fs::write(&path, self.fill(node, text));
-            let written = path.parent().map_or(Ok(()), fs::create_dir_all).and_then(write);
-            written.map_err(|error| format!("The file {name} cannot be written: {error}."))?;
+            let write = || {
+                if let Some(folder) = path.parent() {
+                    fs::create_dir_all(folder)?;
+                }
+                fs::write(&path, self.fill(node, text))
+            };
+            write().map_err(|error| format!("The file {name} cannot be written: {error}."))?;
         }
         Ok(())
     }
@@ -280,6 +286,7 @@ impl Cluster {
         let commands = [&own.command].into_iter().chain(&own.sidecars);
         let commands =
             commands.map(|words| self.command(node, words)).collect::<Result<Vec<_>, _>>()?;
+
         for (mut command, line) in commands {
             let Node { processes, log, disk, supervisor } = &mut self.nodes[node];
             let program = command.get_program().to_owned();
@@ -341,8 +348,9 @@ pub(crate) fn command(words: &[String], folder: &Path) -> Result<Command, String
     let is_path = name.components().count() > 1;
     let given: PathBuf = if is_path { folder.join(name) } else { name.to_owned() };
     // This program need not be on the path, as after `cargo run` or `python -m archipel`.
-    let own = || std::env::current_exe().ok().filter(|_| name == Path::new("archipel"));
-    let program = own().or_else(|| find_on_path(&given)).ok_or_else(|| {
+    let this_program =
+        if name == Path::new("archipel") { std::env::current_exe().ok() } else { None };
+    let program = this_program.or_else(|| find_on_path(&given)).ok_or_else(|| {
         let advice = match (is_path, folder.join(name).is_file()) {
             (true, true) => "Make it executable, or name its interpreter before it.".to_owned(),
             (true, false) => format!("Its path counts from {}.", folder.display()),
@@ -351,6 +359,7 @@ pub(crate) fn command(words: &[String], folder: &Path) -> Result<Command, String
         };
         format!("There is no program {}. {advice}", words[0])
     })?;
+
     let mut command = Command::new(program);
     // Otherwise Python keeps what it prints in a buffer, which a kill discards.
     command.args(&words[1..]).current_dir(folder).env("PWD", folder).env("PYTHONUNBUFFERED", "1");

@@ -24,7 +24,9 @@ impl Senders {
     pub(super) fn find(&self, accepted: &TcpStream) -> Option<usize> {
         let inode = find_inode(accepted.peer_addr().ok()?, accepted.local_addr().ok()?).ok()??;
         let mut processes = self.processes().into_iter();
-        processes.find(|(id, _)| proc_fs::sockets(*id).any(|it| it == inode)).map(|(_, node)| node)
+        processes
+            .find(|(id, _)| proc_fs::sockets(*id).any(|socket| socket == inode))
+            .map(|(_, node)| node)
     }
 
     /// The processes of the nodes: those in their groups, and the descendants of these.

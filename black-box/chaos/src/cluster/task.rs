@@ -43,9 +43,9 @@ impl Task {
             ))?;
             file.take(OUTPUT_BYTES_MAX).read_to_end(&mut bytes)
         };
-        read().map_or_else(
-            |error| error.to_string(),
-            |_| String::from_utf8_lossy(&bytes).trim().to_owned(),
-        )
+        match read() {
+            Ok(_) => String::from_utf8_lossy(&bytes).trim().to_owned(),
+            Err(error) => error.to_string(),
+        }
     }
 }

@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use toml::{Spanned, Value};
 
 use super::{
-    Checked, Mistake, at, check_placeholders, choose,
+    Checked, Mistake, check_placeholders, choose,
     file::{Any, Client, Text},
-    words,
+    mistake_at, words,
 };
 use crate::{template, workloads::WorkloadKind};
 
 /// The placeholders of every request.
-const OF_REQUEST: &[&str] = &["request", "name", "port"];
+const REQUEST_PLACEHOLDERS: &[&str] = &["request", "name", "port"];
 /// The fields of responses.
 const FIELDS: [&str; 5] = ["value", "task", "number", "text", "balance"];
 /// With these errors, Redis has not executed a command.
@@ -99,33 +99,45 @@ impl ClientConfig {
         ];
         let protocol = choose(client.protocol.as_ref(), &protocols)?;
         if protocol == Protocol::Etcd && workload != WorkloadKind::Registers {
-            return Err(at(table, "The protocol of etcd has only the workload \"registers\"."));
+            return Err(mistake_at(
+                table,
+                "The protocol of etcd has only the workload \"registers\".",
+            ));
         }
+
         let adapter = match (&client.command, protocol == Protocol::Adapter) {
             (Some(command), true) => words(command, &["name", "number", "index", "port"])?,
             (None, false) => Vec::new(),
             (Some(command), false) => {
-                return Err(at(
+                return Err(mistake_at(
                     command,
                     "In [client], only protocol = \"adapter\" has a `command`.",
                 ));
             }
-            (None, true) => return Err(at(table, "Add the `command` that starts the adapter.")),
+            (None, true) => {
+                return Err(mistake_at(table, "Add the `command` that starts the adapter."));
+            }
         };
+
         let mut fields = BTreeMap::new();
         for (name, own) in &client.fields {
-            fields.insert(choose(Some(name), &FIELDS.map(|it| (it, it)))?.to_owned(), own.clone());
+            fields.insert(
+                choose(Some(name), &FIELDS.map(|field| (field, field)))?.to_owned(),
+                own.clone(),
+            );
         }
         for text in client.hello.iter().chain(&client.path).chain(client.headers.values()) {
             check_request_placeholders(client, text, &[])?;
         }
         check_hello(client, protocol)?;
+
         let mut requests = read_requests(table, workload, protocol)?;
         for &(kind, text) in questions {
             let syntax = if protocol == Protocol::Etcd { Protocol::Http } else { protocol };
-            check_template(client, syntax, (kind, text), &[], &[])?;
+            check_template(client, syntax, kind, text, &[], &[])?;
             requests.insert(kind, text.get_ref().clone());
         }
+
         let plain = |text: &Text| text.get_ref().clone();
         Ok(Self {
             protocol,
@@ -141,7 +153,7 @@ impl ClientConfig {
             hello: client.hello.iter().map(plain).collect(),
             confirm: client.confirm.as_ref().map_or_else(|| Ok(Vec::new()), read_confirm)?,
             reply: client.reply.as_ref().map_or_else(|| Ok(Vec::new()), patterns)?,
-            is_serializable: client.serializable.as_ref().is_some_and(|it| *it.get_ref()),
+            is_serializable: client.serializable.as_ref().is_some_and(|flag| *flag.get_ref()),
             adapter,
         })
     }
@@ -157,12 +169,16 @@ fn check_hello(client: &Client, protocol: Protocol) -> Checked<()> {
         return client
             .hello
             .iter()
-            .try_for_each(|it| check_template(client, protocol, ("hello", it), &[], &[]));
+            .try_for_each(|hello| check_template(client, protocol, "hello", hello, &[], &[]));
     }
-    let Some(hello) = client.hello.first().filter(|_| client.reply.is_none()) else {
-        return Ok(());
-    };
-    Err(at(hello, "With `hello`, add a pattern `reply` that tells a response from other messages."))
+    if let Some(hello) = client.hello.first()
+        && client.reply.is_none()
+    {
+        let advice =
+            "With `hello`, add a pattern `reply` that tells a response from other messages.";
+        return Err(mistake_at(hello, advice));
+    }
+    Ok(())
 }
 
 fn read_confirm(text: &Text) -> Checked<Vec<String>> {
@@ -171,29 +187,43 @@ fn read_confirm(text: &Text) -> Checked<Vec<String>> {
         (words.first().map(String::as_str), words.len()),
         (Some("WAIT"), 3) | (Some("WAITAOF"), 4)
     );
-    if is_wait && words[1..].iter().all(|it| it.parse::<u32>().is_ok()) {
+    if is_wait && words[1..].iter().all(|word| word.parse::<u32>().is_ok()) {
         return Ok(words);
     }
-    Err(at(text, "Write WAIT or WAITAOF with its numbers, as in \"WAIT 1 1000\"."))
+    Err(mistake_at(text, "Write WAIT or WAITAOF with its numbers, as in \"WAIT 1 1000\"."))
 }
 
-/// The types of a workload's requests. Each has the placeholders that it needs, and those that it may have.
-pub(super) const fn request_types(
-    workload: WorkloadKind,
-) -> &'static [(&'static str, &'static [&'static str], &'static [&'static str])] {
+/// A type of request, with the placeholders that its template must use and may use.
+pub(super) struct RequestType {
+    kind: &'static str,
+    pub(super) needed: &'static [&'static str],
+    pub(super) optional: &'static [&'static str],
+}
+
+/// Every workload allows a `setup` request.
+const SETUP: RequestType = RequestType { kind: "setup", needed: &[], optional: &[] };
+
+pub(super) const fn request_types(workload: WorkloadKind) -> &'static [RequestType] {
     match workload {
         WorkloadKind::Registers => &[
-            ("write", &["key", "value"], &[]),
-            ("read", &["key"], &[]),
-            ("cas", &["key", "from", "to"], &[]),
+            RequestType { kind: "write", needed: &["key", "value"], optional: &[] },
+            RequestType { kind: "read", needed: &["key"], optional: &[] },
+            RequestType { kind: "cas", needed: &["key", "from", "to"], optional: &[] },
         ],
-        WorkloadKind::Queue => {
-            &[("put", &["task"], &[]), ("take", &[], &[]), ("complete", &[], &[])]
-        }
-        WorkloadKind::Room => {
-            &[("post", &["text"], &["id"]), ("read", &[], &["after"]), ("join", &[], &["after"])]
-        }
-        WorkloadKind::Payments => &[("pay", &["amount"], &["payment"]), ("read", &[], &[])],
+        WorkloadKind::Queue => &[
+            RequestType { kind: "put", needed: &["task"], optional: &[] },
+            RequestType { kind: "take", needed: &[], optional: &[] },
+            RequestType { kind: "complete", needed: &[], optional: &[] },
+        ],
+        WorkloadKind::Room => &[
+            RequestType { kind: "post", needed: &["text"], optional: &["id"] },
+            RequestType { kind: "read", needed: &[], optional: &["after"] },
+            RequestType { kind: "join", needed: &[], optional: &["after"] },
+        ],
+        WorkloadKind::Payments => &[
+            RequestType { kind: "pay", needed: &["amount"], optional: &["payment"] },
+            RequestType { kind: "read", needed: &[], optional: &[] },
+        ],
     }
 }
 
@@ -206,7 +236,7 @@ fn read_requests(
     let cas = client
         .cas
         .as_ref()
-        .and_then(|it| Some(Text::new(it.span(), it.get_ref().as_str()?.to_owned())));
+        .and_then(|cas| Some(Text::new(cas.span(), cas.get_ref().as_str()?.to_owned())));
     let written = [
         ("setup", &client.setup),
         ("read", &client.read),
@@ -222,26 +252,29 @@ fn read_requests(
     let has_templates = !protocol.has_fixed_meanings();
     let types = request_types(workload);
     let mut requests = BTreeMap::new();
-    for (kind, text) in written.into_iter().filter_map(|(kind, text)| Some((kind, text.as_ref()?)))
-    {
-        let known =
-            types.iter().chain(&[("setup", &[][..], &[][..])]).copied().find(|it| it.0 == kind);
+    for (kind, text) in written {
+        let Some(text) = text else { continue };
         let is_possible = has_templates && (kind != "join" || protocol == Protocol::WebSocket);
-        let Some((_, needed, optional)) = known.filter(|_| is_possible) else {
-            return Err(at(
+        let known = if is_possible {
+            types.iter().chain([&SETUP]).find(|known| known.kind == kind)
+        } else {
+            None
+        };
+        let Some(RequestType { needed, optional, .. }) = known else {
+            return Err(mistake_at(
                 text,
                 format!("With this `workload` and `protocol`, [client] has no request `{kind}`."),
             ));
         };
-        check_template(client, protocol, (kind, text), needed, optional)?;
+        check_template(client, protocol, kind, text, needed, optional)?;
         requests.insert(kind, text.get_ref().clone());
     }
     let has_cas = client
         .cas
         .as_ref()
-        .and_then(|it| it.get_ref().as_bool())
+        .and_then(|cas| cas.get_ref().as_bool())
         .unwrap_or(protocol == Protocol::Etcd);
-    for (kind, ..) in types {
+    for RequestType { kind, .. } in types {
         let is_optional =
             matches!(*kind, "cas" | "join") || (*kind == "read" && requests.contains_key("join"));
         let default = match (protocol, workload, *kind) {
@@ -249,7 +282,7 @@ fn read_requests(
             (Protocol::Redis, WorkloadKind::Registers, "write") => "SET {key} {value}",
             _ if !has_templates && (!is_optional || (*kind == "cas" && has_cas)) => "",
             _ if is_optional || requests.contains_key(kind) => continue,
-            _ => return Err(at(table, format!("[client] lacks the request `{kind}`."))),
+            _ => return Err(mistake_at(table, format!("[client] lacks the request `{kind}`."))),
         };
         requests.entry(*kind).or_insert_with(|| default.to_owned());
     }
@@ -259,24 +292,25 @@ fn read_requests(
 fn check_template(
     client: &Client,
     protocol: Protocol,
-    (kind, text): (&str, &Text),
+    kind: &str,
+    text: &Text,
     needed: &[&str],
     optional: &[&str],
 ) -> Checked<()> {
     let mut words = text.get_ref().split_whitespace();
     let is_http =
-        words.next().is_some_and(|method| method.chars().all(|it| it.is_ascii_uppercase()))
+        words.next().is_some_and(|method| method.chars().all(|letter| letter.is_ascii_uppercase()))
             && words.next().is_some_and(|path| path.starts_with('/'));
     if protocol == Protocol::Http && !is_http {
-        return Err(at(
+        return Err(mistake_at(
             text,
             "Write a method and a path without a host, as in \"PUT /kv/{key} {value}\".",
         ));
     }
     if protocol == Protocol::Redis
-        && template::split_words(text.get_ref()).is_none_or(|it| it.is_empty())
+        && template::split_words(text.get_ref()).is_none_or(|words| words.is_empty())
     {
-        return Err(at(
+        return Err(mistake_at(
             text,
             "Write a command whose quotes are closed, as in \"SET {key} {value}\".",
         ));
@@ -285,12 +319,10 @@ fn check_template(
     if kind != "complete" {
         check_request_placeholders(client, text, &[needed, optional].concat())?;
     }
-    let texts = || client.headers.values().chain([text]);
-    let is_used = |name: &&&str| {
-        texts().any(|it| template::placeholders(it.get_ref()).any(|used| used == **name))
-    };
-    match needed.iter().find(|name| !is_used(name)) {
-        Some(name) => Err(at(text, format!("The request `{kind}` needs {{{name}}}."))),
+    let texts = client.headers.values().chain([text]);
+    let used: Vec<&str> = texts.flat_map(|text| template::placeholders(text.get_ref())).collect();
+    match needed.iter().find(|name| !used.contains(name)) {
+        Some(name) => Err(mistake_at(text, format!("The request `{kind}` needs {{{name}}}."))),
         None => Ok(()),
     }
 }
@@ -302,7 +334,7 @@ fn check_request_placeholders(client: &Client, text: &Text, own: &[&str]) -> Che
     {
         return Ok(());
     }
-    check_placeholders(text.get_ref(), text.span(), &[own, OF_REQUEST].concat())
+    check_placeholders(text.get_ref(), text.span(), &[own, REQUEST_PLACEHOLDERS].concat())
 }
 
 fn read_meanings(client: &Client, protocol: Protocol) -> Checked<Vec<(Pattern, Meaning)>> {
@@ -341,11 +373,11 @@ pub(super) fn patterns(written: &Any) -> Checked<Vec<Pattern>> {
         }
         _ => None,
     };
-    let items = written
-        .get_ref()
-        .as_array()
-        .map_or_else(|| vec![written.get_ref()], |it| it.iter().collect());
-    items.into_iter().map(read).collect::<Option<_>>().ok_or_else(|| {
+    let items = match written.get_ref() {
+        Value::Array(items) => items.as_slice(),
+        single => std::slice::from_ref(single),
+    };
+    items.iter().map(read).collect::<Option<_>>().ok_or_else(|| {
         let advice = "Each item is a status, a text, or both, as in [503, \"no leader\", \"500 not the leader\"].";
         Mistake(written.span(), advice.to_owned())
     })

@@ -8,14 +8,14 @@ use std::{
 use toml::{Spanned, Value};
 
 use super::{
-    Checked, Mistake, at, check_placeholders, choose,
+    Checked, Mistake, check_placeholders, choose,
     file::{Any, File, Node, Text},
-    number, words,
+    mistake_at, number, words,
 };
 use crate::{disk::DiskFault, intercept::redirect_obstacle, template};
 
 /// The placeholders that describe a node to itself, besides those of its named ports and of the other nodes.
-const OF_NODE: [&str; 11] = [
+const NODE_PLACEHOLDERS: [&str; 11] = [
     "name",
     "number",
     "index",
@@ -29,7 +29,7 @@ const OF_NODE: [&str; 11] = [
     "cluster",
 ];
 /// Those that describe it to another node.
-const OF_PEER: [&str; 8] =
+const PEER_PLACEHOLDERS: [&str; 8] =
     ["name", "number", "index", "address", "port", "peer_port", "client_port", "folder"];
 pub(crate) const NODES_MAX: u16 = 9;
 const NAMED_PORTS_MAX: usize = 6;
@@ -128,22 +128,25 @@ impl ClusterConfig {
         let count = number(file.nodes.as_ref(), 3, 1..=NODES_MAX)?.into();
         let names: Vec<String> = (0..count).map(node_name).collect();
         if let Some(name) = file.node.keys().find(|name| !names.contains(name.get_ref())) {
-            return Err(at(name, format!("The nodes are {}.", names.join(", "))));
+            return Err(mistake_at(name, format!("The nodes are {}.", names.join(", "))));
         }
+
         let mut config = Self::new(vec![NodeConfig::default(); count]);
         config.read_ports(&file.ports)?;
         if let Some(peer) = &file.peer {
             check_placeholders(peer.get_ref(), peer.span(), &config.placeholders_of_peer())?;
             config.has_peer_port |=
-                template::placeholders(peer.get_ref()).any(|it| it == "peer_port");
+                template::placeholders(peer.get_ref()).any(|name| name == "peer_port");
             config.peer.clone_from(peer.get_ref());
         }
+
         let allowed = config.placeholders_of_node();
         let default = Node::default();
         for (node, name) in config.nodes.iter_mut().zip(&names) {
             let own = file.node.iter().find(|(key, _)| key.get_ref() == name);
             *node = read_node(file, own.map_or(&default, |(_, own)| own), folder, &allowed)?;
         }
+
         let proxies = [("link", Proxy::PerLink), ("node", Proxy::PerNode)];
         Ok(Self {
             separator: file.separator.clone().map_or(config.separator, Spanned::into_inner),
@@ -183,8 +186,10 @@ impl ClusterConfig {
     fn read_ports(&mut self, names: &[Text]) -> Checked<()> {
         for written in names {
             let name = written.get_ref();
-            let is_word = name.starts_with(|it: char| it.is_ascii_lowercase())
-                && name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_');
+            let is_word = name.starts_with(|character: char| character.is_ascii_lowercase())
+                && name
+                    .chars()
+                    .all(|character| character.is_ascii_alphanumeric() || character == '_');
             let is_taken = ["client", "announced"].contains(&name.as_str())
                 || name.ends_with("_announced")
                 || self.ports.contains(name);
@@ -195,7 +200,7 @@ impl ClusterConfig {
                     "List at most {NAMED_PORTS_MAX} different names in small letters, other than \"client\" and \
                      \"announced\", as in ports = [\"bus\"]."
                 );
-                return Err(at(written, advice));
+                return Err(mistake_at(written, advice));
             } else {
                 self.ports.push(name.clone());
             }
@@ -204,22 +209,25 @@ impl ClusterConfig {
     }
 
     fn with_named_ports(&self, fixed: &[&str], endings: &[&str]) -> Vec<String> {
-        let named =
-            self.ports.iter().flat_map(|name| endings.iter().map(move |it| format!("{name}_{it}")));
+        let named = self
+            .ports
+            .iter()
+            .flat_map(|name| endings.iter().map(move |ending| format!("{name}_{ending}")));
         fixed.iter().map(|name| (*name).to_owned()).chain(named).collect()
     }
 
     fn placeholders_of_peer(&self) -> Vec<String> {
-        self.with_named_ports(&OF_PEER, &["port", "address"])
+        self.with_named_ports(&PEER_PLACEHOLDERS, &["port", "address"])
     }
 
     /// All that a node's texts may have. `{n2.port}` and its like come last.
     pub(super) fn placeholders_of_node(&self) -> Vec<String> {
-        let mut all = self.with_named_ports(&OF_NODE, &["port", "address", "announced_port"]);
+        let mut all =
+            self.with_named_ports(&NODE_PLACEHOLDERS, &["port", "address", "announced_port"]);
         let names = || (0..self.nodes.len()).map(node_name);
         all.extend(names());
         for name in names() {
-            all.extend(self.placeholders_of_peer().iter().map(|it| format!("{name}.{it}")));
+            all.extend(self.placeholders_of_peer().iter().map(|detail| format!("{name}.{detail}")));
         }
         all
     }
@@ -233,7 +241,7 @@ impl ClusterConfig {
     pub(crate) fn may_bind_port_twice(&self) -> bool {
         let is_ambiguous = |(index, node): (usize, &NodeConfig)| {
             let has_own_entry =
-                ["cluster", "address", &node_name(index)].iter().any(|it| node.uses(it));
+                ["cluster", "address", &node_name(index)].iter().any(|name| node.uses(name));
             !self.has_peer_port(index) && node.uses("port") && has_own_entry
         };
         self.nodes.iter().enumerate().any(is_ambiguous)
@@ -255,25 +263,32 @@ fn read_node(file: &File, own: &Node, folder: &Path, allowed: &[String]) -> Chec
         prepare: commands(own.prepare.as_ref().or(file.prepare.as_ref()), allowed)?,
         ..NodeConfig::default()
     };
+
     for (key, value) in file.env.iter().chain(&own.env) {
         let text =
             value.get_ref().as_str().map_or_else(|| value.get_ref().to_string(), str::to_owned);
         node.env.insert(key.clone(), checked(&Text::new(value.span(), text))?);
     }
+
     for (path, content) in file.files.iter().chain(&own.files) {
-        let is_inside = Path::new(path).components().all(|it| matches!(it, Component::Normal(_)));
+        let is_inside =
+            Path::new(path).components().all(|part| matches!(part, Component::Normal(_)));
         if !is_inside || path.is_empty() || path.contains('{') {
             let advice =
                 "Name a file by its path within the node's {folder}, as in \"conf/server.conf\".";
-            return Err(at(content, advice));
+            return Err(mistake_at(content, advice));
         }
         let text = content.get_ref().as_str().ok_or_else(|| {
-            at(content, "Put a file's name between quotes, as in \"server.conf\" = '''its text'''.")
+            mistake_at(
+                content,
+                "Put a file's name between quotes, as in \"server.conf\" = '''its text'''.",
+            )
         })?;
         node.files.insert(path.clone(), checked(&Text::new(content.span(), text.to_owned()))?);
     }
+
     if !["port", "address", "cluster"].into_iter().any(|name| node.uses(name)) {
-        return Err(at(
+        return Err(mistake_at(
             command,
             "The command, its `env` or its `files` must tell the node its {port}.",
         ));
@@ -288,7 +303,7 @@ fn commands(written: Option<&Any>, allowed: &[String]) -> Checked<Vec<Vec<String
     let read = |item: &Value| {
         let command = words(&Any::new(written.span(), item.clone()), allowed)?;
         if command[0].starts_with('-') {
-            return Err(at(written, "Each item of this list is a whole command."));
+            return Err(mistake_at(written, "Each item of this list is a whole command."));
         }
         Ok(command)
     };

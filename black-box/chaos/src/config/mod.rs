@@ -94,13 +94,14 @@ impl Config {
         cluster: Option<ClusterConfig>,
     ) -> Result<Self, ConfigError> {
         let locate = |Mistake(span, message)| {
-            let line = text.as_bytes()[..span.start].iter().filter(|it| **it == b'\n').count() + 1;
+            let line =
+                text.as_bytes()[..span.start].iter().filter(|byte| **byte == b'\n').count() + 1;
             ConfigError { line, message }
         };
         let file: File = toml::from_str(text).map_err(|error| locate(explain(&error, text)))?;
         let config = Self::of(&file, folder, cluster).map_err(locate)?;
         let warnings =
-            file.client.iter().flat_map(|it| warnings::find(&file, it.get_ref(), &config));
+            file.client.iter().flat_map(|client| warnings::find(&file, client.get_ref(), &config));
         Ok(Self { warnings: warnings.map(locate).collect(), ..config })
     }
 
@@ -150,7 +151,7 @@ impl Config {
         if let Some(model) = file.model.as_ref()
             && workload != WorkloadKind::Registers
         {
-            return Err(at(model, "Only the workload \"registers\" has a `model`."));
+            return Err(mistake_at(model, "Only the workload \"registers\" has a `model`."));
         }
         if workload == WorkloadKind::Queue && file.lease.is_none() {
             let advice =
@@ -160,21 +161,26 @@ impl Config {
                 advice.to_owned(),
             ));
         }
+
         let mut faults: Vec<FaultKind> = match &file.faults {
             Some(names) => names.iter().map(fault_kind).collect::<Checked<_>>()?,
-            None => FaultKind::ALL.into_iter().filter(|it| *it != FaultKind::PowerCut).collect(),
+            None => {
+                FaultKind::ALL.into_iter().filter(|kind| *kind != FaultKind::PowerCut).collect()
+            }
         };
         if !file.disk_faults.is_empty() && !faults.contains(&FaultKind::PowerCut) {
             faults.push(FaultKind::PowerCut);
         }
+
         let client = file.client.as_ref().ok_or_else(|| {
             Mistake(0..0, "Add a table [client] that says how to send requests.".to_owned())
         })?;
         let is_trusted = cluster.is_some();
         let cluster = cluster.map_or_else(|| ClusterConfig::of(file, folder), Ok)?;
         let allowed = cluster.placeholders_of_node();
-        let ask =
-            |table: &Option<_>| table.as_ref().map(|it| Question::of(it, &allowed)).transpose();
+        let ask = |table: &Option<_>| {
+            table.as_ref().map(|table| Question::of(table, &allowed)).transpose()
+        };
         let client = ClientConfig::of(client, workload, &question::requests(file))?;
         let of_etcd = Question { is_built_in: true, ..Question::default() };
         Ok(Self {
@@ -205,7 +211,7 @@ fn explain(error: &toml::de::Error, text: &str) -> Mistake {
     let start = text[..span.start].rfind('\n').map_or(0, |end| end + 1);
     let line = text[start..].lines().next().unwrap_or_default();
     let message = error.message().trim_end_matches('.').replace("unknown field", "unknown key");
-    let advice = if message.starts_with("unknown key") {
+    let advice = if error.message().starts_with("unknown field") {
         " Words are joined by hyphens, and a key belongs to the last [table] above it."
     } else if line.contains(['“', '”', '‘', '’', '«', '\u{a0}']) {
         " This line has typographic quotes or a no-break space."
@@ -217,7 +223,7 @@ fn explain(error: &toml::de::Error, text: &str) -> Mistake {
     Mistake(span, format!("{message}.{advice}"))
 }
 
-fn at<T>(value: &Spanned<T>, message: impl Into<String>) -> Mistake {
+fn mistake_at<T>(value: &Spanned<T>, message: impl Into<String>) -> Mistake {
     Mistake(value.span(), message.into())
 }
 
@@ -227,7 +233,7 @@ fn choose<T: Copy>(name: Option<&Text>, choices: &[(&str, T)]) -> Checked<T> {
     let found = choices.iter().find(|(known, _)| known.eq_ignore_ascii_case(name.get_ref().trim()));
     found.map(|(_, choice)| *choice).ok_or_else(|| {
         let names: Vec<String> = choices.iter().map(|(known, _)| format!("{known:?}")).collect();
-        at(name, format!("{:?} is not one of {}.", name.get_ref(), names.join(", ")))
+        mistake_at(name, format!("{:?} is not one of {}.", name.get_ref(), names.join(", ")))
     })
 }
 
@@ -241,14 +247,17 @@ fn fault_kind(name: &Text) -> Checked<FaultKind> {
         "one-way" => "\"partition\", which cuts both directions",
         _ => return choose(Some(name), &FaultKind::ALL.map(|kind| (kind.name(), kind))),
     };
-    Err(at(name, format!("There is no fault {:?} here. The nearest is {nearest}.", name.get_ref())))
+    Err(mistake_at(
+        name,
+        format!("There is no fault {:?} here. The nearest is {nearest}.", name.get_ref()),
+    ))
 }
 
 fn number(value: Option<&Spanned<i64>>, default: u16, range: RangeInclusive<u16>) -> Checked<u16> {
     let Some(value) = value else { return Ok(default) };
     let found = u16::try_from(*value.get_ref()).ok().filter(|found| range.contains(found));
     found.ok_or_else(|| {
-        at(value, format!("Write a number from {} to {}.", range.start(), range.end()))
+        mistake_at(value, format!("Write a number from {} to {}.", range.start(), range.end()))
     })
 }
 
@@ -257,12 +266,15 @@ fn duration(value: Option<&Any>, default_s: u64) -> Checked<Duration> {
     let duration = value.get_ref().as_str().and_then(|text| notation::duration::parse(text, None));
     let allowed = Duration::from_millis(10)..=Duration::from_secs(600);
     duration.filter(|duration| allowed.contains(duration)).ok_or_else(|| {
-        at(value, "Write a duration from 10ms to 10m in quotes, such as \"500ms\" or \"2s\".")
+        mistake_at(
+            value,
+            "Write a duration from 10ms to 10m in quotes, such as \"500ms\" or \"2s\".",
+        )
     })
 }
 
 fn failover(value: Option<&Any>) -> Checked<Option<Duration>> {
-    if let Some(is_expected) = value.and_then(|it| it.get_ref().as_bool()) {
+    if let Some(is_expected) = value.and_then(|value| value.get_ref().as_bool()) {
         return Ok(is_expected.then_some(Duration::from_secs(DEFAULT_FAILOVER_S)));
     }
     duration(value, DEFAULT_FAILOVER_S).map(Some).map_err(|Mistake(span, _)| {
@@ -277,17 +289,20 @@ fn failover(value: Option<&Any>) -> Checked<Option<Duration>> {
 fn words(command: &Any, allowed: &[impl AsRef<str>]) -> Checked<Vec<String>> {
     let words = match command.get_ref() {
         Value::String(text) => template::split_words(text),
-        Value::Array(items) => items.iter().map(|it| it.as_str().map(str::to_owned)).collect(),
+        Value::Array(items) => items.iter().map(|item| item.as_str().map(str::to_owned)).collect(),
         _ => None,
     };
     let words = words.filter(|words| !words.is_empty()).ok_or_else(|| {
-        at(command, "Write a command as one text whose quotes are closed, or as a list of texts.")
+        mistake_at(
+            command,
+            "Write a command as one text whose quotes are closed, or as a list of texts.",
+        )
     })?;
     let is_for_shell = |word: &String| ["&&", "|", ">", "&", ";"].contains(&word.as_str());
     if words[0].contains('=') || (command.get_ref().is_str() && words.iter().any(is_for_shell)) {
         let advice = "No shell runs this command. Put variables into [env], and other commands into \
                       `prepare`, `init` or `sidecars`.";
-        return Err(at(command, advice));
+        return Err(mistake_at(command, advice));
     }
     words.iter().try_for_each(|word| check_placeholders(word, command.span(), allowed))?;
     Ok(words)
@@ -295,15 +310,18 @@ fn words(command: &Any, allowed: &[impl AsRef<str>]) -> Checked<Vec<String>> {
 
 fn check_placeholders(text: &str, span: Range<usize>, allowed: &[impl AsRef<str>]) -> Checked<()> {
     let allowed = || allowed.iter().map(AsRef::as_ref);
-    let Some(name) = template::placeholders(text).find(|name| !allowed().any(|it| it == *name))
+    let Some(name) =
+        template::placeholders(text).find(|name| !allowed().any(|known| known == *name))
     else {
         return Ok(());
     };
     // For `{n2.prot}`, the list has what can be said about that node.
     let node_of = |name: &str| name.split_once('.').map(|(node, _)| node.to_owned());
-    let node = node_of(name).filter(|node| allowed().any(|it| it == node));
-    let known: Vec<String> =
-        allowed().filter(|it| node_of(it) == node).map(|it| format!("{{{it}}}")).collect();
+    let node = node_of(name).filter(|node| allowed().any(|known| known == node));
+    let known: Vec<String> = allowed()
+        .filter(|known| node_of(known) == node)
+        .map(|known| format!("{{{known}}}"))
+        .collect();
     Err(Mistake(
         span,
         format!("There is no placeholder {{{name}}} here, only {}.", known.join(", ")),

@@ -3,10 +3,10 @@
 use toml::Spanned;
 
 use super::{
-    Checked, Pattern, at, check_placeholders,
+    Checked, Pattern, check_placeholders,
     client::patterns,
     file::{self, Text},
-    words,
+    mistake_at, words,
 };
 
 /// What a node is asked.
@@ -43,15 +43,16 @@ impl Question {
         if written.request.is_some() == written.command.is_some() {
             let advice =
                 "Write either a `request` in the protocol of [client], or a `command` to run.";
-            return Err(at(table, advice));
+            return Err(mistake_at(table, advice));
         }
         let mut question = Self {
-            command: written.command.as_ref().map(|it| words(it, allowed)).transpose()?,
+            command: written.command.as_ref().map(|command| words(command, allowed)).transpose()?,
             ..Self::default()
         };
         if let Some(matches) = &written.matches {
             question.patterns = patterns(matches)?;
-            let check = |it: &Pattern| check_placeholders(&it.text, matches.span(), allowed);
+            let check =
+                |pattern: &Pattern| check_placeholders(&pattern.text, matches.span(), allowed);
             question.patterns.iter().try_for_each(check)?;
         }
         Ok(question)
@@ -60,8 +61,13 @@ impl Question {
 
 /// The requests of both tables, by their types.
 pub(super) fn requests(file: &file::File) -> Vec<(&'static str, &Text)> {
-    let tables = [(Topic::Ready, &file.ready), (Topic::Leader, &file.leader)].into_iter();
-    tables
-        .filter_map(|(topic, it)| Some((topic.name(), it.as_ref()?.get_ref().request.as_ref()?)))
-        .collect()
+    let mut requests = Vec::new();
+    for (topic, table) in [(Topic::Ready, &file.ready), (Topic::Leader, &file.leader)] {
+        if let Some(table) = table
+            && let Some(request) = &table.get_ref().request
+        {
+            requests.push((topic.name(), request));
+        }
+    }
+    requests
 }

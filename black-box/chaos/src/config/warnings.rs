@@ -17,9 +17,10 @@ struct Warnings(Vec<Mistake>);
 
 impl Warnings {
     /// Warns about a key if it is written, and `is_idle`.
-    fn add(&mut self, is_idle: bool, key: &str, span: Option<Range<usize>>, reason: &str) {
-        let warn = |span| Mistake(span, format!("`{key}` has no effect, because {reason}."));
-        self.0.extend(span.filter(|_| is_idle).map(warn));
+    fn add(&mut self, has_no_effect: bool, key: &str, span: Option<Range<usize>>, reason: &str) {
+        if has_no_effect && let Some(span) = span {
+            self.0.push(Mistake(span, format!("`{key}` has no effect, because {reason}.")));
+        }
     }
 }
 
@@ -30,16 +31,17 @@ fn span<T>(value: Option<&Spanned<T>>) -> Option<Range<usize>> {
 /// In the order of the file.
 pub(super) fn find(file: &File, client: &Client, config: &Config) -> Vec<Mistake> {
     let mut warnings = Warnings::default();
-    of_misplaced_keys(&mut warnings, file, client);
-    of_cluster(&mut warnings, file, config);
-    of_protocol(&mut warnings, client, config);
-    of_responses(&mut warnings, client, config);
+    check_misplaced_keys(&mut warnings, file, client);
+    check_cluster(&mut warnings, file, config);
+    check_protocol(&mut warnings, client, config);
+    check_headers(&mut warnings, client, config);
+    check_responses(&mut warnings, client, config);
     warnings.0.sort_by_key(|Mistake(span, _)| span.start);
     warnings.0
 }
 
 /// These tables accept any key, so they swallow one of ours that is written below them.
-fn of_misplaced_keys(warnings: &mut Warnings, file: &File, client: &Client) {
+fn check_misplaced_keys(warnings: &mut Warnings, file: &File, client: &Client) {
     let variables = file.env.iter().chain(file.node.values().flat_map(|node| &node.env));
     let files = file.files.iter().chain(file.node.values().flat_map(|node| &node.files));
     let keys = variables
@@ -53,39 +55,48 @@ fn of_misplaced_keys(warnings: &mut Warnings, file: &File, client: &Client) {
     }
 }
 
-fn of_cluster(warnings: &mut Warnings, file: &File, config: &Config) {
+fn check_cluster(warnings: &mut Warnings, file: &File, config: &Config) {
     let cluster = &config.cluster;
     let questions = config.ready.iter().chain(&config.leader);
-    let texts = questions.flat_map(|it| {
-        it.command.iter().flatten().chain(it.patterns.iter().map(|pattern| &pattern.text))
+    let texts = questions.flat_map(|question| {
+        question
+            .command
+            .iter()
+            .flatten()
+            .chain(question.patterns.iter().map(|pattern| &pattern.text))
     });
     let texts = texts.chain(cluster.init.iter().flatten()).chain([&cluster.peer]);
     let used: Vec<&str> = texts
         .flat_map(|text| template::placeholders(text))
         .chain(cluster.nodes.iter().flat_map(|node| node.placeholders()))
         .collect();
+
     let has_list = used.contains(&"peers") || used.contains(&"cluster");
     let has_peer = (0..cluster.nodes.len()).any(|node| used.contains(&node_name(node).as_str()));
     let reason = "nothing uses {peers}, {cluster} or a node such as {n1}";
     warnings.add(!has_list && !has_peer, "peer", span(file.peer.as_ref()), reason);
     let reason = "nothing uses {peers} or {cluster}";
     warnings.add(!has_list, "separator", span(file.separator.as_ref()), reason);
+
     for name in file.ports.iter().filter(|name| name.get_ref() != "peer") {
         let key = name.get_ref();
         let prefix = format!("{}_", name.get_ref());
-        let is_used = used.iter().flat_map(|it| it.split('.')).any(|it| it.starts_with(&prefix));
+        let is_used =
+            used.iter().flat_map(|name| name.split('.')).any(|name| name.starts_with(&prefix));
         warnings.add(!is_used, key, Some(name.span()), &format!("nothing uses {{{prefix}port}}"));
     }
+
     let is_overridden = |has_own: fn(&super::file::Node) -> bool| {
         file.node.values().filter(|node| has_own(node)).count() == cluster.nodes.len()
     };
-    for (key, value, is_idle) in [
-        ("command", &file.command, is_overridden(|it| it.command.is_some())),
-        ("prepare", &file.prepare, is_overridden(|it| it.prepare.is_some())),
-        ("sidecars", &file.sidecars, is_overridden(|it| it.sidecars.is_some())),
+    for (key, value, has_no_effect) in [
+        ("command", &file.command, is_overridden(|node| node.command.is_some())),
+        ("prepare", &file.prepare, is_overridden(|node| node.prepare.is_some())),
+        ("sidecars", &file.sidecars, is_overridden(|node| node.sidecars.is_some())),
     ] {
-        warnings.add(is_idle, key, span(value.as_ref()), "every node has its own");
+        warnings.add(has_no_effect, key, span(value.as_ref()), "every node has its own");
     }
+
     for (key, span) in [
         ("proxy", span(file.proxy.as_ref())),
         ("failover", span(file.failover.as_ref())),
@@ -97,7 +108,7 @@ fn of_cluster(warnings: &mut Warnings, file: &File, config: &Config) {
     warnings.add(!is_queue, "lease", span(file.lease.as_ref()), "the `workload` is not \"queue\"");
 }
 
-fn of_protocol(warnings: &mut Warnings, client: &Client, config: &Config) {
+fn check_protocol(warnings: &mut Warnings, client: &Client, config: &Config) {
     use Protocol::{Etcd, Http, Lines, Redis, WebSocket};
     let protocol = config.client.protocol;
     for (key, span, protocols) in [
@@ -110,8 +121,9 @@ fn of_protocol(warnings: &mut Warnings, client: &Client, config: &Config) {
     ] {
         warnings.add(!protocols.contains(&protocol), key, span, "this `protocol` does not use it");
     }
+
     let requests = &config.client.requests;
-    let cas = client.cas.as_ref().filter(|it| it.get_ref().as_bool() != Some(false));
+    let cas = client.cas.as_ref().filter(|cas| cas.get_ref().as_bool() != Some(false));
     let reason = match config.workload {
         WorkloadKind::Registers => {
             "this `protocol` needs a request with {key}, {from} and {to} there"
@@ -121,21 +133,28 @@ fn of_protocol(warnings: &mut Warnings, client: &Client, config: &Config) {
     warnings.add(!requests.contains_key("cas"), "cas", span(cas), reason);
     let reason = "readers use `join`";
     warnings.add(requests.contains_key("join"), "read", span(client.read.as_ref()), reason);
+}
+
+/// Warns about headers that are never sent, because no request can fill in their placeholders.
+fn check_headers(warnings: &mut Warnings, client: &Client, config: &Config) {
     let types = request_types(config.workload).iter();
-    let of_types = types.flat_map(|(_, needed, optional)| needed.iter().chain(*optional));
+    let of_types = types.flat_map(|request| request.needed.iter().chain(request.optional));
     let known: Vec<&str> =
         of_types.copied().chain(["request", "name", "number", "index", "port"]).collect();
     // A placeholder may also name a field of the response to `setup` or `take`.
-    let may_be_field = client.setup.is_some() || config.workload == WorkloadKind::Queue;
-    for (name, text) in client.headers.iter().filter(|_| !may_be_field) {
-        if let Some(unknown) = template::placeholders(text.get_ref()).find(|it| !known.contains(it))
+    if client.setup.is_some() || config.workload == WorkloadKind::Queue {
+        return;
+    }
+    for (name, text) in &client.headers {
+        if let Some(unknown) =
+            template::placeholders(text.get_ref()).find(|name| !known.contains(name))
         {
             warnings.add(true, name, Some(text.span()), &format!("no request has a {{{unknown}}}"));
         }
     }
 }
 
-fn of_responses(warnings: &mut Warnings, client: &Client, config: &Config) {
+fn check_responses(warnings: &mut Warnings, client: &Client, config: &Config) {
     let protocol = config.client.protocol;
     let requests = &config.client.requests;
     for (key, written, request) in [
@@ -148,7 +167,7 @@ fn of_responses(warnings: &mut Warnings, client: &Client, config: &Config) {
     ] {
         let Some(written) = written else { continue };
         let has_status =
-            patterns(written).is_ok_and(|all| all.iter().any(|it| it.status.is_some()));
+            patterns(written).is_ok_and(|all| all.iter().any(|pattern| pattern.status.is_some()));
         let reason = match request {
             _ if protocol == Protocol::Etcd && ["not-done", "unknown"].contains(&key) => continue,
             _ if protocol.has_fixed_meanings() => {
@@ -164,6 +183,7 @@ fn of_responses(warnings: &mut Warnings, client: &Client, config: &Config) {
         };
         warnings.add(true, key, Some(written.span()), &reason);
     }
+
     let fields: &[&str] = match config.workload {
         _ if protocol == Protocol::Etcd => &[],
         WorkloadKind::Registers => &["value"],
@@ -172,7 +192,7 @@ fn of_responses(warnings: &mut Warnings, client: &Client, config: &Config) {
         WorkloadKind::Payments => &["balance"],
     };
     for name in client.fields.keys() {
-        let is_read = fields.iter().any(|it| it.eq_ignore_ascii_case(name.get_ref().trim()));
+        let is_read = fields.iter().any(|field| field.eq_ignore_ascii_case(name.get_ref().trim()));
         let key = format!("fields.{name}");
         let reason = "this `workload` and `protocol` read no such field";
         warnings.add(!is_read, &key, Some(name.span()), reason);

@@ -58,9 +58,11 @@ impl Reach {
         if let Some(description) = spared {
             return Some(format!("The power cuts could not drop anything from {description}."));
         }
-        (self.has_cut && !self.has_observed_file).then(|| {
-            "The power cuts could not drop anything, because no node has written a file in its {folder}.".to_owned()
-        })
+        if self.has_cut && !self.has_observed_file {
+            let reason = "The power cuts could not drop anything, because no node has written a file in its {folder}.";
+            return Some(reason.to_owned());
+        }
+        None
     }
 }
 

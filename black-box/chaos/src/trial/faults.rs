@@ -64,12 +64,8 @@ impl Trial<'_> {
                 continue;
             }
             let has_effect = if fault.kind == Pause {
-                let mut during = self
-                    .recorder
-                    .operations
-                    .iter()
-                    .rev()
-                    .take_while(|request| request.began > fault.began);
+                let newest_first = self.recorder.operations.iter().rev();
+                let mut during = newest_first.take_while(|request| request.began > fault.began);
                 during.any(|request| {
                     fault.nodes.contains(&request.node) && request.result().is_none()
                 })
@@ -85,11 +81,16 @@ impl Trial<'_> {
         self.note_effects();
         let now = self.began.elapsed();
         let mut nodes = Vec::new();
-        for fault in self.faults.iter_mut().filter(|it| it.ended.is_none() && is_chosen(it)) {
+        for fault in
+            self.faults.iter_mut().filter(|fault| fault.ended.is_none() && is_chosen(fault))
+        {
             fault.ended = Some(now);
             nodes.extend(&fault.nodes);
-            let aimed = self.leader_faults.iter_mut().filter(|it| it.began == fault.began);
-            aimed.filter(|it| fault.nodes.contains(&it.node)).for_each(|it| it.ended = Some(now));
+            for aimed in &mut self.leader_faults {
+                if aimed.began == fault.began && fault.nodes.contains(&aimed.node) {
+                    aimed.ended = Some(now);
+                }
+            }
         }
         nodes
     }
@@ -119,16 +120,19 @@ impl Trial<'_> {
             matches!(fault.kind, Kill | KillAll | PowerCut) && fault.ended.is_none()
         };
         // The nodes of a kill that stay down get a record of their own.
-        if let Some(at) =
-            self.faults.iter().position(|it| is_kill(it) && !it.nodes.iter().all(is_started))
+        if let Some(at) = self
+            .faults
+            .iter()
+            .position(|fault| is_kill(fault) && !fault.nodes.iter().all(is_started))
         {
             let (started, down): (Vec<usize>, Vec<usize>) =
-                self.faults[at].nodes.iter().partition(|it| is_started(it));
+                self.faults[at].nodes.iter().partition(|node| is_started(node));
             let fault = Fault { nodes: down, losses: Vec::new(), ..self.faults[at].clone() };
             self.faults[at].nodes = started;
             self.faults.insert(at + 1, fault);
         }
         self.end(|fault| is_kill(fault) && fault.nodes.iter().all(is_started));
+
         for &node in nodes {
             if self.cluster.is_up(node) {
                 continue;

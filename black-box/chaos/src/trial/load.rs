@@ -3,6 +3,7 @@
 
 use std::{
     collections::{BTreeSet, VecDeque},
+    process::ExitStatus,
     time::{Duration, Instant},
 };
 
@@ -93,7 +94,7 @@ impl Trial<'_> {
         }
         let first = self.recorder.operations.len();
         let has_read = |trial: &Self| {
-            trial.recorder.operations[first..].iter().filter(|it| it.result().is_some()).count()
+            trial.recorder.operations[first..].iter().filter(|read| read.result().is_some()).count()
                 >= 8
         };
         self.load.mix = Mix::ReadsOnly;
@@ -155,23 +156,26 @@ impl Trial<'_> {
         let gap_us = 1_000_000 / (u64::from(rate) * count);
         let mut gap = Duration::from_micros(self.rng.below(2 * gap_us));
         let node = self.rng.below(count) as usize;
+
         let requests = match self.load.mix {
             Mix::Bulk if !self.can_send(node, OPEN_IN_BULK_MAX) => {
                 gap /= BULK_SPEEDUP;
                 Vec::new()
             }
             Mix::Bulk => {
-                let write = self.workload.bulk_write();
-                gap /= if write.is_some() { BULK_SPEEDUP } else { USUAL_SPEEDUP };
-                write.map_or_else(
-                    || self.workload.requests(node, &mut self.rng),
-                    |write| vec![write],
-                )
+                if let Some(write) = self.workload.bulk_write() {
+                    gap /= BULK_SPEEDUP;
+                    vec![write]
+                } else {
+                    gap /= USUAL_SPEEDUP;
+                    self.workload.requests(node, &mut self.rng)
+                }
             }
             _ if !self.can_send(node, OPEN_MAX) => Vec::new(),
             Mix::ReadsOnly => self.workload.recent_read(&mut self.rng).into_iter().collect(),
             Mix::Usual => self.workload.requests(node, &mut self.rng),
         };
+
         self.load.next_request = now + gap;
         for request in requests {
             self.send(node, request);
@@ -181,14 +185,14 @@ impl Trial<'_> {
     /// The port of a node that is down may be anybody's.
     fn can_send(&self, node: usize, open_max: usize) -> bool {
         self.cluster.is_up(node)
-            && self.recorder.open.iter().filter(|(_, at)| *at == node).count() < open_max
+            && self.recorder.open.iter().filter(|open| open.node == node).count() < open_max
     }
 
     fn send(&mut self, node: usize, request: Value) {
         let loses = self
             .faults
             .last()
-            .is_some_and(|it| it.kind == FaultKind::LoseResponse && it.ended.is_none());
+            .is_some_and(|fault| fault.kind == FaultKind::LoseResponse && fault.ended.is_none());
         let is_lost = loses && self.workload.may_lose(&request) && self.rng.ratio(1, 4);
         self.recorder.send(node, request, is_lost);
     }
@@ -200,9 +204,11 @@ impl Trial<'_> {
         else {
             return;
         };
-        let own = operation.node;
         let others = self.all_but(&[operation.node]);
-        let node = self.rng.pick(&others).copied().filter(|_| is_elsewhere).unwrap_or(own);
+        let node = match self.rng.pick(&others) {
+            Some(&other) if is_elsewhere => other,
+            _ => operation.node,
+        };
         self.try_send(node, request);
     }
 
@@ -217,8 +223,8 @@ impl Trial<'_> {
     pub(super) fn send_all(&mut self, requests: Vec<(usize, Value)>) -> Step {
         let first = self.recorder.operations.len();
         let open_at = |trial: &Self, node: Option<usize>| {
-            let own = trial.recorder.open.iter().filter(|(index, _)| *index >= first);
-            own.filter(|(_, at)| node.is_none_or(|node| node == *at)).count()
+            let own = trial.recorder.open.iter().filter(|open| open.index >= first);
+            own.filter(|open| node.is_none_or(|node| node == open.node)).count()
         };
         // A node that lets one of them hang would otherwise hold up all the rest.
         let mut hung = BTreeSet::new();
@@ -247,9 +253,14 @@ impl Trial<'_> {
 
     /// True if requests have succeeded since then, none had an unknown outcome, and this thread was never late.
     pub(super) fn was_responsive_since(&self, since: Instant) -> bool {
-        let recent = || self.recorder.operations.iter().filter(|it| self.began + it.began >= since);
-        recent().filter(|it| it.result().is_some()).count() >= 10
-            && recent().all(|it| it.outcome != Outcome::Unknown)
+        let recent = || {
+            self.recorder
+                .operations
+                .iter()
+                .filter(|operation| self.began + operation.began >= since)
+        };
+        recent().filter(|operation| operation.result().is_some()).count() >= 10
+            && recent().all(|operation| operation.outcome != Outcome::Unknown)
             && self.load.late_at.is_none_or(|late_at| late_at < since)
     }
 
@@ -288,16 +299,25 @@ impl Trial<'_> {
         } else {
             self.watch_connections(now)?;
         }
+
         let traffic =
             (0..self.config.node_count()).map(|node| self.cluster.network.passed_bytes(node));
         self.load.traffic.push_back(traffic.collect());
         if self.load.traffic.len() > RECENT_TICKS {
             self.load.traffic.pop_front();
         }
+
         if let Some(problem) = self.recorder.client.problem() {
             return Err(Stop::Misconfigured(problem));
         }
-        let Some((node, status)) = self.cluster.find_ended() else { return Ok(()) };
+        match self.cluster.find_ended() {
+            Some((node, status)) => self.judge_exit(node, status),
+            None => Ok(()),
+        }
+    }
+
+    /// Ends the trial because a node exited on its own. The error depends on when and how the node exited.
+    fn judge_exit(&self, node: usize, status: ExitStatus) -> Step {
         let name = node_name(node);
         let ended = describe_exit(status, Language::English);
         let lines = log_excerpt(self.folder, &name, Duration::MAX, 25);
@@ -327,6 +347,7 @@ impl Trial<'_> {
                 "Something else has killed {name}, perhaps for lack of memory."
             )));
         }
+
         let summary = format!("{name} {ended}.{advice}");
         let crash = Some((node, self.began.elapsed()));
         Err(Stop::Violated(Violation {
@@ -339,11 +360,11 @@ impl Trial<'_> {
 }
 
 #[cfg(unix)]
-fn is_killed(status: std::process::ExitStatus) -> bool {
+fn is_killed(status: ExitStatus) -> bool {
     std::os::unix::process::ExitStatusExt::signal(&status) == Some(9)
 }
 
 #[cfg(not(unix))]
-const fn is_killed(_: std::process::ExitStatus) -> bool {
+const fn is_killed(_: ExitStatus) -> bool {
     false
 }

@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use super::{NO_TRAFFIC, Step, Stop, Trial, service::Health};
+use super::{Obstacle, Step, Stop, Trial, service::Health};
 use crate::{
     Consistency, Effect, FaultKind, LeaderFault, Operation, Outcome, Scenario,
     config::{Protocol, Proxy, node_name},
@@ -18,14 +18,15 @@ const ADAPTER_ADVICE: &str = " An adapter must send each request only to its own
 
 impl Trial<'_> {
     pub(super) fn require_effects(&mut self) -> Step {
-        let mut cuts =
-            self.leader_faults.iter().enumerate().filter(|(_, it)| it.kind == FaultKind::Partition);
-        if let Some((index, reason)) =
-            cuts.find_map(|(index, cut)| Some((index, self.find_bypass(cut)?)))
-        {
-            self.leader_faults[index].effect = Effect::Bypassed;
-            return Err(Stop::Undecided(reason));
+        for (index, fault) in self.leader_faults.iter().enumerate() {
+            if fault.kind == FaultKind::Partition
+                && let Some(reason) = self.find_bypass(fault)
+            {
+                self.leader_faults[index].effect = Effect::Bypassed;
+                return Err(Stop::Undecided(reason));
+            }
         }
+
         let miss = self
             .find_missed_pause()
             .or_else(|| self.find_uncut_traffic())
@@ -34,7 +35,10 @@ impl Trial<'_> {
             .or_else(|| self.find_idle_follower())
             .or_else(|| self.find_unread_copy())
             .or_else(|| self.find_missing_takeover());
-        miss.map_or(Ok(()), |reason| Err(Stop::Undecided(reason)))
+        match miss {
+            Some(reason) => Err(Stop::Undecided(reason)),
+            None => Ok(()),
+        }
     }
 
     pub(super) fn has_traffic(&self) -> bool {
@@ -45,7 +49,7 @@ impl Trial<'_> {
     pub(super) fn wait_for_traffic(&mut self) -> Step {
         let needs_traffic = matches!(self.scenario, Scenario::LeaderCutOff | Scenario::Random)
             && self.config.node_count() > 1
-            && self.obstacle(FaultKind::Partition) == Some(NO_TRAFFIC);
+            && self.obstacle(FaultKind::Partition) == Some(Obstacle::NoTraffic);
         if needs_traffic && !self.config.is_trusted {
             (self.on_step)("waiting for traffic between the nodes");
             self.wait_until(Instant::now() + SILENCE_MAX, Self::has_traffic)?;
@@ -154,6 +158,10 @@ impl Trial<'_> {
             Effect::Unaffected => !self.has_takeover_after_cut(),
             Effect::NoTakeover | Effect::Bypassed | Effect::Interrupted => true,
         };
+        if !is_bypassed {
+            return None;
+        }
+
         let mut text = format!(
             "The cut has not isolated {}, so it shows nothing. These requests were on different sides of it:",
             node_name(cut.node)
@@ -165,12 +173,17 @@ impl Trial<'_> {
         }
         text += "\n";
         text += &self.describe_bypass().unwrap_or_else(|| self.advice_on_links());
-        is_bypassed.then(|| text + if self.is_adapter() { ADAPTER_ADVICE } else { "" })
+        if self.is_adapter() {
+            text += ADAPTER_ADVICE;
+        }
+        Some(text)
     }
 
     fn has_takeover_after_cut(&self) -> bool {
-        let is_takeover = |it: &LeaderFault| matches!(it.effect, Effect::Takeover { .. });
-        self.leader_faults.iter().any(|it| it.kind == FaultKind::Partition && is_takeover(it))
+        let is_takeover = |fault: &LeaderFault| matches!(fault.effect, Effect::Takeover { .. });
+        self.leader_faults
+            .iter()
+            .any(|fault| fault.kind == FaultKind::Partition && is_takeover(fault))
     }
 
     /// The operations that have begun and ended within a time.
@@ -181,10 +194,11 @@ impl Trial<'_> {
     ) -> impl Iterator<Item = &Operation> {
         let operations = &self.recorder.operations;
         let ended = ended.unwrap_or(Duration::MAX);
-        let later = operations[operations.partition_point(|it| it.began <= began)..].iter();
+        let later =
+            operations[operations.partition_point(|operation| operation.began <= began)..].iter();
         later
-            .take_while(move |it| it.began < ended)
-            .filter(move |it| it.ended.is_some_and(|end| end < ended))
+            .take_while(move |operation| operation.began < ended)
+            .filter(move |operation| operation.ended.is_some_and(|end| end < ended))
     }
 
     /// A write that one side of a cut has acknowledged, and a read that has found it on the other side.
@@ -205,9 +219,9 @@ impl Trial<'_> {
     ) -> Option<[&Operation; 2]> {
         let writes = self
             .between(cut.began, cut.ended)
-            .filter(|it| it.is_acknowledged_write() && is_chosen(it));
+            .filter(|write| write.is_acknowledged_write() && is_chosen(write));
         let writes: BTreeMap<&str, &Operation> =
-            writes.filter_map(|it| Some((it.stored()?, it))).collect();
+            writes.filter_map(|write| Some((write.stored()?, write))).collect();
         self.between(cut.began, cut.ended).find_map(|read| {
             let mut sources = read.observed().filter_map(|value| writes.get(value));
             sources
@@ -220,11 +234,13 @@ impl Trial<'_> {
         // A signal takes a moment to stop all threads.
         let grace = Duration::from_millis(100);
         // The reader of a room may only collect what the node has pushed before the pause.
-        let needs_node =
-            |it: &&Operation| self.config.workload != WorkloadKind::Room || it.is_write();
-        self.faults.iter().filter(|it| it.kind == FaultKind::Pause).find_map(|pause| {
+        let needs_node = |operation: &&Operation| {
+            self.config.workload != WorkloadKind::Room || operation.is_write()
+        };
+        self.faults.iter().filter(|fault| fault.kind == FaultKind::Pause).find_map(|pause| {
             let mut during = self.between(pause.began + grace, pause.ended).filter(needs_node);
-            let served = during.find(|it| pause.nodes.contains(&it.node) && it.result().is_some())?;
+            let served = during
+                .find(|operation| pause.nodes.contains(&operation.node) && operation.result().is_some())?;
             Some(format!(
                 "{} has served a request while it was paused ({}), so the pause shows nothing. Its server must be the \
                  process of its `command`, or a descendant of that.{}",
@@ -240,10 +256,10 @@ impl Trial<'_> {
         let is_expected = self.pace.has_takeover()
             && self.config.failover.is_some()
             && self.scenario != Scenario::Random;
-        let fault = self
-            .leader_faults
-            .last()
-            .filter(|it| is_expected && it.effect == Effect::NoTakeover)?;
+        let fault = self.leader_faults.last()?;
+        if !is_expected || fault.effect != Effect::NoTakeover {
+            return None;
+        }
         Some(format!(
             "No node has taken over from {}, although one did in an earlier scenario. If this takes longer, raise \
              `failover`. If the nodes notice only a closed connection, leave \"partition\" out of `faults`.",
@@ -256,34 +272,44 @@ impl Trial<'_> {
         if self.config.model != Consistency::Eventual || self.config.is_trusted {
             return None;
         }
-        (0..self.config.node_count()).find_map(|node| {
-            let mut reads = self.recorder.operations.iter().filter(|read| read.asked == node && read.kind() == "read");
-            let last = reads.clone().next_back()?;
-            (last.outcome == Outcome::Unknown && reads.all(|read| read.result().is_none())).then(|| {
-                format!(
+        for node in 0..self.config.node_count() {
+            let mut reads = self
+                .recorder
+                .operations
+                .iter()
+                .filter(|read| read.asked == node && read.kind() == "read");
+            let Some(last) = reads.clone().next_back() else { continue };
+            if last.outcome == Outcome::Unknown && reads.all(|read| read.result().is_none()) {
+                return Some(format!(
                     "{} has served no read, so nothing shows that its copy converges. If this response is a \
                      refusal, list it under `not-done`:\n  {}",
                     node_name(node),
                     last.response
-                )
-            })
-        })
+                ));
+            }
+        }
+        None
     }
 
     /// A follower whose requests all fail has shown that it works only if a node has taken over.
     fn find_idle_follower(&self) -> Option<String> {
-        let has_waited = self.leader_faults.iter().any(|it| it.effect == Effect::NoTakeover);
+        let has_waited = self.leader_faults.iter().any(|fault| fault.effect == Effect::NoTakeover);
         if !has_waited || self.pace.has_takeover() || self.config.is_trusted {
             return None;
         }
         let operations = &self.recorder.operations;
-        let has_served =
-            |node| operations.iter().any(|it| it.node == node && it.result().is_some());
+        let has_served = |node| {
+            operations
+                .iter()
+                .any(|operation| operation.node == node && operation.result().is_some())
+        };
         let node = self
             .all_but(&[])
             .into_iter()
-            .find(|it| !has_served(*it) && self.health(*it, 0) == Health::Fails)?;
-        let last = operations.iter().rfind(|it| it.asked == node && it.is_answered)?;
+            .find(|node| !has_served(*node) && self.health(*node, 0) == Health::Fails)?;
+        let last = operations
+            .iter()
+            .rfind(|operation| operation.asked == node && operation.is_answered)?;
         Some(format!(
             "{} has served no request and has not taken over, so nothing shows that it works. If this response is a \
              refusal, list it under `not-done`:\n  {}",

@@ -17,6 +17,7 @@ mod takeover;
 
 use std::{
     collections::BTreeSet,
+    fmt,
     hash::{BuildHasher, RandomState},
     path::Path,
     time::{Duration, Instant},
@@ -52,7 +53,24 @@ const IDLE_ROUNDS_MIN: usize = 20;
 /// The memory of the check for sequential consistency grows with the square of this number.
 const SEQUENTIAL_REQUESTS_MAX: usize = 5_000;
 
-const NO_TRAFFIC: &str = "no traffic between the nodes was seen";
+/// Why a kind of fault cannot be injected.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Obstacle {
+    NotListed,
+    NoTraffic,
+    /// The operating system does not support the fault, for the given reason.
+    Unsupported(&'static str),
+}
+
+impl fmt::Display for Obstacle {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(match self {
+            Self::NotListed => "`faults` does not list it",
+            Self::NoTraffic => "no traffic between the nodes was seen",
+            Self::Unsupported(reason) => reason,
+        })
+    }
+}
 
 /// What the trials of a run share.
 pub(crate) struct Schedule {
@@ -129,7 +147,8 @@ pub(crate) struct Trial<'a> {
 impl<'a> Trial<'a> {
     pub(crate) fn run(
         config: &'a Config,
-        (scenario, rng): (Scenario, Rng),
+        scenario: Scenario,
+        rng: Rng,
         schedule: &'a mut Schedule,
         folder: &'a Path,
         on_step: &'a mut dyn FnMut(&str),
@@ -141,10 +160,11 @@ impl<'a> Trial<'a> {
                 "The cluster cannot be prepared, with logs in {folder}: {error}."
             ))
         })?;
-        let client = clients::create(config, cluster.addresses(), (folder, began))
+        let client = clients::create(config, cluster.addresses(), folder, began)
             .map_err(TrialError::Misconfigured)?;
         let mut unseeded = Rng::new(RandomState::new().hash_one(began));
         let tag = workloads::draw_tag(&mut unseeded);
+
         let mut trial = Self {
             config,
             cluster,
@@ -175,10 +195,12 @@ impl<'a> Trial<'a> {
             is_warm: false,
             lacks_traffic: false,
         };
+
         let played = trial.play().and_then(|()| trial.require_effects());
         let may_be_bound_twice =
             !trial.is_warm && !config.is_trusted && config.cluster.may_bind_port_twice();
-        if may_be_bound_twice && (0..config.node_count()).any(|it| trial.has_logged_port_in_use(it))
+        if may_be_bound_twice
+            && (0..config.node_count()).any(|node| trial.has_logged_port_in_use(node))
         {
             return Err(TrialError::PortBoundTwice);
         }
@@ -213,22 +235,19 @@ impl<'a> Trial<'a> {
 
     /// Shows one of the responses that were not understood, for each type of request.
     fn describe_doubts(&self) -> Vec<String> {
-        let doubtful = || self.recorder.operations.iter().filter(|it| it.doubt.is_some());
+        let doubtful =
+            || self.recorder.operations.iter().filter(|operation| operation.doubt.is_some());
         let describe = |kind| {
-            let example = doubtful().rfind(|it| it.kind() == kind)?;
+            let example = doubtful().rfind(|operation| operation.kind() == kind)?;
             Some(format!(
                 "A response to `{kind}` was not understood ({} in all), so its outcome is unknown: {}\n{}",
-                doubtful().filter(|it| it.kind() == kind).count(),
+                doubtful().filter(|operation| operation.kind() == kind).count(),
                 example.response.split_whitespace().collect::<Vec<_>>().join(" "),
                 example.doubt?.advice()
             ))
         };
-        doubtful()
-            .map(Operation::kind)
-            .collect::<BTreeSet<_>>()
-            .into_iter()
-            .filter_map(describe)
-            .collect()
+        let kinds: BTreeSet<&str> = doubtful().map(Operation::kind).collect();
+        kinds.into_iter().filter_map(describe).collect()
     }
 
     fn judge(&mut self, played: Step) -> Result<ScenarioVerdict, String> {
@@ -240,32 +259,38 @@ impl<'a> Trial<'a> {
             },
             _ => played,
         };
+
         let restarts: String = (0..self.config.node_count())
             .filter_map(|node| self.describe_failed_restart(node))
             .collect();
+        let was_awaiting_takeover =
+            self.leader_faults.last().is_some_and(|fault| fault.effect == Effect::Interrupted);
+
         Ok(match checked {
             Ok(()) => ScenarioVerdict::Passed,
             Err(Stop::Violated(mut violation)) => {
-                let restart = violation.crash.and_then(|(node, _)| self.describe_failed_restart(node));
+                let restart =
+                    violation.crash.and_then(|(node, _)| self.describe_failed_restart(node));
                 violation.summary.extend(restart);
                 ScenarioVerdict::Violated(self.with_doubt(violation))
             }
             Err(Stop::Undecided(reason)) => ScenarioVerdict::Undecided(reason + &restarts),
             Err(Stop::Skipped(reason)) => ScenarioVerdict::Skipped(reason),
-            Err(Stop::OutOfTime) if self.leader_faults.last().is_some_and(|it| it.effect == Effect::Interrupted) => {
-                ScenarioVerdict::Undecided(
-                    "The time was up before another node had taken over. Give more with --time, or leave it out. If \
-                     this cluster never fails over, add failover = false."
-                        .to_owned(),
-                )
+            Err(Stop::OutOfTime) if was_awaiting_takeover => {
+                let reason = "The time was up before another node had taken over. Give more with --time, or leave it out. If \
+                     this cluster never fails over, add failover = false.";
+                ScenarioVerdict::Undecided(reason.to_owned())
             }
             Err(Stop::OutOfTime) => {
                 let names: Vec<&str> = self.unplayed.iter().map(|kind| kind.name()).collect();
-                let rest = match names.is_empty() {
-                    true => String::new(),
-                    false => format!(" before these faults were tested: {}", names.join(", ")),
+                let rest = if names.is_empty() {
+                    String::new()
+                } else {
+                    format!(" before these faults were tested: {}", names.join(", "))
                 };
-                ScenarioVerdict::Undecided(format!("The time was up{rest}. Give more with --time.{restarts}"))
+                ScenarioVerdict::Undecided(format!(
+                    "The time was up{rest}. Give more with --time.{restarts}"
+                ))
             }
             Err(Stop::Misconfigured(message)) => return Err(message),
         })
@@ -276,7 +301,7 @@ impl<'a> Trial<'a> {
         let is_doubtful = |operation: &Operation| {
             let response = operation.response.to_lowercase();
             operation.is_acknowledged_write()
-                && ["error", "false", "fail", "not "].iter().any(|it| response.contains(it))
+                && ["error", "false", "fail", "not "].iter().any(|sign| response.contains(sign))
         };
         if violation.evidence.iter().any(|index| is_doubtful(&self.recorder.operations[*index])) {
             violation.summary +=
@@ -286,7 +311,11 @@ impl<'a> Trial<'a> {
     }
 
     fn play(&mut self) -> Step {
-        if self.possible_episodes()?.iter().any(|it| it.needs.contains(&FaultKind::PowerCut)) {
+        if self
+            .possible_episodes()?
+            .iter()
+            .any(|episode| episode.needs.contains(&FaultKind::PowerCut))
+        {
             let observed = self.cluster.observe_disks(self.began);
             observed.map_err(|error| {
                 Stop::Undecided(format!("The nodes' flushes cannot be observed: {error}."))
@@ -294,12 +323,14 @@ impl<'a> Trial<'a> {
         }
         self.warm_up()?;
         self.wait_for_traffic()?;
+
         let mut episodes = self.possible_episodes()?;
         let is_needed =
             |kind: &FaultKind| episodes.iter().any(|episode| episode.needs.contains(kind));
         if self.scenario == Scenario::Random && !self.config.is_trusted {
             self.unplayed = FaultKind::ALL.into_iter().filter(is_needed).collect();
         }
+
         let mut count = 0;
         loop {
             if episodes.is_empty() {
@@ -310,6 +341,7 @@ impl<'a> Trial<'a> {
             self.recover()?;
             self.unplayed.retain(|kind| !episode.needs.contains(kind));
             count += 1;
+
             let is_last = self.is_history_full()
                 || (self.unplayed.is_empty() && !self.has_time_for_episode(count));
             self.review(is_last)?;
@@ -355,19 +387,18 @@ impl<'a> Trial<'a> {
         let scenario = self.scenario;
         let mut possible = Vec::new();
         let mut reason = "it needs more nodes".to_owned();
-        for episode in scenario
-            .episodes(self.config.cuts_power(), &mut self.rng)
-            .into_iter()
-            .filter(|it| it.nodes_min <= self.config.node_count())
-        {
+        for episode in scenario.episodes(self.config.cuts_power(), &mut self.rng) {
+            if episode.nodes_min > self.config.node_count() {
+                continue;
+            }
             match episode.needs.iter().find_map(|kind| Some((kind, self.obstacle(*kind)?))) {
                 None => possible.push(episode),
                 // Most likely the nodes talk in a way that the faults do not reach.
-                Some((FaultKind::Partition, NO_TRAFFIC)) => {
+                Some((FaultKind::Partition, obstacle @ Obstacle::NoTraffic)) => {
                     self.lacks_traffic = true;
                     return Err(Stop::Undecided(self.describe_bypass().unwrap_or_else(|| {
                         format!(
-                            "No link can be cut, because {NO_TRAFFIC}. {}",
+                            "No link can be cut, because {obstacle}. {}",
                             self.advice_on_links()
                         )
                     })));
@@ -390,24 +421,24 @@ impl<'a> Trial<'a> {
     }
 
     /// Why a fault cannot be injected.
-    fn obstacle(&self, kind: FaultKind) -> Option<&'static str> {
+    fn obstacle(&self, kind: FaultKind) -> Option<Obstacle> {
         // Only the clients of these workloads gain anything from a lost response of their own.
         let loses_own =
             matches!(self.config.workload, WorkloadKind::Queue | WorkloadKind::Payments);
         let needs_proxy = matches!(kind, FaultKind::Partition | FaultKind::Delay)
             || (kind == FaultKind::LoseResponse && !loses_own);
         if !self.config.faults.contains(&kind) {
-            Some("`faults` does not list it")
+            Some(Obstacle::NotListed)
         } else if kind == FaultKind::PowerCut {
-            power_cut_obstacle()
+            power_cut_obstacle().map(Obstacle::Unsupported)
         } else if kind == FaultKind::Pause && !Process::CAN_PAUSE {
-            Some("Windows cannot pause a process")
+            Some(Obstacle::Unsupported("Windows cannot pause a process"))
         } else if needs_proxy && !self.can_tell_senders {
-            Some(
+            Some(Obstacle::Unsupported(
                 "with proxy = \"node\", this system does not tell which node has opened a connection",
-            )
+            ))
         } else if needs_proxy && self.is_warm && !self.has_traffic() {
-            Some(NO_TRAFFIC)
+            Some(Obstacle::NoTraffic)
         } else {
             None
         }
@@ -426,6 +457,7 @@ impl<'a> Trial<'a> {
         let recovery =
             if self.config.is_trusted { self.config.recovery } else { self.service_limit() };
         let limit = recovery.max(2 * self.pace.takeover()) + self.config.lease;
+
         let began = Instant::now();
         let mut requests = self.workload.review();
         // The time counts from the last progress, so a review that is merely slow misses nothing.
@@ -455,6 +487,7 @@ impl<'a> Trial<'a> {
             );
         }
         checked?;
+
         if !requests.is_empty() {
             return Err(self.undecided(
                 "What was written could not all be read back",

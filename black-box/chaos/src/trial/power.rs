@@ -57,6 +57,7 @@ impl Trial<'_> {
         self.cluster.kill(nodes);
         self.recorder.interrupt(nodes);
         nodes.iter().try_for_each(|node| self.require_killed(*node))?;
+
         for &node in nodes {
             let cut = self.cluster.cut_power(node).map_err(Stop::Undecided)?;
             if !self.config.is_trusted {
@@ -91,6 +92,7 @@ impl Trial<'_> {
         if !self.has_time_limit {
             first_length = first_length.max(FIRST_STRETCH_MIN);
         }
+
         let mut length = first_length;
         let mut aim = None;
         let mut cut_counts: BTreeMap<Moment, usize> = BTreeMap::new();
@@ -111,6 +113,7 @@ impl Trial<'_> {
                 _ => costs.longest_stretch(planned_end),
             };
         }
+
         let is_incomplete =
             first_length < 2 * RUN_UP || cut_counts.values().any(|count| *count == 0);
         if is_incomplete && self.can_write_more() {
@@ -156,12 +159,14 @@ impl Trial<'_> {
                 disk.stall_at(moment);
             }
         }
+
         let is_hit = |trial: &Self| trial.cluster.disks().any(Disk::is_stalled);
         self.wait_until(until, |trial| {
             is_hit(trial)
                 || trial.is_history_full()
                 || trial.recorder.operations.len() >= requests_max
         })?;
+
         let hit = if is_hit(self) { aim } else { None };
         self.cut_power_at(&self.all_but(&[]), hit)?;
         self.load.mix = Mix::Usual;
@@ -181,11 +186,10 @@ impl Trial<'_> {
         // If the nodes of a cut restart at different times, it has several records.
         let losses = cuts().filter(|cut| cut.began == time).flat_map(|cut| &cut.losses);
         let losses: Vec<_> = losses.filter(|(owner, _)| *owner == node).cloned().collect();
-        let damage = match losses.is_empty() {
-            true => ", which changed none of its files.".to_owned(),
-            false => {
-                format!(":\n  {}", sentences::losses(&losses, Language::English).join("\n  "))
-            }
+        let damage = if losses.is_empty() {
+            ", which changed none of its files.".to_owned()
+        } else {
+            format!(":\n  {}", sentences::losses(&losses, Language::English).join("\n  "))
         };
         let name = node_name(node);
         Some(format!(

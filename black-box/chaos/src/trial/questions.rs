@@ -44,13 +44,11 @@ impl Asked {
         match self {
             Self::Request(thread) => {
                 let response = thread.join().expect("a client does not panic");
-                (
-                    matches!(response.outcome, Outcome::Done(_)) && response.node == node,
-                    response.text,
-                )
+                let is_done = matches!(response.outcome, Outcome::Done(_));
+                (is_done && response.node == node, response.text)
             }
             Self::Command(mut task) => {
-                (task.exit_status().is_some_and(|it| it.success()), task.output())
+                (task.exit_status().is_some_and(|status| status.success()), task.output())
             }
         }
     }
@@ -74,6 +72,7 @@ impl<'a> Trial<'a> {
         while !asked.iter_mut().all(Asked::has_ended) && Instant::now() < until {
             self.wait(2)?;
         }
+
         let answer = |(&node, asked): (&usize, Asked)| {
             let (is_success, text) = asked.result(node);
             let matches = |pattern: &Pattern| {
@@ -134,7 +133,7 @@ impl<'a> Trial<'a> {
     /// Waits until a node says that it leads, so that a mistake in `[leader]` does not go unnoticed.
     pub(super) fn wait_for_leader(&mut self, limit: Duration) -> Step {
         let until = Instant::now() + limit;
-        while self.config.leader.as_ref().is_some_and(|it| !it.is_built_in) {
+        while self.config.leader.as_ref().is_some_and(|question| !question.is_built_in) {
             let answers = self.ask(Topic::Leader, &self.all_but(&[]))?;
             if answers.iter().any(|answer| answer.is_yes) {
                 break;

@@ -67,10 +67,12 @@ impl Trial<'_> {
 
     pub(super) fn health(&self, node: usize, first: usize) -> Health {
         let responses = self.recorder.operations[first..].iter().rev();
-        let responses =
-            responses.filter(|it| it.asked == node && it.is_answered).take(RECENT_RESPONSES);
+        let responses = responses
+            .filter(|operation| operation.asked == node && operation.is_answered)
+            .take(RECENT_RESPONSES);
         let responses: Vec<&Operation> = responses.collect();
-        if responses.iter().any(|it| it.node == node && it.result().is_some()) {
+        if responses.iter().any(|operation| operation.node == node && operation.result().is_some())
+        {
             return Health::Serves;
         }
         // An adapter responds even if its node does not.
@@ -78,14 +80,16 @@ impl Trial<'_> {
         if responses.is_empty() || (is_adapter && !self.cluster.is_listening(node)) {
             return Health::Silent;
         }
-        let is_refused = |it: &&Operation| it.node != node || it.outcome == Outcome::NotDone;
+        let is_refused = |operation: &&Operation| {
+            operation.node != node || operation.outcome == Outcome::NotDone
+        };
         if responses.iter().any(is_refused) { Health::Refuses } else { Health::Fails }
     }
 
     /// What is missing before the cluster counts as serving.
     fn find_problem(&self, first: usize) -> Option<String> {
         let health: Vec<Health> =
-            self.all_but(&[]).into_iter().map(|it| self.health(it, first)).collect();
+            self.all_but(&[]).into_iter().map(|node| self.health(node, first)).collect();
         let names = |is_chosen: &dyn Fn(usize) -> bool| {
             let nodes: Vec<usize> = (0..health.len()).filter(|node| is_chosen(*node)).collect();
             (!nodes.is_empty()).then(|| list_nodes(&nodes, Language::English))
@@ -97,7 +101,8 @@ impl Trial<'_> {
             return Some("no write was acknowledged".to_owned());
         }
         // If all followers fail, that is most likely how they refuse. If only some do, these are broken.
-        let has_working_follower = health.iter().filter(|it| **it != Health::Fails).count() > 1;
+        let has_working_follower =
+            health.iter().filter(|state| **state != Health::Fails).count() > 1;
         if let Some(failing) = names(&|node| health[node] == Health::Fails && has_working_follower)
         {
             return Some(format!(
@@ -118,8 +123,9 @@ impl Trial<'_> {
     fn unavailable(&self, first: usize) -> Stop {
         let operations = &self.recorder.operations;
         let latest = |node: usize| {
-            let has_failed =
-                |it: &Operation| it.asked == node && it.ended.is_some() && it.result().is_none();
+            let has_failed = |operation: &Operation| {
+                operation.asked == node && operation.ended.is_some() && operation.result().is_none()
+            };
             (first..operations.len()).rfind(|index| has_failed(&operations[*index]))
         };
         // With the last success, the story also has the faults since then.
@@ -131,16 +137,22 @@ impl Trial<'_> {
 
     /// Says what has not happened in time, with the latest response of each node from the operation `first` on.
     pub(super) fn undecided(&self, what: &str, limit: Duration, first: usize) -> Stop {
-        let ended =
-            || self.recorder.operations[first..].iter().rev().filter(|it| it.ended.is_some());
+        let ended = || {
+            self.recorder.operations[first..]
+                .iter()
+                .rev()
+                .filter(|operation| operation.ended.is_some())
+        };
         let latest = |node: usize| {
             let failed = ended()
-                .filter(|it| it.node == node)
+                .filter(|operation| operation.node == node)
                 .take(10)
-                .find(|it| !matches!(it.outcome, Outcome::Done(_)));
-            let operation = failed.or_else(|| ended().find(|it| it.node == node))?;
-            let advice =
-                operation.doubt.map(|it| format!("\n      {}", it.advice())).unwrap_or_default();
+                .find(|operation| !matches!(operation.outcome, Outcome::Done(_)));
+            let operation = failed.or_else(|| ended().find(|operation| operation.node == node))?;
+            let advice = operation
+                .doubt
+                .map(|doubt| format!("\n      {}", doubt.advice()))
+                .unwrap_or_default();
             Some(format!(
                 "\n  {}: {} ({}){advice}",
                 node_name(node),

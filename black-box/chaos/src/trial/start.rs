@@ -7,12 +7,7 @@ use process_runner::describe_exit;
 use serde_json::{Value, json};
 
 use super::{Step, Stop, Trial};
-use crate::{
-    Operation,
-    clients::{Doubt, wording},
-    cluster::Task,
-    config::node_name,
-};
+use crate::{Operation, clients::wording, cluster::Task, config::node_name};
 
 /// How long the nodes may take to start, besides the time to recover.
 const START_TIME: Duration = Duration::from_secs(10);
@@ -30,25 +25,27 @@ impl Trial<'_> {
             (self.on_step)("starting the nodes");
             self.cluster.write_files(node).map_err(Stop::Misconfigured)?;
             // A later node may have to copy from an earlier one, which is still starting.
-            own.prepare
-                .iter()
-                .try_for_each(|words| self.run_step("prepare", node, words, node > 0, limit))?;
+            let may_repeat = node > 0;
+            for words in &own.prepare {
+                self.run_step("prepare", node, words, may_repeat, limit)?;
+            }
             self.restart(&[node])?;
         }
+
         if !config.cluster.init.is_empty() {
             self.wait_for_ports(limit)?;
         }
-        config
-            .cluster
-            .init
-            .iter()
-            .try_for_each(|words| self.run_step("init", 0, words, true, limit))?;
+        for words in &config.cluster.init {
+            self.run_step("init", 0, words, true, limit)?;
+        }
+
         self.wait_until_ready(limit)?;
         self.send_first_requests(limit)?;
         self.load.is_on = true;
         self.wait_for_service("Since the start", 0, limit)?;
         self.wait_for_leader(limit)?;
         self.learn_missing_response()?;
+
         self.is_warm = true;
         self.begin_period();
         self.wait(500)
@@ -77,13 +74,15 @@ impl Trial<'_> {
             while task.exit_status().is_none() && Instant::now() < attempt_end {
                 self.wait(10)?;
             }
+
             let status = task.exit_status();
             let output = task.output();
-            let repeats =
-                may_repeat && status.is_some_and(|it| !it.success()) && Instant::now() < until;
+            let repeats = may_repeat
+                && status.is_some_and(|status| !status.success())
+                && Instant::now() < until;
             // The errors of attempts that came too early would crowd out the node's own lines.
             let skipped = if repeats { output.lines().count().saturating_sub(1) } else { 0 };
-            output.lines().skip(skipped).for_each(|it| self.cluster.note(node, it));
+            output.lines().skip(skipped).for_each(|line| self.cluster.note(node, line));
             let ended = match status {
                 Some(status) if status.success() => return Ok(()),
                 Some(_) if repeats => {
@@ -96,6 +95,7 @@ impl Trial<'_> {
                     limit.as_secs()
                 ),
             };
+
             let lines: Vec<&str> = output.lines().collect();
             let lines = lines[lines.len().saturating_sub(OUTPUT_LINES)..].join("\n  ");
             let owner =
@@ -138,21 +138,26 @@ impl Trial<'_> {
     /// A server may report a missing key and a refusal in the same way, as in `200 {"error": …}`. What a node says
     /// about a key that nobody has written, between two reads that it serves, is no refusal.
     fn learn_missing_response(&mut self) -> Step {
-        let has_fixed_meanings =
-            self.config.is_trusted || self.config.client.protocol.has_fixed_meanings();
-        let Some(unwritten) = self.workload.unwritten_read().filter(|_| !has_fixed_meanings) else {
+        if self.config.is_trusted || self.config.client.protocol.has_fixed_meanings() {
+            return Ok(());
+        }
+        let Some(unwritten) = self.workload.unwritten_read() else {
             return Ok(());
         };
+
         let until = Instant::now() + READ_BACK_TIME;
-        let has_value = |read: &Operation| read.result().is_some_and(|it| !it["value"].is_null());
+        let has_value =
+            |read: &Operation| read.result().is_some_and(|result| !result["value"].is_null());
         loop {
             let operations = &self.recorder.operations;
             let write = operations
                 .iter()
-                .rfind(|it| it.is_acknowledged_write())
+                .rfind(|operation| operation.is_acknowledged_write())
                 .expect("the cluster serves");
-            let node = operations.iter().rfind(|it| has_value(it)).unwrap_or(write).node;
+            let node =
+                operations.iter().rfind(|operation| has_value(operation)).unwrap_or(write).node;
             let written = self.workload.read_back(write).expect("it has keys");
+
             let before = self.send_one(node, &written)?;
             let missing = self.send_one(node, &unwritten)?;
             if before.doubt.is_none() && missing.doubt.is_none() && missing.result().is_some() {
@@ -164,14 +169,17 @@ impl Trial<'_> {
                 }
                 return Ok(());
             }
+
             if Instant::now() > until {
                 let is_any_understood = self.recorder.operations.iter().any(has_value);
-                return before.doubt.map(Doubt::advice).filter(|_| !is_any_understood).map_or(Ok(()), |advice| {
-                    Err(Stop::Undecided(format!(
+                if !is_any_understood && let Some(doubt) = before.doubt {
+                    let advice = doubt.advice();
+                    return Err(Stop::Undecided(format!(
                         "No `read` has returned anything that was written. One response:\n  {}\n{advice}",
                         before.response
-                    )))
-                });
+                    )));
+                }
+                return Ok(());
             }
             self.wait(100)?;
         }

@@ -60,16 +60,19 @@ struct Baseline {
 
 impl Baseline {
     fn of(recent: &[Operation], leader: usize) -> Self {
-        let writes = || recent.iter().filter(|it| it.is_acknowledged_write());
-        let keys: Vec<String> =
-            writes().filter(|it| it.node == leader).map(|it| it.text("key").to_owned()).collect();
-        let is_shared =
-            writes().any(|it| it.node != leader && keys.iter().any(|key| key == it.text("key")));
+        let writes = || recent.iter().filter(|operation| operation.is_acknowledged_write());
+        let keys: Vec<String> = writes()
+            .filter(|write| write.node == leader)
+            .map(|write| write.text("key").to_owned())
+            .collect();
+        let is_shared = writes()
+            .any(|write| write.node != leader && keys.iter().any(|key| key == write.text("key")));
         let mut latencies: Vec<Duration> =
-            writes().filter_map(|it| Some(it.ended? - it.began)).collect();
+            writes().filter_map(|write| Some(write.ended? - write.began)).collect();
         latencies.sort_unstable();
         let usual = latencies.get(latencies.len() * 9 / 10).copied().unwrap_or_default();
-        let is_exclusive = !keys.is_empty() && !is_shared && recent.iter().any(is_passed_on);
+        let is_exclusive =
+            !keys.is_empty() && !is_shared && recent.iter().any(is_refused_or_redirected);
         Self { keys, is_exclusive, election_min: ELECTION_MIN.max(3 * usual) }
     }
 
@@ -78,8 +81,27 @@ impl Baseline {
     }
 }
 
+/// The evidence that a node is the leader. The derived ordering compares the fields from strongest to weakest.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct LeaderEvidence {
+    claims_leadership: bool,
+    is_unharmed: bool,
+    may_accept_writes: bool,
+    recent_traffic_bytes: u64,
+    /// How many writes other nodes have acknowledged since this node's last one. Fewer is stronger evidence.
+    last_write_age: Option<Reverse<usize>>,
+}
+
+/// A write that another node acknowledged during a fault on the leader.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct WriteElsewhere {
+    /// The time from the start of the wait to the acknowledgement.
+    after: Duration,
+    node: usize,
+}
+
 /// True for a write that the node which was asked has answered, but not served itself.
-fn is_passed_on(operation: &Operation) -> bool {
+fn is_refused_or_redirected(operation: &Operation) -> bool {
     let is_served = operation.result().is_some() && operation.node == operation.asked;
     operation.is_write() && operation.is_answered && !is_served
 }
@@ -108,7 +130,7 @@ impl Trial<'_> {
         self.faults
             .iter()
             .filter(is_open)
-            .rfind(|it| !matches!(it.kind, FaultKind::Delay | FaultKind::LoseResponse))
+            .rfind(|fault| !matches!(fault.kind, FaultKind::Delay | FaultKind::LoseResponse))
     }
 
     fn unharmed_nodes(&self) -> Vec<usize> {
@@ -130,14 +152,14 @@ impl Trial<'_> {
             self.config.timeout
         };
         let have_ended =
-            |trial: &Self| trial.recorder.open.iter().all(|(index, _)| !probes.contains(index));
+            |trial: &Self| trial.recorder.open.iter().all(|open| !probes.contains(&open.index));
         self.wait_until(Instant::now() + limit, have_ended).map(drop)
     }
 
     /// The nodes that no fault has hit, and that say that they lead.
     fn ask_for_leaders(&mut self) -> Step<Vec<usize>> {
         let answers = self.ask(Topic::Leader, &self.unharmed_nodes())?;
-        Ok(answers.into_iter().filter(|it| it.is_yes).map(|it| it.node).collect())
+        Ok(answers.into_iter().filter(|answer| answer.is_yes).map(|answer| answer.node).collect())
     }
 
     pub(crate) fn leader(&mut self) -> Step<usize> {
@@ -153,20 +175,27 @@ impl Trial<'_> {
         if self.leaders.len() == self.config.node_count() {
             self.leaders.clear();
         }
+        let candidates = self.all_but(excluded).into_iter();
+        Ok(candidates
+            .max_by_key(|node| self.leader_evidence(*node))
+            .expect("not all nodes are excluded"))
+    }
+
+    fn leader_evidence(&self, node: usize) -> LeaderEvidence {
         let recent = self.recent_operations();
-        let writers =
-            recent.iter().rev().filter(|it| it.is_acknowledged_write()).take(RECENT_WRITES);
-        let writers: Vec<usize> = writers.map(|it| it.node).collect();
-        let likelihood = |node: &usize| {
-            let age = writers.iter().position(|it| it == node);
-            let refuses =
-                age.is_none() && recent.iter().any(|it| it.asked == *node && is_passed_on(it));
-            let earlier = self.load.traffic.front().map_or(0, |bytes| bytes[*node]);
-            let traffic = self.cluster.network.passed_bytes(*node) - earlier;
-            let is_whole = self.fault_on(*node).is_none();
-            (self.leaders.contains(node), is_whole, !refuses, traffic, age.map(Reverse))
-        };
-        Ok(self.all_but(excluded).into_iter().max_by_key(likelihood).expect("a node is left"))
+        let writes = recent.iter().rev().filter(|operation| operation.is_acknowledged_write());
+        let last_write_age = writes.take(RECENT_WRITES).position(|write| write.node == node);
+        let has_refused = recent
+            .iter()
+            .any(|operation| operation.asked == node && is_refused_or_redirected(operation));
+        let earlier_bytes = self.load.traffic.front().map_or(0, |bytes| bytes[node]);
+        LeaderEvidence {
+            claims_leadership: self.leaders.contains(&node),
+            is_unharmed: self.fault_on(node).is_none(),
+            may_accept_writes: last_write_age.is_some() || !has_refused,
+            recent_traffic_bytes: self.cluster.network.passed_bytes(node) - earlier_bytes,
+            last_write_age: last_write_age.map(Reverse),
+        }
     }
 
     /// How long to wait for a takeover.
@@ -183,13 +212,17 @@ impl Trial<'_> {
     /// Waits until the other nodes serve in place of this one, which a fault has just hit. Returns false if the fault
     /// has changed nothing for them.
     pub(crate) fn wait_for_takeover(&mut self, leader: usize) -> Step<bool> {
-        let Some(fault) = self.fault_on(leader).filter(|_| self.config.node_count() > 1) else {
+        if self.config.node_count() == 1 {
+            return Ok(true);
+        }
+        let Some(fault) = self.fault_on(leader) else {
             return Ok(true);
         };
         let kind = fault.kind;
         let began = fault.began;
         let first = self.recorder.operations.len();
         let baseline = Baseline::of(self.recent_operations(), leader);
+
         self.leader_faults.push(LeaderFault {
             kind,
             node: leader,
@@ -215,6 +248,7 @@ impl Trial<'_> {
             Effect::Bypassed | Effect::Interrupted => {}
         }
         self.leader_faults.last_mut().expect("it was added").effect = effect;
+
         if kind == FaultKind::Partition {
             self.read_across_cut(leader, first);
         }
@@ -229,38 +263,30 @@ impl Trial<'_> {
         let mut first = self.recorder.operations.len();
         let mut shown_s = 1_u64;
         while Instant::now() < until {
-            for node in self.all_but(&[leader]) {
-                let request = self.workload.probe(baseline.keys.first().map(String::as_str));
-                self.try_send(node, request);
-            }
-            let is_elsewhere = |it: &&Operation| {
-                it.node != leader && it.is_acknowledged_write() && baseline.has_key_of(it)
-            };
-            let find = |trial: &Self| {
-                let writes = trial.recorder.operations[first..].iter().filter(is_elsewhere);
-                writes.filter_map(|it| Some((it.ended?.saturating_sub(began), it.node))).min()
-            };
-            self.wait_until(until.min(Instant::now() + interval), |trial| find(trial).is_some())?;
-            let found = find(self);
-            first = self
-                .recorder
-                .open
-                .iter()
-                .map(|(index, _)| *index)
-                .min()
-                .unwrap_or(self.recorder.operations.len())
-                .max(first);
-            if let Some((after, node)) = found {
-                if let Some(effect) = self.judge_write(leader, (after, node), baseline)? {
+            self.probe_followers(leader, baseline);
+            let find_write =
+                |trial: &Self| trial.find_write_elsewhere(leader, baseline, first, began);
+            let next_probe = until.min(Instant::now() + interval);
+            self.wait_until(next_probe, |trial| find_write(trial).is_some())?;
+            let found = find_write(self);
+
+            // Operations that have already ended need not be searched again.
+            let oldest_open = self.recorder.open.iter().map(|open| open.index).min();
+            first = first.max(oldest_open.unwrap_or(self.recorder.operations.len()));
+
+            if let Some(write) = found {
+                if let Some(effect) = self.judge_write(leader, write, baseline)? {
                     return Ok(effect);
                 }
                 self.wait(200)?;
                 first = self.recorder.operations.len();
             }
+
             let seconds = (self.began.elapsed() - began).as_secs();
             if seconds > shown_s {
                 // The search reads the whole cut, so it runs at growing intervals.
-                if seconds.ilog2() > shown_s.ilog2() && self.is_cut_bypassed() {
+                let has_wait_doubled = seconds.ilog2() > shown_s.ilog2();
+                if has_wait_doubled && self.is_cut_bypassed() {
                     return Ok(Effect::Bypassed);
                 }
                 shown_s = seconds;
@@ -270,23 +296,56 @@ impl Trial<'_> {
         Ok(Effect::NoTakeover)
     }
 
+    /// Sends each of the other nodes a write to a key that the leader served before the fault.
+    fn probe_followers(&mut self, leader: usize, baseline: &Baseline) {
+        for node in self.all_but(&[leader]) {
+            let request = self.workload.probe(baseline.keys.first().map(String::as_str));
+            self.try_send(node, request);
+        }
+    }
+
+    /// Finds the earliest write to one of the leader's keys that another node acknowledged. The search starts at the
+    /// operation with index `first`.
+    fn find_write_elsewhere(
+        &self,
+        leader: usize,
+        baseline: &Baseline,
+        first: usize,
+        wait_began: Duration,
+    ) -> Option<WriteElsewhere> {
+        self.recorder.operations[first..]
+            .iter()
+            .filter(|operation| operation.is_acknowledged_write())
+            .filter(|write| write.node != leader && baseline.has_key_of(write))
+            .filter_map(|write| {
+                let after = write.ended?.saturating_sub(wait_began);
+                Some(WriteElsewhere { after, node: write.node })
+            })
+            .min()
+    }
+
     /// What it means that another node has acknowledged a write, so long after the fault. `None` if no new leader is
     /// known yet.
     fn judge_write(
         &mut self,
         leader: usize,
-        (after, node): (Duration, usize),
+        write: WriteElsewhere,
         baseline: &Baseline,
     ) -> Step<Option<Effect>> {
+        let after = write.after;
         if self.leaders.contains(&leader) {
             let successor =
-                self.ask_for_leaders()?.into_iter().find(|it| !self.leaders.contains(it));
-            return Ok(successor.map(|it| Effect::Takeover { successor: Some(it), after }));
+                self.ask_for_leaders()?.into_iter().find(|node| !self.leaders.contains(node));
+            return Ok(successor.map(|node| Effect::Takeover { successor: Some(node), after }));
         }
-        Ok(Some(match baseline.is_exclusive {
-            false if after < baseline.election_min => Effect::Unaffected,
-            is_known => Effect::Takeover { successor: is_known.then_some(node), after },
-        }))
+        let effect = if baseline.is_exclusive {
+            Effect::Takeover { successor: Some(write.node), after }
+        } else if after < baseline.election_min {
+            Effect::Unaffected
+        } else {
+            Effect::Takeover { successor: None, after }
+        };
+        Ok(Some(effect))
     }
 
     /// Reads on each side of a cut what the other side has acknowledged last. If the cut is real, no read finds it.
@@ -294,14 +353,17 @@ impl Trial<'_> {
         let others = self.all_but(&[leader]);
         for (writers, readers) in [(&[leader][..], &others[..]), (&others, &[leader])] {
             let writes = self.recorder.operations[first..].iter().rev();
-            let writes =
-                writes.filter(|it| it.is_acknowledged_write() && writers.contains(&it.node));
-            let reads: Vec<_> =
-                writes.take(CROSSING_READS).filter_map(|it| self.workload.read_back(it)).collect();
-            for (node, read) in
-                readers.iter().flat_map(|node| reads.iter().map(move |it| (*node, it)))
-            {
-                self.try_send(node, read.clone());
+            let writes = writes.filter(|operation| {
+                operation.is_acknowledged_write() && writers.contains(&operation.node)
+            });
+            let reads: Vec<_> = writes
+                .take(CROSSING_READS)
+                .filter_map(|write| self.workload.read_back(write))
+                .collect();
+            for &node in readers {
+                for read in &reads {
+                    self.try_send(node, read.clone());
+                }
             }
         }
     }

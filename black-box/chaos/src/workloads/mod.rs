@@ -15,7 +15,7 @@ use serde_json::Value;
 
 use crate::{
     BrokenRule, Config, Operation, Outcome, Violation,
-    recorder::events,
+    recorder::{OperationEvent, events},
     trial::{Step, Stop},
 };
 
@@ -125,7 +125,7 @@ fn is_of_other_trial(name: &str, prefix: &str, tag: &str) -> bool {
     let parts = name.strip_prefix(prefix).and_then(|rest| rest.split_at_checked(TAG_LETTERS));
     parts.is_some_and(|(letters, number)| {
         letters != tag
-            && letters.bytes().all(|it| it.is_ascii_lowercase())
+            && letters.bytes().all(|letter| letter.is_ascii_lowercase())
             && number.parse::<u64>().is_ok()
     })
 }
@@ -151,18 +151,19 @@ fn violation(rule: BrokenRule, summary: impl Into<String>, mut evidence: Vec<usi
 fn require_read_back(
     has_read_back: bool,
     operations: &[Operation],
-    (kind, field): (&str, &str),
+    kind: &str,
+    field: &str,
 ) -> Step {
-    let Some(last) = operations.iter().rev().find(|it| it.kind() == kind && it.result().is_some())
-    else {
-        return Ok(());
-    };
     if has_read_back {
         return Ok(());
     }
-    let reads = operations.iter().filter(|it| it.kind() == kind && it.result().is_some());
-    let example =
-        reads.max_by_key(|it| (it.response.starts_with('2'), it.response.len())).unwrap_or(last);
+
+    // The longest response with a 2xx status is the most likely to contain the data that was overlooked.
+    let reads = operations
+        .iter()
+        .filter(|operation| operation.kind() == kind && operation.result().is_some());
+    let example = reads.max_by_key(|read| (read.response.starts_with('2'), read.response.len()));
+    let Some(example) = example else { return Ok(()) };
     Err(Stop::Undecided(format!(
         "No `{kind}` has returned anything that was written. Check the requests in [client], and `fields.{field}` if \
          the response is JSON. One response:\n  {} ({})",
@@ -180,7 +181,7 @@ fn convert_history<Input: OperationInput>(
     let mut history = OperationHistory::default();
     let mut origins = Vec::new();
     let mut open = std::collections::BTreeMap::new();
-    for (index, is_end) in events(operations, 0..operations.len()) {
+    for OperationEvent { index, is_end, .. } in events(operations, 0..operations.len()) {
         let operation = &operations[index];
         let mut push =
             |process, event| history.push(process, event).expect("each process has one operation");
@@ -221,22 +222,19 @@ mod tests {
         let mut operations = Vec::new();
         for (index, (request, result)) in steps.iter().cloned().enumerate() {
             let began = Duration::from_secs(index as u64);
-            let positions = (2 * index, Some(2 * index + 1));
-            let outcome = Outcome::Done(result);
-            let response = String::new();
-            let ended = Some(began);
             operations.push(Operation {
                 client: 1,
                 node: 0,
                 asked: 0,
                 is_answered: true,
                 request,
-                outcome,
-                response,
+                outcome: Outcome::Done(result),
+                response: String::new(),
                 doubt: None,
                 began,
-                ended,
-                positions,
+                ended: Some(began),
+                start_position: 2 * index,
+                end_position: Some(2 * index + 1),
             });
             if index == 2 {
                 workload.begin_review(index, true);

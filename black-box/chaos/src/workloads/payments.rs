@@ -26,14 +26,30 @@ struct Payment {
     may_be_paid: bool,
 }
 
+#[derive(Clone, Copy)]
+struct BalanceRead {
+    /// The index of the operation.
+    index: usize,
+    balance: i64,
+}
+
+/// The absolute difference between the initial balance and the final balance at one node.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct BalanceChange {
+    amount: u64,
+    /// The indexes of the two reads.
+    reads: [usize; 2],
+}
+
 pub(super) struct Payments {
     node_count: usize,
     /// How each id begins.
     prefix: String,
     payments: Vec<Payment>,
-    /// The first balance, and the final one at each node, with the indexes of their reads.
-    first: Option<(usize, i64)>,
-    last: BTreeMap<usize, (usize, i64)>,
+    /// The balance before the first payment.
+    first: Option<BalanceRead>,
+    /// The latest balance that each node has returned.
+    last: BTreeMap<usize, BalanceRead>,
     is_in_last_review: bool,
 }
 
@@ -59,18 +75,22 @@ impl Payments {
 
     fn unresolved(&self) -> impl Iterator<Item = usize> {
         let numbered = self.payments.iter().enumerate();
-        numbered.filter(|(_, it)| it.may_be_paid && it.is_paid.is_none()).map(|(number, _)| number)
+        numbered
+            .filter(|(_, payment)| payment.may_be_paid && payment.is_paid.is_none())
+            .map(|(number, _)| number)
     }
 
     fn paid(&self) -> u64 {
-        let paid = self.payments.iter().enumerate().filter(|(_, it)| it.is_paid == Some(true));
+        let paid =
+            self.payments.iter().enumerate().filter(|(_, payment)| payment.is_paid == Some(true));
         paid.map(|(number, _)| amount(number)).sum()
     }
 
-    /// By how much the balance has changed at each node, in either direction, with the indexes of the two reads.
-    fn changes(&self) -> impl Iterator<Item = (u64, [usize; 2])> {
-        self.last.values().filter_map(|(read, last)| {
-            self.first.map(|(first_read, first)| (first.abs_diff(*last), [first_read, *read]))
+    fn changes(&self) -> impl Iterator<Item = BalanceChange> {
+        self.last.values().filter_map(|last| {
+            let first = self.first?;
+            let amount = first.balance.abs_diff(last.balance);
+            Some(BalanceChange { amount, reads: [first.index, last.index] })
         })
     }
 
@@ -118,21 +138,27 @@ impl Workload for Payments {
 
     fn observe(&mut self, index: usize, operation: &Operation, rng: &mut Rng) -> Option<FollowUp> {
         if let Some(balance) = operation.result().and_then(|result| result["balance"].as_i64()) {
-            match self.first {
-                None => self.first = Some((index, balance)),
-                Some(_) => drop(self.last.insert(operation.node, (index, balance))),
+            let read = BalanceRead { index, balance };
+            if self.first.is_none() {
+                self.first = Some(read);
+            } else {
+                self.last.insert(operation.node, read);
             }
         }
+
         let number: usize = operation.text("payment").strip_prefix(&self.prefix)?.parse().ok()?;
         let payment = &mut self.payments[number];
         payment.attempts.push(index);
         payment.may_be_paid |= operation.outcome != Outcome::NotDone;
-        payment.is_paid = payment
-            .is_paid
-            .or_else(|| operation.result().map(|_| operation.is_acknowledged_write()));
+        if payment.is_paid.is_none() && operation.result().is_some() {
+            payment.is_paid = Some(operation.is_acknowledged_write());
+        }
         let repeats = payment.attempts.len() == 1
             && (operation.outcome == Outcome::Unknown || rng.ratio(1, 10));
-        repeats.then(|| FollowUp { request: self.pay(number), is_elsewhere: rng.ratio(1, 2) })
+        if !repeats {
+            return None;
+        }
+        Some(FollowUp { request: self.pay(number), is_elsewhere: rng.ratio(1, 2) })
     }
 
     fn begin_review(&mut self, _: usize, is_last: bool) {
@@ -140,22 +166,24 @@ impl Workload for Payments {
     }
 
     fn review(&mut self) -> Vec<(usize, Value)> {
+        if !self.is_in_last_review {
+            return Vec::new();
+        }
         let mut requests: Vec<Value> = self.unresolved().map(|number| self.pay(number)).collect();
         // A balance may lag behind the payments, but is never ahead of them.
         if requests.is_empty()
-            && self.changes().min().is_none_or(|(change, _)| change < self.paid())
+            && self.changes().min().is_none_or(|change| change.amount < self.paid())
         {
             requests.push(json!({ "type": "read" }));
         }
-        let to_all = requests
-            .into_iter()
-            .flat_map(|it| (0..self.node_count).map(move |node| (node, it.clone())));
-        to_all.filter(|_| self.is_in_last_review).collect()
+        let to_all_nodes =
+            |request: Value| (0..self.node_count).map(move |node| (node, request.clone()));
+        requests.into_iter().flat_map(to_all_nodes).collect()
     }
 
     fn progress(&self) -> u64 {
-        self.changes()
-            .fold(self.unresolved().count() as u64, |sum, (change, _)| sum.wrapping_add(change))
+        let unresolved_count = self.unresolved().count() as u64;
+        self.changes().map(|change| change.amount).fold(unresolved_count, u64::wrapping_add)
     }
 
     fn check(
@@ -164,10 +192,11 @@ impl Workload for Payments {
         Circumstances { is_overdue, .. }: Circumstances,
     ) -> Step {
         for Payment { attempts, is_paid, .. } in &self.payments {
-            let answered =
-                || attempts.iter().copied().filter(|it| operations[*it].result().is_some());
-            if let Some(other) =
-                answered().find(|it| Some(operations[*it].is_acknowledged_write()) != *is_paid)
+            let answered = || {
+                attempts.iter().copied().filter(|attempt| operations[*attempt].result().is_some())
+            };
+            if let Some(other) = answered()
+                .find(|attempt| Some(operations[*attempt].is_acknowledged_write()) != *is_paid)
             {
                 let evidence = answered().take(1).chain([other]).collect();
                 return violation(
@@ -178,15 +207,18 @@ impl Workload for Payments {
             }
         }
         let paid = self.paid();
-        let too_large = self.changes().max().filter(|(change, _)| *change > paid);
-        let Some((change, balances)) =
-            too_large.or_else(|| self.changes().min().filter(|_| is_overdue))
-        else {
+        let suspect = match self.changes().max() {
+            Some(largest) if largest.amount > paid => Some(largest),
+            _ if is_overdue => self.changes().min(),
+            _ => None,
+        };
+        let Some(BalanceChange { amount: change, reads: balances }) = suspect else {
             return Ok(());
         };
         if check_accounts(&self.records(change), &[], true).is_none() {
             return Ok(());
         }
+
         let balances = balances.into_iter();
         let totals = format!(
             "the balance has changed by {change}, but the acknowledged payments add up to {paid}"
@@ -198,12 +230,13 @@ impl Workload for Payments {
                 balances.collect(),
             );
         }
+
         let arrived = |payment: &Payment| -> Vec<usize> {
             payment
                 .attempts
                 .iter()
                 .copied()
-                .filter(|it| operations[*it].outcome != Outcome::NotDone)
+                .filter(|attempt| operations[*attempt].outcome != Outcome::NotDone)
                 .collect()
         };
         let repeated =

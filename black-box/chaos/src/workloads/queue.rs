@@ -34,16 +34,14 @@ pub(super) struct Queue {
 
 impl Queue {
     pub(super) fn new(node_count: usize, lease: Duration, tag: String) -> Self {
-        let accepted = BTreeSet::new();
-        let completed = BTreeSet::new();
         Self {
             node_count,
             lease,
             tag,
             task_count: 0,
             delivery_count: 0,
-            accepted,
-            completed,
+            accepted: BTreeSet::new(),
+            completed: BTreeSet::new(),
             is_draining: false,
         }
     }
@@ -67,8 +65,9 @@ fn taken(operation: &Operation) -> Option<&str> {
 
 /// Stops if an empty queue is taken for a task, or if no task can be completed.
 fn check_configuration(operations: &[Operation]) -> Step {
-    if let Some(take) =
-        operations.iter().find(|it| taken(it).is_some_and(|task| !task.starts_with(TASK_PREFIX)))
+    if let Some(take) = operations
+        .iter()
+        .find(|operation| taken(operation).is_some_and(|task| !task.starts_with(TASK_PREFIX)))
     {
         return Err(Stop::Misconfigured(format!(
             "A `take` got this response:\n  {}\nIf it means that there is no task, add its status or a part of its \
@@ -76,9 +75,16 @@ fn check_configuration(operations: &[Operation]) -> Step {
             take.response
         )));
     }
-    let completions = || operations.iter().filter(|it| it.kind() == "complete" && it.is_answered);
-    let Some(last) = completions().nth(9).filter(|_| completions().all(|it| it.result().is_none()))
-    else {
+    let completions = || {
+        operations
+            .iter()
+            .filter(|operation| operation.kind() == "complete" && operation.is_answered)
+    };
+    if completions().any(|completion| completion.result().is_some()) {
+        return Ok(());
+    }
+    // Fewer than ten failures may be bad luck.
+    let Some(last) = completions().nth(9) else {
         return Ok(());
     };
     Err(Stop::Undecided(format!(
@@ -111,8 +117,14 @@ impl Workload for Queue {
             ("complete", Outcome::Done(_) | Outcome::Unknown) => drop(self.completed.insert(task)),
             _ => {}
         }
-        self.delivery_count += u64::from(taken(operation).is_some());
-        let task = taken(operation).filter(|_| self.is_draining || rng.ratio(9, 10))?;
+        let task = taken(operation)?;
+        self.delivery_count += 1;
+
+        // One worker in ten abandons its task, which the queue must then deliver again.
+        let completes = self.is_draining || rng.ratio(9, 10);
+        if !completes {
+            return None;
+        }
         let request =
             json!({ "type": "complete", "task": task, "taken": operation.result()?["taken"] });
         Some(FollowUp { request, is_elsewhere: false })
@@ -140,8 +152,9 @@ impl Workload for Queue {
     ) -> Step {
         let has_read_back =
             operations.iter().filter_map(taken).any(|task| self.accepted.contains(task));
-        require_read_back(has_read_back, operations, ("take", "task"))?;
+        require_read_back(has_read_back, operations, "take", "task")?;
         check_configuration(operations)?;
+
         if let Some(evidence) = self.find_two_holders(operations, first_fault) {
             return violation(
                 BrokenRule::TwoHolders,
@@ -149,12 +162,13 @@ impl Workload for Queue {
                 evidence,
             );
         }
+
         let (history, origins) = convert_history(operations, |operation| {
             let task = taken(operation).unwrap_or_else(|| operation.text("task"));
-            convert(operation)
-                .filter(|_| !is_of_other_trial(task, TASK_PREFIX, &self.tag))
-                .into_iter()
-                .collect()
+            if is_of_other_trial(task, TASK_PREFIX, &self.tag) {
+                return Vec::new();
+            }
+            convert(operation).into_iter().collect()
         });
         let Some(found) = check_deliveries(&history, is_overdue) else { return Ok(()) };
         let (rule, summary) = match found.rule {
@@ -171,20 +185,19 @@ impl Workload for Queue {
                 "A task was not completed, and did not come again after its lease.",
             ),
         };
-        let is_of_task =
-            |it: &Operation| it.kind() == "put" && it.text("task").as_bytes() == found.task;
-        let last_take =
-            operations.iter().rposition(|it| it.kind() == "take" && it.result().is_some());
-        let context = operations
+
+        let is_of_task = |operation: &Operation| {
+            operation.kind() == "put" && operation.text("task").as_bytes() == found.task
+        };
+        let last_take = operations
             .iter()
-            .position(is_of_task)
-            .into_iter()
-            .chain(last_take.filter(|_| rule == BrokenRule::LostTask));
-        violation(
-            rule,
-            summary,
-            found.operations.iter().map(|at| origins[*at]).chain(context).collect(),
-        )
+            .rposition(|operation| operation.kind() == "take" && operation.result().is_some());
+        let mut evidence: Vec<usize> = found.operations.iter().map(|at| origins[*at]).collect();
+        evidence.extend(operations.iter().position(is_of_task));
+        if rule == BrokenRule::LostTask {
+            evidence.extend(last_take);
+        }
+        violation(rule, summary, evidence)
     }
 }
 

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use super::{CHECKER_LIMITS, Circumstances, FollowUp, Workload, require_read_back, violation};
 use crate::{
     BrokenRule, Config, Operation, Outcome,
-    recorder::events,
+    recorder::{OperationEvent, events},
     trial::{Step, Stop},
 };
 
@@ -33,8 +33,22 @@ struct Key {
     is_changed: bool,
     /// True if it is one of so many that a review asks only one node for it.
     is_bulk: bool,
-    /// The latest read of each node in this review: its index, and what it has found.
-    reviewed: BTreeMap<usize, (usize, Option<String>)>,
+    /// The latest read at each node during the current review.
+    reviewed: BTreeMap<usize, ReviewRead>,
+}
+
+struct ReviewRead {
+    /// The index of the operation.
+    index: usize,
+    value: Option<String>,
+}
+
+/// A violation of linearizability on one key.
+struct Finding {
+    rule: BrokenRule,
+    summary: &'static str,
+    /// The indexes of the operations that show the violation.
+    evidence: Vec<usize>,
 }
 
 pub(super) struct Registers {
@@ -79,10 +93,13 @@ impl Registers {
         self.keys[key].is_changed = true;
         let name = format!("{}{key}", self.prefix);
         let value = self.last_value.to_string();
-        match self.keys[key].value.as_ref().filter(|_| self.has_cas && may_compare) {
-            Some(from) => json!({ "type": "cas", "key": name, "from": from, "to": value }),
-            None => json!({ "type": "write", "key": name, "value": value }),
+        if self.has_cas
+            && may_compare
+            && let Some(from) = &self.keys[key].value
+        {
+            return json!({ "type": "cas", "key": name, "from": from, "to": value });
         }
+        json!({ "type": "write", "key": name, "value": value })
     }
 
     fn number_of(&self, key: &str) -> Option<usize> {
@@ -96,7 +113,7 @@ impl Registers {
 
     /// With eventual consistency, the nodes must come to agree. Otherwise, any response will do.
     fn is_reviewed(&self, key: &Key) -> bool {
-        let values: BTreeSet<_> = key.reviewed.values().map(|(_, value)| value).collect();
+        let values: BTreeSet<_> = key.reviewed.values().map(|read| &read.value).collect();
         match self.model {
             Consistency::Eventual => {
                 values.len() == 1
@@ -111,7 +128,7 @@ impl Registers {
     fn judged(&self, operations: &[Operation], is_overdue: bool) -> Vec<usize> {
         let last_reads = self.keys.iter().filter(|key| is_overdue || self.is_reviewed(key));
         let last_reads: BTreeSet<usize> =
-            last_reads.flat_map(|key| key.reviewed.values().map(|it| it.0)).collect();
+            last_reads.flat_map(|key| key.reviewed.values().map(|read| read.index)).collect();
         let is_judged = |index: &usize| {
             self.model != Consistency::Eventual
                 || operations[*index].kind() != "read"
@@ -127,14 +144,17 @@ impl Registers {
     fn check_missing(&self, operations: &[Operation], written: &BTreeSet<&str>) -> Step {
         let name = self.read(UNWRITTEN)["key"].take();
         let reads =
-            || operations.iter().filter(|it| it.request["key"] == name && it.ended.is_some());
-        let is_odd = |it: &&Operation| found(it).is_some_and(|value| !written.contains(value));
+            || operations.iter().filter(|read| read.request["key"] == name && read.ended.is_some());
+        let is_odd = |read: &&Operation| found(read).is_some_and(|value| !written.contains(value));
         let is_failing = self.unreviewed == BTreeSet::from([UNWRITTEN]) && self.review_rounds > 20;
-        let failed = reads()
-            .filter(|it| is_failing && it.response.starts_with(|it: char| it.is_ascii_digit()));
-        let Some(read) =
-            reads().find(is_odd).or_else(|| failed.min_by_key(|it| it.outcome == Outcome::NotDone))
-        else {
+        let mut suspect = reads().find(is_odd);
+        if suspect.is_none() && is_failing {
+            // Only reads of the unwritten key keep failing. Show a response that begins with a status code.
+            let with_status = reads()
+                .filter(|read| read.response.starts_with(|first: char| first.is_ascii_digit()));
+            suspect = with_status.min_by_key(|read| read.outcome == Outcome::NotDone);
+        }
+        let Some(read) = suspect else {
             return Ok(());
         };
         Err(Stop::Misconfigured(format!(
@@ -220,18 +240,21 @@ impl Workload for Registers {
             self.readable.insert(operation.node);
             let value = found(operation).map(str::to_owned);
             if index >= self.review_first && self.unreviewed.contains(&number) {
-                key.reviewed.insert(operation.node, (index, value.clone()));
+                key.reviewed.insert(operation.node, ReviewRead { index, value: value.clone() });
             }
             key.value = value.or_else(|| key.value.take());
         }
+
         if !operation.is_acknowledged_write() {
             return None;
         }
         key.value = operation.stored().map(str::to_owned);
         key.is_acknowledged = true;
         // Replication that lags shows only to a read right after the write.
-        rng.ratio(1, 3)
-            .then(|| FollowUp { request: self.read(number), is_elsewhere: rng.ratio(3, 4) })
+        if !rng.ratio(1, 3) {
+            return None;
+        }
+        Some(FollowUp { request: self.read(number), is_elsewhere: rng.ratio(3, 4) })
     }
 
     fn begin_review(&mut self, first: usize, is_last: bool) {
@@ -274,8 +297,9 @@ impl Workload for Registers {
     ) -> Step {
         let values: BTreeSet<&str> = operations.iter().filter_map(Operation::stored).collect();
         let has_read_back = operations.iter().filter_map(found).any(|value| values.contains(value));
-        require_read_back(has_read_back, operations, ("read", "value"))?;
+        require_read_back(has_read_back, operations, "read", "value")?;
         self.check_missing(operations, &values)?;
+
         let judged = self.judged(operations, is_overdue);
         if self.model != Consistency::Linearizable {
             let Some(evidence) = self.find_evidence(operations, &judged)? else { return Ok(()) };
@@ -290,20 +314,23 @@ impl Workload for Registers {
         let mut undecided = Ok(());
         for indexes in keys.values() {
             match self.find_evidence(operations, indexes) {
-                Ok(evidence) => findings
-                    .extend(evidence.map(|it| explain(operations, indexes, it, self.review_first))),
+                Ok(None) => {}
+                Ok(Some(evidence)) => {
+                    findings.push(explain(operations, indexes, evidence, self.review_first));
+                }
                 Err(stop) => undecided = Err(stop),
             }
         }
+
         let others = match findings.len() {
             0 => return undecided,
             1 => String::new(),
             count => format!(" {count} of {} keys are not linearizable.", keys.len()),
         };
-        findings.sort_by_key(|(rule, _, evidence)| {
+        findings.sort_by_key(|Finding { rule, evidence, .. }| {
             (*rule != BrokenRule::LostWrite, evidence.len(), evidence.last().copied())
         });
-        let (rule, summary, evidence) = findings.remove(0);
+        let Finding { rule, summary, evidence } = findings.remove(0);
         violation(rule, format!("{summary}{others}"), evidence)
     }
 
@@ -323,75 +350,82 @@ fn explain(
     of_key: &[usize],
     mut evidence: Vec<usize>,
     review_first: usize,
-) -> (BrokenRule, &'static str, Vec<usize>) {
+) -> Finding {
     let reads = |indexes: &[usize]| -> Vec<usize> {
         indexes
             .iter()
             .copied()
-            .filter(|it| all[*it].kind() == "read" && all[*it].result().is_some())
+            .filter(|index| all[*index].kind() == "read" && all[*index].result().is_some())
             .collect()
     };
-    let writer_of = |value| of_key.iter().copied().find(|it| all[*it].stored() == Some(value));
+    let writer_of =
+        |value| of_key.iter().copied().find(|index| all[*index].stored() == Some(value));
     let unexplained = "No order of these requests explains their responses.";
-    let Some(&read) = reads(&evidence).iter().max_by_key(|it| all[**it].positions.1) else {
-        return (BrokenRule::NotLinearizable, unexplained, evidence);
+    let Some(&read) = reads(&evidence).iter().max_by_key(|index| all[**index].end_position) else {
+        return Finding { rule: BrokenRule::NotLinearizable, summary: unexplained, evidence };
     };
+
     let value = found(&all[read]);
     let writer = value.map(writer_of);
     if writer == Some(None) {
-        return (
-            BrokenRule::UnwrittenValue,
-            "A read has returned a value that nobody has written to this key.",
-            vec![read],
-        );
+        return Finding {
+            rule: BrokenRule::UnwrittenValue,
+            summary: "A read has returned a value that nobody has written to this key.",
+            evidence: vec![read],
+        };
     }
-    let is_refused = |it: &Operation| it.outcome != Outcome::Unknown && !it.is_acknowledged_write();
-    if let Some(writer) = writer.flatten().filter(|it| is_refused(&all[*it])) {
+
+    let is_refused =
+        |write: &Operation| write.outcome != Outcome::Unknown && !write.is_acknowledged_write();
+    if let Some(writer) = writer.flatten().filter(|index| is_refused(&all[*index])) {
         let summary = "A write was refused, and yet a read has returned its value. If that response makes no such \
                        promise, take it out of `not-done`.";
-        return (BrokenRule::RefusedWrite, summary, vec![writer, read]);
+        return Finding { rule: BrokenRule::RefusedWrite, summary, evidence: vec![writer, read] };
     }
     // What the read should have seen: an operation before it that wrote or returned another value.
-    let is_newer = |it: &&usize| {
-        let operation = &all[**it];
-        let seen = found(&all[**it]).or_else(|| all[**it].stored());
+    let is_newer = |index: &&usize| {
+        let operation = &all[**index];
+        let seen = found(operation).or_else(|| operation.stored());
         operation.precedes(&all[read])
             && operation.result().is_some()
             && seen.is_some()
             && seen != value
     };
     let Some(&newer) = evidence.iter().rfind(is_newer) else {
-        return (BrokenRule::NotLinearizable, unexplained, evidence);
+        return Finding { rule: BrokenRule::NotLinearizable, summary: unexplained, evidence };
     };
     // The review asks all nodes at once. If any of them still has the write, it is not lost.
     let later: Vec<usize> = reads(of_key)
         .into_iter()
-        .filter(|it| *it >= review_first || all[read].positions.0 <= all[*it].positions.0)
+        .filter(|index| {
+            *index >= review_first || all[read].start_position <= all[*index].start_position
+        })
         .collect();
     let is_reviewed = later.last().is_some_and(|last| *last >= review_first);
     if all[newer].is_acknowledged_write()
         && is_reviewed
-        && later.iter().all(|it| found(&all[*it]) == value)
+        && later.iter().all(|index| found(&all[*index]) == value)
     {
         evidence.extend(later.last());
-        return (
-            BrokenRule::LostWrite,
-            "An acknowledged write is lost: from some time on, no read finds it.",
+        return Finding {
+            rule: BrokenRule::LostWrite,
+            summary: "An acknowledged write is lost: from some time on, no read finds it.",
             evidence,
-        );
+        };
     }
+
     let summary = if all[newer].kind() == "read" {
         "A stale read: it has returned an older value than a read that had ended before it began."
     } else {
         "A stale read: it has missed a write that was acknowledged before it began."
     };
-    (BrokenRule::StaleRead, summary, evidence)
+    Finding { rule: BrokenRule::StaleRead, summary, evidence }
 }
 
 fn to_history(operations: &[Operation], indexes: &[usize]) -> History {
     let mut history = History::default();
     let mut time_ns = 0;
-    for (index, is_end) in events(operations, indexes.iter().copied()) {
+    for OperationEvent { index, is_end, .. } in events(operations, indexes.iter().copied()) {
         let operation = &operations[index];
         let bytes = |field| operation.text(field).as_bytes().to_vec();
         let kind = match (is_end, &operation.outcome, operation.kind()) {
@@ -409,7 +443,10 @@ fn to_history(operations: &[Operation], indexes: &[usize]) -> History {
             _ if operation.is_acknowledged_write() => EventKind::Ok(OpOutput::Written),
             _ => EventKind::Ok(OpOutput::Mismatch),
         };
-        let time = operation.ended.filter(|_| is_end).unwrap_or(operation.began);
+        let time = match operation.ended {
+            Some(ended) if is_end => ended,
+            _ => operation.began,
+        };
         time_ns = u64::try_from(time.as_nanos()).unwrap_or(u64::MAX).max(time_ns);
         let event = Event { time_ns, process: Process(operation.client), kind };
         history

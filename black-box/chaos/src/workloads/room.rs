@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     BrokenRule, Operation,
-    recorder::events,
+    recorder::{OperationEvent, events},
     trial::{Step, Stop},
 };
 
@@ -28,16 +28,24 @@ struct Reader {
     is_served: bool,
 }
 
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Post {
+    /// The number that the server assigned to the message.
+    number: u64,
+    /// The index of the operation.
+    index: usize,
+}
+
 pub(super) struct Room {
     node_count: usize,
     tag: String,
     /// One for each node, and in the last review a second one, which begins with the first message.
     readers: Vec<Reader>,
     post_count: u64,
-    /// The highest number that a post has got, and the index of that operation.
-    highest: (u64, usize),
-    /// The same when the last review began.
-    target: (u64, usize),
+    /// The acknowledged post with the highest number.
+    highest: Post,
+    /// The value of `highest` when the last review began. The readers must catch up to this post.
+    target: Post,
     review_rounds: usize,
 }
 
@@ -48,8 +56,8 @@ impl Room {
             tag,
             readers: Vec::new(),
             post_count: 0,
-            highest: (0, 0),
-            target: (0, 0),
+            highest: Post::default(),
+            target: Post::default(),
             review_rounds: 0,
         };
         room.add_readers();
@@ -80,8 +88,10 @@ impl Room {
     /// The readers of the last review that do not have all messages yet.
     fn behind(&self) -> Vec<usize> {
         let late = self.node_count..self.readers.len();
-        let is_any_served = late.clone().any(|it| self.readers[it].is_served);
-        let is_behind = |it: &Reader| it.after < self.target.0 && (it.is_served || !is_any_served);
+        let is_any_served = late.clone().any(|reader| self.readers[reader].is_served);
+        let is_behind = |reader: &Reader| {
+            reader.after < self.target.number && (reader.is_served || !is_any_served)
+        };
         late.filter(|reader| is_behind(&self.readers[*reader])).collect()
     }
 }
@@ -90,8 +100,11 @@ impl Room {
 fn messages(operation: &Operation) -> impl Iterator<Item = (u64, &str)> {
     let messages =
         operation.result().and_then(|result| result["messages"].as_array()).into_iter().flatten();
-    messages.map(|it| {
-        (it["number"].as_u64().unwrap_or_default(), it["text"].as_str().unwrap_or_default())
+    messages.map(|message| {
+        (
+            message["number"].as_u64().unwrap_or_default(),
+            message["text"].as_str().unwrap_or_default(),
+        )
     })
 }
 
@@ -112,7 +125,9 @@ impl Workload for Room {
     }
 
     fn observe(&mut self, index: usize, operation: &Operation, _: &mut Rng) -> Option<FollowUp> {
-        self.highest = self.highest.max((posted_number(operation).unwrap_or_default(), index));
+        let number = posted_number(operation).unwrap_or_default();
+        self.highest = self.highest.max(Post { number, index });
+
         let reader = &mut self.readers[operation.request["reader"].as_u64()? as usize];
         reader.is_reading = false;
         reader.is_served |= operation.result().is_some();
@@ -133,14 +148,16 @@ impl Workload for Room {
             let node = self.readers[reader].node;
             requests.push((node, self.read(reader)));
             // A connection on which nothing is pushed may belong to a node that hangs. A post shows whether it does.
-            requests.extend((self.review_rounds % 10 == 9).then(|| (node, self.post())));
+            if self.review_rounds % 10 == 9 {
+                requests.push((node, self.post()));
+            }
         }
         self.review_rounds += usize::from(!requests.is_empty());
         requests
     }
 
     fn progress(&self) -> u64 {
-        self.readers.iter().map(|reader| reader.after.min(self.target.0)).sum()
+        self.readers.iter().map(|reader| reader.after.min(self.target.number)).sum()
     }
 
     fn check(
@@ -157,10 +174,13 @@ impl Workload for Room {
                  {{folder}}, or add working-folder = \"{{folder}}\"."
             )));
         }
-        let texts: BTreeSet<&str> = operations.iter().map(|it| it.text("text")).collect();
+
+        let texts: BTreeSet<&str> =
+            operations.iter().map(|operation| operation.text("text")).collect();
         let has_read_back =
             operations.iter().flat_map(messages).any(|(_, text)| texts.contains(text));
-        require_read_back(has_read_back, operations, ("read", "text"))?;
+        require_read_back(has_read_back, operations, "read", "text")?;
+
         let known = highest_numbers(operations);
         let (history, origins) =
             convert_history(operations, |operation| convert(&known, operation));
@@ -192,13 +212,18 @@ impl Workload for Room {
                 found.operations.iter().map(|at| origins[*at]).collect(),
             );
         }
-        let Some(&reader) = self.behind().first().filter(|_| is_overdue) else { return Ok(()) };
-        let last_read = operations.iter().rposition(|it| it.request["reader"] == reader);
+
+        if !is_overdue {
+            return Ok(());
+        }
+        let Some(&reader) = self.behind().first() else { return Ok(()) };
+        let last_read =
+            operations.iter().rposition(|operation| operation.request["reader"] == reader);
         let missed = self.readers[reader].after + 1;
         let post = operations
             .iter()
-            .position(|it| posted_number(it) == Some(missed))
-            .unwrap_or(self.target.1);
+            .position(|operation| posted_number(operation) == Some(missed))
+            .unwrap_or(self.target.index);
         let evidence = last_read.into_iter().chain([post]).collect();
         violation(
             BrokenRule::LostMessage,
@@ -210,15 +235,17 @@ impl Workload for Room {
 
 /// The highest number that any response has had, at each position of the history.
 fn highest_numbers(operations: &[Operation]) -> Vec<u64> {
-    let events = events(operations, 0..operations.len()).into_iter();
-    let highest = events.scan(0, |highest, (index, is_end)| {
-        let numbers = messages(&operations[index])
-            .map(|(number, _)| number)
-            .chain(posted_number(&operations[index]));
-        *highest = numbers.filter(|_| is_end).fold(*highest, u64::max);
-        Some(*highest)
-    });
-    highest.collect()
+    let mut highest = 0;
+    let mut by_position = Vec::new();
+    for OperationEvent { index, is_end, .. } in events(operations, 0..operations.len()) {
+        if is_end {
+            let operation = &operations[index];
+            let numbers = messages(operation).map(|(number, _)| number);
+            highest = numbers.chain(posted_number(operation)).fold(highest, u64::max);
+        }
+        by_position.push(highest);
+    }
+    by_position
 }
 
 /// Each message of a read becomes a page of its own. Its room is said to end with the latest message that anybody knew
@@ -230,12 +257,11 @@ fn convert(known: &[u64], operation: &Operation) -> Vec<(ChatInput, Option<ChatO
             text: operation.text("text").into(),
             reply_to: 0,
         };
-        return vec![(
-            input,
-            posted_number(operation).map(|number| ChatOutput::Posted { epoch: 0, number }),
-        )];
+        let output = posted_number(operation).map(|number| ChatOutput::Posted { epoch: 0, number });
+        return vec![(input, output)];
     }
-    let known = known[operation.positions.0];
+
+    let known = known[operation.start_position];
     let mut after = operation.request["after"].as_u64().unwrap_or_default();
     let pages = messages(operation).map(|(number, text)| {
         let lines =

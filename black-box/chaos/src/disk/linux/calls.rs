@@ -31,29 +31,31 @@ const MAP_PERSISTENT: u64 = 0x8_0003;
 
 #[rustfmt::skip]
 const CALLS: &[(c_long, Handler)] = &[
-    (libc::SYS_write, |it, [fd, _, bytes, ..]| it.write(fd, 0, |_| Ok((POSITION, bytes)))),
-    (libc::SYS_pwrite64, |it, [fd, _, bytes, at, ..]| it.write(fd, 0, |_| Ok((at, bytes)))),
-    (libc::SYS_writev, |it, [fd, buffers, count, ..]| it.write_buffers(fd, (buffers, count), POSITION, 0)),
-    (libc::SYS_pwritev, |it, [fd, buffers, count, at, ..]| it.write_buffers(fd, (buffers, count), at, 0)),
-    (libc::SYS_pwritev2, |it, [fd, buffers, count, at, _, flags]| it.write_buffers(fd, (buffers, count), at, flags)),
-    (libc::SYS_sendfile, |it, [fd, _, _, bytes, ..]| it.copy(fd, 0, bytes)),
-    (libc::SYS_splice, |it, [_, _, fd, pointer, bytes, _]| it.copy(fd, pointer, bytes)),
-    (libc::SYS_copy_file_range, |it, [_, _, fd, pointer, bytes, _]| it.copy(fd, pointer, bytes)),
+    (libc::SYS_write, |caller, [fd, _, bytes, ..]| caller.write(fd, 0, |_| Ok((POSITION, bytes)))),
+    (libc::SYS_pwrite64, |caller, [fd, _, bytes, at, ..]| caller.write(fd, 0, |_| Ok((at, bytes)))),
+    (libc::SYS_writev, |caller, [fd, buffers, count, ..]| caller.write_buffers(fd, buffers, count, POSITION, 0)),
+    (libc::SYS_pwritev, |caller, [fd, buffers, count, at, ..]| caller.write_buffers(fd, buffers, count, at, 0)),
+    (libc::SYS_pwritev2, |caller, [fd, buffers, count, at, _, flags]| {
+        caller.write_buffers(fd, buffers, count, at, flags)
+    }),
+    (libc::SYS_sendfile, |caller, [fd, _, _, bytes, ..]| caller.copy(fd, 0, bytes)),
+    (libc::SYS_splice, |caller, [_, _, fd, pointer, bytes, _]| caller.copy(fd, pointer, bytes)),
+    (libc::SYS_copy_file_range, |caller, [_, _, fd, pointer, bytes, _]| caller.copy(fd, pointer, bytes)),
     // These two write nothing, but a descriptor with `O_SYNC` makes the new size durable.
-    (libc::SYS_ftruncate, |it, [fd, ..]| it.copy(fd, 0, 0)),
-    (libc::SYS_fallocate, |it, [fd, ..]| it.copy(fd, 0, 0)),
-    (libc::SYS_mmap, |it, [_, _, protection, flags, fd, _]| it.map(fd, protection, flags)),
+    (libc::SYS_ftruncate, |caller, [fd, ..]| caller.copy(fd, 0, 0)),
+    (libc::SYS_fallocate, |caller, [fd, ..]| caller.copy(fd, 0, 0)),
+    (libc::SYS_mmap, |caller, [_, _, protection, flags, fd, _]| caller.map(fd, protection, flags)),
 
-    (libc::SYS_fsync, |it, [fd, ..]| it.flush_file(fd)),
-    (libc::SYS_fdatasync, |it, [fd, ..]| it.flush_file(fd)),
-    (libc::SYS_msync, |it, _| it.flush(UndoLog::flush_mapped)),
-    (libc::SYS_sync, |it, _| it.flush(UndoLog::flush_all)),
-    (libc::SYS_syncfs, |it, _| it.flush(UndoLog::flush_all)),
+    (libc::SYS_fsync, |caller, [fd, ..]| caller.flush_file(fd)),
+    (libc::SYS_fdatasync, |caller, [fd, ..]| caller.flush_file(fd)),
+    (libc::SYS_msync, |caller, _| caller.flush(UndoLog::flush_mapped)),
+    (libc::SYS_sync, |caller, _| caller.flush(UndoLog::flush_all)),
+    (libc::SYS_syncfs, |caller, _| caller.flush(UndoLog::flush_all)),
 
     #[cfg(target_arch = "x86_64")]
-    (libc::SYS_rename, |it, [from, to, ..]| it.rename([AT_FDCWD as u64, from, AT_FDCWD as u64, to])),
-    (libc::SYS_renameat, |it, [paths @ .., _, _]| it.rename(paths)),
-    (libc::SYS_renameat2, |it, [paths @ .., _, _]| it.rename(paths)),
+    (libc::SYS_rename, |caller, [from, to, ..]| caller.rename([AT_FDCWD as u64, from, AT_FDCWD as u64, to])),
+    (libc::SYS_renameat, |caller, [paths @ .., _, _]| caller.rename(paths)),
+    (libc::SYS_renameat2, |caller, [paths @ .., _, _]| caller.rename(paths)),
 
     #[cfg(target_arch = "x86_64")]
     (libc::SYS_open, |caller, [path, ..]| caller.create(AT_FDCWD as u64, path)),
@@ -61,8 +63,8 @@ const CALLS: &[(c_long, Handler)] = &[
     (libc::SYS_creat, |caller, [path, ..]| caller.create(AT_FDCWD as u64, path)),
     (libc::SYS_openat, |caller, [folder, path, ..]| caller.create(folder, path)),
 
-    (libc::SYS_io_uring_setup, |it, _| it.set_up_ring()),
-    (libc::SYS_io_submit, |it, _| it.exempt_all(Exemption::AsynchronousIo)),
+    (libc::SYS_io_uring_setup, |caller, _| caller.set_up_ring()),
+    (libc::SYS_io_submit, |caller, _| caller.exempt_all(Exemption::AsynchronousIo)),
 ];
 
 /// The creation of a file matters only if its name can be lost.
@@ -138,7 +140,8 @@ impl Caller<'_> {
     fn write_buffers(
         &mut self,
         fd: u64,
-        (buffers, count): (u64, u64),
+        buffers: u64,
+        count: u64,
         offset: u64,
         flags: u64,
     ) -> io::Result<Response> {
@@ -150,10 +153,9 @@ impl Caller<'_> {
     /// A write whose offset is behind a pointer, which may be null.
     fn copy(&mut self, fd: u64, pointer: u64, bytes: u64) -> io::Result<Response> {
         self.write(fd, 0, |caller| {
-            Ok((
-                if pointer == 0 { POSITION } else { caller.call.read_words(pointer, 1)?[0] },
-                bytes,
-            ))
+            let offset =
+                if pointer == 0 { POSITION } else { caller.call.read_words(pointer, 1)?[0] };
+            Ok((offset, bytes))
         })
     }
 

@@ -20,7 +20,11 @@ const SECTOR_BYTES: u64 = 512;
 pub(super) fn roll_back(log: &UndoLog) -> io::Result<PowerCut> {
     let mut cut = PowerCut::default();
     let is_link = fs::symlink_metadata(&log.folder)?.is_symlink();
-    if let Some(exemption) = log.exemption.or_else(|| is_link.then_some(Exemption::LinkedOutside)) {
+    let exemption_of_all = match log.exemption {
+        None if is_link => Some(Exemption::LinkedOutside),
+        exemption => exemption,
+    };
+    if let Some(exemption) = exemption_of_all {
         let reason = explain(exemption);
         cut.notes.insert(format!("A power cut has left all files unchanged: {reason}."));
         cut.spared.push(Spared { path: None, description: format!("any file: {reason}") });
@@ -46,6 +50,7 @@ pub(super) fn roll_back(log: &UndoLog) -> io::Result<PowerCut> {
             cut.observed.extend(paths);
         }
     }
+
     for (path, earlier) in log.names.iter().flat_map(|names| &names.earlier) {
         cut.losses.extend(undo_name(log, path, earlier.as_ref())?);
     }
@@ -123,11 +128,12 @@ fn open(metadata: &Metadata, paths: &[PathBuf]) -> Result<File, Exemption> {
         return Err(Exemption::LinkedOutside);
     }
     let file = open_despite_mode(&paths[0], metadata);
-    let is_same = |file: &File| file.metadata().is_ok_and(|it| identify(&it) == identify(metadata));
+    let is_same =
+        |file: &File| file.metadata().is_ok_and(|opened| identify(&opened) == identify(metadata));
     let file = file.ok().filter(is_same).ok_or(Exemption::Inaccessible)?;
     // `chattr +S` and `mount -o sync` have the effect of `O_SYNC`.
     let is_synchronous = ioctl_getflags(&file).is_ok_and(|flags| flags.contains(IFlags::SYNC))
-        || fstatvfs(&file).is_ok_and(|it| it.f_flag.contains(StatVfsMountFlags::SYNCHRONOUS));
+        || fstatvfs(&file).is_ok_and(|mount| mount.f_flag.contains(StatVfsMountFlags::SYNCHRONOUS));
     if is_synchronous { Err(Exemption::Synchronous) } else { Ok(file) }
 }
 

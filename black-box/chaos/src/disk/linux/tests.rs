@@ -100,7 +100,7 @@ fn a_power_cut_keeps_whatever_may_be_durable() {
         let PowerCut { losses, notes, .. } = machine.run(script).cut_power();
         assert_eq!((machine.read("a").as_str(), losses), ("new", Vec::new()), "{script}");
         assert!(
-            notes.is_empty() == note.is_empty() && notes.iter().all(|it| it.contains(note)),
+            notes.is_empty() == note.is_empty() && notes.iter().all(|text| text.contains(note)),
             "{script}: {notes:?}"
         );
     }
@@ -135,7 +135,8 @@ fn a_power_cut_undoes_each_kind_of_unflushed_write() {
     ] {
         let machine = Machine::new();
         let losses = machine.run(script).cut_power().losses;
-        let lost: Vec<_> = losses.iter().map(|it| (it.file.to_str().unwrap(), it.bytes)).collect();
+        let lost: Vec<_> =
+            losses.iter().map(|loss| (loss.file.to_str().unwrap(), loss.bytes)).collect();
         assert_eq!((machine.read("a").as_str(), lost), (left, vec![("a", bytes)]), "{script}");
     }
 }

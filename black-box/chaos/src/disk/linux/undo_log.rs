@@ -24,11 +24,17 @@ const SAVED_BYTES_MAX: u64 = 64 << 20;
 /// The most files outside the folder that are recorded for one node.
 const OUTSIDE_FILES_MAX: usize = 1024;
 
-/// The device, the inode, and the time of its creation, because the number of a deleted inode is soon used again.
-pub(super) type FileId = (u64, u64, Option<SystemTime>);
+/// Identifies a file regardless of its name.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct FileId {
+    device: u64,
+    inode: u64,
+    /// The creation time is needed because the inode number of a deleted file is soon reused.
+    created: Option<SystemTime>,
+}
 
 pub(super) fn identify(file: &Metadata) -> FileId {
-    (file.dev(), file.ino(), file.created().ok())
+    FileId { device: file.dev(), inode: file.ino(), created: file.created().ok() }
 }
 
 /// Why a power cut leaves a file as it is. Only the first reason means that the file is durable.
@@ -92,16 +98,15 @@ impl Undo {
     }
 
     fn saved_bytes(&self) -> u64 {
-        let replaced = self.rename.as_ref().and_then(|it| it.replaced.as_ref());
+        let replaced = self.rename.as_ref().and_then(|rename| rename.replaced.as_ref());
         self.pages.len() as u64 * PAGE_BYTES + replaced.map_or(0, Vec::len) as u64
     }
 
     /// Saves the pages of this range that are not saved yet, in at most `room` bytes.
     fn save(&mut self, path: &Path, range: Range<u64>, mut room: u64) -> io::Result<()> {
         let file = File::open(path)?;
-        for at in
-            (range.start / PAGE_BYTES..range.end.div_ceil(PAGE_BYTES)).map(|it| it * PAGE_BYTES)
-        {
+        for page_number in range.start / PAGE_BYTES..range.end.div_ceil(PAGE_BYTES) {
+            let at = page_number * PAGE_BYTES;
             let Entry::Vacant(entry) = self.pages.entry(at) else { continue };
             room = room.checked_sub(PAGE_BYTES).ok_or(ErrorKind::FileTooLarge)?;
             let mut page = vec![0; PAGE_BYTES as usize];
@@ -200,6 +205,7 @@ impl UndoLog {
         if state.exemption.is_some() {
             return;
         }
+
         let room = if range.start < file.len() { self.room() } else { 0 };
         let first = Undo {
             since: self.now,
@@ -270,7 +276,7 @@ impl UndoLog {
             old => old?,
         };
         let earlier = self.unflushed.remove(&identify(&old));
-        undo.since = earlier.as_ref().map_or(undo.since, |it| it.since.min(undo.since));
+        undo.since = earlier.as_ref().map_or(undo.since, |earlier| earlier.since.min(undo.since));
         match earlier {
             Some(Undo { rename: Some(first), .. }) if first.path == rename.path => rename = first,
             _ if old.len() > self.room() => return Err(ErrorKind::FileTooLarge.into()),

@@ -33,7 +33,10 @@ pub(crate) use self::{
 };
 use crate::disk::Disk;
 
-type StartRequest = (Command, mpsc::Sender<io::Result<Process>>);
+struct StartRequest {
+    command: Command,
+    started: mpsc::Sender<io::Result<Process>>,
+}
 
 /// Linux allows one listener for each process, so the network and the disk of a node share it.
 pub(crate) struct Supervisor {
@@ -50,18 +53,27 @@ impl Supervisor {
         if router.is_some() {
             calls.extend(router::CALLS);
         }
+
         let (requests, requested) = mpsc::channel::<StartRequest>();
         let (installed, listener) = mpsc::channel();
         thread::Builder::new().spawn(move || {
             let _ = installed.send(filter::install(&calls));
-            for (command, started) in requested {
+            for StartRequest { command, started } in requested {
                 let _ = started.send(Process::start_command(command));
             }
         })?;
         let listener = Arc::new(listener.recv().map_err(io::Error::other)??);
+
         let handle = move |call: &Call| {
-            let routed = router.as_ref().and_then(|router| router.handle(node, call));
-            routed.or_else(|| Some(disk.as_ref()?.handle(call))).unwrap_or(Response::Continue)
+            if let Some(router) = &router
+                && let Some(response) = router.handle(node, call)
+            {
+                return response;
+            }
+            match &disk {
+                Some(disk) => disk.handle(call),
+                None => Response::Continue,
+            }
         };
         thread::Builder::new().spawn(move || receive_calls(&listener, handle))?;
         Ok(Self { requests })
@@ -70,7 +82,7 @@ impl Supervisor {
     /// Starts a program whose calls are intercepted, and those of its descendants.
     pub(crate) fn start(&self, command: Command) -> io::Result<Process> {
         let (started, process) = mpsc::channel();
-        let _ = self.requests.send((command, started));
+        let _ = self.requests.send(StartRequest { command, started });
         process.recv().map_err(io::Error::other)?
     }
 }

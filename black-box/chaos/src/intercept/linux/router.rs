@@ -156,6 +156,7 @@ impl Router {
         if fs::read_link(format!("/proc/{}/ns/net", call.thread())).ok() != self.network_namespace {
             return Err(io::Error::other("it is in another network namespace"));
         }
+
         let tables = self.tables();
         if !socket_table::is_listening(destination)? {
             // The kernel refuses this connection. The lock keeps the port closed until it has.
