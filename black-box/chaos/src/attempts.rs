@@ -10,10 +10,10 @@ use crate::{
     trial::{Schedule, Trial, TrialError},
 };
 
-const SECOND_PORT_NOTE: &str = "The nodes have tried to listen twice on their {port}, so they were started again with \
-                                a second port for their peers. Add ports = [\"peer\"] to give it to them at once.";
-const PROXIES_NOTE: &str = "Interception did not work for these nodes, so they were started again with the addresses \
-                            of proxies. Add intercept = false to give them these addresses at once.";
+const SECOND_PORT_NOTE: &str = "The nodes tried to listen on their {port} twice, so they were restarted with a \
+    second port for their peers. Add ports = [\"peer\"] to give them that port from the start.";
+const PROXIES_NOTE: &str = "Interception did not work for these nodes, so they were restarted with proxy \
+    addresses. Add intercept = false to give them proxy addresses from the start.";
 /// What `sudo` prints under a seccomp filter.
 const SUDO_REFUSAL: &str = "no new privileges";
 

@@ -158,7 +158,7 @@ impl ScenarioReport {
         let led = if last.is_guess { "seemed to lead" } else { "led" };
         Some(match last.effect {
             Effect::Bypassed => {
-                format!("the links of {name} were cut, but its data went around them")
+                format!("the links of {name} were cut, but its traffic bypassed the partition")
             }
             Effect::Takeover { successor, after } => {
                 let others: Vec<usize> =
@@ -178,7 +178,7 @@ impl ScenarioReport {
                     format!("were {state} in turn")
                 };
                 format!(
-                    "{} {were}; the others served without a pause, so no leader was found",
+                    "{} {were}; the other nodes served without interruption, so no leader was found",
                     names(&nodes)
                 )
             }

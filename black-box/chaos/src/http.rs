@@ -127,7 +127,7 @@ impl Response {
                 return Err(io::ErrorKind::UnexpectedEof.into());
             }
         }
-        Err(io::Error::new(io::ErrorKind::InvalidData, "the response has more than 4 MiB"))
+        Err(io::Error::new(io::ErrorKind::InvalidData, "the response is larger than 4 MiB"))
     }
 
     /// The first header with this name, in small or capital letters.

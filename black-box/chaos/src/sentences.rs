@@ -58,7 +58,7 @@ pub(crate) fn power_cut_at(nodes: &[usize], moment: Option<Moment>) -> Translate
         Some(Moment::SlowFlush) => [" just after a slow flush", " juste après un fsync lent"],
         Some(Moment::NewFile) => [
             " just after the first write to a file",
-            " juste après la première écriture d'un fichier",
+            " juste après la première écriture dans un fichier",
         ],
         Some(Moment::BeforeRename) => [" just before a rename", " juste avant un renommage"],
         Some(Moment::AfterRename) => [" just after a rename", " juste après un renommage"],
@@ -79,8 +79,8 @@ pub fn losses(all: &[(usize, Loss)], language: Language) -> Vec<String> {
         if count > LOSSES_MAX {
             lines.push(translate!(
                 language,
-                "{name} loses bytes of {count} files in all",
-                "{name} perd des octets de {count} fichiers en tout"
+                "{name} loses data in {count} files in total",
+                "{name} perd des données dans {count} fichiers au total"
             ));
         }
     }
@@ -94,8 +94,8 @@ fn describe_loss(name: &str, loss: &Loss, language: Language) -> String {
     if loss.kind == LossKind::Name {
         return translate!(
             language,
-            "{name} loses the new {file:?}, because its folder was not flushed",
-            "{name} perd le nouveau {file:?}, faute de fsync sur son dossier"
+            "{name} loses the new file {file:?}, because its folder was not flushed",
+            "{name} perd le nouveau fichier {file:?}, faute de fsync sur son dossier"
         );
     }
 
@@ -110,7 +110,11 @@ fn describe_loss(name: &str, loss: &Loss, language: Language) -> String {
             "last flushed at {time:.3}",
             "dont le dernier fsync date de {time:.3}"
         ),
-        None => translate!(language, "which was never flushed", "qui n'a jamais eu de fsync"),
+        None => translate!(
+            language,
+            "which was never flushed",
+            "sur lequel fsync n'a jamais été appelé"
+        ),
     };
     if loss.kind == LossKind::TornWrite {
         text +=
@@ -151,12 +155,12 @@ pub fn link_cut(one: usize, other: usize) -> Translated {
     })
 }
 
-/// Such as "the links of n1 take 50 ms each way".
+/// Such as "messages to and from n1 are delayed by 50 ms".
 #[must_use]
 pub fn slowed_down(node: usize, ms: u128) -> Translated {
     let name = node_name(node);
     Translated {
-        english: format!("the links of {name} take {ms} ms each way"),
+        english: format!("messages to and from {name} are delayed by {ms} ms"),
         french: format!("les messages de {name} mettent {ms} ms dans chaque sens"),
     }
 }
@@ -271,7 +275,7 @@ fn describe_messages(messages: &[Value], language: Language) -> String {
         format!("{} ({})", message["number"], message["text"].as_str().unwrap_or_default())
     };
     match messages {
-        [] => translate!(language, "got none", "n'en a obtenu aucun"),
+        [] => translate!(language, "got no messages", "n'a obtenu aucun message"),
         [first, _, _, .., last] => {
             let count = messages.len();
             let first = show(first);

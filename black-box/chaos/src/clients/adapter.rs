@@ -160,7 +160,9 @@ impl Client for Adapters {
             );
             log.wait_for_end();
             let lines = log_excerpt(&self.logs, name, Duration::MAX, 15).join("\n");
-            Some(format!("{name} {ended}. It must keep running when its node fails.\n{lines}"))
+            Some(format!(
+                "{name} {ended}. An adapter must keep running when its node fails.\n{lines}"
+            ))
         })
     }
 }

@@ -21,28 +21,29 @@ impl Doubt {
     pub(crate) const fn advice(self) -> &'static str {
         match self {
             Self::NoValue => {
-                "It has no integer value. List it under `not-done` if it is a refusal, or under `missing` if the key \
-                 has no value. Otherwise name its field with `fields.value`."
+                "The response contains no integer value. List the response under `not-done` if it is a refusal, or \
+                 under `missing` if the key has no value. Otherwise set `fields.value` to the field that holds the \
+                 value."
             }
             Self::NoNumber => {
-                "It has no integer number. List it under `not-done` if it is a refusal. Otherwise name its field with \
-                 `fields.number`."
+                "The response contains no message number. List the response under `not-done` if it is a refusal. \
+                 Otherwise set `fields.number` to the field that holds the number."
             }
             Self::NoBalance => {
-                "It has no integer balance. List it under `not-done` if it is a refusal. Otherwise name its field \
-                 with `fields.balance`."
+                "The response contains no integer balance. List the response under `not-done` if it is a refusal. \
+                 Otherwise set `fields.balance` to the field that holds the balance."
             }
             Self::ErrorForRead => {
-                "It looks like an error. List it under `not-done` if it is a refusal, or under `missing` if there is \
-                 nothing to return."
+                "The response looks like an error. List it under `not-done` if it is a refusal, or under `missing` \
+                 if there is nothing to return."
             }
             Self::ErrorForCas => {
-                "It looks like an error. List it under `mismatch`, under `not-done` if it is a refusal, or under \
-                 `done` if it is a success."
+                "The response looks like an error. List it under `mismatch` if the comparison failed, under \
+                 `not-done` if it is a refusal, or under `done` if it is a success."
             }
             Self::ErrorForWrite => {
-                "It looks like an error. List it under `not-done` if it is a refusal, or under `done` if it is a \
-                 success."
+                "The response looks like an error. List it under `not-done` if it is a refusal, or under `done` if \
+                 it is a success."
             }
         }
     }

@@ -76,7 +76,7 @@ pub(super) fn exchange(
             || received.meaning(&context.config, call.kind()) == Some(Meaning::NotDone);
         if !had_no_effect && !matches!(status, 307 | 308) {
             let text = format!(
-                "{status} to {location}, which is followed only if `not-done` lists {status}"
+                "a {status} redirect to {location}, which is followed only if `not-done` lists {status}"
             );
             return Err(call.end(Outcome::Unknown, text));
         }
@@ -85,7 +85,7 @@ pub(super) fn exchange(
         }
         (call.node, request.path) =
             context.addresses.resolve(call.node, &location).ok_or_else(|| {
-                let text = format!("a redirect to {location}, which is no node of this cluster");
+                let text = format!("a redirect to {location}, which is not a node of this cluster");
                 call.end(Outcome::NotDone, text)
             })?;
     }

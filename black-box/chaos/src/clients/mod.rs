@@ -179,7 +179,7 @@ impl Context {
         connect().map_err(|error: io::Error| {
             let text = match error.kind() {
                 io::ErrorKind::ConnectionRefused => format!("nothing listens on {address}"),
-                _ => format!("no connection to {address}: {}", describe(&error)),
+                _ => format!("cannot connect to {address}: {}", describe(&error)),
             };
             Response { is_answered: false, ..call.end(Outcome::NotDone, text) }
         })
@@ -209,7 +209,7 @@ impl Context {
         template::fill(text, value_of).map_err(|name| {
             call.end(
                 Outcome::NotDone,
-                format!("not sent, because no response has had a field for {{{name}}}"),
+                format!("not sent, because no response contained a field for {{{name}}}"),
             )
         })
     }

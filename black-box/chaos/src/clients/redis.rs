@@ -36,8 +36,9 @@ impl Redis {
             else {
                 return Ok(self.confirm(&mut stream, &call, self.interpret(&call, reply)));
             };
-            let elsewhere =
-                || call.end(Outcome::NotDone, format!("{error}, which is no node of this cluster"));
+            let elsewhere = || {
+                call.end(Outcome::NotDone, format!("{error}, which is not a node of this cluster"))
+            };
             call.node = self.context.addresses.node_at(address).ok_or_else(elsewhere)?;
             follows_ask = kind == "ASK";
         }
@@ -65,9 +66,7 @@ impl Redis {
             let reply = reply
                 .map_err(|error| Response { outcome: Outcome::NotDone, ..call.fail(&error) })?;
             if let Some(error) = reply.error() {
-                return Err(
-                    call.end(Outcome::NotDone, format!("{} has failed: {error}", command[0]))
-                );
+                return Err(call.end(Outcome::NotDone, format!("{} failed: {error}", command[0])));
             }
         }
         Ok(stream)

@@ -73,8 +73,9 @@ impl WebSockets {
     fn open(&self, call: &Call, joins: bool) -> Result<Socket, Response> {
         let context = &self.context;
         let config = &self.context.config;
-        let refused =
-            |reason: String| call.end(Outcome::NotDone, format!("no WebSocket: {reason}"));
+        let refused = |reason: String| {
+            call.end(Outcome::NotDone, format!("cannot open a WebSocket: {reason}"))
+        };
         let path = context.fill(&config.path, call, percent::encode)?;
         let url = format!(
             "ws://127.0.0.1:{}/{}",
@@ -86,7 +87,7 @@ impl WebSockets {
             let Ok(value) = context.fill(text, call, escape_for_json) else { continue };
             let header = name.parse::<tungstenite::http::HeaderName>().ok().zip(value.parse().ok());
             let (name, value) =
-                header.ok_or_else(|| refused(format!("{name} is no valid header")))?;
+                header.ok_or_else(|| refused(format!("{name} is not a valid header")))?;
             request.headers_mut().insert(name, value);
         }
 
@@ -157,9 +158,10 @@ impl WebSockets {
         let is_answered = !pushes.is_empty() || !is_open;
         let result = responses::extract(config, call, &pushes.into());
         if !is_open && result.as_ref().is_ok_and(|result| result["messages"][0].is_null()) {
-            return Err(
-                call.end(Outcome::Unknown, format!("the connection has ended after {last}"))
-            );
+            return Err(call.end(
+                Outcome::Unknown,
+                format!("the connection was closed; last received: {last}"),
+            ));
         }
         let response = Response { is_answered, ..responses::conclude(call, result, &last) };
         if is_open { Ok(response) } else { Err(response) }

@@ -352,10 +352,12 @@ pub(crate) fn command(words: &[String], folder: &Path) -> Result<Command, String
         if name == Path::new("archipel") { std::env::current_exe().ok() } else { None };
     let program = this_program.or_else(|| find_on_path(&given)).ok_or_else(|| {
         let advice = match (is_path, folder.join(name).is_file()) {
-            (true, true) => "Make it executable, or name its interpreter before it.".to_owned(),
-            (true, false) => format!("Its path counts from {}.", folder.display()),
-            (false, true) => format!("Write ./{0}, or name its interpreter before it.", words[0]),
-            (false, false) => "Install it, or write its path.".to_owned(),
+            (true, true) => {
+                "Make the file executable, or put its interpreter before it.".to_owned()
+            }
+            (true, false) => format!("Relative paths are resolved against {}.", folder.display()),
+            (false, true) => format!("Write ./{0}, or put its interpreter before it.", words[0]),
+            (false, false) => "Install it, or give its full path.".to_owned(),
         };
         format!("There is no program {}. {advice}", words[0])
     })?;

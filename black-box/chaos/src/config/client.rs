@@ -101,7 +101,7 @@ impl ClientConfig {
         if protocol == Protocol::Etcd && workload != WorkloadKind::Registers {
             return Err(mistake_at(
                 table,
-                "The protocol of etcd has only the workload \"registers\".",
+                "The etcd protocol supports only the workload \"registers\".",
             ));
         }
 
@@ -111,7 +111,7 @@ impl ClientConfig {
             (Some(command), false) => {
                 return Err(mistake_at(
                     command,
-                    "In [client], only protocol = \"adapter\" has a `command`.",
+                    "In [client], only protocol = \"adapter\" takes a `command`.",
                 ));
             }
             (None, true) => {
@@ -174,8 +174,7 @@ fn check_hello(client: &Client, protocol: Protocol) -> Checked<()> {
     if let Some(hello) = client.hello.first()
         && client.reply.is_none()
     {
-        let advice =
-            "With `hello`, add a pattern `reply` that tells a response from other messages.";
+        let advice = "`hello` is set, so add a `reply` pattern that distinguishes responses from other messages.";
         return Err(mistake_at(hello, advice));
     }
     Ok(())
@@ -190,7 +189,10 @@ fn read_confirm(text: &Text) -> Checked<Vec<String>> {
     if is_wait && words[1..].iter().all(|word| word.parse::<u32>().is_ok()) {
         return Ok(words);
     }
-    Err(mistake_at(text, "Write WAIT or WAITAOF with its numbers, as in \"WAIT 1 1000\"."))
+    Err(mistake_at(
+        text,
+        "`confirm` must be WAIT or WAITAOF with numeric arguments, as in \"WAIT 1 1000\".",
+    ))
 }
 
 /// A type of request, with the placeholders that its template must use and may use.
@@ -263,7 +265,9 @@ fn read_requests(
         let Some(RequestType { needed, optional, .. }) = known else {
             return Err(mistake_at(
                 text,
-                format!("With this `workload` and `protocol`, [client] has no request `{kind}`."),
+                format!(
+                    "This `workload` and `protocol` do not use the request `{kind}`. Remove it."
+                ),
             ));
         };
         check_template(client, protocol, kind, text, needed, optional)?;
@@ -282,7 +286,9 @@ fn read_requests(
             (Protocol::Redis, WorkloadKind::Registers, "write") => "SET {key} {value}",
             _ if !has_templates && (!is_optional || (*kind == "cas" && has_cas)) => "",
             _ if is_optional || requests.contains_key(kind) => continue,
-            _ => return Err(mistake_at(table, format!("[client] lacks the request `{kind}`."))),
+            _ => {
+                return Err(mistake_at(table, format!("[client] is missing the request `{kind}`.")));
+            }
         };
         requests.entry(*kind).or_insert_with(|| default.to_owned());
     }
@@ -304,7 +310,8 @@ fn check_template(
     if protocol == Protocol::Http && !is_http {
         return Err(mistake_at(
             text,
-            "Write a method and a path without a host, as in \"PUT /kv/{key} {value}\".",
+            "This is not a valid HTTP request. Write a method and a path without a host, as in \"PUT /kv/{key} \
+             {value}\".",
         ));
     }
     if protocol == Protocol::Redis
@@ -312,7 +319,7 @@ fn check_template(
     {
         return Err(mistake_at(
             text,
-            "Write a command whose quotes are closed, as in \"SET {key} {value}\".",
+            "The command is empty or has an unclosed quote. Write a command such as \"SET {key} {value}\".",
         ));
     }
     // `complete` may name any field of the response to `take`.
@@ -322,7 +329,9 @@ fn check_template(
     let texts = client.headers.values().chain([text]);
     let used: Vec<&str> = texts.flat_map(|text| template::placeholders(text.get_ref())).collect();
     match needed.iter().find(|name| !used.contains(name)) {
-        Some(name) => Err(mistake_at(text, format!("The request `{kind}` needs {{{name}}}."))),
+        Some(name) => {
+            Err(mistake_at(text, format!("The request `{kind}` must contain {{{name}}}.")))
+        }
         None => Ok(()),
     }
 }
@@ -378,7 +387,8 @@ pub(super) fn patterns(written: &Any) -> Checked<Vec<Pattern>> {
         single => std::slice::from_ref(single),
     };
     items.iter().map(read).collect::<Option<_>>().ok_or_else(|| {
-        let advice = "Each item is a status, a text, or both, as in [503, \"no leader\", \"500 not the leader\"].";
+        let advice = "This is not a valid pattern. Each pattern must be a status code, a string, or both, as in \
+                      [503, \"no leader\", \"500 not the leader\"].";
         Mistake(written.span(), advice.to_owned())
     })
 }

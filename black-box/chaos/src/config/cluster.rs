@@ -128,7 +128,10 @@ impl ClusterConfig {
         let count = number(file.nodes.as_ref(), 3, 1..=NODES_MAX)?.into();
         let names: Vec<String> = (0..count).map(node_name).collect();
         if let Some(name) = file.node.keys().find(|name| !names.contains(name.get_ref())) {
-            return Err(mistake_at(name, format!("The nodes are {}.", names.join(", "))));
+            return Err(mistake_at(
+                name,
+                format!("There is no node {name}. The nodes are {}.", names.join(", ")),
+            ));
         }
 
         let mut config = Self::new(vec![NodeConfig::default(); count]);
@@ -177,8 +180,8 @@ impl ClusterConfig {
             return None;
         }
         Some(format!(
-            "Interception of connections is unavailable: {}. Faults reach only TCP connections to the addresses that \
-             the nodes are given, and no UDP.",
+            "Interception of connections is unavailable: {}. Faults affect only TCP connections to the addresses that \
+             the nodes are given, and do not affect UDP.",
             redirect_obstacle()?
         ))
     }
@@ -197,7 +200,7 @@ impl ClusterConfig {
                 self.has_peer_port = true;
             } else if !is_word || is_taken || self.ports.len() == NAMED_PORTS_MAX {
                 let advice = format!(
-                    "List at most {NAMED_PORTS_MAX} different names in small letters, other than \"client\" and \
+                    "List at most {NAMED_PORTS_MAX} different names in lowercase, other than \"client\" and \
                      \"announced\", as in ports = [\"bus\"]."
                 );
                 return Err(mistake_at(written, advice));
@@ -250,7 +253,7 @@ impl ClusterConfig {
 
 fn read_node(file: &File, own: &Node, folder: &Path, allowed: &[String]) -> Checked<NodeConfig> {
     let command = own.command.as_ref().or(file.command.as_ref()).ok_or_else(|| {
-        Mistake(0..0, "Add the `command` that starts a node, above all tables.".to_owned())
+        Mistake(0..0, "Add the `command` that starts a node, before the first [table].".to_owned())
     })?;
     let checked = |text: &Text| {
         check_placeholders(text.get_ref(), text.span(), allowed).map(|()| text.get_ref().clone())
@@ -274,15 +277,13 @@ fn read_node(file: &File, own: &Node, folder: &Path, allowed: &[String]) -> Chec
         let is_inside =
             Path::new(path).components().all(|part| matches!(part, Component::Normal(_)));
         if !is_inside || path.is_empty() || path.contains('{') {
-            let advice =
-                "Name a file by its path within the node's {folder}, as in \"conf/server.conf\".";
+            let advice = "A file name must be a relative path within the node's {folder}, as in \"conf/server.conf\".";
             return Err(mistake_at(content, advice));
         }
         let text = content.get_ref().as_str().ok_or_else(|| {
-            mistake_at(
-                content,
-                "Put a file's name between quotes, as in \"server.conf\" = '''its text'''.",
-            )
+            let advice = "The file's content is not a string. Put both its name and its content in quotes, as in \
+                          \"server.conf\" = '''content'''.";
+            mistake_at(content, advice)
         })?;
         node.files.insert(path.clone(), checked(&Text::new(content.span(), text.to_owned()))?);
     }
@@ -290,7 +291,7 @@ fn read_node(file: &File, own: &Node, folder: &Path, allowed: &[String]) -> Chec
     if !["port", "address", "cluster"].into_iter().any(|name| node.uses(name)) {
         return Err(mistake_at(
             command,
-            "The command, its `env` or its `files` must tell the node its {port}.",
+            "The node is never told its {port}. Use that placeholder in `command`, `env` or `files`.",
         ));
     }
     Ok(node)
@@ -303,7 +304,10 @@ fn commands(written: Option<&Any>, allowed: &[String]) -> Checked<Vec<Vec<String
     let read = |item: &Value| {
         let command = words(&Any::new(written.span(), item.clone()), allowed)?;
         if command[0].starts_with('-') {
-            return Err(mistake_at(written, "Each item of this list is a whole command."));
+            return Err(mistake_at(
+                written,
+                "An item of this list starts with \"-\", but each item must be a whole command.",
+            ));
         }
         Ok(command)
     };

@@ -151,11 +151,10 @@ impl Config {
         if let Some(model) = file.model.as_ref()
             && workload != WorkloadKind::Registers
         {
-            return Err(mistake_at(model, "Only the workload \"registers\" has a `model`."));
+            return Err(mistake_at(model, "Only the workload \"registers\" takes a `model`."));
         }
         if workload == WorkloadKind::Queue && file.lease.is_none() {
-            let advice =
-                "Add how long a worker keeps a task that it has taken, as in lease = \"2s\".";
+            let advice = "The queue workload needs a `lease`: how long a worker may keep a task, as in lease = \"2s\".";
             return Err(Mistake(
                 file.workload.as_ref().map_or(0..0, Spanned::span),
                 advice.to_owned(),
@@ -212,11 +211,11 @@ fn explain(error: &toml::de::Error, text: &str) -> Mistake {
     let line = text[start..].lines().next().unwrap_or_default();
     let message = error.message().trim_end_matches('.').replace("unknown field", "unknown key");
     let advice = if error.message().starts_with("unknown field") {
-        " Words are joined by hyphens, and a key belongs to the last [table] above it."
+        " Keys are spelled with hyphens, and a key belongs to the last [table] above it."
     } else if line.contains(['“', '”', '‘', '’', '«', '\u{a0}']) {
-        " This line has typographic quotes or a no-break space."
+        " This line contains typographic quotes or a no-break space."
     } else if line.contains('\\') || line.contains("{\"") {
-        " Put a text with backslashes or double quotes between single quotes."
+        " Use single quotes around a string that contains backslashes or double quotes."
     } else {
         ""
     };
@@ -280,7 +279,8 @@ fn failover(value: Option<&Any>) -> Checked<Option<Duration>> {
     duration(value, DEFAULT_FAILOVER_S).map(Some).map_err(|Mistake(span, _)| {
         Mistake(
             span,
-            "Write false, or the longest wait for a takeover in quotes, such as \"2m\".".to_owned(),
+            "`failover` must be false, or the failover timeout in quotes, such as \"2m\"."
+                .to_owned(),
         )
     })
 }
@@ -295,13 +295,13 @@ fn words(command: &Any, allowed: &[impl AsRef<str>]) -> Checked<Vec<String>> {
     let words = words.filter(|words| !words.is_empty()).ok_or_else(|| {
         mistake_at(
             command,
-            "Write a command as one text whose quotes are closed, or as a list of texts.",
+            "A command must be a non-empty string with balanced quotes, or a list of strings.",
         )
     })?;
     let is_for_shell = |word: &String| ["&&", "|", ">", "&", ";"].contains(&word.as_str());
     if words[0].contains('=') || (command.get_ref().is_str() && words.iter().any(is_for_shell)) {
-        let advice = "No shell runs this command. Put variables into [env], and other commands into \
-                      `prepare`, `init` or `sidecars`.";
+        let advice = "No shell runs this command, so shell syntax does not work. Put variables in [env], and other \
+            commands in `prepare`, `init` or `sidecars`.";
         return Err(mistake_at(command, advice));
     }
     words.iter().try_for_each(|word| check_placeholders(word, command.span(), allowed))?;
@@ -365,11 +365,11 @@ mod tests {
             ("--port {port}", "--port 80", "its {port}"),
             ("\"python3", "\"A=1 python3", "No shell"),
             ("{key} {value}\"", "{key} {\"value\": {value}}\"", "single quotes"),
-            ("{key} {value}\"", "{key}\"", "needs {value}"),
+            ("{key} {value}\"", "{key}\"", "must contain {value}"),
             ("\"GET /kv", "\"GET http://example.com/kv", "a method and a path"),
             ("not-done = [503]", "not-done = [5030]", "a status"),
             ("not-done = [503]", "rate = 3", "last [table]"),
-            ("not-done = [503]", "take = \"GET /\"", "has no request `take`"),
+            ("not-done = [503]", "take = \"GET /\"", "do not use the request `take`"),
         ] {
             let error = Config::parse(&EXAMPLE.replace(old, new), Path::new(".")).unwrap_err();
             let line = EXAMPLE.lines().position(|line| line.contains(old)).unwrap() + 1;

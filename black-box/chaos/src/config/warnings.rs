@@ -50,7 +50,7 @@ fn check_misplaced_keys(warnings: &mut Warnings, file: &File, client: &Client) {
         .chain(client.headers.iter().map(|(key, value)| (key, value.span(), "a header")));
     for (key, span, what) in keys {
         let is_ours = KEYS_OF_FILE.iter().chain(&KEYS_OF_CLIENT).any(|ours| ours == key);
-        let reason = format!("it belongs to the last [table] above it, where it is {what}");
+        let reason = format!("it belongs to the last [table] above it, where it is read as {what}");
         warnings.add(is_ours, key, Some(span), &reason);
     }
 }
@@ -94,7 +94,7 @@ fn check_cluster(warnings: &mut Warnings, file: &File, config: &Config) {
         ("prepare", &file.prepare, is_overridden(|node| node.prepare.is_some())),
         ("sidecars", &file.sidecars, is_overridden(|node| node.sidecars.is_some())),
     ] {
-        warnings.add(has_no_effect, key, span(value.as_ref()), "every node has its own");
+        warnings.add(has_no_effect, key, span(value.as_ref()), "every node overrides it");
     }
 
     for (key, span) in [
@@ -126,7 +126,7 @@ fn check_protocol(warnings: &mut Warnings, client: &Client, config: &Config) {
     let cas = client.cas.as_ref().filter(|cas| cas.get_ref().as_bool() != Some(false));
     let reason = match config.workload {
         WorkloadKind::Registers => {
-            "this `protocol` needs a request with {key}, {from} and {to} there"
+            "this `protocol` needs it to be a request template with {key}, {from} and {to}"
         }
         _ => "the `workload` is not \"registers\"",
     };
@@ -149,7 +149,12 @@ fn check_headers(warnings: &mut Warnings, client: &Client, config: &Config) {
         if let Some(unknown) =
             template::placeholders(text.get_ref()).find(|name| !known.contains(name))
         {
-            warnings.add(true, name, Some(text.span()), &format!("no request has a {{{unknown}}}"));
+            warnings.add(
+                true,
+                name,
+                Some(text.span()),
+                &format!("no request provides {{{unknown}}}"),
+            );
         }
     }
 }
@@ -171,13 +176,13 @@ fn check_responses(warnings: &mut Warnings, client: &Client, config: &Config) {
         let reason = match request {
             _ if protocol == Protocol::Etcd && ["not-done", "unknown"].contains(&key) => continue,
             _ if protocol.has_fixed_meanings() => {
-                "this `protocol` has responses with fixed meanings".to_owned()
+                "the responses of this `protocol` have fixed meanings".to_owned()
             }
             Some(request) if !requests.contains_key(request) => {
                 format!("there is no request `{request}`")
             }
             _ if has_status && protocol != Protocol::Http => {
-                "only HTTP has a status, so a pattern that begins with one never matches".to_owned()
+                "only HTTP has status codes, so a pattern that starts with a status code never matches".to_owned()
             }
             _ => continue,
         };
@@ -194,7 +199,7 @@ fn check_responses(warnings: &mut Warnings, client: &Client, config: &Config) {
     for name in client.fields.keys() {
         let is_read = fields.iter().any(|field| field.eq_ignore_ascii_case(name.get_ref().trim()));
         let key = format!("fields.{name}");
-        let reason = "this `workload` and `protocol` read no such field";
+        let reason = "this `workload` and `protocol` do not use that field";
         warnings.add(!is_read, &key, Some(name.span()), reason);
     }
 }

@@ -59,7 +59,7 @@ impl Reach {
             return Some(format!("The power cuts could not drop anything from {description}."));
         }
         if self.has_cut && !self.has_observed_file {
-            let reason = "The power cuts could not drop anything, because no node has written a file in its {folder}.";
+            let reason = "The power cuts could not drop anything, because no node wrote a file in its {folder}.";
             return Some(reason.to_owned());
         }
         None

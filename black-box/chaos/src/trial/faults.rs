@@ -105,8 +105,8 @@ impl Trial<'_> {
     pub(super) fn require_killed(&self, node: usize) -> Step {
         if self.is_warm && !self.config.is_trusted && self.cluster.has_survivor(node) {
             return Err(Stop::Undecided(format!(
-                "{} was killed, but its port still accepts connections, so the kill shows nothing. Its server must be \
-                 the process of its `command`, or a descendant of that.",
+                "{} was killed, but its port still accepts connections, so the kill tested nothing. The server \
+                 must run in the process that `command` starts, or in a descendant of that process.",
                 node_name(node)
             )));
         }

@@ -278,7 +278,8 @@ impl Trial<'_> {
             return Ok(());
         };
         let text = format!(
-            "{} has opened {} connections to other nodes, and the proxies carry no more. Close or reuse them.",
+            "{} has opened {} connections to other nodes, and the proxies cannot carry any more. Close or reuse \
+             connections.",
             node_name(excess.node),
             excess.count
         );
@@ -328,23 +329,23 @@ impl Trial<'_> {
                 " To listen on its port again right after a restart, a node must set SO_REUSEADDR."
             }
             false if self.config.cluster.layout() == Proxy::PerNode => {
-                " With proxy = \"node\", its {address} and its entry in {cluster} are those of its proxy. It must \
-                 listen on {port}, {peer_port} or one of its `ports` instead."
+                " With proxy = \"node\", a node's {address} and its entry in {cluster} belong to its proxy. The \
+                 node must listen on {port}, {peer_port} or one of its `ports` instead."
             }
             false => {
-                " Each port on which it listens must come from a placeholder of its own; `ports` adds more."
+                " Each port that a node listens on must come from a different placeholder. Use `ports` to add more."
             }
         };
         if !self.is_warm && !self.config.is_trusted {
             let lines = lines.join("\n");
             return Err(Stop::Misconfigured(format!(
-                "{name} has not started: it {ended}.{advice} Its log:\n{lines}"
+                "{name} failed to start: it {ended}.{advice} Its log:\n{lines}"
             )));
         }
         // The system kills a process when memory runs out, and so may a person.
         if is_killed(status) {
             return Err(Stop::Undecided(format!(
-                "Something else has killed {name}, perhaps for lack of memory."
+                "{name} was killed from outside the test, perhaps because the machine ran out of memory."
             )));
         }
 

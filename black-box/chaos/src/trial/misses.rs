@@ -90,15 +90,17 @@ impl Trial<'_> {
                  program. If they connect through io_uring or from a sandbox, add intercept = false."
             }
             Proxy::PerLink => {
-                "The nodes must reach each other only at the addresses that they are given. If they pass their \
-                 addresses on, use proxy = \"node\", and let each announce its {address}."
+                "The nodes must reach each other only at the addresses that they are given. If the nodes share \
+                 addresses with each other, use proxy = \"node\", and make each node advertise its {address}."
             }
             Proxy::PerNode => {
-                "The nodes must reach each other only at the addresses that they are given. Let each announce its \
-                 {address}, and list further ports under `ports`."
+                "The nodes must reach each other only at the addresses that they are given. Make each node \
+                 advertise its {address}, and list further ports under `ports`."
             }
         };
-        format!("{advice} To test the rest, leave \"partition\" and \"delay\" out of `faults`.")
+        format!(
+            "{advice} To test the other faults, leave \"partition\" and \"delay\" out of `faults`."
+        )
     }
 
     fn find_uncut_traffic(&self) -> Option<String> {
@@ -130,7 +132,7 @@ impl Trial<'_> {
                 continue;
             }
             let text = format!(
-                "The fault `{}` has affected no message, so it shows nothing.",
+                "The fault `{}` did not affect any message, so it tested nothing.",
                 kind.name()
             );
             if kind == FaultKind::Partition {
@@ -163,7 +165,7 @@ impl Trial<'_> {
         }
 
         let mut text = format!(
-            "The cut has not isolated {}, so it shows nothing. These requests were on different sides of it:",
+            "The partition did not isolate {}, so it tested nothing. These requests were on different sides of it:",
             node_name(cut.node)
         );
         for operation in crossing {
@@ -242,8 +244,8 @@ impl Trial<'_> {
             let served = during
                 .find(|operation| pause.nodes.contains(&operation.node) && operation.result().is_some())?;
             Some(format!(
-                "{} has served a request while it was paused ({}), so the pause shows nothing. Its server must be the \
-                 process of its `command`, or a descendant of that.{}",
+                "{} served a request while it was paused ({}), so the pause tested nothing. The server must run in \
+                 the process that `command` starts, or in a descendant of that process.{}",
                 node_name(served.node),
                 served.describe(),
                 if self.is_adapter() { ADAPTER_ADVICE } else { "" }
@@ -261,8 +263,9 @@ impl Trial<'_> {
             return None;
         }
         Some(format!(
-            "No node has taken over from {}, although one did in an earlier scenario. If this takes longer, raise \
-             `failover`. If the nodes notice only a closed connection, leave \"partition\" out of `faults`.",
+            "No node took over from {}, although failover worked in an earlier scenario. If failover needs more \
+             time, raise `failover`. If the nodes only detect a failure when a connection closes, leave \
+             \"partition\" out of `faults`.",
             node_name(fault.node)
         ))
     }
@@ -281,7 +284,7 @@ impl Trial<'_> {
             let Some(last) = reads.clone().next_back() else { continue };
             if last.outcome == Outcome::Unknown && reads.all(|read| read.result().is_none()) {
                 return Some(format!(
-                    "{} has served no read, so nothing shows that its copy converges. If this response is a \
+                    "{} has served no read, so there is no evidence that its replica converges. If this response is a \
                      refusal, list it under `not-done`:\n  {}",
                     node_name(node),
                     last.response
@@ -311,8 +314,8 @@ impl Trial<'_> {
             .iter()
             .rfind(|operation| operation.asked == node && operation.is_answered)?;
         Some(format!(
-            "{} has served no request and has not taken over, so nothing shows that it works. If this response is a \
-             refusal, list it under `not-done`:\n  {}",
+            "{} has served no request and has not taken over, so there is no evidence that it works. If this \
+             response is a refusal, list it under `not-done`:\n  {}",
             node_name(node),
             last.response
         ))

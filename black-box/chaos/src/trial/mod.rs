@@ -157,7 +157,7 @@ impl<'a> Trial<'a> {
         let cluster = Cluster::new(config.cluster.clone(), folder, began).map_err(|error| {
             let folder = folder.display();
             TrialError::Misconfigured(format!(
-                "The cluster cannot be prepared, with logs in {folder}: {error}."
+                "The cluster cannot be set up (log folder: {folder}): {error}."
             ))
         })?;
         let client = clients::create(config, cluster.addresses(), folder, began)
@@ -240,7 +240,7 @@ impl<'a> Trial<'a> {
         let describe = |kind| {
             let example = doubtful().rfind(|operation| operation.kind() == kind)?;
             Some(format!(
-                "A response to `{kind}` was not understood ({} in all), so its outcome is unknown: {}\n{}",
+                "A response to `{kind}` was not understood ({} in total), so its outcome is unknown: {}\n{}",
                 doubtful().filter(|operation| operation.kind() == kind).count(),
                 example.response.split_whitespace().collect::<Vec<_>>().join(" "),
                 example.doubt?.advice()
@@ -277,8 +277,8 @@ impl<'a> Trial<'a> {
             Err(Stop::Undecided(reason)) => ScenarioVerdict::Undecided(reason + &restarts),
             Err(Stop::Skipped(reason)) => ScenarioVerdict::Skipped(reason),
             Err(Stop::OutOfTime) if was_awaiting_takeover => {
-                let reason = "The time was up before another node had taken over. Give more with --time, or leave it out. If \
-                     this cluster never fails over, add failover = false.";
+                let reason = "Time ran out before another node took over. Raise --time, or omit that option. If this \
+                     cluster never fails over, add failover = false.";
                 ScenarioVerdict::Undecided(reason.to_owned())
             }
             Err(Stop::OutOfTime) => {
@@ -288,9 +288,7 @@ impl<'a> Trial<'a> {
                 } else {
                     format!(" before these faults were tested: {}", names.join(", "))
                 };
-                ScenarioVerdict::Undecided(format!(
-                    "The time was up{rest}. Give more with --time.{restarts}"
-                ))
+                ScenarioVerdict::Undecided(format!("Time ran out{rest}. Raise --time.{restarts}"))
             }
             Err(Stop::Misconfigured(message)) => return Err(message),
         })
@@ -348,7 +346,7 @@ impl<'a> Trial<'a> {
             if is_last {
                 for kind in &self.unplayed {
                     self.notes.insert(format!(
-                        "The fault `{}` was not injected: the history was full.",
+                        "The fault `{}` was not injected: the history reached its size limit.",
                         kind.name()
                     ));
                 }
@@ -407,7 +405,7 @@ impl<'a> Trial<'a> {
                     reason = format!("the fault was not injected: {obstacle}");
                 }
                 Some((kind, obstacle)) => {
-                    reason = format!("no {}: {obstacle}", kind.name());
+                    reason = format!("the fault `{}` was not injected: {obstacle}", kind.name());
                     if scenario == Scenario::Random && self.config.faults.contains(kind) {
                         self.notes.insert(format!(
                             "The fault `{}` was not injected: {obstacle}.",
@@ -435,7 +433,7 @@ impl<'a> Trial<'a> {
             Some(Obstacle::Unsupported("Windows cannot pause a process"))
         } else if needs_proxy && !self.can_tell_senders {
             Some(Obstacle::Unsupported(
-                "with proxy = \"node\", this system does not tell which node has opened a connection",
+                "with proxy = \"node\", this system cannot tell which node opened a connection",
             ))
         } else if needs_proxy && self.is_warm && !self.has_traffic() {
             Some(Obstacle::NoTraffic)
@@ -482,7 +480,7 @@ impl<'a> Trial<'a> {
         let mut checked = self.check(is_overdue);
         if is_overdue && let Err(Stop::Violated(violation)) = &mut checked {
             violation.summary += &format!(
-                " The test has waited {} s; if your server needs longer, raise `recovery`.",
+                " The test waited {} s; if your server needs longer, raise `recovery`.",
                 limit.as_secs()
             );
         }
@@ -490,7 +488,7 @@ impl<'a> Trial<'a> {
 
         if !requests.is_empty() {
             return Err(self.undecided(
-                "What was written could not all be read back",
+                "Some of the written data could not be read back",
                 limit,
                 first,
             ));

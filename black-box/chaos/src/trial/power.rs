@@ -63,7 +63,7 @@ impl Trial<'_> {
             if !self.config.is_trusted {
                 self.reach.inspect(&cut, &self.tag);
             }
-            let fault = self.faults.last_mut().expect("it is recorded");
+            let fault = self.faults.last_mut().expect("the power cut was just recorded");
             fault.losses.extend(cut.losses.into_iter().map(|loss| (node, loss)));
             self.notes.extend(cut.notes);
         }
@@ -117,7 +117,8 @@ impl Trial<'_> {
         let is_incomplete =
             first_length < 2 * RUN_UP || cut_counts.values().any(|count| *count == 0);
         if is_incomplete && self.can_write_more() {
-            self.notes.insert("Some cuts were left out. A longer --time finds more.".to_owned());
+            self.notes
+                .insert("Some power cuts were skipped. Raise --time to include them.".to_owned());
         }
         Ok(())
     }
@@ -148,7 +149,7 @@ impl Trial<'_> {
         length: Duration,
         aim: Option<Moment>,
     ) -> Step<BTreeSet<Moment>> {
-        (self.on_step)("sending a long stretch of writes");
+        (self.on_step)("sending a long series of writes");
         let until = Instant::now() + length;
         let requests_max = self.recorder.operations.len() + STRETCH_REQUESTS_MAX;
         self.load.mix = Mix::Bulk;

@@ -103,7 +103,7 @@ impl<'a> Trial<'a> {
         let call = Call { node, number, request: json!({ "type": topic.name() }), deadline };
         let client = Arc::clone(&self.recorder.client);
         let thread = thread::Builder::new().spawn(move || client.call(&call));
-        thread.map(Asked::Request).map_err(|error| format!("No thread can be started: {error}."))
+        thread.map(Asked::Request).map_err(|error| format!("A thread cannot be started: {error}."))
     }
 
     /// Waits until each node has said that it is ready.
@@ -118,7 +118,7 @@ impl<'a> Trial<'a> {
             }
             if Instant::now() > until {
                 return Err(unanswered(
-                    "Not all nodes have become ready",
+                    "Not all nodes became ready",
                     Topic::Ready,
                     limit,
                     &answers,
@@ -140,13 +140,13 @@ impl<'a> Trial<'a> {
             }
             if Instant::now() > until {
                 return Err(unanswered(
-                    "No node has said that it leads",
+                    "No node reported that it is the leader",
                     Topic::Leader,
                     limit,
                     &answers,
                 ));
             }
-            (self.on_step)("waiting until a node says that it leads");
+            (self.on_step)("waiting until a node reports that it is the leader");
             self.wait(200)?;
         }
         Ok(())

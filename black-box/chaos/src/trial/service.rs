@@ -95,7 +95,7 @@ impl Trial<'_> {
             (!nodes.is_empty()).then(|| list_nodes(&nodes, Language::English))
         };
         if let Some(silent) = names(&|node| health[node] == Health::Silent) {
-            return Some(format!("no response has come from {silent}"));
+            return Some(format!("no response came from {silent}"));
         }
         if !self.has_write_since(first) {
             return Some("no write was acknowledged".to_owned());
@@ -106,7 +106,7 @@ impl Trial<'_> {
         if let Some(failing) = names(&|node| health[node] == Health::Fails && has_working_follower)
         {
             return Some(format!(
-                "no request was served at {failing}, or refused in a way that `not-done` lists,"
+                "{failing} neither served a request nor sent a refusal that `not-done` lists"
             ));
         }
         let has_traffic = |node| self.cluster.network.passed_bytes(node) > 0;
@@ -114,9 +114,7 @@ impl Trial<'_> {
         let absent = names(&|node| {
             health[node] != Health::Serves && is_traffic_known && !has_traffic(node)
         })?;
-        Some(format!(
-            "no request was served at {absent}, and nothing was exchanged with the other nodes,"
-        ))
+        Some(format!("{absent} neither served a request nor exchanged data with the other nodes"))
     }
 
     /// The cluster does not serve. The evidence is each node's latest failure, from the operation `first` on.
@@ -131,7 +129,8 @@ impl Trial<'_> {
         // With the last success, the story also has the faults since then.
         let success = operations[..first].iter().rposition(Operation::is_acknowledged_write);
         let evidence = (0..self.config.node_count()).filter_map(latest).chain(success).collect();
-        let summary = "The cluster does not serve, although nothing is broken.".to_owned();
+        let summary =
+            "The cluster does not serve requests, although no fault is active.".to_owned();
         Stop::Violated(Violation { rule: BrokenRule::Unavailable, summary, evidence, crash: None })
     }
 

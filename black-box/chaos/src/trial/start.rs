@@ -42,7 +42,7 @@ impl Trial<'_> {
         self.wait_until_ready(limit)?;
         self.send_first_requests(limit)?;
         self.load.is_on = true;
-        self.wait_for_service("Since the start", 0, limit)?;
+        self.wait_for_service("After startup", 0, limit)?;
         self.wait_for_leader(limit)?;
         self.learn_missing_response()?;
 
@@ -91,7 +91,7 @@ impl Trial<'_> {
                 }
                 Some(status) => describe_exit(status, Language::English),
                 None => format!(
-                    "has not ended within {} s; if it is just slow, raise `recovery`",
+                    "did not finish within {} s; if it is just slow, raise `recovery`",
                     limit.as_secs()
                 ),
             };
@@ -126,7 +126,11 @@ impl Trial<'_> {
         for request in setup.into_iter().chain(self.workload.first_request()) {
             while self.send_one(node, &request)?.result().is_none() {
                 if Instant::now() > until {
-                    return Err(self.undecided("No first request has succeeded", limit, 0));
+                    return Err(self.undecided(
+                        "The initial request did not succeed on any node",
+                        limit,
+                        0,
+                    ));
                 }
                 node = (node + 1) % self.config.node_count();
                 self.wait(100)?;
@@ -156,7 +160,7 @@ impl Trial<'_> {
                 .expect("the cluster serves");
             let node =
                 operations.iter().rfind(|operation| has_value(operation)).unwrap_or(write).node;
-            let written = self.workload.read_back(write).expect("it has keys");
+            let written = self.workload.read_back(write).expect("the workload has keys");
 
             let before = self.send_one(node, &written)?;
             let missing = self.send_one(node, &unwritten)?;
@@ -175,7 +179,7 @@ impl Trial<'_> {
                 if !is_any_understood && let Some(doubt) = before.doubt {
                     let advice = doubt.advice();
                     return Err(Stop::Undecided(format!(
-                        "No `read` has returned anything that was written. One response:\n  {}\n{advice}",
+                        "No `read` has returned anything that was written. Example response:\n  {}\n{advice}",
                         before.response
                     )));
                 }

@@ -247,7 +247,7 @@ impl Trial<'_> {
             Effect::Unaffected => self.wait(200)?,
             Effect::Bypassed | Effect::Interrupted => {}
         }
-        self.leader_faults.last_mut().expect("it was added").effect = effect;
+        self.leader_faults.last_mut().expect("the fault was recorded").effect = effect;
 
         if kind == FaultKind::Partition {
             self.read_across_cut(leader, first);
@@ -290,7 +290,7 @@ impl Trial<'_> {
                     return Ok(Effect::Bypassed);
                 }
                 shown_s = seconds;
-                (self.on_step)(&format!("waiting for a node to take over, for {seconds} s so far"));
+                (self.on_step)(&format!("waiting for a node to take over ({seconds} s so far)"));
             }
         }
         Ok(Effect::NoTakeover)

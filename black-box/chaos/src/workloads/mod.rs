@@ -166,7 +166,7 @@ fn require_read_back(
     let Some(example) = example else { return Ok(()) };
     Err(Stop::Undecided(format!(
         "No `{kind}` has returned anything that was written. Check the requests in [client], and `fields.{field}` if \
-         the response is JSON. One response:\n  {} ({})",
+         the response is JSON. Example response:\n  {} ({})",
         example.describe(),
         example.response
     )))

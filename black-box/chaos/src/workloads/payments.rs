@@ -221,12 +221,12 @@ impl Workload for Payments {
 
         let balances = balances.into_iter();
         let totals = format!(
-            "the balance has changed by {change}, but the acknowledged payments add up to {paid}"
+            "the balance changed by {change}, but the acknowledged payments add up to {paid}"
         );
         if change < paid {
             return violation(
                 BrokenRule::LostPayment,
-                format!("Payments are lost: {totals}."),
+                format!("Payments were lost: {totals}."),
                 balances.collect(),
             );
         }
@@ -242,8 +242,8 @@ impl Workload for Payments {
         let repeated =
             self.payments.iter().enumerate().filter(|(_, payment)| arrived(payment).len() > 1);
         let summary = format!(
-            "Too much was charged: {totals}. {} payments were sent more than once, each with its first id; the one \
-             below is an example.",
+            "Too much was charged: {totals}. {} payments were retried with their original ids. One of these \
+             payments is shown below.",
             repeated.clone().count()
         );
         let example = repeated.min_by_key(|(number, _)| amount(*number) != change - paid);

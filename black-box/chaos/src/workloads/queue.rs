@@ -88,7 +88,7 @@ fn check_configuration(operations: &[Operation]) -> Step {
         return Ok(());
     };
     Err(Stop::Undecided(format!(
-        "No `complete` has succeeded. Check that request. One response:\n  {}",
+        "No `complete` has succeeded. Check that request in [client]. Example response:\n  {}",
         last.response
     )))
 }
@@ -158,7 +158,7 @@ impl Workload for Queue {
         if let Some(evidence) = self.find_two_holders(operations, first_fault) {
             return violation(
                 BrokenRule::TwoHolders,
-                "A task was delivered again while a worker had its lease.",
+                "A task was delivered again while a worker still held its lease.",
                 evidence,
             );
         }
@@ -174,15 +174,15 @@ impl Workload for Queue {
         let (rule, summary) = match found.rule {
             Rule::NeverPut => (
                 BrokenRule::NeverPut,
-                "A task was delivered that nobody had put, or whose put was refused.",
+                "A task was delivered although no client had put it in the queue, or its put was refused.",
             ),
             Rule::DeliveredAfterEnd => {
                 (BrokenRule::DeliveredAfterEnd, "A task was delivered after it was completed.")
             }
-            Rule::Lost => (BrokenRule::LostTask, "A task was accepted, and never delivered."),
+            Rule::Lost => (BrokenRule::LostTask, "A task was accepted but never delivered."),
             _ => (
                 BrokenRule::LostTask,
-                "A task was not completed, and did not come again after its lease.",
+                "A task was not completed, and was not redelivered after its lease expired.",
             ),
         };
 

@@ -370,7 +370,7 @@ fn explain(
     if writer == Some(None) {
         return Finding {
             rule: BrokenRule::UnwrittenValue,
-            summary: "A read has returned a value that nobody has written to this key.",
+            summary: "A read returned a value that no client wrote to this key.",
             evidence: vec![read],
         };
     }
@@ -378,8 +378,8 @@ fn explain(
     let is_refused =
         |write: &Operation| write.outcome != Outcome::Unknown && !write.is_acknowledged_write();
     if let Some(writer) = writer.flatten().filter(|index| is_refused(&all[*index])) {
-        let summary = "A write was refused, and yet a read has returned its value. If that response makes no such \
-                       promise, take it out of `not-done`.";
+        let summary = "A write was refused, but a read returned its value. If the write's response does not guarantee \
+                       that the write had no effect, remove that response from `not-done`.";
         return Finding { rule: BrokenRule::RefusedWrite, summary, evidence: vec![writer, read] };
     }
     // What the read should have seen: an operation before it that wrote or returned another value.
@@ -409,15 +409,15 @@ fn explain(
         evidence.extend(later.last());
         return Finding {
             rule: BrokenRule::LostWrite,
-            summary: "An acknowledged write is lost: from some time on, no read finds it.",
+            summary: "An acknowledged write was lost: after some point, no read returns it.",
             evidence,
         };
     }
 
     let summary = if all[newer].kind() == "read" {
-        "A stale read: it has returned an older value than a read that had ended before it began."
+        "A stale read returned an older value than an earlier read had already returned."
     } else {
-        "A stale read: it has missed a write that was acknowledged before it began."
+        "A stale read missed a write that was acknowledged before the read began."
     };
     Finding { rule: BrokenRule::StaleRead, summary, evidence }
 }

@@ -170,8 +170,8 @@ impl Workload for Room {
             shown.find(|(_, text)| is_of_other_trial(text, TEXT_PREFIX, &self.tag))
         {
             return Err(Stop::Misconfigured(format!(
-                "The room has {text}, which an earlier cluster has stored. Let the nodes keep their data in \
-                 {{folder}}, or add working-folder = \"{{folder}}\"."
+                "The room contains {text}, which is left over from an earlier cluster. Make the nodes keep their \
+                 data in {{folder}}, or add working-folder = \"{{folder}}\"."
             )));
         }
 
@@ -198,12 +198,12 @@ impl Workload for Room {
                 }
                 Rule::MissingMessage => (
                     BrokenRule::Gap,
-                    "A reader got a message other than the one that follows its last.",
+                    "A reader got a message that does not directly follow the previous message it received.",
                 ),
                 Rule::ReplyFirst => (BrokenRule::Gap, "A message has a number below 1."),
                 _ => (
                     BrokenRule::LostMessage,
-                    "A post got a lower number than a message that was known before it began.",
+                    "A post got a lower number than a message that already existed before the post was sent.",
                 ),
             };
             return violation(
@@ -227,7 +227,7 @@ impl Workload for Room {
         let evidence = last_read.into_iter().chain([post]).collect();
         violation(
             BrokenRule::LostMessage,
-            "An acknowledged message has never reached a reader.",
+            "An acknowledged message never reached a reader.",
             evidence,
         )
     }

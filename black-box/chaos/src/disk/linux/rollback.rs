@@ -26,7 +26,7 @@ pub(super) fn roll_back(log: &UndoLog) -> io::Result<PowerCut> {
     };
     if let Some(exemption) = exemption_of_all {
         let reason = explain(exemption);
-        cut.notes.insert(format!("A power cut has left all files unchanged: {reason}."));
+        cut.notes.insert(format!("A power cut left all files unchanged: {reason}."));
         cut.spared.push(Spared { path: None, description: format!("any file: {reason}") });
         return Ok(cut);
     }
@@ -72,7 +72,7 @@ fn report_kept(cut: &mut PowerCut, log: &UndoLog, exemption: Exemption, mut path
     {
         let name = short_name(log, first);
         let others = if paths.len() > 1 { " and other files" } else { "" };
-        cut.notes.insert(format!("A power cut has left {name:?}{others} unchanged: {reason}."));
+        cut.notes.insert(format!("A power cut left {name:?}{others} unchanged: {reason}."));
     }
     if exemption != Exemption::Synchronous {
         cut.spared.extend(paths.into_iter().map(|path| Spared {
@@ -89,7 +89,9 @@ fn short_name(log: &UndoLog, path: &Path) -> PathBuf {
 const fn explain(exemption: Exemption) -> &'static str {
     match exemption {
         Exemption::Synchronous => "synchronous writes, as with O_SYNC, need no flush",
-        Exemption::PartlySynchronous => "ordinary writes among those with O_SYNC cannot be undone",
+        Exemption::PartlySynchronous => {
+            "ordinary writes that are mixed with O_SYNC writes cannot be undone"
+        }
         Exemption::Direct => "writes with O_DIRECT may be durable without a flush",
         Exemption::Mapped => "writes through mmap cannot be observed",
         Exemption::AsynchronousIo => "flushes through io_uring or io_submit cannot be observed",
@@ -97,7 +99,7 @@ const fn explain(exemption: Exemption) -> &'static str {
         Exemption::Inaccessible => "the test has no access to the process or the file",
         Exemption::TooLarge => "over 64 MiB were overwritten without a flush",
         Exemption::LinkedOutside => "a link leads out of the node's {folder}",
-        Exemption::Outside => "it is outside the node's {folder}",
+        Exemption::Outside => "the file is outside the node's {folder}",
     }
 }
 

@@ -46,7 +46,8 @@ pub(super) fn explain_refusal(error: &SetFilterError) -> String {
                 .to_owned()
         }
         SetFilterError::InvalidArguments => {
-            "the kernel lacks the seccomp notifications of Linux 5.19".to_owned()
+            "the kernel lacks the seccomp notification features that were added in Linux 5.19"
+                .to_owned()
         }
         _ => format!("the system refuses a seccomp filter ({error})"),
     }
