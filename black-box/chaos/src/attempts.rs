@@ -1,4 +1,4 @@
-//! Runs one scenario, and runs it again if its first trial shows that the cluster needs other ports or proxies.
+//! Runs one scenario, and retries it if the first trial shows that the cluster needs different ports or proxies.
 
 use std::path::Path;
 
@@ -14,7 +14,7 @@ const SECOND_PORT_NOTE: &str = "The nodes tried to listen on their {port} twice,
     second port for their peers. Add ports = [\"peer\"] to give them that port from the start.";
 const PROXIES_NOTE: &str = "Interception did not work for these nodes, so they were restarted with proxy \
     addresses. Add intercept = false to give them proxy addresses from the start.";
-/// What `sudo` prints under a seccomp filter.
+/// Part of the error that `sudo` prints when it runs under a seccomp filter.
 const SUDO_REFUSAL: &str = "no new privileges";
 
 pub(crate) struct Attempts<'a> {
@@ -25,15 +25,15 @@ pub(crate) struct Attempts<'a> {
 }
 
 impl Attempts<'_> {
-    /// A change that has helped stays in `config`, for the next scenarios.
+    /// Runs the scenario. If a retry succeeds with different settings, `config` keeps them for later scenarios.
     pub(crate) fn run(
         &mut self,
         config: &mut Config,
         folder: &Path,
     ) -> Result<ScenarioReport, String> {
         let first = self.run_with_enough_ports(config, folder);
-        // Interception misses 32-bit programs and io_uring, and breaks `sudo`. Proxies' addresses work for all three,
-        // but carry no UDP.
+        // Interception misses 32-bit programs and io_uring, and breaks `sudo`. Giving the nodes proxy addresses works
+        // in all three cases, but proxies do not carry UDP.
         let may_need_proxies = match &first {
             Ok(report) => {
                 report.has_missed_connections
@@ -46,7 +46,7 @@ impl Attempts<'_> {
         }
         let mut with_proxies = config.clone();
         with_proxies.cluster.intercepts = false;
-        // The logs of the first trial must survive, in case its report stands.
+        // The retry logs to a subfolder, because the first trial's logs are still needed if the retry fails.
         match self.run_with_enough_ports(&mut with_proxies, &folder.join("with-proxies")) {
             Ok(mut report)
                 if matches!(
@@ -62,6 +62,7 @@ impl Attempts<'_> {
         }
     }
 
+    /// Runs a trial, and retries with a separate peer port if the nodes bind their client port twice.
     fn run_with_enough_ports(
         &mut self,
         config: &mut Config,

@@ -8,53 +8,54 @@ use crate::{
     FaultKind, Outcome, Scenario, ScenarioReport, config::node_name, sentences::list_nodes,
 };
 
-/// What has followed from a fault on the leader.
+/// How the cluster reacted to a fault on the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// The other nodes have acknowledged writes in its place.
+    /// Other nodes acknowledged writes in the leader's place.
     Takeover {
-        /// The new leader. It is unknown if every node accepts writes, and none can be asked.
+        /// The new leader. `None` if every node accepts writes and there is no way to ask which node leads.
         successor: Option<usize>,
-        /// The time from the fault to the first such write.
+        /// The time from the fault to the first write that another node acknowledged.
         after: Duration,
     },
-    /// The other nodes have gone on without a pause, so that node did not lead, or none does.
+    /// The other nodes served without interruption, so the target was not the leader, or the cluster is leaderless.
     Unaffected,
-    /// No node has taken over for as long as the fault lasted.
+    /// No node took over while the fault lasted.
     NoTakeover,
-    /// The node was to be cut off, but data has passed.
+    /// The partition should have isolated the node, but data got through.
     Bypassed,
-    /// The scenario has ended before the effect was seen.
+    /// The scenario ended before the effect could be observed.
     Interrupted,
 }
 
-/// A fault on the node that was taken for the leader.
+/// A fault injected into the presumed leader.
 #[derive(Clone, Debug)]
 pub struct LeaderFault {
-    /// Its kind.
+    /// The kind of fault.
     pub kind: FaultKind,
-    /// The index of that node.
+    /// The index of the presumed leader.
     pub node: usize,
-    /// True if the node has not said that it leads, and others have accepted the same writes.
+    /// True if the leader was guessed: the node neither reported itself as the leader nor was the only node to accept
+    /// writes.
     pub is_guess: bool,
-    /// When it began, from the start of the scenario.
+    /// When the fault began, relative to the start of the scenario.
     pub began: Duration,
-    /// When it was repaired.
+    /// When the fault was repaired.
     pub ended: Option<Duration>,
-    /// What has followed.
+    /// How the cluster reacted.
     pub effect: Effect,
 }
 
-/// How the requests at one node have ended.
+/// The number of requests at one node, by outcome.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct NodeOutcomes {
-    /// It has served so many.
+    /// Requests that the node served.
     pub done: usize,
-    /// It has refused so many, or was not reached.
+    /// Requests that the node refused, or that never reached it.
     pub not_done: usize,
-    /// The outcome of so many is unknown.
+    /// Requests with an unknown outcome.
     pub unknown: usize,
-    /// It has sent so many to another node, where they count too.
+    /// Requests that the node redirected. They are also counted at the target of the redirect.
     pub redirected: usize,
 }
 
@@ -84,7 +85,7 @@ impl ScenarioReport {
         counts
     }
 
-    /// One line on the situation that has arisen, such as "n2 led, and was cut off for 14 s; n3 took over after 11 s".
+    /// Summarizes in one line what was tested, such as "n2 led, and was cut off for 14 s; n3 took over after 11 s".
     #[must_use]
     pub fn tested(&self) -> Option<String> {
         match self.scenario {
@@ -97,7 +98,7 @@ impl ScenarioReport {
         }
     }
 
-    /// What a pass of this scenario does not show, as a sentence.
+    /// Returns a warning if a failover was expected but never happened, which makes a pass less meaningful.
     #[must_use]
     pub fn caveat(&self) -> Option<String> {
         let fault = self.leader_faults.last().filter(|fault| fault.effect == Effect::NoTakeover)?;
@@ -212,6 +213,8 @@ impl ScenarioReport {
         let count = self.faults.len();
         let bytes: u64 =
             self.faults.iter().flat_map(|fault| &fault.losses).map(|(_, loss)| loss.bytes).sum();
+
+        // Count the acknowledged writes between consecutive power cuts.
         let mut stretches = vec![0_usize; count + 1];
         for write in self.operations.iter().filter(|operation| operation.is_acknowledged_write()) {
             stretches[self.faults.partition_point(|cut| cut.began < write.began)] += 1;
@@ -229,6 +232,8 @@ impl ScenarioReport {
                 .iter()
                 .filter(|fault| fault.kind == *kind && fault.has_effect)
                 .map(|fault| fault.began);
+
+            // One fault may be split into several records, which share their start time.
             let count = times.collect::<BTreeSet<_>>().len();
             (count > 0).then(|| format!("{count} {}", kind.name()))
         };

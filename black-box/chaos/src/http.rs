@@ -1,4 +1,4 @@
-//! The messages of HTTP/1.1, for a client that opens a connection for each request.
+//! HTTP/1.1 requests and responses, for a client that opens a connection for each request.
 
 use std::io::{self, Read};
 
@@ -6,20 +6,20 @@ use serde_json::Value;
 
 use crate::clients::RESPONSE_BYTES_MAX;
 
-/// The most responses with a status below 200 before the final one.
+/// The maximum number of 1xx responses before the final response.
 const INTERIM_RESPONSES_MAX: usize = 8;
 
-/// What a client sends.
+/// An HTTP request.
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct Request {
-    /// Such as `GET`.
+    /// The method, such as `GET`.
     pub method: String,
     /// The path, with its query.
     pub path: String,
     /// The headers besides those that [`Self::encode`] adds.
     pub headers: Vec<(String, String)>,
-    /// It may be empty.
+    /// The body, which may be empty.
     pub body: String,
 }
 
@@ -62,12 +62,13 @@ impl Request {
         Self { body: body.as_ref().to_owned(), ..self }
     }
 
-    /// Sets a body in JSON.
+    /// Sets a JSON body.
     pub fn json(self, body: &Value) -> Self {
         Self { body: body.to_string(), ..self }
     }
 
-    /// What is sent to a port of this machine. Unless a header names the type of the body, it is guessed.
+    /// Encodes the request for a server on a local port. `Content-Type` is guessed from the body unless a header sets
+    /// it.
     #[must_use]
     pub fn encode(&self, port: u16) -> String {
         let Self { method, path, headers, body } = self;
@@ -98,14 +99,14 @@ impl Request {
     }
 }
 
-/// What a server has sent.
+/// An HTTP response.
 #[derive(Clone, Debug)]
 pub struct Response {
-    /// Such as 200.
+    /// The status code, such as 200.
     pub status: u16,
-    /// The names and values of its headers.
+    /// The headers, as pairs of name and value.
     pub headers: Vec<(String, String)>,
-    /// Bytes that are not UTF-8 are replaced.
+    /// The body, with invalid UTF-8 replaced.
     pub body: String,
 }
 
@@ -113,7 +114,8 @@ impl Response {
     /// Reads a whole response.
     ///
     /// # Errors
-    /// Those of the stream; `UnexpectedEof` if it ends too early; `InvalidData` if it is not HTTP, or too long.
+    /// Any error from the stream, `UnexpectedEof` if the response is incomplete, or `InvalidData` if the response is
+    /// too long or is not HTTP.
     pub fn read(mut stream: impl Read) -> io::Result<Self> {
         let mut bytes = Vec::new();
         let mut buffer = [0; 16 << 10];
@@ -130,13 +132,13 @@ impl Response {
         Err(io::Error::new(io::ErrorKind::InvalidData, "the response is larger than 4 MiB"))
     }
 
-    /// The first header with this name, in small or capital letters.
+    /// Returns the first header with this name, ignoring case.
     #[must_use]
     pub fn header(&self, name: &str) -> Option<&str> {
         find_header(&self.headers, name)
     }
 
-    /// The body, or null if that is not JSON.
+    /// Parses the body as JSON. Returns null if the body is not valid JSON.
     #[must_use]
     pub fn json(&self) -> Value {
         serde_json::from_str(&self.body).unwrap_or_default()
@@ -147,7 +149,7 @@ fn find_header<'a>(headers: &'a [(String, String)], name: &str) -> Option<&'a st
     headers.iter().find(|(own, _)| own.eq_ignore_ascii_case(name)).map(|(_, value)| value.as_str())
 }
 
-/// `None` if more must follow.
+/// Parses a response. Returns `None` if the response is not complete yet.
 fn parse(bytes: &[u8], is_closed: bool, interim_max: usize) -> io::Result<Option<Response>> {
     let invalid = || {
         let start = String::from_utf8_lossy(&bytes[..bytes.len().min(60)]);
@@ -168,6 +170,8 @@ fn parse(bytes: &[u8], is_closed: bool, interim_max: usize) -> io::Result<Option
     let header = |name: &str| find_header(&headers, name);
     let status = response.code.unwrap_or_default();
     let rest = &bytes[length..];
+
+    // Without chunks or a content length, the body ends when the server closes the connection.
     let body = match (status, header("content-length")) {
         (100..200, _) if interim_max > 0 => return parse(rest, is_closed, interim_max - 1),
         (100..200, _) => return Err(invalid()),
@@ -182,6 +186,7 @@ fn parse(bytes: &[u8], is_closed: bool, interim_max: usize) -> io::Result<Option
     }))
 }
 
+/// Decodes a chunked body. Returns `None` until the last chunk has arrived.
 fn join_chunks(mut rest: &[u8]) -> Result<Option<Vec<u8>>, httparse::InvalidChunkSize> {
     let mut body = Vec::new();
     while let httparse::Status::Complete((start, size)) = httparse::parse_chunk_size(rest)? {
@@ -201,13 +206,13 @@ mod tests {
     use super::{Request, parse};
 
     #[test]
-    fn a_header_of_the_request_replaces_ours() {
+    fn an_explicit_header_replaces_the_default_header() {
         let request = Request::get("/").header("host", "store.example").encode(80);
         assert_eq!(request, "GET / HTTP/1.1\r\nConnection: close\r\nhost: store.example\r\n\r\n");
     }
 
     #[test]
-    fn a_response_counts_only_when_it_is_complete() {
+    fn a_response_is_returned_only_when_it_is_complete() {
         for (text, is_closed) in [
             ("HTTP/1.1 200 OK\r\ncontent-length: 3\r\n\r\n700", false),
             (

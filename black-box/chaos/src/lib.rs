@@ -5,13 +5,15 @@
 //!                                 ├─▶ Workload ─▶ requests ─▶ Recorder ─▶ Client ─▶ a node's port
 //!                                 └─▶ Workload ─▶ checker ─▶ ScenarioReport
 //! ```
-//! Each scenario is a trial on a new cluster. One thread decides and records everything, so the order of its
-//! records is safe to judge: a request is recorded before it is sent, and its end after the response has arrived.
+//! Each scenario runs as a trial on a new cluster. A single thread makes all decisions and records all events, so the
+//! recorded order is safe to check: a request is recorded before it is sent, and its end after the response has
+//! arrived.
 //!
-//! A pass needs evidence that the faults had their effect, such as a takeover. [`ScenarioReport::tested`] tells it.
+//! A scenario passes only with evidence that its faults took effect, such as a failover. [`ScenarioReport::tested`]
+//! summarizes that evidence.
 //!
-//! A violation never follows from a timeout alone. Where it takes waiting to tell, as for a task that never comes, the
-//! cluster must have kept responding meanwhile. Otherwise the verdict is undecided.
+//! A timeout alone never causes a violation. If a verdict depends on waiting, as for a task that is never delivered,
+//! the cluster must have kept responding during the wait. Otherwise the verdict is undecided.
 //!
 //! The stages of `course/projects` run scenarios too, and also control a [`Cluster`] step by step.
 
@@ -55,34 +57,34 @@ use attempts::Attempts;
 use kernel::Rng;
 use trial::{Pace, Schedule};
 
-/// What a user chooses for one run.
+/// The user's options for one run.
 #[derive(Clone, Copy, Debug)]
 pub struct Options<'a> {
-    /// The scenarios, in their order.
+    /// The scenarios to run, in order.
     pub scenarios: &'a [Scenario],
-    /// Decides the requests and the faults, but not how the nodes' threads interleave.
+    /// The seed for choosing requests and faults. It does not control how the nodes' threads interleave.
     pub seed: u64,
     /// How long all scenarios together should take.
     pub time: Duration,
-    /// True if `time` ends any wait, unless the configuration allows a slow recovery. Otherwise a cluster that elects
-    /// slowly gets longer.
+    /// True if `time` is a hard limit, which only a long configured `recovery` extends. If false, a cluster with slow
+    /// elections gets extra time.
     pub is_time_limit: bool,
-    /// Gets a folder with the nodes' logs for each scenario.
+    /// The output folder, which gets one subfolder of node logs per scenario.
     pub folder: &'a Path,
 }
 
-/// What the caller hears during a run.
+/// Receives progress updates during a run.
 pub trait Observer {
-    /// A scenario is at this step.
+    /// Called when a scenario begins a new step.
     fn on_step(&mut self, scenario: Scenario, step: &str);
-    /// A scenario has ended, and so have its processes.
+    /// Called after a scenario has ended and its processes have exited.
     fn on_report(&mut self, report: ScenarioReport);
 }
 
-/// Runs the scenarios. The random faults are left out once another scenario has not passed.
+/// Runs the scenarios. The random scenario is skipped if an earlier scenario found a violation or was undecided.
 ///
 /// # Errors
-/// What is wrong with the configuration, with the output of a node that does not start.
+/// If the configuration is wrong. If a node does not start, the message includes the node's output.
 pub fn run(
     config: &Config,
     options: Options<'_>,
@@ -104,7 +106,7 @@ pub fn run(
             continue;
         }
         schedule.planned_end = planned_end;
-        // These two scenarios both use all the time that they get.
+        // Both of these scenarios run until their time is up, so the remaining time is split between them.
         if scenario == Scenario::PowerCut && options.scenarios.contains(&Scenario::Random) {
             schedule.planned_end -= planned_end.saturating_duration_since(Instant::now()) / 2;
         }
@@ -120,7 +122,7 @@ pub fn run(
             matches!(report.verdict, ScenarioVerdict::Passed | ScenarioVerdict::Skipped(_));
         observer.on_report(report);
         let is_time_up = deadline.is_some_and(|deadline| Instant::now() >= deadline);
-        // What does not work without faults will not work with them, and time that is up stays so.
+        // Further scenarios are pointless if time has run out, or if the cluster fails even without faults.
         if is_undecided && (scenario == Scenario::NoFault || is_time_up) {
             break;
         }

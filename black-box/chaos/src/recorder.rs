@@ -14,41 +14,42 @@ use crate::{
     config::Protocol,
 };
 
-/// How much of a response is kept for people to read.
+/// How much of a response is kept for display.
 const TEXT_CHARACTERS_MAX: usize = 300;
 
-/// How a request has ended.
+/// The outcome of a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// It was done, with this result. That has `refused` after a mismatch or a declined payment.
+    /// The request was executed. The result contains `refused` after a failed comparison or a declined payment.
     Done(Value),
-    /// It has had no effect, and never will.
+    /// A definite failure: the request had no effect, and never will.
     NotDone,
-    /// It may take effect at any later time, or never.
+    /// The request may have taken effect, may take effect later, or may never take effect.
     Unknown,
 }
 
-/// A request, and how it has ended.
+/// A request and its outcome.
 #[derive(Clone, Debug)]
 pub struct Operation {
-    /// The client, which has one request at a time and stays with its node.
+    /// The id of the logical client. A client sends one request at a time, always to the same node.
     pub client: u64,
-    /// The index of the node that has responded, or else of the one that was asked.
+    /// The index of the node that responded or, without a response, of the node that the request was sent to.
     pub node: usize,
-    /// The request, as the body of a lab's message.
+    /// The request, in the format of a lab message body.
     pub request: Value,
-    /// It is unknown until the request ends.
+    /// The outcome, which is `Unknown` while the request is in flight.
     pub outcome: Outcome,
-    /// The beginning of what the server has sent, or why it has not. It is not escaped.
+    /// The beginning of the response, or the reason why there was no response. The text is not escaped.
     pub response: String,
     /// Why the response was not understood.
     pub(crate) doubt: Option<Doubt>,
-    /// When it began, from the start of the scenario.
+    /// When the request was sent, relative to the start of the scenario.
     pub began: Duration,
-    /// When it ended.
+    /// When the request completed or timed out.
     pub ended: Option<Duration>,
-    /// The node that was asked first, and whether a node has reacted.
+    /// The node that the request was first sent to, before any redirect.
     pub(crate) asked: usize,
+    /// False while the request is in flight, and if the connection failed or the request timed out.
     pub(crate) is_answered: bool,
     /// The position of the operation's start in the sequence of all start and end events.
     pub(crate) start_position: usize,
@@ -71,12 +72,12 @@ impl Operation {
         if let Outcome::Done(result) = &self.outcome { Some(result) } else { None }
     }
 
-    /// True if it asks the server to store something new.
+    /// True if the request asks the server to store something new.
     pub(crate) fn is_write(&self) -> bool {
         matches!(self.kind(), "write" | "cas" | "put" | "post" | "pay")
     }
 
-    /// The value, task or message that a write tries to store. No other write has it.
+    /// The value, task or message that a write tries to store, which is unique to that write.
     pub(crate) fn stored(&self) -> Option<&str> {
         if !self.is_write() {
             return None;
@@ -84,7 +85,7 @@ impl Operation {
         ["value", "to", "task", "text"].into_iter().find_map(|field| self.request[field].as_str())
     }
 
-    /// The values, tasks or messages that it has returned.
+    /// The values, tasks or messages that the operation returned.
     pub(crate) fn observed(&self) -> impl Iterator<Item = &str> {
         let result = self.result().unwrap_or(&Value::Null);
         let texts =
@@ -92,12 +93,12 @@ impl Operation {
         texts.chain([&result["value"], &result["task"]]).filter_map(Value::as_str)
     }
 
-    /// True if the server has confirmed that it has stored something new.
+    /// True if the operation is a write that the server acknowledged and did not refuse.
     pub(crate) fn is_acknowledged_write(&self) -> bool {
         self.is_write() && self.result().is_some_and(|result| result["refused"] != true)
     }
 
-    /// True if it had ended before the other one began.
+    /// True if this operation ended before `other` began.
     pub(crate) fn precedes(&self, other: &Self) -> bool {
         self.end_position.is_some_and(|end| end < other.start_position)
     }
@@ -157,7 +158,7 @@ struct NodeKill {
     operation_count: usize,
 }
 
-/// The requests of a scenario. Each one that is open has a thread.
+/// Sends and records the requests of a scenario. Each request in flight runs on its own thread.
 pub(crate) struct Recorder {
     pub(crate) operations: Vec<Operation>,
     pub(crate) client: Arc<dyn Client>,
@@ -176,12 +177,12 @@ pub(crate) struct Recorder {
     arrivals: mpsc::Receiver<Arrival>,
     client_count: u64,
     last_number: usize,
-    /// The wording of a response that was found to mean that a key has no value.
+    /// The wording that this server uses for a missing key, once it has been learned.
     missing: Option<Vec<String>>,
 }
 
 impl Recorder {
-    /// The requests get the numbers after `last_number`.
+    /// Creates a recorder whose request numbers start at `last_number + 1`.
     pub(crate) fn new(
         client: Arc<dyn Client>,
         began: Instant,
@@ -236,7 +237,7 @@ impl Recorder {
         self.client_count
     }
 
-    /// Sends a request. If its response `is_lost`, the client does not look at it.
+    /// Sends a request. If `is_lost` is true, a successful response is discarded and the outcome is unknown.
     pub(crate) fn send(&mut self, node: usize, request: Value, is_lost: bool) {
         let client = self.take_client(node);
         let index = self.operations.len();
@@ -296,7 +297,8 @@ impl Recorder {
         }
     }
 
-    /// Records the next response, and returns the index of its operation. `None` if none comes until then.
+    /// Records the next response, and returns the index of its operation. Returns `None` if no response arrives before
+    /// `until`.
     pub(crate) fn receive(&mut self, until: Instant) -> Option<usize> {
         let timeout = until.saturating_duration_since(Instant::now());
         let Arrival { index, mut response, arrived, is_withheld } =
@@ -305,6 +307,8 @@ impl Recorder {
         self.lost_count += u64::from(is_withheld);
         let operation = &mut self.operations[index];
         response.text = response.text.chars().take(TEXT_CHARACTERS_MAX).collect();
+
+        // A response that looks like an error may be this server's way of reporting a missing key.
         let is_doubtful_read = response.doubt.is_some() && operation.kind() == "read";
         if is_doubtful_read
             && self.missing.as_ref().is_some_and(|words| *words == wording(&response.text))
@@ -317,7 +321,7 @@ impl Recorder {
             .kills
             .iter()
             .any(|kill| kill.node == response.node && index < kill.operation_count);
-        // A body that ends with its connection may have been cut short by the kill, or even its headers.
+        // An HTTP response without a content length may have been truncated by the kill, so its data cannot be trusted.
         if self.is_http && is_interrupted && matches!(operation.kind(), "read" | "take") {
             response.outcome = Outcome::Unknown;
             response.doubt = None;
@@ -344,8 +348,8 @@ impl Recorder {
         Some(index)
     }
 
-    /// Notes that these nodes were killed. The sessions of their clients end, since the weaker models promise nothing
-    /// across a restart. Their open reads get an unknown outcome.
+    /// Records that these nodes were killed. Their clients' sessions end, because the weaker consistency models
+    /// guarantee nothing across a restart. HTTP reads in flight get an unknown outcome.
     pub(crate) fn interrupt(&mut self, nodes: &[usize]) {
         self.idle.retain(|session| !nodes.contains(&session.node));
         self.busy.retain(|session| !nodes.contains(&session.node));

@@ -13,24 +13,24 @@ use crate::{BrokenRule, LeaderFault, Loss, Operation, Outcome, Scenario, sentenc
 /// A kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FaultKind {
-    /// Kills one node, which starts again later.
+    /// Kills one node, and restarts it later.
     Kill,
     /// Kills a majority of the nodes, or all.
     KillAll,
-    /// Stops a node for a while, without its noticing.
+    /// Suspends a node's processes for a while.
     Pause,
-    /// Holds back what some nodes send to each other.
+    /// Blocks the traffic between some nodes.
     Partition,
-    /// Delays that.
+    /// Delays the traffic to and from a node.
     Delay,
-    /// Lets a request arrive, but not its response.
+    /// Delivers a request, but drops its response.
     LoseResponse,
     /// Kills some nodes or all, and undoes the writes that they have not flushed.
     PowerCut,
 }
 
 impl FaultKind {
-    /// All of them.
+    /// All kinds of faults.
     pub const ALL: [Self; 7] = [
         Self::Kill,
         Self::KillAll,
@@ -41,7 +41,7 @@ impl FaultKind {
         Self::PowerCut,
     ];
 
-    /// Its name in the configuration.
+    /// The fault's name in `cluster.toml`.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -59,19 +59,19 @@ impl FaultKind {
 /// A fault that was injected.
 #[derive(Clone, Debug)]
 pub struct Fault {
-    /// Its kind.
+    /// The kind of fault.
     pub kind: FaultKind,
-    /// The indexes of the nodes that it has hit.
+    /// The indexes of the affected nodes.
     pub nodes: Vec<usize>,
-    /// What was done, as in "n1 is killed".
+    /// A description, such as "n1 is killed".
     pub text: Translated,
-    /// When that was done, from the start of the scenario.
+    /// When the fault was injected, relative to the start of the scenario.
     pub began: Duration,
-    /// When it was repaired.
+    /// When the fault was repaired.
     pub ended: Option<Duration>,
-    /// False until there is evidence that it has affected a node, such as data that a partition has stopped.
+    /// True once there is evidence that the fault affected a node, such as data that a partition blocked.
     pub has_effect: bool,
-    /// How much impact the faults of its kind had had when it began.
+    /// The impact counter for this kind of fault at injection time. A later increase shows that the fault took effect.
     pub(crate) earlier_impact: u64,
     /// For a power cut, the files that have lost bytes, each with the index of its node.
     pub losses: Vec<(usize, Loss)>,
@@ -80,53 +80,54 @@ pub struct Fault {
 /// A broken guarantee.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// Its kind.
+    /// The rule that was broken.
     pub rule: BrokenRule,
     /// What is wrong, in a sentence or two.
     pub summary: String,
     /// The indexes of the few operations that contradict each other.
     pub evidence: Vec<usize>,
-    /// A node that has ended by itself, and when.
+    /// For a crash, the node that exited and the time of its exit.
     pub crash: Option<(usize, Duration)>,
 }
 
 /// The result of a scenario.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ScenarioVerdict {
-    /// The faults have taken effect, the cluster has served requests after each, and the responses agree.
+    /// The faults took effect, the cluster served requests after each fault, and the responses are consistent.
     Passed,
-    /// They do not, or a node has crashed.
+    /// The cluster broke a guarantee, or a node crashed.
     Violated(Violation),
-    /// Too little has succeeded to tell, or a fault has missed, for this reason.
+    /// Too few requests succeeded to decide, or a fault had no effect. The string gives the reason.
     Undecided(String),
-    /// Its faults cannot be injected, for this reason.
+    /// The scenario's faults cannot be injected. The string gives the reason.
     Skipped(String),
 }
 
-/// A scenario that has ended.
+/// The record of a finished scenario.
 #[derive(Debug)]
 pub struct ScenarioReport {
-    /// Which one.
+    /// The scenario that ran.
     pub scenario: Scenario,
-    /// Its result.
+    /// The scenario's result.
     pub verdict: ScenarioVerdict,
-    /// How long it took.
+    /// How long the scenario took.
     pub time: Duration,
     /// The names of the nodes.
     pub nodes: Vec<String>,
     /// All requests, in the order in which they began.
     pub operations: Vec<Operation>,
-    /// All faults, in the same order.
+    /// All faults, in the order in which they were injected.
     pub faults: Vec<Fault>,
-    /// Those that were aimed at the leader, with their effects.
+    /// The faults that targeted the leader, with their effects.
     pub leader_faults: Vec<LeaderFault>,
-    /// False if the file says that no node ever takes over.
+    /// False if the configuration says that the cluster never fails over.
     pub expects_failover: bool,
-    /// True if partitions found no message to stop, and UDP is not the reason.
+    /// True if the nodes' connections seem to bypass the proxies: partitions had no traffic to block, and UDP does not
+    /// explain why.
     pub has_missed_connections: bool,
-    /// What is worth knowing whatever the verdict is, such as a fault that cannot be injected.
+    /// Remarks that apply regardless of the verdict, such as a fault that could not be injected.
     pub notes: Vec<String>,
-    /// For registers, the operations as the checker has got them.
+    /// The history that was given to the checker. Only the registers workload sets this field.
     pub history: Option<History>,
     /// The folder with the nodes' logs.
     pub folder: PathBuf,
@@ -135,22 +136,23 @@ pub struct ScenarioReport {
 /// An event in the story of a violation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoryLine {
-    /// When it began.
+    /// When the event began.
     pub time: Duration,
-    /// The index of its operation. A fault has none.
+    /// The index of the event's operation, or `None` for a fault or a repair.
     pub operation: Option<usize>,
-    /// What happened. It is not escaped.
+    /// A description of the event, unescaped.
     pub text: String,
 }
 
-/// The most faults that a story tells before its first request, and in all.
+/// The maximum number of faults in a story that ended before the story's first request.
 const EARLIER_FAULTS_MAX: usize = 2;
+/// The maximum total number of faults in a story.
 const FAULTS_MAX: usize = 6;
-/// How long before its first request a fault may have ended, and still be told.
+/// A story omits faults that ended more than this long before its first request.
 const RECENT: Duration = Duration::from_secs(2);
 
 impl ScenarioReport {
-    /// The numbers of requests that were done, that were not done, and whose outcome is unknown.
+    /// Counts the requests that succeeded, that definitely failed, and whose outcome is unknown.
     #[must_use]
     pub fn outcomes(&self) -> [usize; 3] {
         let count = |outcome| {
@@ -161,7 +163,7 @@ impl ScenarioReport {
         [self.operations.len() - not_done - unknown, not_done, unknown]
     }
 
-    /// The time from the first to the last event of a violation.
+    /// Returns the times of the first and the last event of a violation.
     #[must_use]
     pub fn span(&self, violation: &Violation) -> (Duration, Duration) {
         let operations = violation.evidence.iter().map(|index| &self.operations[*index]);
@@ -203,6 +205,8 @@ impl ScenarioReport {
         let mut faults = self.faults_around(first, last);
         let line = |time, text| StoryLine { time, operation: None, text };
         let mut lines = Vec::new();
+
+        // Keep the first and last faults, and replace those in the middle with a single line.
         if faults.len() > FAULTS_MAX {
             let hidden: Vec<&Fault> =
                 faults.drain(FAULTS_MAX / 2..faults.len() - FAULTS_MAX / 2).collect();
@@ -223,7 +227,7 @@ impl ScenarioReport {
                 lines.push(line(fault.began, text));
             }
 
-            // One partition may take the place of another.
+            // If another partition immediately replaced this one, the story must not say that the network was repaired.
             let is_replaced = |end: &Duration| {
                 let mut partitions =
                     self.faults.iter().filter(|other| other.kind == FaultKind::Partition);
@@ -248,6 +252,8 @@ impl ScenarioReport {
             }
         }));
         lines.sort_by_key(|line| line.time);
+
+        // A fault that was split into several records would otherwise appear several times.
         lines.dedup_by(|one, other| one.operation.is_none() && one.text == other.text);
         lines
     }

@@ -5,11 +5,11 @@ use history_checker::Consistency;
 /// What a server has done wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BrokenRule {
-    /// A node has ended by itself.
+    /// A node exited on its own.
     Crash,
-    /// The cluster does not serve, although nothing is broken.
+    /// The cluster does not serve requests, although no fault is active.
     Unavailable,
-    /// From some time on, no read finds an acknowledged write.
+    /// After some point, no read returns a write that was acknowledged.
     LostWrite,
     /// A read returns an older value than a client had written or read before.
     StaleRead,
@@ -17,21 +17,21 @@ pub enum BrokenRule {
     UnwrittenValue,
     /// A read returns the value of a refused write.
     RefusedWrite,
-    /// No order explains the responses for a key, for another reason.
+    /// A key's history is not linearizable, and no more specific rule applies.
     NotLinearizable,
     /// A payment is both paid and declined.
     ChangedResult,
-    /// The balance lacks an acknowledged payment.
+    /// An acknowledged payment is missing from the balance.
     LostPayment,
-    /// A repeated payment is charged again.
+    /// A retried payment is charged again.
     ChargedTwice,
-    /// A task is delivered during its lease.
+    /// A task is delivered again while a worker still holds its lease.
     TwoHolders,
     /// A task is delivered that the queue has not accepted.
     NeverPut,
     /// A completed task is delivered.
     DeliveredAfterEnd,
-    /// An open task is no longer delivered.
+    /// A task that was not completed is no longer delivered.
     LostTask,
     /// A reader gets a message that the room has not accepted.
     NeverPosted,
@@ -48,7 +48,7 @@ pub enum BrokenRule {
 }
 
 impl BrokenRule {
-    /// Its name in reports and in JSON.
+    /// The rule's name in reports and in JSON.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {

@@ -1,4 +1,5 @@
-//! [`Scenario`]: which faults come when. Most aim at the leader, because that is where a replicated system is fragile.
+//! [`Scenario`]: which faults are injected, and in what order. Most faults target the leader, where replicated systems
+//! are most fragile.
 
 use kernel::Rng;
 
@@ -10,7 +11,7 @@ use crate::{
 /// A sequence of faults on a new cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scenario {
-    /// Only requests.
+    /// Requests are sent without any fault.
     NoFault,
     /// The leader is killed, and started again.
     Failover,
@@ -18,16 +19,16 @@ pub enum Scenario {
     LeaderCutOff,
     /// All nodes are killed at once, and started again.
     RestartAll,
-    /// The leader loses power, and later all nodes do, also after long stretches of writes.
+    /// The leader loses power. Then all nodes lose power repeatedly, sometimes after a long series of writes.
     PowerCut,
     /// Combinations of all faults, in a random order, until the time is up.
     Random,
 }
 
-/// Some faults in a row. Whatever it leaves broken is repaired after it.
+/// A short sequence of faults. Any fault that is still active at the end of the episode is repaired.
 #[derive(Clone, Copy)]
 pub(crate) struct Episode {
-    /// The faults that it injects.
+    /// The kinds of faults that the episode injects.
     pub(crate) needs: &'static [FaultKind],
     pub(crate) nodes_min: usize,
     pub(crate) play: fn(&mut Trial<'_>) -> Step,
@@ -41,8 +42,8 @@ const fn episode(
     Episode { needs, nodes_min, play }
 }
 
-/// The random episodes. The first group has those that differ most from the named scenarios and from each other, so
-/// that even a short run plays them.
+/// The episodes of the random scenario. The first group holds the episodes that differ most from the other scenarios
+/// and from each other, so that even a short run covers them.
 const RANDOM: [&[Episode]; 2] = [
     &[
         episode(&[Pause], 2, pause_leader),
@@ -63,18 +64,18 @@ const RANDOM: [&[Episode]; 2] = [
     ],
 ];
 
-/// These join the first group if power cuts are asked for.
+/// The episodes that are added to the first group of [`RANDOM`] if power cuts are enabled.
 const POWER_CUTS: &[Episode] = &[
     episode(&[PowerCut], 2, cut_power_of_leader),
     episode(&[PowerCut], 3, cut_power_of_followers_first),
     episode(&[PowerCut], 1, cut_power_of_all),
 ];
 
-/// So many episodes are played at least, if the cluster is too slow for the usual time and the time is not limited.
+/// The minimum number of random episodes for a slow cluster, unless the run has a time limit.
 pub(crate) const DISTINCT_EPISODES: usize = RANDOM[0].len();
 
 impl Scenario {
-    /// All of them, in the order of a run.
+    /// All scenarios, in the order in which they run.
     pub const ALL: [Self; 6] = [
         Self::NoFault,
         Self::Failover,
@@ -84,7 +85,7 @@ impl Scenario {
         Self::Random,
     ];
 
-    /// Its name on the command line.
+    /// The scenario's name on the command line.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -97,7 +98,7 @@ impl Scenario {
         }
     }
 
-    /// Its episodes, with each group in a random order.
+    /// Returns the scenario's episodes, shuffled within each group.
     pub(crate) fn episodes(self, cuts_power: bool, rng: &mut Rng) -> Vec<Episode> {
         let shuffle = |group: &[Episode]| {
             let mut group = group.to_vec();
@@ -118,14 +119,15 @@ impl Scenario {
     }
 }
 
-/// Injects a fault into the leader. If that changes nothing for the others, the guess was wrong, and the next node gets
-/// it. A repair may move the lead to a node that has had its turn, so a cluster that is known to have one gets two
-/// rounds.
+/// Injects a fault into the presumed leader. If the other nodes are unaffected, the guess was wrong and the next node
+/// is tried. A repair may move leadership to a node that was already tried, so a cluster that has failed over before
+/// gets two rounds.
 fn hit_leader(trial: &mut Trial<'_>, inject: fn(&mut Trial<'_>, &[usize]), ms: u64) -> Step {
     let count = trial.all_but(&[]).len();
     let mut tried = Vec::new();
     let attempts_max = if trial.pace().has_takeover() { 2 * count } else { count };
     loop {
+        // Exclude only the nodes that were tried in the current round.
         let leader = trial.leader_other_than(&tried[tried.len() / count * count..])?;
         inject(trial, &[leader]);
         let has_effect = trial.wait_for_takeover(leader)?;
@@ -154,7 +156,8 @@ fn restart_all(trial: &mut Trial<'_>) -> Step {
     trial.read_without_writing()
 }
 
-/// A cut may lose only a single write, which a later one hides. So all nodes get two, however little time there is.
+/// Cuts the power of the leader, and then of all nodes. A later write may hide the only write that a power cut lost, so
+/// the whole cluster loses power at least twice.
 fn cut_power_of_one_and_all(trial: &mut Trial<'_>) -> Step {
     cut_power_of_leader(trial)?;
     for _ in 0..2 {
@@ -181,7 +184,7 @@ fn power_cycle(trial: &mut Trial<'_>, nodes: &[usize]) -> Step {
     trial.read_without_writing()
 }
 
-/// The followers must flush too: the leader's copy does not help while it is down.
+/// Checks that followers flush their writes too, by restarting them while the leader stays down.
 fn cut_power_of_followers_first(trial: &mut Trial<'_>) -> Step {
     let leader = trial.leader()?;
     trial.cut_power(&trial.all_but(&[leader]))?;
@@ -191,7 +194,8 @@ fn cut_power_of_followers_first(trial: &mut Trial<'_>) -> Step {
     trial.wait(400)
 }
 
-/// The leader stays, but can commit nothing. What it has accepted meanwhile takes effect when just enough nodes return.
+/// Kills all followers, so that the leader cannot commit. Then restarts just enough nodes to form a majority, which
+/// lets the pending writes take effect.
 fn lose_majority(trial: &mut Trial<'_>) -> Step {
     let leader = trial.leader()?;
     trial.kill(&trial.all_but(&[leader]));
@@ -202,7 +206,8 @@ fn lose_majority(trial: &mut Trial<'_>) -> Step {
     trial.wait(200)
 }
 
-/// The leader continues with requests that have waited for it, and has not heard of its successor yet.
+/// Pauses the leader until another node takes over. On resuming, the old leader handles queued requests before it
+/// learns of its successor.
 fn pause_leader(trial: &mut Trial<'_>) -> Step {
     let leader = trial.leader()?;
     trial.pause(leader);
@@ -210,7 +215,7 @@ fn pause_leader(trial: &mut Trial<'_>) -> Step {
     trial.wait(300)
 }
 
-/// The same, but nobody tells it.
+/// Pauses the leader and resumes it behind a partition, so that it cannot learn of its successor.
 fn resume_leader_alone(trial: &mut Trial<'_>) -> Step {
     let leader = trial.leader()?;
     trial.cut_off(&[leader]);
@@ -232,7 +237,8 @@ fn let_stale_follower_campaign(trial: &mut Trial<'_>) -> Step {
     trial.wait(400)
 }
 
-/// What a leader has stored alone must be gone when it leads the next time. It is the only one that can win here.
+/// Checks that a deposed leader discards its uncommitted writes. The partitions make that node the only one that can
+/// win the final election.
 fn let_old_leader_lead_again(trial: &mut Trial<'_>) -> Step {
     let old = trial.leader()?;
     trial.cut_off(&[old]);
@@ -248,7 +254,7 @@ fn let_old_leader_lead_again(trial: &mut Trial<'_>) -> Step {
     trial.wait(400)
 }
 
-/// Each leader is cut off soon after its election, while its predecessor returns.
+/// Isolates each new leader soon after its election, and reconnects the previous leader at the same time.
 fn cut_off_leaders_in_turn(trial: &mut Trial<'_>) -> Step {
     for _ in 0..3 {
         let leader = trial.leader()?;
@@ -259,7 +265,8 @@ fn cut_off_leaders_in_turn(trial: &mut Trial<'_>) -> Step {
     Ok(())
 }
 
-/// Two nodes may compete for the lead, through the others that both can reach.
+/// Cuts the link between the leader and one follower. Both can still reach the other nodes, so they may compete for
+/// leadership.
 fn cut_one_link(trial: &mut Trial<'_>) -> Step {
     let leader = trial.leader()?;
     let follower = trial.minority_without(&[leader])[0];
@@ -268,7 +275,7 @@ fn cut_one_link(trial: &mut Trial<'_>) -> Step {
     trial.wait_between(election_ms.max(1200), election_ms.max(1200) * 3 / 2)
 }
 
-/// The followers alone must have every write that was acknowledged, also after their own restart.
+/// Checks that the followers have every acknowledged write after they restart without the leader.
 fn restart_without_leader(trial: &mut Trial<'_>) -> Step {
     let leader = trial.leader()?;
     let behind = trial.minority_without(&[leader]);
@@ -282,7 +289,8 @@ fn restart_without_leader(trial: &mut Trial<'_>) -> Step {
     trial.wait(400)
 }
 
-/// What the leader has acknowledged must not be merely on its way to the others.
+/// Delays the leader's messages and then isolates it, which exposes writes that were acknowledged before being
+/// replicated.
 fn lose_slow_leader(trial: &mut Trial<'_>) -> Step {
     let leader = trial.leader()?;
     trial.slow_down(leader);
@@ -304,7 +312,7 @@ fn lose_responses(trial: &mut Trial<'_>) -> Step {
     trial.wait(1500)
 }
 
-/// Nodes restart at once, also in the middle of an election.
+/// Kills and immediately restarts nodes, sometimes in the middle of an election.
 fn bounce_nodes(trial: &mut Trial<'_>) -> Step {
     let mut victim = trial.leader()?;
     for _ in 0..3 {

@@ -1,4 +1,4 @@
-//! What the stories say about faults and requests, in English and in French.
+//! The English and French sentences that describe faults and requests in the story of a violation.
 
 use std::collections::BTreeSet;
 
@@ -10,14 +10,14 @@ use serde_json::Value;
 
 use crate::{FaultKind, Loss, LossKind, Operation, Outcome, config::node_name, disk::Moment};
 
-/// How many files of one node a story names.
+/// The maximum number of damaged files that a story lists for one node.
 const LOSSES_MAX: usize = 3;
 
 fn in_both(say: impl Fn(Language) -> String) -> Translated {
     Translated { english: say(Language::English), french: say(Language::French) }
 }
 
-/// Such as "n1, n2 and n3".
+/// Formats a list of nodes, such as "n1, n2 and n3".
 pub(crate) fn list_nodes(nodes: &[usize], language: Language) -> String {
     let names: Vec<String> =
         nodes.iter().copied().collect::<BTreeSet<_>>().into_iter().map(node_name).collect();
@@ -29,19 +29,20 @@ pub(crate) fn list_nodes(nodes: &[usize], language: Language) -> String {
     }
 }
 
-/// The nodes, and what is said of one or of several.
+/// Builds a sentence with the nodes as its subject. `one` and `several` are the singular and plural predicates, in
+/// English and French.
 fn about(nodes: &[usize], one: [&'static str; 2], several: [&'static str; 2]) -> Translated {
     let verb = if nodes.len() == 1 { one } else { several };
     in_both(|language| format!("{} {}", list_nodes(nodes, language), language.choose(verb)))
 }
 
-/// Such as "n1 is killed".
+/// Describes a kill, as in "n1 is killed".
 #[must_use]
 pub fn killed(nodes: &[usize]) -> Translated {
     about(nodes, ["is killed", "est tué"], ["are killed", "sont tués"])
 }
 
-/// These nodes lose power.
+/// Describes a power cut, as in "n1 loses power".
 #[must_use]
 pub fn power_cut(nodes: &[usize]) -> Translated {
     about(
@@ -51,7 +52,7 @@ pub fn power_cut(nodes: &[usize]) -> Translated {
     )
 }
 
-/// Such as "n1 loses power just before a rename".
+/// Describes a power cut and its timing, as in "n1 loses power just before a rename".
 pub(crate) fn power_cut_at(nodes: &[usize], moment: Option<Moment>) -> Translated {
     let when = match moment {
         None => ["", ""],
@@ -134,7 +135,8 @@ pub(crate) fn paused(nodes: &[usize]) -> Translated {
     about(nodes, ["is paused", "est suspendu"], ["are paused", "sont suspendus"])
 }
 
-/// Such as "n1 is cut off from n2 and n3". The partition may replace another one.
+/// Describes a partition, as in "n1 is cut off from n2 and n3". `is_replacement` is true if it replaces an earlier
+/// partition.
 #[must_use]
 pub fn cut_off(nodes: &[usize], others: &[usize], is_replacement: bool) -> Translated {
     let start =
@@ -146,7 +148,7 @@ pub fn cut_off(nodes: &[usize], others: &[usize], is_replacement: bool) -> Trans
     })
 }
 
-/// Such as "the link between n1 and n2 is cut".
+/// Describes a cut link, as in "the link between n1 and n2 is cut".
 #[must_use]
 pub fn link_cut(one: usize, other: usize) -> Translated {
     in_both(|language| {
@@ -155,7 +157,7 @@ pub fn link_cut(one: usize, other: usize) -> Translated {
     })
 }
 
-/// Such as "messages to and from n1 are delayed by 50 ms".
+/// Describes a delay, as in "messages to and from n1 are delayed by 50 ms".
 #[must_use]
 pub fn slowed_down(node: usize, ms: u128) -> Translated {
     let name = node_name(node);
@@ -169,7 +171,7 @@ pub(crate) fn responses_lost() -> Translated {
     in_both(|language| translate!(language, "some responses are lost", "des réponses se perdent"))
 }
 
-/// The end of a fault, such as "n1 is started again".
+/// Describes the repair of a fault, as in "n1 is started again".
 #[must_use]
 pub fn repaired(kind: FaultKind, nodes: &[usize]) -> Translated {
     match kind {
@@ -190,13 +192,13 @@ fn show(value: &Value) -> String {
 }
 
 impl Operation {
-    /// The request and its result in a few English words, such as "read a: got 7". It is not escaped.
+    /// Describes the request and its result in English, as in "read a: got 7". The text is not escaped.
     #[must_use]
     pub fn describe(&self) -> String {
         self.describe_in(Language::English)
     }
 
-    /// The same in any language.
+    /// Like [`Self::describe`], in the given language.
     #[must_use]
     pub fn describe_in(&self, language: Language) -> String {
         let request = self.describe_request(language);

@@ -1,6 +1,6 @@
-//! Looks up a TCP socket in the kernel, as sock_diag(7) describes. Only Linux answers.
+//! Looks up a TCP socket in the kernel with sock_diag(7), which exists only on Linux.
 //!
-//! `/proc/net/tcp` has the same facts, but takes tens of milliseconds to read after some thousand connections.
+//! `/proc/net/tcp` holds the same information, but takes tens of milliseconds to read after a few thousand connections.
 
 use std::{
     io,
@@ -12,13 +12,13 @@ pub(crate) fn is_available() -> bool {
     TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(find_own).unwrap_or(false)
 }
 
-/// True if a connection to this address would find a listener. Unlike a probe, the server does not notice it.
+/// True if a socket is listening on this address. Unlike a test connection, the lookup is invisible to the server.
 pub(crate) fn is_listening(address: SocketAddr) -> io::Result<bool> {
     Ok(find_inode(address, SocketAddr::new(address.ip(), 0))?.is_some())
 }
 
-/// The inode of the socket that receives what `remote` sends to `local`. All systems that archipel is built for are
-/// little-endian.
+/// Returns the inode of the socket that receives what `remote` sends to `local`. Netlink uses native byte order, which
+/// is little-endian on all supported systems.
 #[cfg(target_os = "linux")]
 pub(crate) fn find_inode(local: SocketAddr, remote: SocketAddr) -> io::Result<Option<u32>> {
     use rustix::{
@@ -43,13 +43,13 @@ pub(crate) fn find_inode(local: SocketAddr, remote: SocketAddr) -> io::Result<Op
         &NLM_F_REQUEST.to_le_bytes(),
         &[0; 8],
         &[family.as_raw() as u8, IPPROTO_TCP, 0, 0],
-        // In any state.
+        // Match sockets in any TCP state.
         &[255; 4],
         &local.port().to_be_bytes(),
         &remote.port().to_be_bytes(),
         &octets(local),
         &octets(remote),
-        // On any interface, and with any cookie.
+        // Match any interface and any socket cookie.
         &[0; 4],
         &[255; 8],
     ]
@@ -61,6 +61,8 @@ pub(crate) fn find_inode(local: SocketAddr, remote: SocketAddr) -> io::Result<Op
     write(&socket, &request)?;
     let mut reply = [0; 512];
     read(&socket, &mut reply)?;
+
+    // If there is no such socket, the kernel replies with an error message, which has a different type.
     if reply[4..6] != SOCK_DIAG_BY_FAMILY.to_le_bytes() {
         return Ok(None);
     }

@@ -1,4 +1,4 @@
-//! Texts with placeholders such as `{port}`, and commands as a shell would divide them into words.
+//! Fills in templates with placeholders such as `{port}`, and splits commands into words as a shell would.
 
 enum Piece<'a> {
     Text(&'a str),
@@ -32,7 +32,7 @@ pub(crate) fn placeholders(template: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-/// Replaces the placeholders. The error is the first one that has no value.
+/// Replaces the placeholders. Fails with the name of the first placeholder that has no value.
 pub(crate) fn fill(
     template: &str,
     value_of: impl Fn(&str) -> Option<String>,
@@ -47,7 +47,7 @@ pub(crate) fn fill(
     Ok(filled)
 }
 
-/// Divides a command at spaces outside quotes. A backslash is an ordinary character, as in the paths of Windows.
+/// Splits a command at spaces outside quotes. A backslash is an ordinary character, so that Windows paths work.
 /// Returns `None` if a quote is not closed.
 #[must_use]
 pub fn split_words(command: &str) -> Option<Vec<String>> {
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn quotes_join_words_and_backslashes_stay() {
+    fn splitting_a_command_respects_quotes_and_keeps_backslashes() {
         let words = split_words("C:\\py.exe\u{a0}--a='b \"c' \\\n  \"\"").unwrap();
         assert_eq!(words, ["C:\\py.exe", "--a=b \"c", ""]);
         assert_eq!(split_words("it's"), None);

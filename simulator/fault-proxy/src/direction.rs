@@ -16,32 +16,32 @@ use rustix::net::sockopt::set_socket_linger;
 
 use crate::{Fate, Inspector, Tap};
 
-/// How much is forwarded at once.
+/// The maximum size of a piece: the data that is read and forwarded in one step.
 const BUFFER_BYTES: usize = 64 << 10;
-/// The most pieces on their way in one direction of a connection with a delay.
+/// The maximum number of delayed pieces that are queued in one direction of a connection.
 const PIECES_MAX: usize = 1024;
-/// How often to check whether a node has given up a connection that waits for its link.
+/// How often to check whether the sender has closed a new connection that is waiting for a cut link.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-/// A connection of a node to this process, and the one from here to the other node.
+/// A proxied connection: the socket from the sending node, and the socket to the receiving node.
 #[derive(Debug)]
 struct Connection {
     sender: TcpStream,
     receiver: TcpStream,
 }
 
-/// One way of a connection.
+/// The state for forwarding one half of a connection: either its requests or its responses.
 #[derive(Clone, Copy)]
 struct Way<'a> {
     is_response: bool,
-    /// True if the last piece of the connection went to the receiver.
+    /// True if the latest piece went to the receiver, so the next piece in the other direction starts a response.
     awaits_response: &'a AtomicBool,
     /// True after [`Fate::Silence`].
     is_silent: &'a AtomicBool,
     inspector: Option<&'a dyn Inspector>,
 }
 
-/// Why nothing more is copied one way.
+/// Why forwarding stopped on one half of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum End {
     /// The node has sent everything. It may still wait for a response.
@@ -52,31 +52,32 @@ enum End {
 /// What a fault has done to a piece of data or to a new connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Impact {
-    /// A cut has stopped it.
+    /// The data or connection was blocked by a cut link.
     Stopped,
-    /// It was delayed.
+    /// The data was delayed.
     Delayed,
-    /// It was a response, and was lost.
+    /// A response was dropped.
     Lost,
 }
 
-/// The connections that one node opens to another, with what passes over them both ways.
+/// The connections that one node opens to another. Faults affect both the requests and the responses on these
+/// connections.
 #[derive(Debug, Default)]
 pub struct Direction {
-    /// True if nothing passes.
+    /// True while all traffic is blocked.
     is_cut: AtomicBool,
     cut_since: Mutex<Option<Instant>>,
-    /// One for each kind of [`Impact`].
+    /// One counter for each kind of [`Impact`].
     impact_counts: [AtomicU64; 3],
-    /// True if no new connection passes any more.
+    /// True once the link has been shut down and forwards no new connections.
     is_removed: AtomicBool,
     delay_us: AtomicU64,
-    /// Of so many responses, one is lost; none if this is 0.
+    /// One in this many responses is dropped. 0 means that no response is dropped.
     loss_interval: AtomicU64,
     response_count: AtomicU64,
     passed_bytes: AtomicU64,
     open_count: AtomicUsize,
-    /// The longest cut that a connection outlasts; `None` if there is no limit.
+    /// The longest cut that a connection survives, or `None` if there is no limit.
     silence_max: Option<Duration>,
     connections: Mutex<Vec<Weak<Connection>>>,
     /// Signals that the direction was restored.
@@ -85,20 +86,20 @@ pub struct Direction {
 }
 
 impl Direction {
-    /// A direction that loses data as a network does: a connection ends if a cut lasts for `silence_max`, and it ends
-    /// with a reset. By default, what is sent during a cut always arrives after it.
+    /// Creates a direction that resets a connection if a cut blocks it for `silence_max`, like a TCP timeout. In
+    /// contrast, a default direction always delivers blocked data once the link is restored.
     pub fn lossy(silence_max: Duration) -> Self {
         Self { silence_max: Some(silence_max), ..Self::default() }
     }
 
-    /// True if nothing passes.
+    /// True while all traffic is blocked.
     pub fn is_cut(&self) -> bool {
         self.is_cut.load(Ordering::Relaxed)
     }
 
     /// Cuts or restores the direction.
     pub fn set_cut(&self, is_cut: bool) {
-        // With the lock, nobody begins to wait between the change and the signal.
+        // Holding the lock prevents a lost wakeup between the change and the notification.
         let _connections = self.connections();
         self.is_cut.store(is_cut, Ordering::Relaxed);
         let mut since = self.cut_since.lock().unwrap_or_else(PoisonError::into_inner);
@@ -106,7 +107,8 @@ impl Direction {
         self.restored.notify_all();
     }
 
-    /// True if a cut has lasted so long. The caller then refuses a new connection, which counts as stopped.
+    /// Returns true if the link has been cut for at least `duration`. The caller must then refuse its new connection,
+    /// which is counted as [`Impact::Stopped`].
     pub fn refuse_if_cut_for(&self, duration: Duration) -> bool {
         let since = *self.cut_since.lock().unwrap_or_else(PoisonError::into_inner);
         let is_refused = since.is_some_and(|since| since.elapsed() >= duration);
@@ -116,7 +118,7 @@ impl Direction {
         is_refused
     }
 
-    /// Counts a datagram that passes no proxy. False if the caller must drop it.
+    /// Accounts for a datagram, which does not go through a proxy. Returns false if the caller must drop the datagram.
     pub fn admit_datagram(&self, bytes: u64) -> bool {
         if self.is_cut() {
             self.record(Impact::Stopped);
@@ -134,24 +136,24 @@ impl Direction {
         self.impact_counts[impact as usize].load(Ordering::Relaxed)
     }
 
-    /// Sets how long data is on its way, for existing and new connections.
+    /// Sets the one-way delay of existing and new connections.
     pub fn set_delay(&self, delay: Duration) {
         self.delay_us.store(delay.as_micros().try_into().unwrap_or(u64::MAX), Ordering::Relaxed);
     }
 
-    /// Ends a connection in place of one response in `interval`, so that its request has arrived and the sender cannot
-    /// tell. With 0, all responses pass.
+    /// Drops one in every `interval` responses by closing its connection, so the sender cannot tell whether its request
+    /// arrived. An interval of 0 drops nothing.
     pub fn lose_responses(&self, interval: u64) {
         self.loss_interval.store(interval, Ordering::Relaxed);
     }
 
-    /// How much has passed so far, both ways.
+    /// The number of bytes forwarded so far, including responses.
     pub fn passed_bytes(&self) -> u64 {
         self.passed_bytes.load(Ordering::Relaxed)
     }
 
-    /// How many connections the sender is known to keep open. Those that only wait for the receiver to accept or to
-    /// close them are left out, because a paused receiver is not the sender's fault.
+    /// The number of connections that the sender keeps open. Connections that only wait for the receiver to accept or
+    /// close them are excluded, because the sender is not to blame for a paused receiver.
     pub(crate) fn open_count(&self) -> usize {
         self.open_count.load(Ordering::Relaxed)
     }
@@ -178,7 +180,7 @@ impl Direction {
         self.is_removed.load(Ordering::Relaxed)
     }
 
-    /// Closes all connections. The nodes find that the other side has reset them.
+    /// Closes all connections. To each node, it looks as if its peer had closed the connection.
     pub fn reset(&self) {
         for connection in self.connections().drain(..).filter_map(|connection| connection.upgrade())
         {
@@ -206,7 +208,8 @@ impl Direction {
         Ok(())
     }
 
-    /// `early` has been read from the sender already.
+    /// Forwards data in both directions until the connection ends. `early` holds data that was already read from the
+    /// sender.
     fn carry(&self, connection: Connection, early: &[u8]) {
         let connection = Arc::new(connection);
         let mut connections = self.connections();
@@ -224,10 +227,13 @@ impl Direction {
             let end =
                 if is_response || early.is_empty() { None } else { self.pass(early, to, way) };
             let end = end.unwrap_or_else(|| self.copy(from, to, way).unwrap_or(End::Broken));
-            // The sender must not even notice that the receiver gives up on the idle connection.
+            // On a silenced connection, the sender must not even see the receiver close its end.
             if is_response && is_silent.load(Ordering::Relaxed) {
                 return;
             }
+
+            // A clean end is forwarded as a half-close, so that a response can still come back. Lossy links close both
+            // halves.
             if end == End::Broken
                 || self.silence_max.is_some()
                 || to.shutdown(Shutdown::Write).is_err()
@@ -245,9 +251,9 @@ impl Direction {
         });
     }
 
-    /// Copies everything until the end, or until a fault ends the connection.
+    /// Copies data until the stream ends, or until a fault breaks the connection.
     fn copy(&self, mut from: &TcpStream, to: &TcpStream, way: Way<'_>) -> io::Result<End> {
-        // On the heap, each thread would get a far larger block of the allocator.
+        // The buffer is on the stack, because the allocator would reserve a much larger heap block for each thread.
         let mut buffer = [0; BUFFER_BYTES];
         loop {
             let count = from.read(&mut buffer)?;
@@ -260,8 +266,8 @@ impl Direction {
         }
     }
 
-    /// Continues a copy of which `count` bytes are in `buffer`. It reads while earlier pieces are on their way, so that
-    /// the delay is added once to each piece, and does not limit the bytes per second.
+    /// Continues copying with a delay, starting with the `count` bytes in `buffer`. A second thread keeps reading while
+    /// earlier pieces wait, so the delay adds latency without limiting throughput.
     fn copy_with_delay(
         &self,
         buffer: &mut [u8],
@@ -272,7 +278,7 @@ impl Direction {
     ) -> End {
         let (pieces, on_the_way) = mpsc::sync_channel(PIECES_MAX);
         thread::scope(|scope| {
-            // Without this thread the channel is closed, which breaks the connection.
+            // If the thread cannot be started, the channel closes, which breaks the connection.
             let _ = thread::Builder::new().spawn_scoped(scope, move || {
                 while pieces.send((Instant::now(), buffer[..count].to_vec())).is_ok() && count > 0 {
                     count = from.read(buffer).unwrap_or(0);
@@ -285,13 +291,14 @@ impl Direction {
                 thread::sleep(self.delay().saturating_sub(sent.elapsed()));
                 self.pass(&piece, to, way)
             });
-            // The reader may still be waiting.
+            // Wake the reading thread, which may still be blocked.
             let _ = from.shutdown(Shutdown::Read);
             end.unwrap_or(End::Broken)
         })
     }
 
-    /// Forwards a piece as soon as the direction is not cut. An empty one is the end, which does not pass a cut either.
+    /// Forwards a piece, first waiting for a cut link to be restored. An empty piece means end of stream, and waits
+    /// too. Returns `None` if copying should continue.
     fn pass(&self, piece: &[u8], mut to: &TcpStream, way: Way<'_>) -> Option<End> {
         if self.is_cut() {
             self.report_held(piece, way.is_response);
@@ -318,7 +325,8 @@ impl Direction {
         }
 
         let interval = self.loss_interval.load(Ordering::Relaxed);
-        // Only the beginning of a response is lost. A part of one could pass for all of it.
+        // A response is only dropped at its first piece, because a truncated response could be mistaken for a complete
+        // one.
         let was_awaited = way.awaits_response.swap(!way.is_response, Ordering::Relaxed);
         let is_lost = way.is_response
             && was_awaited
@@ -343,7 +351,7 @@ impl Direction {
         }
     }
 
-    /// Waits while the direction is cut. True if an open connection continues afterwards.
+    /// Waits while the direction is cut. Returns true if the connection survives the cut.
     fn outlasts_cut(&self) -> bool {
         self.record(Impact::Stopped);
         let cut_at = Instant::now();
@@ -352,8 +360,8 @@ impl Direction {
         self.silence_max.is_none_or(|max| cut_at.elapsed() < max)
     }
 
-    /// Waits until a new connection can pass, and returns what it has sent meanwhile. `None` if the node gives it up
-    /// before.
+    /// Holds a new connection while the link is cut, and returns the data sent meanwhile. Returns `None` if the sender
+    /// closes the connection first.
     fn wait_for_link(&self, sender: &TcpStream) -> Option<Vec<u8>> {
         let mut connections = self.connections();
         let mut early = Vec::new();
@@ -377,10 +385,11 @@ impl Direction {
         self.connections.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Ends both sides, whatever they have not read yet.
+    /// Closes both sockets, even if they have unread data.
     fn close(&self, connection: &Connection) {
         for stream in [&connection.sender, &connection.receiver] {
             if self.silence_max.is_some() {
+                // A linger time of zero makes closing the socket send a TCP reset.
                 let _ = set_socket_linger(stream, Some(Duration::ZERO));
             }
             let _ = stream.shutdown(Shutdown::Both);
@@ -388,8 +397,8 @@ impl Direction {
     }
 }
 
-/// Reads what has arrived, until `received` has [`BUFFER_BYTES`]. Fails if the other side has closed the connection,
-/// which only shows after what it has sent.
+/// Reads without blocking, until `received` holds [`BUFFER_BYTES`]. Fails if the peer has closed the connection, which
+/// can only be detected by reading all its data.
 fn read_available(stream: &TcpStream, received: &mut Vec<u8>) -> io::Result<()> {
     stream.set_nonblocking(true)?;
     match stream.take((BUFFER_BYTES - received.len()) as u64).read_to_end(received) {
@@ -420,7 +429,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_sent_during_a_short_cut_arrives_after_it() {
+    fn data_sent_over_a_cut_link_arrives_when_the_link_is_restored() {
         let direction = Arc::new(Direction::default());
         let (mut node1, sender) = pair();
         let (receiver, mut node2) = pair();
@@ -443,7 +452,7 @@ mod tests {
     }
 
     #[test]
-    fn a_connection_that_a_node_gives_up_does_not_wait_for_its_link() {
+    fn a_connection_stops_waiting_for_a_cut_link_when_its_sender_closes_it() {
         let direction = Direction::default();
         let (mut node, sender) = pair();
         assert!(direction.wait_for_link(&sender).is_some());
@@ -455,7 +464,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_new_connection_sends_during_a_cut_arrives_after_it() {
+    fn a_connection_opened_over_a_cut_link_delivers_its_data_when_the_link_is_restored() {
         let direction = Direction::default();
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let (mut node1, sender) = pair();

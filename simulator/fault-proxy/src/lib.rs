@@ -1,10 +1,10 @@
 //! A proxy for the connections between nodes on one machine, which can cut or delay them, and lose responses.
 //!
-//! A cut link forwards nothing and refuses nothing, like an unplugged cable. Each connection has two threads: they cost
-//! less than an event loop, because a message needs only one read and one write.
+//! A cut link neither forwards nor refuses anything, like an unplugged cable. Each connection uses two threads, which
+//! is cheaper than an event loop because a message then needs only one read and one write.
 //!
-//! Each port and each [`Network`] carries a limited number of connections at a time. Further ones wait in the listen
-//! backlog, as at a busy server. Closing them instead would make a node with a reconnection bug open even more.
+//! Each port and each [`Network`] carries a limited number of connections at a time. Further connections wait in the
+//! listen backlog, as at a busy server. Closing them instead would make a node with a reconnection bug open even more.
 
 mod direction;
 mod limit;
@@ -26,14 +26,15 @@ pub use network::{ExcessConnections, Network};
 pub use routes::Routes;
 pub use tap::{Fate, Inspector, Tap};
 
-/// While no file descriptor is free, accepting fails at once. Without this pause it would occupy a processor.
+/// The pause after a failed `accept`. Without a pause, the loop would spin while no file descriptor is free.
 const ACCEPT_RETRY: Duration = Duration::from_millis(50);
 /// How many connections one port carries at a time.
 const PORT_CONNECTIONS_MAX: usize = 400;
-/// Connecting to a port whose backlog is full would block for minutes.
+/// The timeout of the connection that wakes the accepting thread. With a full backlog, connecting could block for
+/// minutes.
 const WAKE_TIMEOUT: Duration = Duration::from_millis(250);
 
-/// A [`Direction`] with a port of its own. Its connections end with this value.
+/// A proxy port that forwards through a [`Direction`]. Dropping the link closes its connections.
 #[derive(Debug)]
 pub struct Link {
     /// The port at which the sender reaches the receiver.
@@ -69,7 +70,8 @@ impl Link {
         Self::listen(loopback(port), to, Arc::default(), None, |_| None)
     }
 
-    /// Opens a port of a network. A connection belongs to `direction` unless `choose` names another.
+    /// Opens a link that shares a network's connection limit. A connection uses `direction` unless `choose` returns a
+    /// different direction.
     fn open_in_network(
         to: u16,
         direction: Arc<Direction>,
@@ -100,11 +102,13 @@ impl Link {
                     thread::sleep(ACCEPT_RETRY);
                     continue;
                 };
+
+                // While this thread waits for permits, further connections stay in the listen backlog.
                 let permits = limits.iter().map(|limit| limit.acquire(|| direction.is_removed()));
                 let Some(permits) = permits.collect::<Option<Vec<_>>>() else { return };
                 let direction = Arc::clone(&direction);
                 let choose = Arc::clone(&choose);
-                // Without a thread the connection is closed, and the sender may try again.
+                // If the thread cannot be started, the connection is closed and the sender may retry.
                 let _ = thread::Builder::new().spawn(move || {
                     let _permits = permits;
                     choose(&sender).unwrap_or(direction).forward(sender, to)
@@ -122,7 +126,7 @@ fn loopback(port: u16) -> SocketAddr {
 impl Drop for Link {
     fn drop(&mut self) {
         self.direction.remove();
-        // This connection wakes the thread that accepts.
+        // Wake the thread that is blocked in `accept`, so that it sees the removal and exits.
         let _ = TcpStream::connect_timeout(&self.address, WAKE_TIMEOUT);
     }
 }
@@ -138,7 +142,7 @@ mod tests {
     use super::Link;
 
     #[test]
-    fn delayed_data_arrives_before_the_end_of_its_connection() {
+    fn delayed_data_is_delivered_even_if_the_sender_has_closed_the_connection() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let link = Link::open(listener.local_addr().unwrap().port()).unwrap();
         let mut sender = TcpStream::connect(("127.0.0.1", link.port)).unwrap();
@@ -153,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sender_that_has_finished_still_gets_its_response_unless_that_is_lost() {
+    fn a_half_closed_connection_gets_its_response_unless_responses_are_dropped() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let link = Link::open(listener.local_addr().unwrap().port()).unwrap();
         for (interval, expected) in [(0, "response"), (1, "")] {

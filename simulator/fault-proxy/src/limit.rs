@@ -15,7 +15,7 @@ pub(crate) struct ConnectionLimit {
     released: Condvar,
 }
 
-/// Counts as one connection until it is dropped.
+/// One slot of a [`ConnectionLimit`], which is released when the permit is dropped.
 pub(crate) struct Permit(Arc<ConnectionLimit>);
 
 impl ConnectionLimit {
@@ -37,7 +37,7 @@ impl ConnectionLimit {
         Some(Permit(Arc::clone(self)))
     }
 
-    /// The margin keeps the answer steady while single connections end and are replaced.
+    /// True at 90% of the limit or more. The margin keeps the result stable while individual connections are replaced.
     pub(crate) fn is_nearly_reached(&self) -> bool {
         *self.count() >= self.count_max - self.count_max / 10
     }

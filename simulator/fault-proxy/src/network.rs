@@ -1,39 +1,40 @@
-//! [`Network`]: proxies between all nodes of a cluster. Nodes are named by their indexes.
+//! [`Network`]: the proxies between all nodes of a cluster. Nodes are identified by index.
 
 use std::{fmt, io, net::TcpStream, sync::Arc, time::Duration};
 
 use crate::{ConnectionLimit, Direction, Impact, Link, Routes, Tap};
 
-/// How many connections a network carries at a time. Each has two threads, and some Macs allow a process only 2,048.
+/// The connection limit of a network. Each connection uses two threads, and some Macs allow only 2,048 threads per
+/// process.
 const CONNECTIONS_MAX: usize = 900;
-/// A large cluster gets a higher limit, with this many connections for each sender and receiver.
+/// The limit for a large cluster is raised to this many connections per pair of sender and receiver.
 const CONNECTIONS_PER_LINK: usize = 32;
-/// A node with fewer open connections is not blamed for a limit that has been reached.
+/// A node is blamed for exhausting a connection limit only if it has at least this many open connections.
 const EXCESS_MIN: usize = 100;
 
 /// A node that keeps too many connections to other nodes open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ExcessConnections {
-    /// Its index.
+    /// The node's index.
     pub node: usize,
-    /// How many of its connections the proxies carry. More may be waiting.
+    /// How many of the node's connections the proxies are carrying. More connections may be waiting.
     pub count: usize,
 }
 
-/// Names the node that has opened a connection.
+/// Returns the index of the node that opened a connection.
 type FindSender = Arc<dyn Fn(&TcpStream) -> Option<usize> + Send + Sync>;
 
-/// Which proxies a port of a node gets.
+/// How proxies are assigned to the nodes' ports.
 enum Layout {
     PerLink,
     PerNode(FindSender),
-    /// None until a connection asks [`Routes`] for one.
+    /// Proxies are opened by [`Routes`] when a connection first needs them.
     OnDemand,
 }
 
 /// The links between all nodes.
 pub struct Network {
-    /// One row for each sender. Where sender and receiver are the same, it has the connections of unknown senders.
+    /// The directions, indexed by sender and then by receiver. The diagonal holds the connections from unknown senders.
     directions: Vec<Vec<Arc<Direction>>>,
     /// For each call of [`Self::add_proxies`], the port at which each sender reaches each receiver.
     ports: Vec<Vec<Vec<u16>>>,
@@ -62,8 +63,8 @@ impl Network {
         Ok(network)
     }
 
-    /// A proxy for each sender and receiver, for nodes that listen for each other on `ports`. So a node has another
-    /// address for each of its peers.
+    /// Opens a proxy for each pair of sender and receiver, for nodes whose peer ports are `ports`. Each peer therefore
+    /// reaches a node at a different address.
     ///
     /// # Errors
     /// If there is no free port.
@@ -71,8 +72,9 @@ impl Network {
         Self::new(ports, Layout::PerLink)
     }
 
-    /// A proxy for each receiver, which so has one address for all. `find_sender` names the node that has opened a
-    /// connection. If it cannot, every cut holds that connection back. No fault affects a node's connection to itself.
+    /// Opens one proxy for each receiver, so all peers reach a node at the same address. `find_sender` identifies the
+    /// node that opened a connection. Connections from unknown senders are blocked by every partition, and a node's
+    /// connections to itself by none.
     ///
     /// # Errors
     /// If there is no free port.
@@ -83,13 +85,14 @@ impl Network {
         Self::new(ports, Layout::PerNode(Arc::new(find_sender)))
     }
 
-    /// The nodes are given each other's real ports. The caller redirects their connections to [`Self::routes`].
+    /// Creates a network whose nodes use each other's real ports. The caller must redirect their connections to
+    /// [`Self::routes`].
     #[must_use]
     pub fn on_demand(ports: &[u16]) -> Self {
         Self::new(ports, Layout::OnDemand).expect("no port is opened yet")
     }
 
-    /// Opens proxies to any address. The faults of a link affect them too.
+    /// Returns the handle for opening proxies on demand. A link's faults also apply to these proxies.
     #[must_use]
     pub fn routes(&self) -> Arc<Routes> {
         Arc::clone(&self.routes)
@@ -111,6 +114,8 @@ impl Network {
                 self.directions.iter().map(|row| Arc::clone(&row[to])).collect();
             if let Layout::PerNode(find_sender) = &self.layout {
                 let find_sender = Arc::clone(find_sender);
+
+                // `take` leaves a fresh direction for the node's connections to itself, which no fault affects.
                 let unknown = std::mem::take(&mut column[to]);
                 let choose = move |stream: &TcpStream| column.get(find_sender(stream)?).cloned();
                 let link = Link::open_in_network(*port, unknown, &self.limit, choose)?;
@@ -135,7 +140,7 @@ impl Network {
         self.nth_port(0, from, to)
     }
 
-    /// The same for a port that was added later, counted from 1.
+    /// Like [`Self::port`], for the ports from [`Self::add_proxies`], which are numbered from 1.
     #[must_use]
     pub fn nth_port(&self, number: usize, from: usize, to: usize) -> u16 {
         self.ports[number][from][to]
@@ -160,11 +165,12 @@ impl Network {
 
     /// Isolates these nodes from all others, in both directions.
     pub fn cut_off(&self, nodes: &[usize]) {
+        // `from == to` selects the connections from unknown senders, which might cross the partition.
         let crosses = |from, to| from == to || nodes.contains(&from) != nodes.contains(&to);
         self.between(crosses).for_each(|direction| direction.set_cut(true));
     }
 
-    /// The same, and restores all other links.
+    /// Isolates these nodes from all others, and restores all links within each side.
     pub fn partition(&self, nodes: &[usize]) {
         self.cut_off(nodes);
         let is_inside = |from, to| from != to && nodes.contains(&from) == nodes.contains(&to);
@@ -184,7 +190,7 @@ impl Network {
             .for_each(|direction| direction.set_delay(delay));
     }
 
-    /// Lets all links [lose responses](Direction::lose_responses).
+    /// Makes all links [lose responses](Direction::lose_responses).
     pub fn lose_responses(&self, interval: u64) {
         self.between(|_, _| true).for_each(|direction| direction.lose_responses(interval));
     }
@@ -198,7 +204,7 @@ impl Network {
         }
     }
 
-    /// How much a node has sent and received so far.
+    /// The number of bytes that a node has sent and received so far.
     #[must_use]
     pub fn passed_bytes(&self, node: usize) -> u64 {
         self.between(|from, to| from == node || to == node).map(Direction::passed_bytes).sum()
@@ -210,9 +216,9 @@ impl Network {
         self.between(|_, _| true).map(|direction| direction.impact_count(impact)).sum()
     }
 
-    /// The node with the most open connections, while a port or the whole network has no room for more.
+    /// Returns the node with the most open connections, if a port or the whole network is near its connection limit.
     ///
-    /// This is the present state. A correct node can reach a limit for a moment, with a burst of requests.
+    /// The result is only a snapshot. Even a correct node can reach a limit briefly, with a burst of requests.
     #[must_use]
     pub fn excess_connections(&self) -> Option<ExcessConnections> {
         let mut limits = self.links.iter().map(|link| &link.limit).chain([&self.limit]);
@@ -264,7 +270,7 @@ mod tests {
 
     #[test]
     #[ignore = "needs 2,000 open files: `cargo xtask ci --only models` runs it"]
-    fn connections_beyond_the_limit_wait_and_their_sender_is_named() {
+    fn connections_beyond_the_limit_wait_and_their_sender_is_reported() {
         #[cfg(unix)]
         {
             use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -284,7 +290,7 @@ mod tests {
         connect(0, 1).write_all(b"other link").unwrap();
         assert_eq!(read_to_string(accept(1)).unwrap(), "other link");
 
-        // The link stays full, but now only because of the receiver.
+        // The link stays full, but only because the receiver keeps its ends open, so the sender is no longer blamed.
         drop(senders);
         wait_for_excess(&network, None);
         listeners[0].set_nonblocking(true).unwrap();
@@ -296,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_reaches_its_own_ports_through_their_proxies_during_a_cut() {
+    fn a_node_reaches_its_own_ports_through_their_proxies_during_a_partition() {
         let listeners = [(); 4].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
         let ports = listeners.each_ref().map(|listener| listener.local_addr().unwrap().port());
         let mut network = Network::per_node(&ports[..2], |_| Some(1)).unwrap();

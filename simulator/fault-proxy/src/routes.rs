@@ -9,7 +9,7 @@ use std::{
 
 use crate::{ConnectionLimit, Direction, Link};
 
-/// Each proxy has a thread and a port for as long as the network exists.
+/// The maximum number of proxies. Each proxy occupies a thread and a port for as long as the network exists.
 const PROXIES_MAX: usize = 1024;
 
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -19,7 +19,7 @@ struct Route {
     destination: SocketAddr,
 }
 
-/// The part of a [`Network`](crate::Network) that the threads which redirect connections share.
+/// The on-demand proxies of a [`Network`](crate::Network), shared by the threads that redirect connections.
 #[derive(Debug)]
 pub struct Routes {
     directions: Vec<Vec<Arc<Direction>>>,
@@ -32,12 +32,13 @@ impl Routes {
         Self { directions, limit, proxies: Mutex::default() }
     }
 
-    /// What the node `from` sends to the node `to`.
+    /// The direction that carries traffic from the node `from` to the node `to`.
     pub fn direction(&self, from: usize, to: usize) -> &Direction {
         &self.directions[from][to]
     }
 
-    /// The proxy through which the node `from` reaches an address of the node `to`. It has the same IP version.
+    /// Returns the proxy through which the node `from` reaches `destination` on the node `to`, and opens the proxy if
+    /// necessary. The proxy uses the same IP version as `destination`.
     ///
     /// # Errors
     /// If there is no free port, or there are too many proxies.
@@ -62,7 +63,7 @@ impl Routes {
         Ok(entry.insert(link).address)
     }
 
-    /// Where the proxy at this address leads, if it is one.
+    /// Returns the destination of the proxy at this address, or `None` if the address is not a proxy.
     pub fn destination_of(&self, proxy: SocketAddr) -> Option<SocketAddr> {
         self.proxies()
             .iter()

@@ -1,29 +1,29 @@
-//! [`Tap`]: reads what passes over a link, and can inject a fault into a single request or response.
+//! [`Tap`]: inspects the traffic on a link, and can inject a fault into a single request or response.
 
 use std::fmt;
 
-/// What becomes of a piece of data.
+/// What the proxy does with a piece of data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
-    /// It is forwarded.
+    /// The data is forwarded.
     Pass,
-    /// The connection ends in its place.
+    /// The data is dropped, and the connection is closed.
     Break,
-    /// Nothing passes any more, and the connection stays open until its sender closes it.
+    /// This piece and all later data are dropped, but the connection stays open until its sender closes it.
     Silence,
 }
 
 /// Watches the connections of a [`Direction`](crate::Direction).
 pub trait Tap: fmt::Debug + Send + Sync {
-    /// Is called for each connection that reaches its receiver.
+    /// Called for each connection that reaches its receiver.
     fn open(&self) -> Box<dyn Inspector>;
 
-    /// Is called with the first piece of a connection that a cut holds back. It must not block.
+    /// Called with the first piece of data that a cut link blocks on a connection. This method must not block.
     fn hold(&self, _piece: &[u8], _is_response: bool) {}
 }
 
 /// Watches one connection.
 pub trait Inspector: Sync {
-    /// Is called before a piece is forwarded. It may block, which holds the piece back.
+    /// Called before a piece of data is forwarded. This method may block, which delays the data.
     fn inspect(&self, piece: &[u8], is_response: bool) -> Fate;
 }

@@ -1,6 +1,7 @@
-//! Requests through the user's own program, which gets the labs' messages on standard input and speaks any protocol.
+//! Sends requests through an adapter: a user-supplied program that reads lab messages on standard input and translates
+//! them to the server's protocol.
 //!
-//! Each node has one such process, which no fault touches.
+//! Each node gets its own adapter process. Faults are never injected into adapters.
 
 use std::{
     collections::BTreeMap,
@@ -23,7 +24,7 @@ use crate::{
     template,
 };
 
-/// Where the replies go, by the ids of their requests.
+/// The reply channel of each pending request, by message id.
 type Waiting = Arc<Mutex<BTreeMap<u64, mpsc::Sender<Value>>>>;
 
 struct Adapter {
@@ -80,6 +81,8 @@ impl Adapters {
             };
             let adapter =
                 start().map_err(|error| format!("{} cannot be started: {error}.", words[0]))?;
+
+            // The lab protocol starts with an `init` message, which tells the adapter its node.
             let names: Vec<String> = (0..ports.len()).map(node_name).collect();
             adapter.send(
                 node,
@@ -99,6 +102,7 @@ impl Adapter {
     }
 }
 
+/// Reads an adapter's output, and hands each reply to the call that waits for it. Other lines are ignored.
 fn pass_replies(stdout: PipeReader, waiting: &Waiting) {
     let mut reader = BufReader::new(stdout);
     let mut line = Vec::new();
@@ -121,6 +125,8 @@ fn pass_replies(stdout: PipeReader, waiting: &Waiting) {
 impl Client for Adapters {
     fn call(&self, call: &Call) -> Response {
         let (sender, receiver) = mpsc::channel();
+
+        // Message id 0 belongs to `init`.
         let id = call.number as u64 + 1;
         let mut body = call.request.clone();
         body["msg_id"] = id.into();
@@ -128,14 +134,20 @@ impl Client for Adapters {
         if let Some(kind) = self.config.requests.get(call.kind()).filter(|kind| !kind.is_empty()) {
             body["type"] = kind.as_str().into();
         }
+
+        // To complete a task, the adapter needs only the token from its reply to `take`.
         if let Some(taken) = body.as_object_mut().and_then(|fields| fields.shift_remove("taken")) {
             body["token"] = taken["token"].clone();
         }
+
+        // Register before sending, so that a fast reply is not dropped.
         lock(&self.waiting).insert(id, sender);
         self.adapters[call.node].send(call.node, &body);
         let reply = receiver.recv_timeout(call.remaining().unwrap_or_default());
         lock(&self.waiting).remove(&id);
         let Ok(reply) = reply else { return call.fail(&io::ErrorKind::TimedOut.into()) };
+
+        // Some error codes are ordinary results, such as a missing key or a failed comparison.
         let result = match (reply["code"].as_i64(), call.kind()) {
             _ if reply["type"] != "error" => responses::extract(&self.config, call, &reply),
             (Some(code::KEY_DOES_NOT_EXIST), "read") => {

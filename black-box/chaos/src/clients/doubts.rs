@@ -1,5 +1,5 @@
-//! Finds responses that have a status of success, but do not say what a success would. Such a response is no
-//! observation: taken for one, a refusal would become a stale read or a lost write.
+//! Detects responses that have a success status but whose body does not look like a success. Their outcome must count
+//! as unknown: a refusal that is mistaken for a success would be reported as a stale read or a lost write.
 
 use serde_json::Value;
 
@@ -17,7 +17,7 @@ pub(crate) enum Doubt {
 }
 
 impl Doubt {
-    /// Names the keys of the file that would explain the response.
+    /// Tells the user which keys of `cluster.toml` would give the response a meaning.
     pub(crate) const fn advice(self) -> &'static str {
         match self {
             Self::NoValue => {
@@ -49,10 +49,12 @@ impl Doubt {
     }
 }
 
-/// Why a result that was extracted from `body` cannot be trusted. `body` is a text unless the response is JSON.
+/// Returns a reason to distrust the `result` that was extracted from `body`. `body` is a string unless the response is
+/// JSON.
 pub(super) fn find(call: &Call, body: &Value, result: &Value) -> Option<Doubt> {
     let doubt = match call.kind() {
         "read" if call.request["key"].is_string() => {
+            // The workload writes only integers, so any other value is probably an error message.
             let is_understood = result["value"]
                 .as_str()
                 .map_or_else(|| is_blank(body), |text| text.parse::<i64>().is_ok());
@@ -67,7 +69,7 @@ pub(super) fn find(call: &Call, body: &Value, result: &Value) -> Option<Doubt> {
     reports_failure(body).then_some(doubt)
 }
 
-/// True if it has nothing but nulls and empty texts.
+/// True if the value contains only nulls and empty strings.
 fn is_blank(value: &Value) -> bool {
     match value {
         Value::Null => true,
@@ -78,6 +80,7 @@ fn is_blank(value: &Value) -> bool {
     }
 }
 
+/// Guesses from common field names and phrases whether a response body describes an error.
 fn reports_failure(body: &Value) -> bool {
     let in_field = |(name, value): (&String, &Value)| match name.to_lowercase().as_str() {
         "error" | "errors" | "err" => !is_blank(value) && !denies_error(value),
@@ -106,13 +109,15 @@ fn reports_failure(body: &Value) -> bool {
     }
 }
 
+/// True if the value of an error field means "no error", as `false` and `"ok"` do.
 fn denies_error(value: &Value) -> bool {
     let text =
         value.as_str().map_or_else(|| value.to_string(), str::to_lowercase).replace([' ', '_'], "");
     ["false", "0", "ok", "none", "nil", "success", "noerror"].contains(&text.as_str())
 }
 
-/// What stays the same in the responses for different keys: the words without a digit. Every key has one.
+/// Returns the words of a response that contain no digit. Every key contains a digit, so the result is the same for
+/// responses that differ only in their key.
 pub(crate) fn wording(response: &str) -> Vec<String> {
     let words = response.split(|character: char| !character.is_alphanumeric());
     words

@@ -1,4 +1,4 @@
-//! Requests of etcd v3, as JSON over the gateway that etcd 3.4 and later have on their port for clients.
+//! Sends etcd v3 requests as JSON, through the HTTP gateway that etcd 3.4 and later serve on the client port.
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use serde_json::{Value, json};
@@ -13,7 +13,7 @@ pub(super) struct Etcd {
 impl Client for Etcd {
     fn call(&self, call: &Call) -> Response {
         let context = &self.gateway.context;
-        // The file may ask whether a node is ready, or leads, with any request over HTTP.
+        // `[ready]` and `[leader]` may define their own requests, which are plain HTTP.
         if !context.template(call).is_empty() {
             return self.gateway.call(call);
         }
@@ -26,6 +26,7 @@ impl Client for Etcd {
             "write" => ("kv/put", json!({ "key": key, "value": encoded("value") })),
             "leader" => ("maintenance/status", json!({})),
             _ => {
+                // etcd expresses compare-and-set as a transaction.
                 let compare = json!({ "key": key, "target": "VALUE", "value": encoded("from") });
                 let put = json!({ "requestPut": { "key": key, "value": encoded("to") } });
                 ("kv/txn", json!({ "compare": [compare], "success": [put] }))
@@ -38,6 +39,8 @@ impl Client for Etcd {
         };
 
         let response: Value = serde_json::from_str(&received.body).unwrap_or_default();
+
+        // Every successful etcd response has a `header` field.
         if received.is_error || response["header"].is_null() {
             let is_refused =
                 received.meaning(&context.config, call.kind()) == Some(Meaning::NotDone);

@@ -1,4 +1,4 @@
-//! Requests over HTTP/1.1. Each has a connection of its own, so that a refused connection means "not done".
+//! Sends requests over HTTP/1.1. Each request opens its own connection, so a refused connection is a definite failure.
 
 use std::io::Write;
 
@@ -39,7 +39,7 @@ fn first_word(text: &str) -> (&str, &str) {
     (word, rest.trim())
 }
 
-/// Sends a request, and follows redirects to other nodes. Returns the call as the last node has got it.
+/// Sends a request, and follows redirects to other nodes. The returned call names the node that finally responded.
 pub(super) fn exchange(
     context: &Context,
     call: &Call,
@@ -71,7 +71,7 @@ pub(super) fn exchange(
         let Some(location) = location else {
             return Ok((call, received));
         };
-        // Some servers send 301 or 302 after they have done the request. 307 and 308 ask for it to be repeated.
+        // Some servers send 301 or 302 after executing the request. Only 307 and 308 ask the client to resend it.
         let had_no_effect = matches!(call.kind(), "read" | "setup" | "ready" | "leader")
             || received.meaning(&context.config, call.kind()) == Some(Meaning::NotDone);
         if !had_no_effect && !matches!(status, 307 | 308) {
@@ -92,7 +92,7 @@ pub(super) fn exchange(
     Err(call.end(Outcome::NotDone, "too many redirects"))
 }
 
-/// The request with the configured headers.
+/// Encodes the request with the configured headers. A header is omitted if one of its placeholders has no value.
 fn encode(context: &Context, call: &Call, mut request: Request) -> String {
     for (name, text) in &context.config.headers {
         if let Ok(value) = context.fill(text, call, escape_for_json) {

@@ -1,4 +1,4 @@
-//! Requests and responses of one line each, over a TCP connection of their own.
+//! A client for line-based protocols. Each request opens a TCP connection, sends one line and reads one line.
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 
@@ -27,6 +27,8 @@ impl Lines {
         stream.write_all(request.as_bytes()).map_err(|error| call.fail(&error))?;
         let reader = TimedReader { stream: &stream, call }.take(RESPONSE_BYTES_MAX as u64);
         BufReader::new(reader).read_line(&mut body).map_err(|error| call.fail(&error))?;
+
+        // A line without a newline was truncated, and could be misread as a different value.
         if !body.ends_with('\n') {
             return Err(call.fail(&io::ErrorKind::UnexpectedEof.into()));
         }

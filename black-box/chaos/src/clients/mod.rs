@@ -1,7 +1,7 @@
-//! [`Client`]: sends a request of a workload in the server's protocol, and says how it has ended.
+//! [`Client`]: sends a workload's request in the server's protocol, and reports its outcome.
 //!
-//! Requests and results are the bodies of the labs' messages, such as `{"type": "read", "key": "a"}` and
-//! `{"value": "7"}`. A client never repeats a request, and connects only to the ports of the nodes.
+//! Requests and results use the format of lab message bodies, such as `{"type": "read", "key": "a"}` and
+//! `{"value": "7"}`. A client never retries a request, and connects only to the nodes' ports.
 
 mod adapter;
 mod doubts;
@@ -30,50 +30,50 @@ use crate::{
     template,
 };
 
-/// The most bytes of a response.
+/// The maximum size of a response.
 pub(crate) const RESPONSE_BYTES_MAX: usize = 4 << 20;
 const REDIRECTS_MAX: usize = 3;
 
-/// One request.
+/// A request, with its target node and its deadline.
 #[derive(Clone, Debug)]
 pub(crate) struct Call {
     pub(crate) node: usize,
-    /// It is unique in a scenario, and unlikely to have been used in an earlier one.
+    /// The request's id, which is unique within a scenario and unlikely to have been used in an earlier scenario.
     pub(crate) number: usize,
     pub(crate) request: Value,
     pub(crate) deadline: Instant,
 }
 
-/// How a request has ended.
+/// The result of a [`Call`].
 #[derive(Clone, Debug)]
 pub(crate) struct Response {
-    /// The node that has responded, perhaps after a redirect.
+    /// The node that responded, possibly after a redirect.
     pub(crate) node: usize,
     pub(crate) outcome: Outcome,
-    /// What the server has sent, or why it has not.
+    /// The text of the response, or the reason why there was no response.
     pub(crate) text: String,
-    /// False if the node has accepted no connection, or has not reacted in time.
+    /// False if the connection failed or the request timed out.
     pub(crate) is_answered: bool,
     /// Why the response was not understood.
     pub(crate) doubt: Option<Doubt>,
 }
 
 pub(crate) trait Client: Send + Sync {
-    /// Returns by the call's deadline.
+    /// Sends the request and waits for the response, at most until the call's deadline.
     fn call(&self, call: &Call) -> Response;
 
-    /// Why no request can succeed any more, if that is so.
+    /// Describes a permanent failure of the client itself, such as an adapter that has exited.
     fn problem(&self) -> Option<String> {
         None
     }
 }
 
-/// What the clients of all protocols need.
+/// The state that is common to the clients of all protocols.
 #[derive(Debug)]
 struct Context {
     config: ClientConfig,
     addresses: Addresses,
-    /// True if the nodes must follow the configuration, so that every response means what it says there.
+    /// True if the configuration is known to be correct, so responses are not checked for hidden errors.
     is_trusted: bool,
     /// The response to the request `setup`.
     setup: OnceLock<Value>,
@@ -112,7 +112,7 @@ impl Call {
         self.request[field].as_str().unwrap_or_default()
     }
 
-    /// The time until the deadline. Sockets take no timeout of zero.
+    /// Returns the time left until the deadline. Zero is an error, because sockets reject a zero timeout.
     fn remaining(&self) -> io::Result<Duration> {
         let remaining = self.deadline.saturating_duration_since(Instant::now());
         if remaining.is_zero() { Err(io::ErrorKind::TimedOut.into()) } else { Ok(remaining) }
@@ -122,12 +122,12 @@ impl Call {
         Response { node: self.node, outcome, text: text.into(), is_answered: true, doubt: None }
     }
 
-    /// The response was not understood, so it tells nothing for certain.
+    /// Ends the call with an unknown outcome, because the response was not understood.
     fn doubt(&self, text: &str, doubt: Doubt) -> Response {
         Response { doubt: Some(doubt), ..self.end(Outcome::Unknown, text) }
     }
 
-    /// The request may have reached the node.
+    /// Ends the call after an I/O error. The outcome is unknown, because the request may have reached the node.
     fn fail(&self, error: &io::Error) -> Response {
         let is_answered =
             !matches!(error.kind(), io::ErrorKind::TimedOut | io::ErrorKind::WouldBlock);
@@ -135,7 +135,7 @@ impl Call {
     }
 }
 
-/// Reads until the deadline of a call.
+/// A reader that times out at the deadline of a call.
 struct TimedReader<'a> {
     stream: &'a TcpStream,
     call: &'a Call,
@@ -166,7 +166,7 @@ impl Context {
         self.config.requests.get(call.kind()).map_or("", String::as_str)
     }
 
-    /// Without a connection nothing was sent, so the request is not done.
+    /// Connects to the call's node. An error is a definite failure, because nothing has been sent yet.
     fn connect(&self, call: &Call) -> Result<TcpStream, Response> {
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, self.addresses.ports[call.node]));
         let connect = || {
@@ -185,7 +185,7 @@ impl Context {
         })
     }
 
-    /// Fills a template. `escape` is for the values, some of which the server has chosen.
+    /// Fills in a template. Every value passes through `escape`, because some values come from the server.
     fn fill(
         &self,
         text: &str,
@@ -200,6 +200,8 @@ impl Context {
                 "port" => Some(self.addresses.ports[call.node].to_string()),
                 _ => responses::text_of(&call.request[name]),
             };
+
+            // The request's own fields take precedence over the fields of the responses to `take` and `setup`.
             let value = own.or_else(|| in_response(&call.request["taken"]));
             let value = value
                 .or_else(|| in_response(self.setup.get()?))
@@ -215,7 +217,7 @@ impl Context {
     }
 }
 
-/// A text as it is written between the quotes of JSON.
+/// Escapes text for use inside a JSON string, without adding the quotes.
 fn escape_for_json(text: &str) -> String {
     let quoted = Value::from(text).to_string();
     quoted[1..quoted.len() - 1].to_owned()

@@ -1,4 +1,4 @@
-//! Requests in the protocol of Redis, each over a connection of its own. They follow `MOVED` and `ASK` to other nodes.
+//! A client for the Redis protocol. Each request opens its own connection, and follows `MOVED` and `ASK` redirects.
 
 use std::{
     io::{self, Read, Write},
@@ -80,7 +80,7 @@ impl Redis {
         self.context.interpret(call, &Received { status: None, is_error, body: to_text(reply) })
     }
 
-    /// A write counts as acknowledged only if `confirm` reports as many copies as it asks for.
+    /// Sends the `confirm` command after a write. The write's outcome becomes unknown if too few replicas confirm it.
     fn confirm(&self, stream: &mut TcpStream, call: &Call, response: Response) -> Response {
         let command = &self.context.config.confirm;
         let is_change =
@@ -93,6 +93,8 @@ impl Redis {
         let [name, wanted @ .., _timeout] = &command[..] else {
             return response;
         };
+
+        // `WAIT` replies with one count, and `WAITAOF` with two.
         let counts = match ask(stream, command, call) {
             Ok(Reply::List(counts)) => counts,
             Ok(count) => vec![count],

@@ -1,4 +1,4 @@
-//! Turns what a server has sent into an [`Outcome`], by the patterns and fields of the configuration.
+//! Maps a server's response to an [`Outcome`], using the configured patterns and field names.
 
 use serde_json::{Value, json};
 
@@ -12,7 +12,7 @@ use crate::{
 /// A response in any protocol.
 #[derive(Debug)]
 pub(super) struct Received {
-    /// Only HTTP has one.
+    /// The HTTP status code. `None` for other protocols.
     pub(super) status: Option<u16>,
     pub(super) is_error: bool,
     pub(super) body: String,
@@ -24,7 +24,7 @@ impl Received {
             && self.body.contains(&pattern.text)
     }
 
-    /// What the most specific pattern says about it. Of two that are alike, the later one counts.
+    /// Returns the meaning of the most specific pattern that matches. In a tie, the later pattern wins.
     pub(super) fn meaning(&self, config: &ClientConfig, kind: &str) -> Option<Meaning> {
         let applies = |meaning| match meaning {
             Meaning::Done | Meaning::NotDone | Meaning::Unknown => true,
@@ -52,7 +52,7 @@ impl Context {
         self.interpret_with(call, received, |text| text.into())
     }
 
-    /// `read_text` makes a value of a response that is not JSON.
+    /// Determines the outcome of a call. `read_text` converts a body that is not JSON into a value.
     pub(super) fn interpret_with(
         &self,
         call: &Call,
@@ -68,6 +68,7 @@ impl Context {
             Some(Meaning::Missing) => extract(&self.config, call, &Value::Null),
             Some(Meaning::Done) => extract(&self.config, call, &parsed()),
             None if !received.is_error => {
+                // No pattern matches, and some servers report errors with a success status, so inspect the body.
                 let result = extract(&self.config, call, &parsed());
                 let plain = serde_json::from_str(body).unwrap_or_else(|_| body.into());
                 let doubt =
@@ -81,6 +82,8 @@ impl Context {
             }
             Some(Meaning::Unknown) | None => return call.end(Outcome::Unknown, received.text()),
         };
+
+        // Later requests may use fields of the `setup` response as placeholders.
         if call.kind() == "setup" {
             let _ = self.setup.set(parsed());
         }
@@ -88,7 +91,7 @@ impl Context {
     }
 }
 
-/// A response that lacks a field tells nothing for certain.
+/// Ends a call with the extracted result, or with an unknown outcome if a required field was missing.
 pub(super) fn conclude(call: &Call, result: Result<Value, Doubt>, text: &str) -> Response {
     match result {
         Ok(result) => call.end(Outcome::Done(result), text),
@@ -96,9 +99,9 @@ pub(super) fn conclude(call: &Call, result: Result<Value, Doubt>, text: &str) ->
     }
 }
 
-/// The result of a request that was done. The error says which field `body` lacks.
+/// Extracts the result of a successful request. The error says which field is missing from `body`.
 pub(super) fn extract(config: &ClientConfig, call: &Call, body: &Value) -> Result<Value, Doubt> {
-    // A response that is no object or list is the value itself.
+    // A response that is neither an object nor an array is itself the value.
     let field = |name| match body {
         Value::Object(_) | Value::Array(_) => {
             find(body, &config.field(name).replace("{key}", call.text("key")))
@@ -113,7 +116,7 @@ pub(super) fn extract(config: &ClientConfig, call: &Call, body: &Value) -> Resul
         "read" if call.request["after"].is_number() => {
             let mut messages = Vec::new();
             collect_messages(config, body, &mut messages);
-            // A request that cannot say where to begin gets the messages from the first one on.
+            // Without `{after}` in the request, the server returns all messages, so drop those already read.
             let template = config.requests.get("join").or_else(|| config.requests.get("read"));
             if template.is_some_and(|text| !text.is_empty() && !text.contains("{after}")) {
                 messages
@@ -132,12 +135,12 @@ pub(super) fn extract(config: &ClientConfig, call: &Call, body: &Value) -> Resul
     })
 }
 
-/// All that clients write is far shorter, so this changes no verdict.
+/// Truncates a value to bound memory. Clients write far shorter values, so truncation cannot change a verdict.
 fn shorten(text: String) -> String {
     text.chars().take(100).collect()
 }
 
-/// All objects that have both a number and a text.
+/// Collects every object, at any depth, that has both a message number and a text.
 fn collect_messages(config: &ClientConfig, value: &Value, messages: &mut Vec<Value>) {
     let field = |name| value.get(config.field(name));
     match (field("number").and_then(integer_of), field("text").and_then(text_of)) {
@@ -153,7 +156,7 @@ fn children(value: &Value) -> impl Iterator<Item = &Value> {
     fields.chain(value.as_array().into_iter().flatten())
 }
 
-/// The field with a path such as `data.0.value`, at any depth. Outer fields come first.
+/// Finds the field with a path such as `data.0.value`, at any depth. Outer fields take precedence.
 pub(super) fn find<'a>(value: &'a Value, path: &str) -> Option<&'a Value> {
     let own = value.pointer(&format!("/{}", path.replace('.', "/")));
     own.or_else(|| children(value).find_map(|child| find(child, path)))
@@ -181,7 +184,7 @@ mod tests {
     use crate::{Config, EXAMPLE, cluster::Addresses};
 
     #[test]
-    fn the_most_specific_pattern_decides_and_any_other_failure_is_unknown() {
+    fn the_most_specific_pattern_decides_the_outcome_and_unmatched_errors_are_unknown() {
         let patterns = "not-done = [500, 'not leader']\nunknown = '500 timeout'\n\
                         done = 'errors: 0'\nfields.value = 'pair.v'";
         let text = EXAMPLE.replace("not-done = [503]", patterns).replace("[404]", "['500 no key']");

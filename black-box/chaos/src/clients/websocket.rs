@@ -1,6 +1,7 @@
-//! Requests over WebSocket. A connection has one request at a time, and is used again only after its reply.
+//! Sends requests over WebSocket. A connection carries one request at a time, and is reused only after the reply.
 //!
-//! A reader of a room keeps its connection after `join`. Each `read` then collects what the node has pushed meanwhile.
+//! A reader of a chat room keeps its connection open after `join`. Each `read` collects the messages pushed since the
+//! previous `read`.
 
 use std::{
     collections::BTreeMap,
@@ -22,11 +23,11 @@ use super::{
 };
 use crate::{Outcome, config::Meaning};
 
-/// How long a read collects pushes.
+/// How long a read waits for pushed messages.
 const READ_TIME: Duration = Duration::from_millis(40);
 
 type Socket = tungstenite::WebSocket<TcpStream>;
-/// The node of a connection, and the reader that has joined on it.
+/// The key of the connection pool: the node, and the id of the reader that joined on the connection, if any.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct PoolKey {
     node: usize,
@@ -53,9 +54,9 @@ impl Client for WebSockets {
                 Some(_) => self.collect_pushes(&mut socket, call)?,
                 None => self.ask(&mut socket, call)?,
             };
-            // A reader expects no reply, so the handshake counts as its answer.
+            // A reader sends no request, so a completed handshake is what shows that the node is responsive.
             response.is_answered |= is_new_reader;
-            // The reply may still come, and the next request would take it for its own.
+            // After an unknown outcome the connection is dropped, or a late reply would be matched to the next request.
             if response.outcome != Outcome::Unknown {
                 idle().entry(key).or_default().push(socket);
             }
@@ -113,7 +114,7 @@ impl WebSockets {
         Ok(socket)
     }
 
-    /// The reply is the next message that a pattern matches, or without a pattern for replies any message.
+    /// Sends a request, and waits for a message that matches a pattern. Without a `reply` pattern, any message matches.
     fn ask(&self, socket: &mut Socket, call: &Call) -> Result<Response, Response> {
         let config = &self.context.config;
         let text = self.context.fill(self.context.template(call), call, escape_for_json)?;
@@ -128,7 +129,8 @@ impl WebSockets {
         }
     }
 
-    /// The error is a response too, after which the reader must join again.
+    /// Collects the messages that the node has pushed. `Err` also carries a response, but means that the reader must
+    /// reconnect.
     fn collect_pushes(&self, socket: &mut Socket, call: &Call) -> Result<Response, Response> {
         let config = &self.context.config;
         let deadline = Instant::now() + READ_TIME;
@@ -154,7 +156,7 @@ impl WebSockets {
                 }
             }
         };
-        // A node that hangs keeps its connections open too.
+        // An open but silent connection does not count as an answer, because the node may be hung.
         let is_answered = !pushes.is_empty() || !is_open;
         let result = responses::extract(config, call, &pushes.into());
         if !is_open && result.as_ref().is_ok_and(|result| result["messages"][0].is_null()) {
@@ -201,7 +203,7 @@ mod tests {
     const ROOM: &str = "command = 'server {port}'\nnodes = 1\nworkload = 'room'
         [client]\nprotocol = 'websocket'\njoin = 'join {after}'\npost = 'post {text}'";
 
-    /// The port of a node, and a client for it.
+    /// Returns a listener that plays the node, and a client that connects to it.
     fn listen() -> (TcpListener, Arc<dyn Client>) {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let folder = Path::new(".");
@@ -217,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn a_handshake_or_a_push_shows_that_a_node_runs_but_an_open_connection_does_not() {
+    fn a_handshake_or_a_pushed_message_counts_as_an_answer_but_silence_does_not() {
         let (listener, client) = listen();
         let node =
             thread::spawn(move || tungstenite::accept(listener.accept().unwrap().0).unwrap());
@@ -233,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn a_handshake_that_times_out_is_no_refusal_but_a_closed_connection_is_one() {
+    fn a_handshake_timeout_counts_as_unanswered_and_a_closed_connection_as_answered() {
         let (_listener, client) = listen();
         let silence = client.call(&read_within(Duration::from_millis(100)));
         assert_eq!((silence.outcome, silence.is_answered), (Outcome::NotDone, false));

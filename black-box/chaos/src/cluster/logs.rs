@@ -1,4 +1,4 @@
-//! [`Log`]: what a node prints, in a file whose lines begin with their time in the scenario.
+//! [`Log`]: writes a node's output to a file, and prefixes each line with the time since the scenario began.
 
 use std::{
     collections::VecDeque,
@@ -10,13 +10,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// A file of this size is renamed to `NAME.log.old`, so a node that prints without end cannot fill the disk.
+/// A log of this size is rotated to `NAME.log.old`, so that a node's output cannot fill the disk.
 const FILE_BYTES_MAX: usize = 8 << 20;
-/// A longer line is divided.
+/// Lines longer than this are split.
 const LINE_BYTES_MAX: u64 = 4096;
-/// So many lines are also kept in memory.
+/// How many of the latest lines are also kept in memory.
 const RECENT_LINES_MAX: usize = 100;
-/// A process that has escaped its group may keep the pipe open.
+/// How long to wait for the end of the output. A process that left its process group may keep the pipe open forever.
 const END_WAIT_MAX: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
@@ -32,7 +32,7 @@ struct Writer {
 #[derive(Debug)]
 pub(crate) struct Log {
     writer: Arc<Mutex<Writer>>,
-    /// Each is disconnected when its pipe has been read to its end.
+    /// One channel for each pipe. The channel disconnects when the pipe has been read to its end.
     ends: Vec<mpsc::Receiver<()>>,
 }
 
@@ -66,7 +66,7 @@ impl Log {
         Ok(Self { writer: Arc::new(Mutex::new(writer)), ends: Vec::new() })
     }
 
-    /// Adds a line of our own.
+    /// Adds a line from the tester, in brackets to distinguish it from the node's output.
     pub(crate) fn note(&self, text: &str) {
         let _ =
             self.writer.lock().unwrap_or_else(PoisonError::into_inner).add(&format!("[{text}]"));
@@ -76,7 +76,7 @@ impl Log {
         self.writer.lock().unwrap_or_else(PoisonError::into_inner).recent.clone().into()
     }
 
-    /// A pipe whose lines go to the file.
+    /// Opens a pipe whose lines are appended to the log.
     pub(crate) fn open_pipe(&mut self) -> io::Result<PipeWriter> {
         let (reader, pipe) = io::pipe()?;
         let (is_open, end) = mpsc::channel();
@@ -91,7 +91,7 @@ impl Log {
                 .read_until(b'\n', &mut line)
                 .is_ok_and(|bytes| bytes > 0)
             {
-                // With a full disk, the node must still be able to print.
+                // Write errors are ignored: the pipe must be drained even if the disk is full, or the node would block.
                 let _ = writer
                     .lock()
                     .unwrap_or_else(PoisonError::into_inner)
@@ -104,7 +104,7 @@ impl Log {
         Ok(pipe)
     }
 
-    /// Waits until all that the ended processes have printed is in the file.
+    /// Waits until all output of the exited processes has been written to the file.
     pub(crate) fn wait_for_end(&mut self) {
         let until = Instant::now() + END_WAIT_MAX;
         for end in self.ends.drain(..) {
@@ -113,7 +113,7 @@ impl Log {
     }
 }
 
-/// The last `count` lines that the process with this name has printed until a time. They are not escaped.
+/// Returns the last `count` lines that the named process printed up to the time `until`. The lines are not escaped.
 #[must_use]
 pub fn log_excerpt(folder: &Path, name: &str, until: Duration, count: usize) -> Vec<String> {
     let files =

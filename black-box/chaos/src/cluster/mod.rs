@@ -33,26 +33,26 @@ use crate::{
 };
 
 struct Node {
-    /// Its program, and then its sidecars. There are none while it is down.
+    /// The node's main process, followed by its sidecars. Empty while the node is down.
     processes: Vec<Process>,
     log: Log,
-    /// Only in a cluster whose power can be cut.
+    /// Tracks unflushed writes. `None` unless power cuts are simulated.
     disk: Option<Arc<Disk>>,
-    /// Only if it has a disk, or its connections are redirected.
+    /// Intercepts system calls. `None` unless power cuts are simulated or connections are redirected.
     supervisor: Option<Supervisor>,
 }
 
 /// Where clients reach the nodes.
 #[derive(Clone, Debug)]
 pub struct Addresses {
-    /// The port for clients of each node.
+    /// The client port of each node.
     pub ports: Vec<u16>,
-    /// All ports that lead to a node, with its index. A redirect may name any of them.
+    /// Every port that leads to a node, with that node's index. A redirect may point to any of these ports.
     pub(crate) aliases: Vec<(u16, usize)>,
 }
 
 impl Addresses {
-    /// The node and the path that a redirect names, which the node `from` has sent.
+    /// Resolves the `location` of a redirect sent by the node `from` to a node index and a path.
     #[must_use]
     pub fn resolve(&self, from: usize, location: &str) -> Option<(usize, String)> {
         if location.starts_with('/') {
@@ -63,7 +63,7 @@ impl Addresses {
         Some((self.node_at(address)?, format!("/{path}")))
     }
 
-    /// The node that a host and a port lead to.
+    /// Returns the node that a `host:port` address leads to.
     pub(crate) fn node_at(&self, address: &str) -> Option<usize> {
         let (host, port) = address.rsplit_once(':')?;
         let (_, node) = self.aliases.iter().find(|(known, _)| port.parse() == Ok(*known))?;
@@ -71,13 +71,13 @@ impl Addresses {
     }
 }
 
-/// The processes end when this is dropped, and also if this process is killed.
+/// A cluster of local nodes. Their processes are killed when the cluster is dropped or the tester is killed.
 pub struct Cluster {
     config: ClusterConfig,
     nodes: Vec<Node>,
     /// The proxies between the nodes.
     pub network: Network,
-    /// Only if the connections are redirected.
+    /// Redirects the nodes' connections to the proxies. `None` unless connections are intercepted.
     router: Option<Arc<Router>>,
     clock: FairClock,
     senders: Senders,
@@ -86,7 +86,7 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Prepares a cluster whose nodes are all down. The times in their logs count from `began`.
+    /// Prepares a cluster without starting its nodes. Log timestamps are relative to `began`.
     ///
     /// # Errors
     /// If there are no free ports, or a folder cannot be written.
@@ -95,6 +95,8 @@ impl Cluster {
         let data = ScratchFolder::new()?;
         let senders = Senders::default();
         let ports = Ports::reserve(config.ports.len(), &config.preferred_ports)?;
+
+        // Only traffic between nodes passes through proxies. Clients connect directly, even during a partition.
         let for_peers = |node| {
             ports.get(if config.has_peer_port(node) { FOR_PEERS } else { FOR_CLIENTS }, node)
         };
@@ -173,7 +175,7 @@ impl Cluster {
         fs::create_dir(folder)
     }
 
-    /// Sets a variable for the next starts of a node. The value may have placeholders.
+    /// Sets an environment variable for future starts of a node. The value may contain placeholders.
     pub fn set_env(&mut self, node: usize, name: &str, value: &str) {
         self.config.nodes[node].env.insert(name.to_owned(), value.to_owned());
     }
@@ -190,19 +192,19 @@ impl Cluster {
         self.clock.advance(&processes);
     }
 
-    /// True if the node was started, and is not known to have ended.
+    /// True if the node was started and is not known to have exited.
     #[must_use]
     pub fn is_up(&self, node: usize) -> bool {
         !self.nodes[node].processes.is_empty()
     }
 
-    /// True if something accepts connections on the node's port for clients.
+    /// True if the node's client port accepts connections.
     #[must_use]
     pub fn is_listening(&self, node: usize) -> bool {
         ports::is_listening(self.ports.get(FOR_CLIENTS, node))
     }
 
-    /// The id of a node's first process, while it is up.
+    /// The id of the node's main process, or `None` if the node is down.
     #[must_use]
     pub fn process_id(&self, node: usize) -> Option<u32> {
         self.nodes[node].processes.first().map(Process::id)
@@ -214,7 +216,7 @@ impl Cluster {
         self.nodes[node].log.recent_output()
     }
 
-    /// Replaces how a node is started from now on. It must use the same ports.
+    /// Replaces a node's configuration for future starts. The new configuration must use the same ports.
     pub fn reconfigure(&mut self, node: usize, config: NodeConfig) {
         self.config.nodes[node] = config;
     }
@@ -249,7 +251,8 @@ impl Cluster {
         Ok(())
     }
 
-    /// A command with the placeholders, the environment and the working folder of a node, and its words as one text.
+    /// Builds a command with a node's placeholder values, environment and working folder. Also returns the command
+    /// line, for display.
     pub(crate) fn command(
         &self,
         node: usize,
@@ -271,7 +274,7 @@ impl Cluster {
         Ok((command, words.join(" ")))
     }
 
-    /// Adds a line of our own to a node's log.
+    /// Adds a line from the tester to a node's log.
     pub(crate) fn note(&self, node: usize, text: &str) {
         self.nodes[node].log.note(text);
     }
@@ -279,7 +282,7 @@ impl Cluster {
     /// Starts a node that is down.
     ///
     /// # Errors
-    /// Why one of its commands cannot be executed.
+    /// If one of the node's commands cannot be executed.
     pub fn start(&mut self, node: usize) -> Result<(), String> {
         self.ports.wait_until_free(node);
         let own = &self.config.nodes[node];
@@ -319,12 +322,13 @@ impl Cluster {
         processes.iter_mut().for_each(Process::kill);
     }
 
-    /// Stops or continues the processes of a node, if [`Process::CAN_PAUSE`].
+    /// Pauses or resumes the processes of a node, on systems where [`Process::CAN_PAUSE`] is true.
     pub fn set_paused(&mut self, node: usize, is_paused: bool) {
         self.nodes[node].processes.iter_mut().for_each(|process| process.set_paused(is_paused));
     }
 
-    /// A node of which a process has ended by itself. The node is then down, and its log is complete.
+    /// Finds a node with a process that exited on its own. Kills the node's other processes, and waits for its
+    /// remaining output.
     pub fn find_ended(&mut self) -> Option<(usize, ExitStatus)> {
         let (node, status) = self.nodes.iter_mut().enumerate().find_map(|(index, node)| {
             Some((index, node.processes.iter_mut().find_map(Process::exit_status)?))
@@ -342,12 +346,12 @@ impl Drop for Cluster {
     }
 }
 
-/// A command that runs in `folder`. The error says that there is no such program.
+/// Builds a command that runs in `folder`. Fails if the program cannot be found.
 pub(crate) fn command(words: &[String], folder: &Path) -> Result<Command, String> {
     let name = Path::new(&words[0]);
     let is_path = name.components().count() > 1;
     let given: PathBuf = if is_path { folder.join(name) } else { name.to_owned() };
-    // This program need not be on the path, as after `cargo run` or `python -m archipel`.
+    // `archipel` itself may not be on the PATH, for example under `cargo run` or `python -m archipel`.
     let this_program =
         if name == Path::new("archipel") { std::env::current_exe().ok() } else { None };
     let program = this_program.or_else(|| find_on_path(&given)).ok_or_else(|| {
@@ -363,7 +367,7 @@ pub(crate) fn command(words: &[String], folder: &Path) -> Result<Command, String
     })?;
 
     let mut command = Command::new(program);
-    // Otherwise Python keeps what it prints in a buffer, which a kill discards.
+    // Without PYTHONUNBUFFERED, Python buffers its output, and a kill would discard the buffer.
     command.args(&words[1..]).current_dir(folder).env("PWD", folder).env("PYTHONUNBUFFERED", "1");
     Ok(command)
 }

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{config::node_name, template};
 
-/// The value of a placeholder that says which node this is.
+/// Returns the value of `{name}`, `{number}` or `{index}` for a node.
 pub(crate) fn identity(node: usize, placeholder: &str) -> Option<String> {
     match placeholder {
         "name" => Some(node_name(node)),
@@ -17,16 +17,16 @@ pub(crate) fn identity(node: usize, placeholder: &str) -> Option<String> {
 }
 
 impl Cluster {
-    /// The text as it is for this node.
+    /// Replaces the placeholders in `text` with this node's values.
     pub(crate) fn fill(&self, node: usize, text: &str) -> String {
-        // A command that does not come from `cluster.toml` may have a path with braces.
+        // Unknown placeholders are kept, because a generated command may contain a path with braces.
         let value_of =
             |name: &str| self.value_of(node, name).or_else(|| Some(format!("{{{name}}}")));
         template::fill(text, value_of).expect("each placeholder has a value")
     }
 
-    /// Divides a placeholder such as `bus_port` into the number of that named port, from 1, and the rest. Without the
-    /// name of a port, the number is 0.
+    /// Splits a placeholder such as `bus_port` into the 1-based position of `bus` in `ports`, and the suffix `port`.
+    /// The position is 0 if the placeholder does not start with a port's name.
     fn split_port<'a>(&self, placeholder: &'a str) -> (usize, &'a str) {
         let split = |(number, name): (usize, &String)| {
             let rest = placeholder.strip_prefix(name.as_str())?.strip_prefix('_')?;
@@ -37,6 +37,8 @@ impl Cluster {
 
     fn value_of(&self, node: usize, placeholder: &str) -> Option<String> {
         let nodes = 0..self.nodes.len();
+
+        // Placeholders such as `{n2}` and `{n2.port}` describe a specific node.
         let (name, detail) = placeholder.split_once('.').unwrap_or((placeholder, ""));
         if let Some(peer) = nodes.clone().find(|peer| node_name(*peer) == name) {
             return match detail {
@@ -61,7 +63,7 @@ impl Cluster {
         })
     }
 
-    /// What the node `from` is told about the node `to`.
+    /// Returns the value of a placeholder that describes the node `to`, as seen from the node `from`.
     fn value_for_peer(&self, from: usize, to: usize, placeholder: &str) -> Option<String> {
         let (number, rest) = self.split_port(placeholder);
         let port = self.network.nth_port(number, from, to);

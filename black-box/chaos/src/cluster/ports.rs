@@ -1,7 +1,7 @@
 //! [`Ports`]: the ports of one cluster.
 //!
-//! A node that is down must find its ports free again. So they are below those that systems give to outgoing
-//! connections, and in a block whose first port stays in use, which keeps other runs away.
+//! A node's ports must still be free when the node restarts. They therefore lie below the ephemeral port range, in a
+//! block that is reserved against other runs by listening on its first port.
 
 use std::{
     hash::{BuildHasher, RandomState},
@@ -18,14 +18,14 @@ use crate::config::NODES_MAX;
 const FIRST: u16 = 9_400;
 const BLOCK_COUNT: u16 = 90;
 const BLOCK_SIZE: u16 = 2 * NODES_MAX + 2;
-/// Windows takes two seconds to refuse a connection.
+/// A short timeout for probing a port, because Windows takes two seconds to refuse a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(100);
 
-/// Which of a node's ports is meant. The named ones follow these two.
+/// Indexes into a node's ports: the client port comes first, then the peer port, then the named ports.
 pub(super) const FOR_CLIENTS: usize = 0;
 pub(super) const FOR_PEERS: usize = 1;
 
-/// Two ports for each node.
+/// A reserved range of ports, with two ports for each node.
 #[derive(Debug)]
 struct Block {
     first: u16,
@@ -35,14 +35,14 @@ struct Block {
 #[derive(Debug)]
 pub(super) struct Ports {
     blocks: Vec<Block>,
-    /// How many each node has.
+    /// The number of ports per node.
     count: usize,
-    /// The ports for clients of the first nodes, in place of those in the blocks.
+    /// Client ports for the first nodes, which override the ports in the blocks.
     preferred: Vec<u16>,
 }
 
-/// The socket does not listen. A process that another thread is starting has a copy of it for a moment, which would
-/// take the port and its first connections from the node.
+/// Tests whether a port can be bound. The test socket must not listen: a child process that another thread is spawning
+/// inherits the socket briefly, and would steal the node's first connections.
 fn is_free(port: u16) -> bool {
     let bind = |socket: Socket| {
         // On Windows, this option would allow binding a port that is in use.
@@ -58,6 +58,7 @@ pub(super) fn is_listening(port: u16) -> bool {
 
 impl Block {
     fn reserve() -> io::Result<Self> {
+        // Start at a random block, so that concurrent runs rarely compete for the same ports.
         let start = (RandomState::new().hash_one(()) % u64::from(BLOCK_COUNT)) as u16;
         let bind = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).ok();
         let reserve = |block: u16| {
@@ -86,7 +87,8 @@ impl Ports {
         })
     }
 
-    /// A node that a script has started may outlive that script for a moment, although both were killed.
+    /// Waits up to two seconds for a node's ports to be released. A killed server may briefly outlive its wrapper
+    /// script.
     pub(super) fn wait_until_free(&self, node: usize) {
         let until = Instant::now() + Duration::from_secs(2);
         for port in self.all_of(node) {
@@ -100,7 +102,7 @@ impl Ports {
         self.all_of(node).all(is_free)
     }
 
-    /// In a block, its last digit is the node's number.
+    /// Returns one of a node's ports. Except for preferred ports, the last digit is the node's number.
     pub(super) fn get(&self, kind: usize, node: usize) -> u16 {
         if let Some(port) = self.preferred.get(node)
             && kind == FOR_CLIENTS

@@ -5,12 +5,12 @@ use std::{io, sync::Arc, time::Instant};
 use super::Cluster;
 use crate::{Loss, PowerCut, disk::Disk, node_name, power_cut_obstacle};
 
-/// What a power cut has done to the unflushed writes of its nodes.
+/// The unflushed data that a power cut has dropped or spared.
 #[derive(Debug, Default)]
 pub struct Unflushed {
     /// The files that have lost bytes, each with the index of its node.
     pub losses: Vec<(usize, Loss)>,
-    /// Sentences in English about the files that were left as they are.
+    /// English notes about files that the power cut left unchanged.
     pub notes: Vec<String>,
 }
 
@@ -18,7 +18,7 @@ impl Cluster {
     /// Observes the writes and flushes of all processes that start from now on.
     ///
     /// # Errors
-    /// If this system does not allow that.
+    /// If this system cannot intercept system calls.
     pub fn observe_disks(&mut self, began: Instant) -> io::Result<()> {
         if let Some(obstacle) = power_cut_obstacle() {
             return Err(io::Error::other(obstacle));
@@ -26,24 +26,24 @@ impl Cluster {
         for node in 0..self.nodes.len() {
             let disk = Disk::new(&self.data_folder(node), &self.config.disk_faults, began)?;
             self.nodes[node].disk = Some(Arc::new(disk));
-            // The next start needs a filter that reports the calls of the disk.
+            // The next start must install a new seccomp filter that also reports file system calls.
             self.nodes[node].supervisor = None;
         }
         Ok(())
     }
 
-    /// No flush of this node returns any more.
+    /// Makes all further flushes of this node block until its power is cut.
     pub fn stall_flushes(&self, node: usize) {
         self.disk(node).stall_flushes();
     }
 
-    /// Turns the kill of these nodes into a power cut.
+    /// Drops the unflushed writes of nodes that were just killed, which turns the kill into a power cut.
     ///
     /// # Errors
-    /// A sentence, if the files of one cannot be changed.
+    /// If a node's files cannot be changed.
     ///
     /// # Panics
-    /// If one is up, or its disk is not observed.
+    /// If one of the nodes is still up, or its disk is not observed.
     pub fn drop_unflushed(&self, nodes: &[usize]) -> Result<Unflushed, String> {
         let mut unflushed = Unflushed::default();
         for &node in nodes {

@@ -1,5 +1,5 @@
-//! [`Senders`]: finds the node that has opened a connection, by its source port. `proxy = "node"` needs that where
-//! connections are not intercepted. Only Linux tells.
+//! [`Senders`]: finds the node that opened a connection, from the source port. `proxy = "node"` needs this lookup when
+//! connections are not intercepted. The lookup works only on Linux.
 
 use std::{
     collections::BTreeMap,
@@ -11,7 +11,7 @@ use process_table::proc_fs;
 
 use crate::socket_table::find_inode;
 
-/// The nodes, by their process groups.
+/// Maps process group ids to node indexes.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Senders(Arc<Mutex<BTreeMap<u32, usize>>>);
 
@@ -20,7 +20,7 @@ impl Senders {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(group, node);
     }
 
-    /// `None` if the sender has closed its socket already, or is no node.
+    /// Returns the node that opened a connection. `None` if the sender has already closed its socket, or is not a node.
     pub(super) fn find(&self, accepted: &TcpStream) -> Option<usize> {
         let inode = find_inode(accepted.peer_addr().ok()?, accepted.local_addr().ok()?).ok()??;
         let mut processes = self.processes().into_iter();
@@ -29,11 +29,13 @@ impl Senders {
             .map(|(_, node)| node)
     }
 
-    /// The processes of the nodes: those in their groups, and the descendants of these.
+    /// Maps process ids to nodes, for all members of the nodes' process groups and their descendants.
     fn processes(&self) -> BTreeMap<u32, usize> {
         let groups = self.0.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let all = proc_fs::all();
         let mut processes = BTreeMap::new();
+
+        // A child may be listed before its parent, so repeat until a pass adds no process.
         loop {
             let count = processes.len();
             for process in &all {
@@ -55,7 +57,7 @@ mod tests {
     use super::{Senders, TcpStream, proc_fs};
 
     #[test]
-    fn a_connection_belongs_to_the_node_whose_process_has_its_socket() {
+    fn a_connection_belongs_to_the_node_whose_process_owns_the_socket() {
         let senders = Senders::default();
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let _sender = TcpStream::connect(listener.local_addr().unwrap()).unwrap();

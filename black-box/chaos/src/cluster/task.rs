@@ -1,4 +1,4 @@
-//! [`Task`]: a command that runs to its end, such as a step of the preparation or a question to a node.
+//! [`Task`]: a short-lived command, such as a `prepare` step or a readiness check.
 
 use std::{
     fs::{self, File},
@@ -8,14 +8,14 @@ use std::{
 
 use process_runner::{Process, ScratchFolder};
 
-/// How much of the end of its output counts.
+/// Only this many bytes at the end of the output are read.
 const OUTPUT_BYTES_MAX: u64 = 64 << 10;
 const OUTPUT: &str = "output";
 
-/// It is killed when this is dropped.
+/// A running command, which is killed when the task is dropped.
 pub(crate) struct Task {
     process: Process,
-    /// It prints to a file, so that nobody has to read while it runs.
+    /// Holds the output file. Unlike a pipe, a file does not have to be drained while the command runs.
     folder: ScratchFolder,
 }
 
@@ -27,12 +27,12 @@ impl Task {
         Ok(Self { process: Process::start_command(command)?, folder })
     }
 
-    /// `None` while it runs.
+    /// Returns `None` while the command is still running.
     pub(crate) fn exit_status(&mut self) -> Option<ExitStatus> {
         self.process.exit_status()
     }
 
-    /// What it has printed so far. It is not escaped.
+    /// Returns the command's output so far, unescaped.
     pub(crate) fn output(&self) -> String {
         let path = self.folder.path().join(OUTPUT);
         let mut bytes = Vec::new();

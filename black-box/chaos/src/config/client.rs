@@ -11,11 +11,11 @@ use super::{
 };
 use crate::{template, workloads::WorkloadKind};
 
-/// The placeholders of every request.
+/// The placeholders that every request may use.
 const REQUEST_PLACEHOLDERS: &[&str] = &["request", "name", "port"];
-/// The fields of responses.
+/// The response fields that `[client.fields]` can rename.
 const FIELDS: [&str; 5] = ["value", "task", "number", "text", "balance"];
-/// With these errors, Redis has not executed a command.
+/// The Redis errors that guarantee that the command was not executed.
 const REFUSED_BY_REDIS: [&str; 8] = [
     "READONLY",
     "LOADING",
@@ -38,26 +38,26 @@ pub(crate) enum Protocol {
 }
 
 impl Protocol {
-    /// True if its requests and responses need no templates and patterns.
+    /// True if the protocol defines its own requests and responses, so no templates or patterns are needed.
     pub(crate) const fn has_fixed_meanings(self) -> bool {
         matches!(self, Self::Etcd | Self::Adapter)
     }
 }
 
-/// What a pattern says about a response.
+/// The meaning of a response that matches a pattern.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Meaning {
-    /// It is a success, even if it looks like an error.
+    /// The request succeeded, even if the response looks like an error.
     Done,
     NotDone,
     Unknown,
-    /// The key has no value, or the queue no task.
+    /// The key has no value, or the queue is empty.
     Missing,
     Mismatch,
     Declined,
 }
 
-/// Matches a response by its status, by a part of its text, or by both.
+/// Matches a response by its status code, by a substring of its body, or by both.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Pattern {
     pub(crate) status: Option<u16>,
@@ -67,14 +67,14 @@ pub(crate) struct Pattern {
 #[derive(Clone, Debug)]
 pub(crate) struct ClientConfig {
     pub(crate) protocol: Protocol,
-    /// The template of each type of request. It is empty where the protocol needs none.
+    /// The template for each request type. Templates are empty for protocols with built-in requests.
     pub(crate) requests: BTreeMap<&'static str, String>,
     pub(crate) meanings: Vec<(Pattern, Meaning)>,
     fields: BTreeMap<String, String>,
     pub(crate) headers: BTreeMap<String, String>,
     pub(crate) path: String,
     pub(crate) hello: Vec<String>,
-    /// For Redis, the words of a `WAIT` or `WAITAOF` that follows each write.
+    /// The Redis command `WAIT` or `WAITAOF` to send after each write, split into words.
     pub(crate) confirm: Vec<String>,
     pub(crate) reply: Vec<Pattern>,
     pub(crate) is_serializable: bool,
@@ -82,7 +82,7 @@ pub(crate) struct ClientConfig {
 }
 
 impl ClientConfig {
-    /// `questions` are the requests of `[ready]` and `[leader]`.
+    /// Validates the `[client]` table. `questions` holds the requests from `[ready]` and `[leader]`.
     pub(super) fn of(
         table: &Spanned<Client>,
         workload: WorkloadKind,
@@ -158,7 +158,7 @@ impl ClientConfig {
         })
     }
 
-    /// What the server calls a field of its responses.
+    /// Returns the server's name for a response field.
     pub(crate) fn field<'a>(&'a self, name: &'a str) -> &'a str {
         self.fields.get(name).map_or(name, String::as_str)
     }
@@ -273,6 +273,8 @@ fn read_requests(
         check_template(client, protocol, kind, text, needed, optional)?;
         requests.insert(kind, text.get_ref().clone());
     }
+
+    // Requests that the file omits get a default, if the protocol has one.
     let has_cas = client
         .cas
         .as_ref()
@@ -326,6 +328,8 @@ fn check_template(
     if kind != "complete" {
         check_request_placeholders(client, text, &[needed, optional].concat())?;
     }
+
+    // A required placeholder may appear in a header instead of the request itself.
     let texts = client.headers.values().chain([text]);
     let used: Vec<&str> = texts.flat_map(|text| template::placeholders(text.get_ref())).collect();
     match needed.iter().find(|name| !used.contains(name)) {
@@ -336,8 +340,8 @@ fn check_template(
     }
 }
 
-/// After a `setup`, a placeholder may also name a field of its response. A header is sent with the requests that have
-/// its placeholders.
+/// Rejects unknown placeholders. The check is skipped if there is a `setup` request, because any field of its response
+/// may be a placeholder. Headers are skipped too, because a header is only sent with requests that can fill it in.
 fn check_request_placeholders(client: &Client, text: &Text, own: &[&str]) -> Checked<()> {
     if client.setup.is_some() || client.headers.values().any(|header| header.span() == text.span())
     {
@@ -361,14 +365,14 @@ fn read_meanings(client: &Client, protocol: Protocol) -> Checked<Vec<(Pattern, M
         (Meaning::Declined, &client.declined, vec![status(402)]),
     ] {
         let patterns = written.as_ref().map_or(Ok(default), patterns)?;
-        // The defaults come first, so that a written pattern overrides one that is alike.
+        // Defaults go first, so that a pattern from the file wins over an equally specific default.
         let at = if written.is_some() { meanings.len() } else { 0 };
         meanings.splice(at..at, patterns.into_iter().map(|pattern| (pattern, meaning)));
     }
     Ok(meanings)
 }
 
-/// One pattern, or a list of them.
+/// Parses a single pattern or a list of patterns.
 pub(super) fn patterns(written: &Any) -> Checked<Vec<Pattern>> {
     let status = |text: &str| text.parse().ok().filter(|status| (100..600).contains(status));
     let read = |item: &Value| match item {

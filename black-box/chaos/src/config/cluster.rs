@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{disk::DiskFault, intercept::redirect_obstacle, template};
 
-/// The placeholders that describe a node to itself, besides those of its named ports and of the other nodes.
+/// The fixed placeholders in a node's configuration. Named ports and the names of nodes add more.
 const NODE_PLACEHOLDERS: [&str; 11] = [
     "name",
     "number",
@@ -28,7 +28,7 @@ const NODE_PLACEHOLDERS: [&str; 11] = [
     "peers",
     "cluster",
 ];
-/// Those that describe it to another node.
+/// The placeholders that describe a node to one of its peers.
 const PEER_PLACEHOLDERS: [&str; 8] =
     ["name", "number", "index", "address", "port", "peer_port", "client_port", "folder"];
 pub(crate) const NODES_MAX: u16 = 9;
@@ -43,22 +43,22 @@ pub(crate) enum Proxy {
     Redirected,
 }
 
-/// How one node is started. All texts have placeholders.
+/// How one node is started. All strings may contain placeholders.
 #[derive(Clone, Debug, Default)]
 pub struct NodeConfig {
     /// The program and its arguments.
     pub command: Vec<String>,
-    /// What is added to its environment.
+    /// Additional environment variables.
     pub env: BTreeMap<String, String>,
-    /// Where the paths of its programs begin, and by default where they run.
+    /// The base folder for relative program paths, and the default working folder.
     pub folder: PathBuf,
-    /// Where its programs run instead.
+    /// The working folder, if it differs from `folder`.
     pub working_folder: Option<String>,
-    /// More programs, which are started, paused and killed with it.
+    /// Additional programs that are started, paused and killed together with the node.
     pub sidecars: Vec<Vec<String>>,
-    /// What is written into its data folder before its first start, by path.
+    /// The files to create in the node's data folder before its first start, by relative path.
     pub files: BTreeMap<String, String>,
-    /// The commands that then run once.
+    /// The commands that run once before the node's first start, after `files` have been written.
     pub prepare: Vec<Vec<String>>,
 }
 
@@ -66,18 +66,18 @@ pub struct NodeConfig {
 #[derive(Clone, Debug)]
 pub struct ClusterConfig {
     pub(crate) nodes: Vec<NodeConfig>,
-    /// The ports for clients that the first nodes get, if all of them are free.
+    /// Client ports for the first nodes. These ports are used only if all of them are free.
     pub preferred_ports: Vec<u16>,
     pub(crate) peer: String,
     pub(crate) separator: String,
     /// True if connections are redirected where the system allows it.
     pub(crate) intercepts: bool,
-    /// The proxies that the nodes are given otherwise.
+    /// The proxy layout to use when connections are not intercepted.
     proxy: Proxy,
     pub(crate) disk_faults: Vec<DiskFault>,
-    /// True if all nodes have a port of their own for their peers, even those whose texts do not name it.
+    /// True if every node gets a separate peer port, even if its configuration does not use `{peer_port}`.
     pub(crate) has_peer_port: bool,
-    /// The names of further ports, each of which has proxies.
+    /// The names of each node's additional ports, which are proxied like the peer port.
     pub(crate) ports: Vec<String>,
     /// The commands that run once, after all nodes have started for the first time.
     pub(crate) init: Vec<Vec<String>>,
@@ -90,7 +90,7 @@ pub fn node_name(index: usize) -> String {
 }
 
 impl NodeConfig {
-    /// The placeholders in all its texts.
+    /// The placeholders used in the node's commands, environment and files.
     pub(crate) fn placeholders(&self) -> impl Iterator<Item = &str> {
         let commands = [&self.command].into_iter().chain(&self.sidecars).chain(&self.prepare);
         let texts = commands.flatten().chain(self.env.values()).chain(self.files.values());
@@ -103,10 +103,10 @@ impl NodeConfig {
 }
 
 impl ClusterConfig {
-    /// These nodes, with a proxy for each link.
+    /// Creates a configuration for these nodes, with one proxy per link.
     ///
     /// # Panics
-    /// If there are more than nine.
+    /// If there are more than nine nodes.
     #[must_use]
     pub fn new(nodes: Vec<NodeConfig>) -> Self {
         assert!(nodes.len() <= NODES_MAX.into(), "each node has ports of its own");
@@ -174,7 +174,7 @@ impl ClusterConfig {
         }
     }
 
-    /// Says why the connections are not intercepted, although the file allows it.
+    /// Explains why interception is unavailable, if the configuration asks for it.
     pub(crate) fn interception_notice(&self) -> Option<String> {
         if !self.intercepts {
             return None;
@@ -193,6 +193,8 @@ impl ClusterConfig {
                 && name
                     .chars()
                     .all(|character| character.is_ascii_alphanumeric() || character == '_');
+
+            // These names would produce placeholders that already exist, such as `{client_port}`.
             let is_taken = ["client", "announced"].contains(&name.as_str())
                 || name.ends_with("_announced")
                 || self.ports.contains(name);
@@ -223,7 +225,7 @@ impl ClusterConfig {
         self.with_named_ports(&PEER_PLACEHOLDERS, &["port", "address"])
     }
 
-    /// All that a node's texts may have. `{n2.port}` and its like come last.
+    /// Returns every placeholder that a node's configuration may use. Dotted names such as `{n2.port}` come last.
     pub(super) fn placeholders_of_node(&self) -> Vec<String> {
         let mut all =
             self.with_named_ports(&NODE_PLACEHOLDERS, &["port", "address", "announced_port"]);
@@ -240,7 +242,8 @@ impl ClusterConfig {
         self.has_peer_port || self.nodes[node].uses("peer_port")
     }
 
-    /// True if a node may take its port for peers from its own entry in `{cluster}`, which has its port for clients.
+    /// True if a node might bind its client port twice: once as `{port}`, and once for its peers, because the node's
+    /// own entry in `{cluster}` contains the same port.
     pub(crate) fn may_bind_port_twice(&self) -> bool {
         let is_ambiguous = |(index, node): (usize, &NodeConfig)| {
             let has_own_entry =
@@ -251,6 +254,7 @@ impl ClusterConfig {
     }
 }
 
+/// Builds a node's configuration. Keys in the node's `own` table override the top-level keys of the file.
 fn read_node(file: &File, own: &Node, folder: &Path, allowed: &[String]) -> Checked<NodeConfig> {
     let command = own.command.as_ref().or(file.command.as_ref()).ok_or_else(|| {
         Mistake(0..0, "Add the `command` that starts a node, before the first [table].".to_owned())
@@ -297,7 +301,7 @@ fn read_node(file: &File, own: &Node, folder: &Path, allowed: &[String]) -> Chec
     Ok(node)
 }
 
-/// One command, or a list of them.
+/// Parses a single command or a list of commands.
 fn commands(written: Option<&Any>, allowed: &[String]) -> Checked<Vec<Vec<String>>> {
     let Some(written) = written else { return Ok(Vec::new()) };
     let Value::Array(items) = written.get_ref() else { return Ok(vec![words(written, allowed)?]) };

@@ -1,4 +1,4 @@
-//! The keys of `cluster.toml`, as they are written. `docs/chaos.md` explains each.
+//! The unvalidated contents of `cluster.toml`. `docs/chaos.md` explains each key.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ pub(super) type Text = Spanned<String>;
 /// A value that may be written in several ways, such as one item or a list.
 pub(super) type Any = Spanned<Value>;
 
-/// The keys that are not tables, for the warning about one that stands in the wrong table.
+/// The top-level keys that are not tables. Used to warn about a key that ended up in the wrong table.
 pub(super) const KEYS_OF_FILE: [&str; 20] = [
     "command",
     "nodes",
@@ -93,7 +93,7 @@ pub(super) struct File {
     pub(super) client: Option<Spanned<Client>>,
 }
 
-/// What differs for one node.
+/// The overrides for one node, from a table such as `[node.n1]`.
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Node {

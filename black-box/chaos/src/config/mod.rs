@@ -24,17 +24,17 @@ pub(crate) use self::{
 };
 use crate::{FaultKind, template, workloads::WorkloadKind};
 
-/// A file to begin with.
+/// A starter `cluster.toml`.
 pub const EXAMPLE: &str = include_str!("example.toml");
 
 const DEFAULT_RECOVERY_S: u64 = 8;
-/// Redis Sentinel and Patroni take 30 s with their default timers.
+/// The default failover timeout. Redis Sentinel and Patroni need 30 s with their default settings.
 const DEFAULT_FAILOVER_S: u64 = 60;
 
 /// A mistake in the file, or a warning.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConfigError {
-    /// Its line, from 1.
+    /// The line number, starting at 1.
     pub line: usize,
     /// What is wrong, and what to write instead.
     pub message: String,
@@ -48,10 +48,10 @@ type Checked<T> = Result<T, Mistake>;
 /// A server, and how to test it.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Where an adapter runs.
+    /// The working folder of adapters.
     pub(crate) folder: PathBuf,
     pub(crate) cluster: ClusterConfig,
-    /// True if the configuration is known to be right, so that the nodes are to blame if they do not serve.
+    /// True if the configuration is known to be correct, so a failure to serve requests is the nodes' fault.
     pub(crate) is_trusted: bool,
     pub(crate) workload: WorkloadKind,
     pub(crate) model: Consistency,
@@ -59,11 +59,11 @@ pub struct Config {
     pub(crate) timeout: Duration,
     pub(crate) recovery: Duration,
     pub(crate) is_recovery_written: bool,
-    /// The longest wait for a node to take over from the leader. `None` if the file says that none ever does.
+    /// How long to wait for another node to take over from the leader. `None` if the cluster never fails over.
     pub(crate) failover: Option<Duration>,
     pub(crate) ready: Option<Question>,
     pub(crate) leader: Option<Question>,
-    /// Requests a second, for each node.
+    /// Requests per second, per node.
     pub(crate) rate: u32,
     pub(crate) faults: Vec<FaultKind>,
     pub(crate) client: ClientConfig,
@@ -71,19 +71,19 @@ pub struct Config {
 }
 
 impl Config {
-    /// Reads the text of a file in `folder`.
+    /// Parses the text of a `cluster.toml` that is located in `folder`.
     ///
     /// # Errors
-    /// The first mistake.
+    /// Returns the first mistake in the text.
     pub fn parse(text: &str, folder: &Path) -> Result<Self, ConfigError> {
         Self::read(text, folder, None)
     }
 
-    /// Reads a text that has only the workload and the client, for nodes that must follow its protocol. It is then a
-    /// violation if one does not start, or if they do not serve although the machine lets them run.
+    /// Parses a configuration that describes only the workload and the client, for the given cluster. The configuration
+    /// is trusted: a node that does not start, or does not serve despite getting CPU time, causes a violation.
     ///
     /// # Errors
-    /// The first mistake.
+    /// Returns the first mistake in the text.
     pub fn for_cluster(text: &str, cluster: ClusterConfig) -> Result<Self, ConfigError> {
         Self::read(text, Path::new("."), Some(cluster))
     }
@@ -105,13 +105,13 @@ impl Config {
         Ok(Self { warnings: warnings.map(locate).collect(), ..config })
     }
 
-    /// The keys of the file that have no effect.
+    /// Warnings about keys that have no effect.
     #[must_use]
     pub fn warnings(&self) -> &[ConfigError] {
         &self.warnings
     }
 
-    /// Says why this system cannot intercept the nodes' connections, and what follows from that.
+    /// Explains why this system cannot intercept the nodes' connections, and how that limits the faults.
     #[must_use]
     pub fn interception_notice(&self) -> Option<String> {
         self.cluster.interception_notice()
@@ -123,13 +123,13 @@ impl Config {
         self.cluster.nodes.len()
     }
 
-    /// True if `faults` lists power cuts, which it does not by default.
+    /// True if power cuts are enabled. They are off by default.
     #[must_use]
     pub fn cuts_power(&self) -> bool {
         self.faults.contains(&FaultKind::PowerCut)
     }
 
-    /// What a run that passes has shown, as in "a work queue".
+    /// Names what the workload checks, such as "a work queue".
     #[must_use]
     pub fn guarantee(&self) -> String {
         match self.workload {
@@ -140,7 +140,7 @@ impl Config {
         }
     }
 
-    /// By how much a scenario may exceed the time of the run. Whoever allows a slow recovery wants to wait for it.
+    /// How far a scenario may overrun the time limit. A user who configures a long `recovery` expects the test to wait.
     pub(crate) fn extra_time(&self) -> Duration {
         self.recovery.saturating_sub(Duration::from_secs(DEFAULT_RECOVERY_S)) * 2
     }
@@ -167,6 +167,8 @@ impl Config {
                 FaultKind::ALL.into_iter().filter(|kind| *kind != FaultKind::PowerCut).collect()
             }
         };
+
+        // Disk faults only happen during power cuts, so listing any enables power cuts.
         if !file.disk_faults.is_empty() && !faults.contains(&FaultKind::PowerCut) {
             faults.push(FaultKind::PowerCut);
         }
@@ -181,6 +183,8 @@ impl Config {
             table.as_ref().map(|table| Question::of(table, &allowed)).transpose()
         };
         let client = ClientConfig::of(client, workload, &question::requests(file))?;
+
+        // etcd reports its leader, so it needs no `[leader]` table.
         let of_etcd = Question { is_built_in: true, ..Question::default() };
         Ok(Self {
             folder: folder.to_owned(),
@@ -204,7 +208,7 @@ impl Config {
     }
 }
 
-/// An error of the parser, with advice for the usual causes.
+/// Converts an error from the TOML parser, and adds advice for the common causes.
 fn explain(error: &toml::de::Error, text: &str) -> Mistake {
     let span = error.span().unwrap_or_default();
     let start = text[..span.start].rfind('\n').map_or(0, |end| end + 1);
@@ -226,7 +230,7 @@ fn mistake_at<T>(value: &Spanned<T>, message: impl Into<String>) -> Mistake {
     Mistake(value.span(), message.into())
 }
 
-/// The choice with this name, or else the first one.
+/// Looks up a choice by name. The first choice is the default.
 fn choose<T: Copy>(name: Option<&Text>, choices: &[(&str, T)]) -> Checked<T> {
     let Some(name) = name else { return Ok(choices[0].1) };
     let found = choices.iter().find(|(known, _)| known.eq_ignore_ascii_case(name.get_ref().trim()));
@@ -236,7 +240,8 @@ fn choose<T: Copy>(name: Option<&Text>, choices: &[(&str, T)]) -> Checked<T> {
     })
 }
 
-/// An item of `faults`. For a fault that only other commands have, the error names the nearest one.
+/// Parses an item of `faults`. For a fault that only other archipel commands support, the error suggests the closest
+/// match.
 fn fault_kind(name: &Text) -> Checked<FaultKind> {
     let nearest = match name.get_ref().trim() {
         "restart" => "\"kill\", after which the node is restarted",
@@ -285,7 +290,7 @@ fn failover(value: Option<&Any>) -> Checked<Option<Duration>> {
     })
 }
 
-/// A command, which is one text or a list of words.
+/// Parses a command, which is written either as one string or as a list of words.
 fn words(command: &Any, allowed: &[impl AsRef<str>]) -> Checked<Vec<String>> {
     let words = match command.get_ref() {
         Value::String(text) => template::split_words(text),
@@ -315,7 +320,7 @@ fn check_placeholders(text: &str, span: Range<usize>, allowed: &[impl AsRef<str>
     else {
         return Ok(());
     };
-    // For `{n2.prot}`, the list has what can be said about that node.
+    // For a typo such as `{n2.prot}`, list only the placeholders that start with `n2.`.
     let node_of = |name: &str| name.split_once('.').map(|(node, _)| node.to_owned());
     let node = node_of(name).filter(|node| allowed().any(|known| known == node));
     let known: Vec<String> = allowed()
@@ -333,7 +338,7 @@ mod tests {
     use super::{Config, EXAMPLE, Path};
 
     #[test]
-    fn a_duration_is_written_as_on_the_command_line() {
+    fn durations_use_the_same_syntax_as_on_the_command_line() {
         for (text, ms) in [("1m30s", 90_000), ("1.5 min", 90_000), ("1e1ms", 10), ("10m", 600_000)]
         {
             let file = format!("recovery = {text:?}\n{EXAMPLE}");
@@ -342,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_names_its_line() {
+    fn a_configuration_error_includes_its_line_number_and_advice() {
         assert_eq!(Config::parse(EXAMPLE, Path::new(".")).unwrap().node_count(), 3);
         for (old, new, advice) in [
             ("nodes = 3", "nodes = 30", "from 1 to 9"),

@@ -1,4 +1,4 @@
-//! [`Question`]: the tables `[ready]` and `[leader]`, which say how to ask a node.
+//! [`Question`]: the tables `[ready]` and `[leader]`, which say how to ask a node whether it is ready or is the leader.
 
 use toml::Spanned;
 
@@ -17,7 +17,7 @@ pub(crate) enum Topic {
 }
 
 impl Topic {
-    /// The name of its table, and the type of its request.
+    /// The name of the topic's table, which is also its request type.
     pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::Ready => "ready",
@@ -26,14 +26,15 @@ impl Topic {
     }
 }
 
-/// The answer is yes if the request or the command succeeds, and one of the patterns matches, if there are any.
+/// A yes-or-no check on a node. The answer is yes if the request or command succeeds and its output matches one of the
+/// patterns. Without patterns, success is enough.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Question {
-    /// Without one, the client has a request of the topic's type.
+    /// The command to run. If `None`, the client sends the topic's request instead.
     pub(crate) command: Option<Vec<String>>,
-    /// Their texts have placeholders.
+    /// The patterns that mean yes. They may contain placeholders.
     pub(crate) patterns: Vec<Pattern>,
-    /// True if the file has not asked for it, so that the server need not answer.
+    /// True if the question is a protocol default and not from the file, so the server is not required to answer it.
     pub(crate) is_built_in: bool,
 }
 
@@ -59,7 +60,7 @@ impl Question {
     }
 }
 
-/// The requests of both tables, by their types.
+/// Returns the request templates of `[ready]` and `[leader]`, each with its request type.
 pub(super) fn requests(file: &file::File) -> Vec<(&'static str, &Text)> {
     let mut requests = Vec::new();
     for (topic, table) in [(Topic::Ready, &file.ready), (Topic::Leader, &file.leader)] {

@@ -1,4 +1,5 @@
-//! Finds the keys of a valid file that have no effect. They are no errors, because such files have always worked.
+//! Finds keys that have no effect in a valid file. They cause warnings and not errors, so that existing files keep
+//! working.
 
 use std::ops::Range;
 
@@ -16,7 +17,7 @@ use crate::{template, workloads::WorkloadKind};
 struct Warnings(Vec<Mistake>);
 
 impl Warnings {
-    /// Warns about a key if it is written, and `is_idle`.
+    /// Adds a warning if the key has no effect. `span` is `None` if the file does not contain the key.
     fn add(&mut self, has_no_effect: bool, key: &str, span: Option<Range<usize>>, reason: &str) {
         if has_no_effect && let Some(span) = span {
             self.0.push(Mistake(span, format!("`{key}` has no effect, because {reason}.")));
@@ -28,7 +29,7 @@ fn span<T>(value: Option<&Spanned<T>>) -> Option<Range<usize>> {
     value.map(Spanned::span)
 }
 
-/// In the order of the file.
+/// Returns all warnings, sorted by their position in the file.
 pub(super) fn find(file: &File, client: &Client, config: &Config) -> Vec<Mistake> {
     let mut warnings = Warnings::default();
     check_misplaced_keys(&mut warnings, file, client);
@@ -40,7 +41,7 @@ pub(super) fn find(file: &File, client: &Client, config: &Config) -> Vec<Mistake
     warnings.0
 }
 
-/// These tables accept any key, so they swallow one of ours that is written below them.
+/// Warns about settings that ended up in `[env]`, `[files]` or `[client.headers]`, which accept any key.
 fn check_misplaced_keys(warnings: &mut Warnings, file: &File, client: &Client) {
     let variables = file.env.iter().chain(file.node.values().flat_map(|node| &node.env));
     let files = file.files.iter().chain(file.node.values().flat_map(|node| &node.files));
@@ -211,7 +212,7 @@ mod tests {
     use crate::{Config, EXAMPLE};
 
     #[test]
-    fn a_key_without_an_effect_gets_a_warning_with_its_line() {
+    fn a_key_that_has_no_effect_causes_a_warning_with_its_line_number() {
         assert_eq!(Config::parse(EXAMPLE, Path::new(".")).unwrap().warnings(), []);
         for (old, new, key) in [
             ("missing = [404]", "cas = true", "cas"),

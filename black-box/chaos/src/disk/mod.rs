@@ -6,8 +6,9 @@
 //! The node uses the real file system. Before each write, the bytes that it will overwrite are saved in an undo log. A
 //! flush discards what was saved for its file, so its cost does not depend on the file's size.
 //!
-//! **Invariant:** whatever a power cut puts back was read from the file after its last flush began. So a write that is
-//! overlooked survives, and only an overlooked flush could lose too much. Where there may be one, the data is kept.
+//! **Invariant:** all data that a power cut restores was read from the file after its last flush began. A missed write
+//! therefore survives, and only a missed flush could drop too much. Whenever a flush may have been missed, the data is
+//! kept.
 
 use std::{collections::BTreeSet, path::PathBuf, time::Duration};
 
@@ -21,7 +22,7 @@ mod reach;
 
 pub(crate) use self::{os::Disk, reach::Reach};
 
-/// What a power cut does on request, besides dropping unflushed writes.
+/// Optional damage that a power cut causes in addition to dropping unflushed writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum DiskFault {
     /// A new or renamed file loses its name, unless its folder was flushed.
@@ -42,7 +43,7 @@ impl DiskFault {
     allow(dead_code, reason = "only an observed disk reaches a moment")
 )]
 pub(crate) enum Moment {
-    /// One flush is slow. It does not cover the writes that arrive while it is in progress.
+    /// Just after a slow flush. Writes that arrived during that flush are not durable yet.
     SlowFlush,
     /// The first write to an empty file, which is new or was truncated.
     NewFile,
@@ -53,46 +54,46 @@ pub(crate) enum Moment {
 /// How a file was damaged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LossKind {
-    /// Its unflushed writes are gone.
+    /// The file's unflushed writes were dropped.
     Writes,
-    /// They are gone, except for the beginning of one.
+    /// The file's unflushed writes were dropped, except for the beginning of the first write.
     TornWrite,
-    /// Its name is gone, or belongs to an earlier file again.
+    /// The file's name was removed, or refers to an earlier file again.
     Name,
 }
 
-/// What a power cut has taken from one file. Times count from the start of the scenario.
+/// The data that one file lost in a power cut. Times are relative to the start of the scenario.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Loss {
-    /// What has happened to it.
+    /// How the file was damaged.
     pub kind: LossKind,
-    /// Its path within the node's folder. It is not escaped.
+    /// The file's path within the node's folder, unescaped.
     pub file: PathBuf,
-    /// How many bytes were removed, or got their earlier value back.
+    /// How many bytes were removed or reverted.
     pub bytes: u64,
-    /// When its last flush began, if it had one.
+    /// When the file's last completed flush began, if the file was ever flushed.
     pub flushed: Option<Duration>,
-    /// When a flush began that had not returned yet.
+    /// The start time of a flush that was still in progress at the power cut.
     pub unfinished_flush: Option<Duration>,
 }
 
 /// What a power cut has done to one node.
 #[derive(Debug, Default)]
 pub struct PowerCut {
-    /// The largest loss comes first.
+    /// The damaged files, with the largest loss first.
     pub(crate) losses: Vec<Loss>,
-    /// Sentences about the files that were left as they are, although they may have had unflushed writes.
+    /// Notes about files that were left unchanged although they may have had unflushed writes.
     pub(crate) notes: BTreeSet<String>,
-    /// The files whose writes were observed, so that they have lost whatever was not durable.
+    /// The files whose writes were fully tracked, so all their unflushed data was dropped.
     observed: Vec<PathBuf>,
     spared: Vec<Spared>,
 }
 
-/// A file that a real power cut might have damaged, but this one could not.
+/// A file that a real power cut might have damaged, but that the simulation had to leave unchanged.
 #[derive(Debug)]
 struct Spared {
-    /// `None` stands for all files of the node.
+    /// The spared file, or `None` if all of the node's files were spared.
     path: Option<PathBuf>,
-    /// Its name and the reason.
+    /// The file's name, and the reason why it was spared.
     description: String,
 }

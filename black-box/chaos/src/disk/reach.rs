@@ -1,7 +1,8 @@
 //! [`Reach`]: decides whether the power cuts could have dropped the server's data at all.
 //!
-//! Many durable servers have a file that a cut must spare, such as SQLite's mapped index. So it matters which files
-//! hold the data. All keys, tasks and messages of a trial contain its tag, and the files are searched for that.
+//! Many durable servers have a file that a simulated power cut must spare, such as SQLite's memory-mapped index.
+//! Sparing a file matters only if the file holds the test's data. All keys, tasks and messages of a trial contain a
+//! random tag, so the files are searched for that tag.
 
 use std::{fs::File, io::Read, path::Path};
 
@@ -16,9 +17,9 @@ pub(crate) struct Reach {
     has_cut: bool,
     has_observed_file: bool,
     has_observed_data: bool,
-    /// Describes a spared file with the tag.
+    /// Describes a spared file that contains the trial's tag.
     spared_data: Option<String>,
-    /// Describes any spared file. The server may store its keys compressed or hashed.
+    /// Describes any spared file. Even without the tag, the file may hold the data in compressed or hashed form.
     spared_file: Option<String>,
 }
 
@@ -43,7 +44,7 @@ impl Reach {
         }
     }
 
-    /// True if more power cuts cannot lead to a pass.
+    /// True if the test's data is in a spared file, so further power cuts cannot lead to a pass.
     pub(crate) const fn is_hopeless(&self) -> bool {
         self.spared_data.is_some()
     }
@@ -66,7 +67,7 @@ impl Reach {
     }
 }
 
-/// `None` if the file cannot be read.
+/// Searches a file for the tag. Returns `None` if the file cannot be read.
 fn contains(path: &Path, tag: &str) -> Option<bool> {
     static ZEROS: [u8; 2 * CHUNK_BYTES] = [0; 2 * CHUNK_BYTES];
     let mut file = File::open(path).ok()?.take(SEARCHED_BYTES_MAX);

@@ -1,4 +1,4 @@
-//! The systems on which the flushes of a process cannot be observed.
+//! The fallback for systems on which the flushes of a process cannot be observed.
 
 use std::{io, path::Path, time::Instant};
 

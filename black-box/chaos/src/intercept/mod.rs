@@ -1,4 +1,4 @@
-//! [`Supervisor`]: intercepts the system calls of a node, so that faults reach a server that was not written for them.
+//! [`Supervisor`]: intercepts a node's system calls, so that faults can be injected into an unmodified server.
 //!
 //! ```text
 //!                                   ┌─ listen, connect, sendto ─▶ Router ─▶ the proxy of the link

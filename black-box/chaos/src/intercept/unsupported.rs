@@ -1,4 +1,4 @@
-//! The systems on which the calls of a process cannot be intercepted.
+//! The fallback for systems on which system calls cannot be intercepted.
 
 use std::{io, process::Command, sync::Arc};
 
@@ -7,7 +7,7 @@ use process_runner::Process;
 
 use crate::disk::Disk;
 
-/// Why this system cannot simulate a power cut, if it cannot.
+/// Returns the reason why this system cannot simulate power cuts.
 #[must_use]
 pub fn power_cut_obstacle() -> Option<&'static str> {
     Some("it needs Linux on x86-64 or ARM64")

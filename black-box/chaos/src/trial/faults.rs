@@ -1,4 +1,4 @@
-//! What an episode can do to the cluster of a trial. Each fault is recorded, and so is its repair.
+//! Injects faults into a trial's cluster and repairs them. Every injection and repair is recorded.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::{
     sentences,
 };
 
-/// Of so many responses between nodes, one is lost.
+/// The fault `lose-response` drops one in this many responses between nodes.
 const LOSS_INTERVAL: u64 = 5;
 
 impl Trial<'_> {
@@ -21,7 +21,8 @@ impl Trial<'_> {
         (0..self.config.node_count()).filter(|node| !excluded.contains(node)).collect()
     }
 
-    /// As many random nodes as a majority can do without, but at least one if there is any.
+    /// Picks a random minority of the largest possible size, avoiding `excluded`. Picks at least one node if any is
+    /// available.
     pub(crate) fn minority_without(&mut self, excluded: &[usize]) -> Vec<usize> {
         let mut nodes = self.all_but(excluded);
         while nodes.len() > ((self.config.node_count() - 1) / 2).max(1) {
@@ -38,7 +39,7 @@ impl Trial<'_> {
             text,
             began: self.began.elapsed(),
             ended: None,
-            // If a node survives its kill, the trial ends as undecided.
+            // Kills always count as effective, because `require_killed` ends the trial if a node survives.
             has_effect: matches!(kind, Kill | KillAll | PowerCut),
             earlier_impact: self.impact_of(kind),
             losses: Vec::new(),
@@ -56,13 +57,15 @@ impl Trial<'_> {
         }
     }
 
-    /// Looks for evidence that the open faults have taken effect.
+    /// Looks for evidence that the active faults have taken effect.
     pub(super) fn note_effects(&mut self) {
         for index in 0..self.faults.len() {
             let fault = &self.faults[index];
             if fault.ended.is_some() {
                 continue;
             }
+
+            // The proxies cannot see a pause. Its evidence is a request that the paused node did not serve.
             let has_effect = if fault.kind == Pause {
                 let newest_first = self.recorder.operations.iter().rev();
                 let mut during = newest_first.take_while(|request| request.began > fault.began);
@@ -76,7 +79,7 @@ impl Trial<'_> {
         }
     }
 
-    /// Ends the open faults that are chosen, and returns their nodes.
+    /// Marks the active faults that match `is_chosen` as ended, and returns their nodes.
     fn end(&mut self, is_chosen: impl Fn(&Fault) -> bool) -> Vec<usize> {
         self.note_effects();
         let now = self.began.elapsed();
@@ -113,13 +116,13 @@ impl Trial<'_> {
         Ok(())
     }
 
-    /// Starts those of the nodes that are down.
+    /// Starts each of these nodes that is down.
     pub(crate) fn restart(&mut self, nodes: &[usize]) -> Step {
         let is_started = |node: &usize| nodes.contains(node);
         let is_kill = |fault: &Fault| {
             matches!(fault.kind, Kill | KillAll | PowerCut) && fault.ended.is_none()
         };
-        // The nodes of a kill that stay down get a record of their own.
+        // If only some nodes of a kill are restarted, split its record so that the fault stays active for the others.
         if let Some(at) = self
             .faults
             .iter()
@@ -154,7 +157,7 @@ impl Trial<'_> {
         }
     }
 
-    /// Separates these nodes from the others, in place of any earlier partition.
+    /// Partitions these nodes from the others, replacing any earlier partition.
     pub(crate) fn cut_off(&mut self, nodes: &[usize]) {
         let is_replacement = !self.end(|fault| fault.kind == Partition).is_empty();
         let text = sentences::cut_off(nodes, &self.all_but(nodes), is_replacement);

@@ -1,5 +1,5 @@
-//! The requests of a trial. They are sent in an open loop: at their own pace, whether or not earlier ones have ended.
-//! So a node that lets requests hang still gets new ones.
+//! Generates the load of a trial. The load is open-loop: requests are sent at a set rate, whether or not earlier
+//! requests have completed, so a hung node still receives new requests.
 
 use std::{
     collections::{BTreeSet, VecDeque},
@@ -19,25 +19,28 @@ use crate::{
     workloads::FollowUp,
 };
 
-/// The most open requests at one node.
+/// The maximum number of requests in flight to one node.
 const OPEN_MAX: usize = 80;
-/// The same during a review. Some servers have room for only five connections that they have not accepted yet.
+/// The maximum number of requests in flight to one node during a review. Some servers have a listen backlog of only
+/// five.
 const OPEN_IN_REVIEW_MAX: usize = 3;
-/// How often the processes are looked at, and the traffic between them is measured.
+/// How often to check for exited processes and to sample the traffic between nodes.
 const TICK: Duration = Duration::from_millis(50);
-/// How far back the signs of a leader count.
+/// How many traffic samples are kept for guessing the leader.
 const RECENT_TICKS: usize = 40;
-/// If this thread wakes later than that, the machine is too busy for a verdict that rests on waiting.
+/// If the trial's thread wakes up more than this late, the machine is too busy for a verdict that depends on waiting.
 const LATENESS_MAX: Duration = Duration::from_millis(500);
-/// How glibc and macOS, musl, Node and Windows say that a port is in use.
+/// The "address in use" messages of glibc, macOS, musl, Node.js and Windows, in lowercase.
 const PORT_IN_USE: [&str; 4] =
     ["address already in use", "address in use", "eaddrinuse", "one usage of each socket address"];
-/// How many times the usual rate a stretch has, with bulk writes and with the workload's usual requests.
+/// The factor by which the request rate rises during a stretch of writes before a power cut.
 const BULK_SPEEDUP: u32 = 20;
+/// Replaces [`BULK_SPEEDUP`] for workloads that have no bulk writes.
 const USUAL_SPEEDUP: u32 = 3;
-/// The most open requests at one node during a stretch. So a slow server sets the pace.
+/// The maximum number of requests in flight to one node during a stretch of writes. The low limit protects a slow
+/// server from overload.
 const OPEN_IN_BULK_MAX: usize = 4;
-/// A correct node may fill the proxies for a moment, with a burst of requests.
+/// How long a node may saturate the proxies. Even a correct node may do so briefly, with a burst of requests.
 const EXCESS_TIME_MAX: Duration = Duration::from_secs(3);
 
 /// Which requests are sent.
@@ -45,18 +48,18 @@ const EXCESS_TIME_MAX: Duration = Duration::from_secs(3);
 pub(super) enum Mix {
     Usual,
     ReadsOnly,
-    /// Many writes, for a stretch before a power cut.
+    /// Writes at a high rate, to fill the server's files before a power cut.
     Bulk,
 }
 
 pub(super) struct Load {
     pub(super) is_on: bool,
     pub(super) mix: Mix,
-    /// Since when a node has had more connections than the proxies carry.
+    /// When a node began to exceed the connection limit of the proxies.
     excess_since: Option<Instant>,
     next_request: Instant,
     next_tick: Instant,
-    /// What each node had sent and received at the latest ticks.
+    /// The total bytes that each node had sent and received, sampled at each recent tick.
     pub(super) traffic: VecDeque<Vec<u64>>,
     /// When this thread last woke too late.
     late_at: Option<Instant>,
@@ -86,8 +89,8 @@ impl Trial<'_> {
         self.wait(ms)
     }
 
-    /// Sends only reads, until some have succeeded. A write would bring a new leader up to date, and so hide that it
-    /// serves reads too early.
+    /// Sends only reads, until several have succeeded. A write would bring a new leader up to date, which would hide
+    /// the bug of serving reads too early.
     pub(crate) fn read_without_writing(&mut self) -> Step {
         if self.workload.recent_read(&mut self.rng).is_none() {
             return Ok(());
@@ -109,12 +112,13 @@ impl Trial<'_> {
         self.wait_until(self.election_deadline(), |trial| trial.has_write_since(first)).map(drop)
     }
 
-    /// When to stop waiting for a response that may need an election, and may never come.
+    /// Returns a deadline that leaves enough time for a leader election.
     fn election_deadline(&self) -> Instant {
         Instant::now() + Duration::from_secs(3) + 2 * self.pace.takeover()
     }
 
-    /// Sends requests and records responses until a condition holds. Returns false if it does not by then.
+    /// Keeps sending requests and recording responses until a condition holds. Returns false if the time `until` comes
+    /// first.
     pub(super) fn wait_until(
         &mut self,
         until: Instant,
@@ -131,6 +135,8 @@ impl Trial<'_> {
             if now >= self.load.next_tick {
                 self.tick(now)?;
             }
+
+            // Block until a response arrives, or until the next tick or request is due.
             let mut wake = until.min(self.load.next_tick);
             if self.load.is_on {
                 self.send_due_requests(now);
@@ -151,7 +157,7 @@ impl Trial<'_> {
             return;
         }
         let count = self.config.node_count() as u64;
-        // Nodes that are starting need the processors.
+        // Send fewer requests during startup, to leave CPU time for the nodes.
         let rate = if self.is_warm { self.config.rate } else { self.config.rate.div_ceil(4) };
         let gap_us = 1_000_000 / (u64::from(rate) * count);
         let mut gap = Duration::from_micros(self.rng.below(2 * gap_us));
@@ -182,7 +188,8 @@ impl Trial<'_> {
         }
     }
 
-    /// The port of a node that is down may be anybody's.
+    /// True if the node is up and below its limit of requests in flight. While a node is down, another program may be
+    /// using its port.
     fn can_send(&self, node: usize, open_max: usize) -> bool {
         self.cluster.is_up(node)
             && self.recorder.open.iter().filter(|open| open.node == node).count() < open_max
@@ -197,6 +204,7 @@ impl Trial<'_> {
         self.recorder.send(node, request, is_lost);
     }
 
+    /// Reports a completed operation to the workload, and sends the follow-up request if the workload returns one.
     fn follow_up(&mut self, index: usize) {
         let operation = &self.recorder.operations[index];
         let Some(FollowUp { request, is_elsewhere }) =
@@ -212,21 +220,21 @@ impl Trial<'_> {
         self.try_send(node, request);
     }
 
-    /// Sends a request, unless the node is down or has too many.
+    /// Sends a request, unless the node is down or has too many requests in flight.
     pub(super) fn try_send(&mut self, node: usize, request: Value) {
         if self.can_send(node, OPEN_MAX) {
             self.send(node, request);
         }
     }
 
-    /// Sends these requests, a few at a time, and waits for their ends and those of what follows from them.
+    /// Sends these requests a few at a time, and waits until they and their follow-up requests have completed.
     pub(super) fn send_all(&mut self, requests: Vec<(usize, Value)>) -> Step {
         let first = self.recorder.operations.len();
         let open_at = |trial: &Self, node: Option<usize>| {
             let own = trial.recorder.open.iter().filter(|open| open.index >= first);
             own.filter(|open| node.is_none_or(|node| node == open.node)).count()
         };
-        // A node that lets one of them hang would otherwise hold up all the rest.
+        // Skip a node once a request to it has timed out, or that node would hold up all remaining requests.
         let mut hung = BTreeSet::new();
         let mut oldest_open = first;
         for (node, request) in requests {
@@ -246,12 +254,13 @@ impl Trial<'_> {
         self.wait_until(self.deadline, |trial| open_at(trial, None) == 0).map(drop)
     }
 
-    /// True if a write was acknowledged, from the operation `first` on.
+    /// True if any operation at index `first` or later is an acknowledged write.
     pub(super) fn has_write_since(&self, first: usize) -> bool {
         self.recorder.operations[first..].iter().any(Operation::is_acknowledged_write)
     }
 
-    /// True if requests have succeeded since then, none had an unknown outcome, and this thread was never late.
+    /// True if, after `since`, at least ten requests succeeded, no outcome was unknown, and the trial's thread never
+    /// woke up late.
     pub(super) fn was_responsive_since(&self, since: Instant) -> bool {
         let recent = || {
             self.recorder
@@ -270,8 +279,8 @@ impl Trial<'_> {
         PORT_IN_USE.iter().any(|text| log.contains(text))
     }
 
-    /// Full proxies hold back new connections, which is a fault that nobody has asked for. During a real fault, even a
-    /// correct node may pile up connections, so that only leaves a note.
+    /// Ends the trial if a node keeps the proxies saturated, because blocked connections act as an unplanned fault.
+    /// During an injected fault even a correct node may pile up connections, so saturation then only adds a note.
     fn watch_connections(&mut self, now: Instant) -> Step {
         let Some(excess) = self.cluster.network.excess_connections() else {
             self.load.excess_since = None;
@@ -336,13 +345,15 @@ impl Trial<'_> {
                 " Each port that a node listens on must come from a different placeholder. Use `ports` to add more."
             }
         };
+
+        // An exit during the first start is more likely a mistake in the command than a bug in the server.
         if !self.is_warm && !self.config.is_trusted {
             let lines = lines.join("\n");
             return Err(Stop::Misconfigured(format!(
                 "{name} failed to start: it {ended}.{advice} Its log:\n{lines}"
             )));
         }
-        // The system kills a process when memory runs out, and so may a person.
+        // SIGKILL usually comes from the out-of-memory killer or from a user, so it does not count as a crash.
         if is_killed(status) {
             return Err(Stop::Undecided(format!(
                 "{name} was killed from outside the test, perhaps because the machine ran out of memory."

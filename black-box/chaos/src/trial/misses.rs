@@ -1,4 +1,5 @@
-//! Finds faults that have missed. A scenario with one does not pass, because its situation has not arisen.
+//! Detects faults that had no effect. A scenario with such a fault cannot pass, because it did not test what it was
+//! meant to test.
 
 use std::{
     collections::BTreeMap,
@@ -12,11 +13,12 @@ use crate::{
     workloads::WorkloadKind,
 };
 
-/// How long nodes that only poll each other may be silent.
+/// How long to wait for traffic between nodes, which may only poll each other occasionally.
 const SILENCE_MAX: Duration = Duration::from_secs(30);
 const ADAPTER_ADVICE: &str = " An adapter must send each request only to its own node.";
 
 impl Trial<'_> {
+    /// Ends the trial as undecided unless there is evidence that its faults took effect.
     pub(super) fn require_effects(&mut self) -> Step {
         for (index, fault) in self.leader_faults.iter().enumerate() {
             if fault.kind == FaultKind::Partition
@@ -57,7 +59,7 @@ impl Trial<'_> {
         Ok(())
     }
 
-    /// Holds the present cut until a message has been stopped.
+    /// Keeps the current partition in place until it has blocked a message.
     pub(crate) fn wait_for_stopped_message(&mut self) -> Step {
         if !self.config.is_trusted && !self.is_cut_bypassed() {
             let has_stopped = |trial: &Self| trial.impact_of(FaultKind::Partition) > 0;
@@ -66,7 +68,7 @@ impl Trial<'_> {
         Ok(())
     }
 
-    /// True if data passes the present cut, so that waiting longer is of no use.
+    /// True if data is getting past the current partition, so waiting longer is pointless.
     pub(super) fn is_cut_bypassed(&self) -> bool {
         let Some(cut) =
             self.leader_faults.last().filter(|fault| fault.kind == FaultKind::Partition)
@@ -82,7 +84,7 @@ impl Trial<'_> {
         self.config.cluster.layout() == Proxy::Redirected
     }
 
-    /// What to do if the cuts do not reach the traffic between the nodes.
+    /// Returns advice for the user when partitions do not affect the traffic between the nodes.
     pub(super) fn advice_on_links(&self) -> String {
         let advice = match self.config.cluster.layout() {
             Proxy::Redirected => {
@@ -118,8 +120,9 @@ impl Trial<'_> {
         ))
     }
 
-    /// Some faults cannot affect some servers: one-way streams have no response to lose, for example. These leave a
-    /// note. But a partition must have stopped something, and so must one fault at least.
+    /// Returns a reason for an undecided verdict if partitions blocked nothing, or if no fault had any effect. Other
+    /// ineffective faults only add a note, because some faults cannot affect some servers: a one-way stream has no
+    /// responses to lose.
     fn find_ineffective_faults(&mut self) -> Option<String> {
         if self.config.is_trusted {
             return None;
@@ -128,6 +131,8 @@ impl Trial<'_> {
         for kind in FaultKind::ALL {
             let effects =
                 self.faults.iter().filter(|fault| fault.kind == kind).map(|fault| fault.has_effect);
+
+            // Skip a kind that was never injected, or that took effect at least once.
             if effects.max() != Some(false) {
                 continue;
             }
@@ -150,13 +155,13 @@ impl Trial<'_> {
         self.config.client.protocol == Protocol::Adapter
     }
 
-    /// Says what has passed a cut.
+    /// If data got past a partition, returns an explanation with the requests that prove it.
     fn find_bypass(&self, cut: &LeaderFault) -> Option<String> {
         let crossing = self.find_crossing(cut)?;
         let is_bypassed = match cut.effect {
-            // An adapter that finds the leader by itself makes data seem to cross.
+            // An adapter may find the new leader on its own, which only looks as if data crossed the partition.
             Effect::Takeover { .. } => !self.is_adapter(),
-            // Without interception, a follower may forward requests to the leader's port for clients.
+            // Without interception, a follower may forward requests to the leader's client port.
             Effect::Unaffected => !self.has_takeover_after_cut(),
             Effect::NoTakeover | Effect::Bypassed | Effect::Interrupted => true,
         };
@@ -188,7 +193,7 @@ impl Trial<'_> {
             .any(|fault| fault.kind == FaultKind::Partition && is_takeover(fault))
     }
 
-    /// The operations that have begun and ended within a time.
+    /// Returns the operations that ran entirely between `began` and `ended`.
     fn between(
         &self,
         began: Duration,
@@ -203,10 +208,10 @@ impl Trial<'_> {
             .filter(move |operation| operation.ended.is_some_and(|end| end < ended))
     }
 
-    /// A write that one side of a cut has acknowledged, and a read that has found it on the other side.
+    /// Finds a write that was acknowledged on one side of a partition, and a read that returned it on the other side.
     fn find_crossing(&self, cut: &LeaderFault) -> Option<[&Operation; 2]> {
         self.find_crossing_of(cut, |write| match cut.effect {
-            // After a takeover, the old leader may forward requests to its successor's port for clients.
+            // After a takeover, the old leader may forward requests to its successor's client port.
             Effect::Takeover { after, .. } => {
                 write.node == cut.node && write.ended < Some(cut.began + after)
             }
@@ -235,7 +240,7 @@ impl Trial<'_> {
     fn find_missed_pause(&self) -> Option<String> {
         // A signal takes a moment to stop all threads.
         let grace = Duration::from_millis(100);
-        // The reader of a room may only collect what the node has pushed before the pause.
+        // Reads of a chat room prove nothing, because they may return messages that were pushed before the pause.
         let needs_node = |operation: &&Operation| {
             self.config.workload != WorkloadKind::Room || operation.is_write()
         };
@@ -253,7 +258,8 @@ impl Trial<'_> {
         })
     }
 
-    /// A cluster that has failed over before does not lack failover by design, so this scenario has missed its aim.
+    /// Reports a missing failover if the cluster failed over in an earlier scenario, and is therefore known to support
+    /// failover.
     fn find_missing_takeover(&self) -> Option<String> {
         let is_expected = self.pace.has_takeover()
             && self.config.failover.is_some()
@@ -270,7 +276,8 @@ impl Trial<'_> {
         ))
     }
 
-    /// The copies agree trivially if a broken one cannot be read. Such a node may still forward writes.
+    /// Under eventual consistency, reports a node that never served a read. The replicas would seem to agree even if
+    /// that node's replica were broken.
     fn find_unread_copy(&self) -> Option<String> {
         if self.config.model != Consistency::Eventual || self.config.is_trusted {
             return None;
@@ -294,7 +301,7 @@ impl Trial<'_> {
         None
     }
 
-    /// A follower whose requests all fail has shown that it works only if a node has taken over.
+    /// Reports a follower whose requests all failed, if no failover has shown that the followers work.
     fn find_idle_follower(&self) -> Option<String> {
         let has_waited = self.leader_faults.iter().any(|fault| fault.effect == Effect::NoTakeover);
         if !has_waited || self.pace.has_takeover() || self.config.is_trusted {

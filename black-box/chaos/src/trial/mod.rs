@@ -3,8 +3,9 @@
 //! ```text
 //!   start ─▶ warm up ─▶ episode of faults ─▶ repair ─▶ review ─▶ check ─▶ … ─▶ last review ─▶ check
 //! ```
-//! `load` sends requests whenever a step waits. `faults` has what an episode can do, `takeover` holds a fault until its
-//! effect is seen, and `misses` finds the faults that had none. `power` has the power cuts.
+//! A review reads back what was written. The module `load` sends requests whenever a step waits, `faults` injects and
+//! repairs faults, `takeover` waits for a failover, `misses` detects faults that had no effect, and `power` simulates
+//! power cuts.
 
 mod faults;
 mod load;
@@ -41,16 +42,16 @@ use crate::{
     workloads::{self, Workload, WorkloadKind},
 };
 
-/// The time before the planned end at which no episode begins any more: for one episode, its repair and its review.
-/// An episode has up to three takeovers, which come on top.
+/// The time reserved for one episode with its repair and review, excluding its failovers. No episode starts if less
+/// time is left.
 const RESERVE: Duration = Duration::from_secs(12);
-/// The same for waiting at all.
+/// The time reserved at the end of a run, during which nothing waits any more.
 pub(crate) const FINAL_RESERVE: Duration = Duration::from_secs(2);
-/// If the named scenarios leave less, the cluster or the machine is too slow for the planned time.
+/// If less time than this is left for the random scenario, the cluster or the machine counts as slow.
 const RANDOM_TIME_MIN: Duration = Duration::from_secs(20);
-/// How often a review must have asked in vain, before what it misses counts as lost.
+/// How many review rounds must pass without progress before missing data counts as lost.
 const IDLE_ROUNDS_MIN: usize = 20;
-/// The memory of the check for sequential consistency grows with the square of this number.
+/// The maximum history length for sequential consistency, whose check needs quadratic memory.
 const SEQUENTIAL_REQUESTS_MAX: usize = 5_000;
 
 /// Why a kind of fault cannot be injected.
@@ -72,11 +73,11 @@ impl fmt::Display for Obstacle {
     }
 }
 
-/// What the trials of a run share.
+/// The timing state that all trials of a run share.
 pub(crate) struct Schedule {
-    /// When the run should end. Unless there is a deadline, a cluster that elects slowly gets longer.
+    /// When the run should end. Without a deadline, a cluster with slow elections gets extra time.
     pub(crate) planned_end: Instant,
-    /// When all waiting ends.
+    /// The hard time limit, which interrupts any wait.
     pub(crate) deadline: Option<Instant>,
     pub(crate) pace: Pace,
 }
@@ -90,7 +91,7 @@ pub(crate) enum TrialError {
     PortBoundTwice,
 }
 
-/// Why a trial does not go on.
+/// Why a trial ends early.
 #[derive(Debug)]
 pub(crate) enum Stop {
     Violated(Violation),
@@ -113,7 +114,7 @@ pub(crate) struct Trial<'a> {
     began: Instant,
     scenario: Scenario,
     planned_end: Instant,
-    /// When all waiting ends. Without a time limit it is never reached.
+    /// The hard time limit, which interrupts any wait. If the user set no limit, it lies a day ahead.
     deadline: Instant,
     has_time_limit: bool,
     pace: &'a mut Pace,
@@ -121,21 +122,21 @@ pub(crate) struct Trial<'a> {
     on_step: &'a mut dyn FnMut(&str),
     faults: Vec<Fault>,
     leader_faults: Vec<LeaderFault>,
-    /// The nodes that said that they led, when they were last asked before a fault.
+    /// The nodes that reported themselves as leaders just before the latest fault.
     leaders: Vec<usize>,
-    /// The first operation that shows the cluster as it is since the last takeover or repair.
+    /// The index of the first operation that reflects the cluster's state since the last failover or repair.
     period_first: usize,
     /// True if the proxies can tell which node has opened a connection.
     can_tell_senders: bool,
     notes: BTreeSet<String>,
-    /// Says that a node has filled the proxies with its connections.
+    /// A note for the report, set if a node saturated the proxies with its connections.
     excess_note: Option<String>,
     /// The letters that all keys, tasks and messages of this trial contain.
     tag: String,
     reach: Reach,
     /// When the cluster was last ready after a repair.
     recovered_at: Duration,
-    /// The kinds of faults that the scenario still has to play.
+    /// The kinds of faults that the scenario has yet to inject.
     unplayed: Vec<FaultKind>,
     load: load::Load,
     /// False until all nodes have started once.
@@ -162,6 +163,9 @@ impl<'a> Trial<'a> {
         })?;
         let client = clients::create(config, cluster.addresses(), folder, began)
             .map_err(TrialError::Misconfigured)?;
+
+        // The tag and the request numbers ignore the seed, so that they differ from data that an earlier run left
+        // behind.
         let mut unseeded = Rng::new(RandomState::new().hash_one(began));
         let tag = workloads::draw_tag(&mut unseeded);
 
@@ -197,6 +201,8 @@ impl<'a> Trial<'a> {
         };
 
         let played = trial.play().and_then(|()| trial.require_effects());
+
+        // "Address in use" during startup may mean that the nodes need a separate peer port. The caller then retries.
         let may_be_bound_twice =
             !trial.is_warm && !config.is_trusted && config.cluster.may_bind_port_twice();
         if may_be_bound_twice
@@ -216,6 +222,8 @@ impl<'a> Trial<'a> {
         let has_cut_nothing = partitions.map(|fault| fault.has_effect).max() == Some(false);
         let has_missed_connections =
             (self.lacks_traffic || has_cut_nothing) && !self.cluster.has_uncut_udp();
+
+        // Stop the nodes, so that their logs are complete when the report is read.
         drop(self.cluster);
         ScenarioReport {
             scenario: self.scenario,
@@ -233,7 +241,7 @@ impl<'a> Trial<'a> {
         }
     }
 
-    /// Shows one of the responses that were not understood, for each type of request.
+    /// Returns a note for each request type with responses that were not understood, with one example response.
     fn describe_doubts(&self) -> Vec<String> {
         let doubtful =
             || self.recorder.operations.iter().filter(|operation| operation.doubt.is_some());
@@ -251,7 +259,7 @@ impl<'a> Trial<'a> {
     }
 
     fn judge(&mut self, played: Step) -> Result<ScenarioVerdict, String> {
-        // A contradiction counts even if the cluster has stopped serving afterwards.
+        // An inconsistent history is a violation even if the trial stopped early for another reason.
         let checked = match played {
             Err(Stop::Undecided(_) | Stop::OutOfTime) => match self.check(false) {
                 Err(stop @ (Stop::Violated(_) | Stop::Misconfigured(_))) => Err(stop),
@@ -308,7 +316,9 @@ impl<'a> Trial<'a> {
         violation
     }
 
+    /// Starts the cluster, and runs episodes of faults until the scenario is complete.
     fn play(&mut self) -> Step {
+        // Disk tracking must be set up before the nodes start.
         if self
             .possible_episodes()?
             .iter()
@@ -355,7 +365,8 @@ impl<'a> Trial<'a> {
         }
     }
 
-    /// A pass needs every kind of fault. So the missing kinds come first if time may run out.
+    /// Returns the index of the next episode. A pass requires every kind of fault, so untested kinds go first when time
+    /// may run out.
     fn choose_episode(&self, episodes: &[Episode], count: usize) -> usize {
         if !self.has_time_limit && self.has_time_for_episode(count) {
             return 0;
@@ -370,7 +381,7 @@ impl<'a> Trial<'a> {
             && self.recorder.operations.len() > SEQUENTIAL_REQUESTS_MAX
     }
 
-    /// True if another episode follows after so many.
+    /// True if another episode should run after `count` completed episodes.
     fn has_time_for_episode(&self, count: usize) -> bool {
         let reserve =
             RESERVE + 3 * self.pace.takeover().max(Duration::from_secs(1)) + self.config.lease;
@@ -380,7 +391,7 @@ impl<'a> Trial<'a> {
             && (is_owed || Instant::now() + reserve < self.planned_end)
     }
 
-    /// The episodes whose faults can be injected. The others leave a note.
+    /// Returns the episodes whose faults can be injected, and adds notes about configured faults that cannot.
     fn possible_episodes(&mut self) -> Step<Vec<Episode>> {
         let scenario = self.scenario;
         let mut possible = Vec::new();
@@ -391,7 +402,7 @@ impl<'a> Trial<'a> {
             }
             match episode.needs.iter().find_map(|kind| Some((kind, self.obstacle(*kind)?))) {
                 None => possible.push(episode),
-                // Most likely the nodes talk in a way that the faults do not reach.
+                // The nodes most likely communicate in a way that bypasses the proxies.
                 Some((FaultKind::Partition, obstacle @ Obstacle::NoTraffic)) => {
                     self.lacks_traffic = true;
                     return Err(Stop::Undecided(self.describe_bypass().unwrap_or_else(|| {
@@ -420,7 +431,7 @@ impl<'a> Trial<'a> {
 
     /// Why a fault cannot be injected.
     fn obstacle(&self, kind: FaultKind) -> Option<Obstacle> {
-        // Only the clients of these workloads gain anything from a lost response of their own.
+        // These workloads also drop responses to clients, which needs no proxy.
         let loses_own =
             matches!(self.config.workload, WorkloadKind::Queue | WorkloadKind::Payments);
         let needs_proxy = matches!(kind, FaultKind::Partition | FaultKind::Delay)
@@ -451,14 +462,14 @@ impl<'a> Trial<'a> {
         }
         self.workload.begin_review(self.recorder.operations.len(), is_last);
         let first = self.recorder.operations.len();
-        // Copies converge and tasks return only after the nodes have reconnected, which is part of their recovery.
+        // Replicas converge and tasks are redelivered only after the nodes reconnect, so allow the full recovery time.
         let recovery =
             if self.config.is_trusted { self.config.recovery } else { self.service_limit() };
         let limit = recovery.max(2 * self.pace.takeover()) + self.config.lease;
 
         let began = Instant::now();
         let mut requests = self.workload.review();
-        // The time counts from the last progress, so a review that is merely slow misses nothing.
+        // The timeout restarts whenever the review makes progress, so that slowness is not mistaken for data loss.
         let mut progress = self.workload.progress();
         let mut progress_at = began;
         let mut idle_rounds = 0;
@@ -473,6 +484,8 @@ impl<'a> Trial<'a> {
             }
             self.wait(if requests.is_empty() { 0 } else { 40 })?;
         }
+
+        // Missing data counts as lost only if the cluster kept responding while the review asked for it repeatedly.
         let is_overdue = !requests.is_empty()
             && progress_at.elapsed() >= limit
             && idle_rounds >= IDLE_ROUNDS_MIN

@@ -1,4 +1,5 @@
-//! Power cuts, and the long stretches of writes that bring a server to rotate its log or to write a snapshot.
+//! Injects power cuts. Some follow a stretch: a long series of writes that makes a server rotate its log or write a
+//! snapshot.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -15,37 +16,37 @@ use crate::{
     workloads::WorkloadKind,
 };
 
-/// How long the flushes stall before a power cut: time for a few writes, but too little for most election timeouts.
+/// How long flushes stall before a power cut: long enough for a few writes, but shorter than most election timeouts.
 const STALL_MS: u64 = 300;
-/// The first stretch is at least so long, unless the time is limited.
+/// The minimum length of the first stretch of writes, unless the run has a time limit.
 const FIRST_STRETCH_MIN: Duration = Duration::from_secs(8);
-/// What a node does this early in a stretch may still belong to its start.
+/// File activity is ignored for this long at the beginning of a stretch, because it may be part of the node's startup.
 const RUN_UP: Duration = Duration::from_millis(200);
-/// These bound the memory, and the time for reading everything back.
+/// Limits on the requests per stretch and per trial, which bound memory use and the time to read everything back.
 const STRETCH_REQUESTS_MAX: usize = 20_000;
 const REQUESTS_MAX: usize = 100_000;
-/// How often each moment gets a cut, before the rest of the time goes to plain stretches.
+/// How many power cuts target each [`Moment`]. Any remaining time goes to untargeted power cuts.
 const CUTS_PER_MOMENT: usize = 2;
 
-/// The time that the scenario needs besides its stretches.
+/// The time that the scenario spends outside its stretches of writes.
 #[derive(Default)]
 struct Costs {
-    /// The slowest recovery from a cut.
+    /// The duration of the slowest recovery from a power cut.
     recovery: Duration,
-    /// All reviews so far. The last review repeats their reads.
+    /// The total duration of all reviews so far. The last review repeats their reads, so it takes about as long.
     reviews: Duration,
 }
 
 impl Costs {
-    /// The writes of a stretch are read back twice, so it gets a third of the time that is left.
+    /// Returns a third of the usable time until `end`, because the writes of a stretch must also be read back twice.
     fn longest_stretch(&self, end: Instant) -> Duration {
         end.saturating_duration_since(Instant::now() + 2 * self.recovery + self.reviews) / 3
     }
 }
 
 impl Trial<'_> {
-    /// The last flushes before the cut never return. Otherwise, a node that responds just before it flushes would lose
-    /// that write only if the cut came within the same millisecond.
+    /// Stalls the flushes of these nodes briefly, and then cuts their power. Without the stall, a node that
+    /// acknowledges a write just before flushing it would be caught only if the power cut fell in that millisecond.
     pub(crate) fn cut_power(&mut self, nodes: &[usize]) -> Step {
         self.cut_power_at(nodes, None)
     }
@@ -70,7 +71,7 @@ impl Trial<'_> {
         Ok(())
     }
 
-    /// A lost task shows only when the queue is drained, and a damaged queue may not serve after its next power cut.
+    /// Drains the queue to detect lost tasks now, because a damaged queue may stop serving after its next power cut.
     pub(crate) fn look_for_lost_tasks(&mut self) -> Step {
         if self.config.workload == WorkloadKind::Queue && !self.config.is_trusted {
             self.review(true)?;
@@ -78,10 +79,10 @@ impl Trial<'_> {
         Ok(())
     }
 
-    /// Alternates stretches of writes with cuts of all nodes, until the time is up. The first stretch shows which
-    /// moments the server has, and the following ones end at these.
+    /// Alternates stretches of writes with power cuts of all nodes, until time runs out. The first stretch reveals
+    /// which [`Moment`]s the server reaches, and later power cuts target those moments.
     pub(crate) fn cut_power_after_stretches(&mut self) -> Step {
-        // A project's check must stay short.
+        // Course projects skip the stretches, so that their checks stay short.
         if self.config.is_trusted {
             return Ok(());
         }
@@ -104,11 +105,13 @@ impl Trial<'_> {
                 *cut_counts.entry(moment).or_default() += 1;
             }
             self.recover_and_review(&mut costs)?;
+
+            // Target the moment that has had the fewest power cuts.
             let open = cut_counts.iter().filter(|(_, count)| **count < CUTS_PER_MOMENT);
             let rarest = open.min_by_key(|(_, count)| **count);
             aim = rarest.map(|(moment, _)| *moment);
             length = match rarest {
-                // Each moment gets one cut, even after the planned end.
+                // A moment that has had no power cut yet gets one, even after the planned end.
                 Some((_, 0)) => first_length.min(costs.longest_stretch(self.deadline)),
                 _ => costs.longest_stretch(planned_end),
             };
@@ -143,7 +146,8 @@ impl Trial<'_> {
         reviewed
     }
 
-    /// Writes until a node reaches the moment `aim`, and at most for `length`. Returns all moments that were reached.
+    /// Sends writes until a node reaches the moment `aim` or `length` has passed, and then cuts the power of all nodes.
+    /// Returns the moments that the nodes reached.
     fn write_and_cut_power(
         &mut self,
         length: Duration,
@@ -155,6 +159,7 @@ impl Trial<'_> {
         self.load.mix = Mix::Bulk;
         self.wait_until(Instant::now() + RUN_UP, |_| false)?;
         for disk in self.cluster.disks() {
+            // Discard the moments that the node reached while starting.
             disk.take_moments();
             if let Some(moment) = aim {
                 disk.stall_at(moment);
@@ -177,14 +182,15 @@ impl Trial<'_> {
         Ok(moments)
     }
 
-    /// Names the power cut from which the cluster has not recovered yet, and this node's files that it has changed.
+    /// If the cluster has not recovered from this node's last power cut, describes that power cut and the files it
+    /// damaged.
     pub(super) fn describe_failed_restart(&self, node: usize) -> Option<String> {
         let cuts = || self.faults.iter().filter(|fault| fault.kind == FaultKind::PowerCut);
         let time = cuts().rfind(|cut| cut.nodes.contains(&node))?.began;
         if self.recovered_at > time {
             return None;
         }
-        // If the nodes of a cut restart at different times, it has several records.
+        // A power cut is split into several records if its nodes restart at different times.
         let losses = cuts().filter(|cut| cut.began == time).flat_map(|cut| &cut.losses);
         let losses: Vec<_> = losses.filter(|(owner, _)| *owner == node).cloned().collect();
         let damage = if losses.is_empty() {

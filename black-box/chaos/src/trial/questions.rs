@@ -1,4 +1,4 @@
-//! Asks the nodes whether they are ready, or whether they lead. The load goes on meanwhile.
+//! Asks the nodes whether they are ready, or whether they are the leader. The load keeps running meanwhile.
 
 use std::{
     sync::Arc,
@@ -16,7 +16,7 @@ use crate::{
     config::{Pattern, Question, Topic, node_name},
 };
 
-/// How much longer than a request a command may take. It has to start first.
+/// The extra time that a command gets beyond the request timeout, because its process has to start first.
 const COMMAND_TIME: Duration = Duration::from_secs(8);
 const SHOWN_CHARACTERS_MAX: usize = 300;
 
@@ -26,6 +26,7 @@ pub(super) struct Answer {
     text: String,
 }
 
+/// A question that is waiting for its answer.
 enum Asked {
     Request(JoinHandle<Response>),
     Command(Box<Task>),
@@ -39,7 +40,7 @@ impl Asked {
         }
     }
 
-    /// Whether the node itself has responded with a success, and the text.
+    /// Returns whether the question succeeded without a redirect to another node, and the text of the answer.
     fn result(self, node: usize) -> (bool, String) {
         match self {
             Self::Request(thread) => {
@@ -62,7 +63,7 @@ impl<'a> Trial<'a> {
         }
     }
 
-    /// Asks these nodes at once. There are no answers if the file does not say how to ask.
+    /// Asks these nodes concurrently. Returns no answers if the configuration has no question for the topic.
     pub(super) fn ask(&mut self, topic: Topic, nodes: &[usize]) -> Step<Vec<Answer>> {
         let Some(question) = self.question(topic) else { return Ok(Vec::new()) };
         let begin =
@@ -130,7 +131,7 @@ impl<'a> Trial<'a> {
         }
     }
 
-    /// Waits until a node says that it leads, so that a mistake in `[leader]` does not go unnoticed.
+    /// Waits until a node reports that it is the leader, so that a mistake in `[leader]` is detected early.
     pub(super) fn wait_for_leader(&mut self, limit: Duration) -> Step {
         let until = Instant::now() + limit;
         while self.config.leader.as_ref().is_some_and(|question| !question.is_built_in) {

@@ -1,4 +1,4 @@
-//! Waits until a cluster serves: it acknowledges a write, and each node shows that it takes part.
+//! Waits until a cluster is serving: it acknowledges a write, and every node shows signs of participating.
 
 use std::time::{Duration, Instant};
 
@@ -11,18 +11,19 @@ use crate::{
     sentences::list_nodes,
 };
 
-/// How long a cluster may take to serve, unless the file says so. Its failover may not have been seen yet.
+/// The default time that a cluster gets to start serving. It is generous, because the failover time may not be known
+/// yet.
 const SERVICE_TIME: Duration = Duration::from_secs(30);
-/// How many of a node's latest responses show its state.
+/// How many of a node's latest responses determine its [`Health`].
 const RECENT_RESPONSES: usize = 5;
 
 /// What a node does with requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Health {
     Serves,
-    /// It refuses or redirects them, as a follower may.
+    /// The node refuses or redirects requests, which is normal for a follower.
     Refuses,
-    /// Their outcomes are all unknown. These may be refusals that the file does not list.
+    /// All recent outcomes are unknown. The responses may be refusals that `not-done` does not list.
     Fails,
     Silent,
 }
@@ -49,11 +50,13 @@ impl Trial<'_> {
         self.wait(300)
     }
 
-    /// Judges by the operations from `first` on.
+    /// Waits until the operations from index `first` onward show that the cluster is serving. `since` opens the timeout
+    /// message.
     pub(super) fn wait_for_service(&mut self, since: &str, first: usize, limit: Duration) -> Step {
         let until = Instant::now() + limit;
         let fair_end = self.cluster.fair_time() + limit;
         while let Some(problem) = self.find_problem(first) {
+            // A timeout is a violation here, so it is measured on the fair clock, which allows for a busy machine.
             if self.config.is_trusted && self.cluster.fair_time() >= fair_end {
                 return Err(self.unavailable(first));
             }
@@ -86,7 +89,7 @@ impl Trial<'_> {
         if responses.iter().any(is_refused) { Health::Refuses } else { Health::Fails }
     }
 
-    /// What is missing before the cluster counts as serving.
+    /// Explains why the cluster does not count as serving yet, or returns `None` if it does.
     fn find_problem(&self, first: usize) -> Option<String> {
         let health: Vec<Health> =
             self.all_but(&[]).into_iter().map(|node| self.health(node, first)).collect();
@@ -100,7 +103,8 @@ impl Trial<'_> {
         if !self.has_write_since(first) {
             return Some("no write was acknowledged".to_owned());
         }
-        // If all followers fail, that is most likely how they refuse. If only some do, these are broken.
+        // If all followers return errors, that is probably their way of refusing requests. If only some do, those
+        // followers are broken.
         let has_working_follower =
             health.iter().filter(|state| **state != Health::Fails).count() > 1;
         if let Some(failing) = names(&|node| health[node] == Health::Fails && has_working_follower)
@@ -109,6 +113,8 @@ impl Trial<'_> {
                 "{failing} neither served a request nor sent a refusal that `not-done` lists"
             ));
         }
+
+        // A node that refuses every request must at least talk to its peers, or it may never have joined the cluster.
         let has_traffic = |node| self.cluster.network.passed_bytes(node) > 0;
         let is_traffic_known = (0..health.len()).any(has_traffic) && self.can_tell_senders;
         let absent = names(&|node| {
@@ -117,7 +123,8 @@ impl Trial<'_> {
         Some(format!("{absent} neither served a request nor exchanged data with the other nodes"))
     }
 
-    /// The cluster does not serve. The evidence is each node's latest failure, from the operation `first` on.
+    /// Builds the violation for a cluster that does not serve. The evidence is each node's latest failed operation from
+    /// index `first` onward.
     fn unavailable(&self, first: usize) -> Stop {
         let operations = &self.recorder.operations;
         let latest = |node: usize| {
@@ -126,7 +133,7 @@ impl Trial<'_> {
             };
             (first..operations.len()).rfind(|index| has_failed(&operations[*index]))
         };
-        // With the last success, the story also has the faults since then.
+        // Including the last successful write makes the story show all faults since that write.
         let success = operations[..first].iter().rposition(Operation::is_acknowledged_write);
         let evidence = (0..self.config.node_count()).filter_map(latest).chain(success).collect();
         let summary =
@@ -134,7 +141,8 @@ impl Trial<'_> {
         Stop::Violated(Violation { rule: BrokenRule::Unavailable, summary, evidence, crash: None })
     }
 
-    /// Says what has not happened in time, with the latest response of each node from the operation `first` on.
+    /// Builds an undecided verdict for a timeout. The message shows a recent response from each node, from operation
+    /// `first` onward.
     pub(super) fn undecided(&self, what: &str, limit: Duration, first: usize) -> Stop {
         let ended = || {
             self.recorder.operations[first..]

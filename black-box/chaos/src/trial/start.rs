@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 use super::{Step, Stop, Trial};
 use crate::{Operation, clients::wording, cluster::Task, config::node_name};
 
-/// How long the nodes may take to start, besides the time to recover.
+/// The time that the nodes get for their first start, in addition to the recovery time.
 const START_TIME: Duration = Duration::from_secs(10);
-/// How long a node may take to return what it has acknowledged, before the reads count as not understood.
+/// How long to try reading back an acknowledged write before concluding that read responses are not understood.
 const READ_BACK_TIME: Duration = Duration::from_secs(5);
 /// How many lines of a failed command are shown.
 const OUTPUT_LINES: usize = 15;
@@ -24,7 +24,7 @@ impl Trial<'_> {
         for (node, own) in config.cluster.nodes.iter().enumerate() {
             (self.on_step)("starting the nodes");
             self.cluster.write_files(node).map_err(Stop::Misconfigured)?;
-            // A later node may have to copy from an earlier one, which is still starting.
+            // Later nodes may retry `prepare`, because they may need to copy data from a node that is still starting.
             let may_repeat = node > 0;
             for words in &own.prepare {
                 self.run_step("prepare", node, words, may_repeat, limit)?;
@@ -51,7 +51,8 @@ impl Trial<'_> {
         self.wait(500)
     }
 
-    /// Runs a command of `prepare` or `init`. If it `may_repeat`, it runs until it succeeds.
+    /// Runs a `prepare` or `init` command. If `may_repeat` is true, a failed command is retried until `limit` has
+    /// passed.
     fn run_step(
         &mut self,
         key: &str,
@@ -69,7 +70,7 @@ impl Trial<'_> {
             let mut task = task.map_err(|error| {
                 Stop::Misconfigured(format!("{line} cannot be started: {error}."))
             })?;
-            // An attempt that begins late still gets its time, so that its own error is the one that is shown.
+            // Every attempt gets the full time limit, so that the user sees the command's own error and not a timeout.
             let attempt_end = Instant::now() + limit;
             while task.exit_status().is_none() && Instant::now() < attempt_end {
                 self.wait(10)?;
@@ -80,7 +81,8 @@ impl Trial<'_> {
             let repeats = may_repeat
                 && status.is_some_and(|status| !status.success())
                 && Instant::now() < until;
-            // The errors of attempts that came too early would crowd out the node's own lines.
+            // Log only the last line of an attempt that will be retried, so that its errors do not crowd out the node's
+            // output.
             let skipped = if repeats { output.lines().count().saturating_sub(1) } else { 0 };
             output.lines().skip(skipped).for_each(|line| self.cluster.note(node, line));
             let ended = match status {
@@ -107,7 +109,8 @@ impl Trial<'_> {
         }
     }
 
-    /// Some servers open their port for clients only after `init`, so it runs in the end even if they do not.
+    /// Waits for the nodes' client ports to open. A timeout is not an error, because some servers listen only after
+    /// `init`.
     fn wait_for_ports(&mut self, limit: Duration) -> Step {
         let until = Instant::now() + limit.min(START_TIME);
         for node in self.all_but(&[]) {
@@ -118,6 +121,7 @@ impl Trial<'_> {
         Ok(())
     }
 
+    /// Sends `setup` and the workload's initial request, trying each node in turn until they succeed.
     fn send_first_requests(&mut self, limit: Duration) -> Step {
         let until = Instant::now() + limit;
         let mut node = 0;
@@ -139,8 +143,8 @@ impl Trial<'_> {
         Ok(())
     }
 
-    /// A server may report a missing key and a refusal in the same way, as in `200 {"error": …}`. What a node says
-    /// about a key that nobody has written, between two reads that it serves, is no refusal.
+    /// Learns how the server reports a missing key, which may look like a refusal, as in `200 {"error": …}`. The method
+    /// reads an unwritten key between two successful reads at the same node, when a refusal is unlikely.
     fn learn_missing_response(&mut self) -> Step {
         if self.config.is_trusted || self.config.client.protocol.has_fixed_meanings() {
             return Ok(());
@@ -189,7 +193,7 @@ impl Trial<'_> {
         }
     }
 
-    /// Sends a request, and returns it when it has ended.
+    /// Sends a request, waits for it to complete, and returns its operation.
     fn send_one(&mut self, node: usize, request: &Value) -> Step<Operation> {
         let index = self.recorder.operations.len();
         self.recorder.send(node, request.clone(), false);

@@ -1,7 +1,8 @@
-//! Finds the leader, and holds a fault on it until another node has taken over.
+//! Finds the leader, and keeps a fault on the leader active until another node has taken over.
 //!
-//! A write that another node acknowledges is not enough to show a takeover. It may belong to another shard, so its key
-//! must be one that the leader had. Or the fault has hit a follower, so the writes must have paused first.
+//! A write acknowledged by another node does not prove a takeover. The write may belong to another shard, so its key
+//! must be one that the leader served. The fault may also have hit a follower, so writes must have been interrupted
+//! first.
 
 use std::{
     cmp::Reverse,
@@ -13,19 +14,21 @@ use crate::{Effect, Fault, FaultKind, LeaderFault, Operation, Scenario, config::
 
 /// How long a fault lasts if no takeover is expected.
 const SHORT_FAULT: Duration = Duration::from_secs(2);
-/// A cluster that takes longer for a takeover cannot be tested within a minute.
+/// A cluster whose takeovers last longer than this counts as slow, because it cannot be tested within a minute.
 const QUICK_TAKEOVER_MAX: Duration = Duration::from_secs(5);
-/// Writes that go on sooner after a fault, or within three times their usual latency, have waited for no election.
+/// The shortest plausible election. If writes resume sooner after a fault, or within three times their usual latency,
+/// there was no election.
 const ELECTION_MIN: Duration = Duration::from_millis(100);
-/// How often the other nodes get a write that shows whether they have taken over, unless the `rate` is low.
+/// The minimum interval between the probe writes that detect a takeover. A low `rate` lengthens the interval.
 const PROBE_INTERVAL_MIN: Duration = Duration::from_millis(200);
-/// How many operations show the state before a fault, and how many acknowledged writes show who accepts any.
+/// How many recent operations are examined to determine the cluster's state before a fault.
 const RECENT_OPERATIONS: usize = 300;
+/// How many recent acknowledged writes are examined to find the nodes that accept writes.
 const RECENT_WRITES: usize = 12;
-/// How many writes of each side of a cut are read on the other side.
+/// How many writes from each side of a partition are read back on the other side.
 const CROSSING_READS: usize = 4;
 
-/// What the scenarios so far have shown about the cluster's failover.
+/// The failover times observed in the scenarios so far.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Pace {
     quickest: Option<Duration>,
@@ -34,7 +37,7 @@ pub(crate) struct Pace {
 }
 
 impl Pace {
-    /// The slowest takeover, or zero.
+    /// The duration of the slowest takeover, or zero if there has been none.
     pub(crate) fn takeover(self) -> Duration {
         self.slowest.unwrap_or_default()
     }
@@ -43,7 +46,8 @@ impl Pace {
         self.slowest.is_some()
     }
 
-    /// One late takeover, as after a split vote, does not make a cluster slow.
+    /// True if a takeover timed out, or if even the quickest was slow. A single slow takeover, as after a split vote,
+    /// is ignored.
     pub(super) fn is_slow(self) -> bool {
         self.has_waited_in_vain || self.quickest > Some(QUICK_TAKEOVER_MAX)
     }
@@ -51,9 +55,11 @@ impl Pace {
 
 /// How writes were served just before a fault.
 struct Baseline {
-    /// The keys for which the leader has acknowledged writes, the oldest first. Without keys, each is empty.
+    /// The keys of the writes that the leader acknowledged, oldest first. They are empty strings if the workload has no
+    /// keys.
     keys: Vec<String>,
-    /// True if no other node has, so that the node that acknowledges one next is the successor.
+    /// True if only the leader accepted writes to these keys, so the next node to acknowledge such a write is its
+    /// successor.
     is_exclusive: bool,
     election_min: Duration,
 }
@@ -67,6 +73,8 @@ impl Baseline {
             .collect();
         let is_shared = writes()
             .any(|write| write.node != leader && keys.iter().any(|key| key == write.text("key")));
+
+        // The 90th percentile serves as the usual write latency.
         let mut latencies: Vec<Duration> =
             writes().filter_map(|write| Some(write.ended? - write.began)).collect();
         latencies.sort_unstable();
@@ -100,7 +108,7 @@ struct WriteElsewhere {
     node: usize,
 }
 
-/// True for a write that the node which was asked has answered, but not served itself.
+/// True for a write that the contacted node answered but did not execute itself.
 fn is_refused_or_redirected(operation: &Operation) -> bool {
     let is_served = operation.result().is_some() && operation.node == operation.asked;
     operation.is_write() && operation.is_answered && !is_served
@@ -111,7 +119,7 @@ impl Trial<'_> {
         *self.pace
     }
 
-    /// From now on, earlier requests and traffic say nothing about who leads.
+    /// Discards earlier requests and traffic as evidence of which node is the leader.
     pub(super) fn begin_period(&mut self) {
         let last_write =
             self.recorder.operations.iter().rposition(Operation::is_acknowledged_write);
@@ -124,7 +132,7 @@ impl Trial<'_> {
         &operations[self.period_first.max(operations.len().saturating_sub(RECENT_OPERATIONS))..]
     }
 
-    /// The open fault that has taken this node away from the others, if there is one.
+    /// Returns the active fault that makes this node unreachable for its peers, if there is one.
     fn fault_on(&self, node: usize) -> Option<&Fault> {
         let is_open = |fault: &&Fault| fault.ended.is_none() && fault.nodes.contains(&node);
         self.faults
@@ -137,7 +145,7 @@ impl Trial<'_> {
         self.all_but(&[]).into_iter().filter(|node| self.fault_on(*node).is_none()).collect()
     }
 
-    /// Sends each node a write to one key, so that the recent operations show which nodes accept any.
+    /// Sends every unaffected node a write to the same key, to find out which nodes accept writes.
     fn probe_nodes(&mut self) -> Step {
         let first = self.recorder.operations.len();
         for node in self.unharmed_nodes() {
@@ -145,7 +153,7 @@ impl Trial<'_> {
             self.try_send(node, request);
         }
         let probes = first..self.recorder.operations.len();
-        // A random episode may have to go on while a node still hangs.
+        // The random scenario waits only briefly, because its episodes must continue even while a node hangs.
         let limit = if self.scenario == Scenario::Random {
             PROBE_INTERVAL_MIN
         } else {
@@ -156,7 +164,7 @@ impl Trial<'_> {
         self.wait_until(Instant::now() + limit, have_ended).map(drop)
     }
 
-    /// The nodes that no fault has hit, and that say that they lead.
+    /// Returns the nodes without an active fault that report themselves as the leader.
     fn ask_for_leaders(&mut self) -> Step<Vec<usize>> {
         let answers = self.ask(Topic::Leader, &self.unharmed_nodes())?;
         Ok(answers.into_iter().filter(|answer| answer.is_yes).map(|answer| answer.node).collect())
@@ -166,12 +174,12 @@ impl Trial<'_> {
         self.leader_other_than(&[])
     }
 
-    /// A node that says that it leads. Otherwise a guess: of the nodes that do not refuse writes, the one that
-    /// exchanges the most bytes with the others.
+    /// Returns a node that reports itself as the leader. If there is none, guesses the node with the most peer traffic
+    /// among those that do not refuse writes.
     pub(crate) fn leader_other_than(&mut self, excluded: &[usize]) -> Step<usize> {
         self.probe_nodes()?;
         self.leaders = self.ask_for_leaders()?;
-        // If all of them lead, none can take over, and the answers are of no use.
+        // If every node claims to be a leader, the answers cannot identify a takeover.
         if self.leaders.len() == self.config.node_count() {
             self.leaders.clear();
         }
@@ -209,8 +217,8 @@ impl Trial<'_> {
         }
     }
 
-    /// Waits until the other nodes serve in place of this one, which a fault has just hit. Returns false if the fault
-    /// has changed nothing for them.
+    /// Waits until other nodes take over from `leader`, which a fault has just hit. Returns false if the fault did not
+    /// affect the other nodes.
     pub(crate) fn wait_for_takeover(&mut self, leader: usize) -> Step<bool> {
         if self.config.node_count() == 1 {
             return Ok(true);
@@ -231,7 +239,7 @@ impl Trial<'_> {
             ended: None,
             effect: Effect::Interrupted,
         });
-        // An episode may have done other things since the fault.
+        // The takeover time includes whatever the episode did between the fault and this call.
         let earlier = self.began.elapsed() - began;
         let mut effect = self.hold(leader, &baseline)?;
         match &mut effect {
@@ -256,6 +264,7 @@ impl Trial<'_> {
         Ok(effect != Effect::Unaffected)
     }
 
+    /// Keeps the fault active and probes the other nodes, until the fault's effect is known or the wait times out.
     fn hold(&mut self, leader: usize, baseline: &Baseline) -> Step<Effect> {
         let began = self.began.elapsed();
         let until = Instant::now() + self.takeover_limit();
@@ -284,7 +293,8 @@ impl Trial<'_> {
 
             let seconds = (self.began.elapsed() - began).as_secs();
             if seconds > shown_s {
-                // The search reads the whole cut, so it runs at growing intervals.
+                // Checking for a bypass scans every operation since the partition began, so the check backs off
+                // exponentially.
                 let has_wait_doubled = seconds.ilog2() > shown_s.ilog2();
                 if has_wait_doubled && self.is_cut_bypassed() {
                     return Ok(Effect::Bypassed);
@@ -324,8 +334,8 @@ impl Trial<'_> {
             .min()
     }
 
-    /// What it means that another node has acknowledged a write, so long after the fault. `None` if no new leader is
-    /// known yet.
+    /// Decides whether a write acknowledged by another node shows a takeover. Returns `None` if no new leader is known
+    /// yet.
     fn judge_write(
         &mut self,
         leader: usize,
@@ -348,7 +358,8 @@ impl Trial<'_> {
         Ok(Some(effect))
     }
 
-    /// Reads on each side of a cut what the other side has acknowledged last. If the cut is real, no read finds it.
+    /// Reads the latest writes from each side of a partition on the other side. If the partition works, no read finds
+    /// them.
     fn read_across_cut(&mut self, leader: usize, first: usize) {
         let others = self.all_but(&[leader]);
         for (writers, readers) in [(&[leader][..], &others[..]), (&others, &[leader])] {

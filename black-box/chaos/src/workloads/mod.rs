@@ -19,10 +19,10 @@ use crate::{
     trial::{Step, Stop},
 };
 
-/// How the name of each task begins.
+/// The prefix of every task name.
 pub(crate) const TASK_PREFIX: &str = "task-";
 const TAG_LETTERS: usize = 5;
-/// What a search for an order of the operations may take.
+/// The limits on the checker's search for a valid order of operations.
 pub const CHECKER_LIMITS: Limits = Limits { steps_max: 2_000_000, memory_bytes_max: 32 << 20 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,14 +45,15 @@ impl WorkloadKind {
 /// A request that is sent as soon as another one has ended.
 pub(crate) struct FollowUp {
     pub(crate) request: Value,
-    /// True if it goes to another node.
+    /// True if the request goes to a different node than the request that triggered it.
     pub(crate) is_elsewhere: bool,
 }
 
 /// What a check must know besides the operations.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Circumstances {
-    /// True if the cluster has had all its time, and has kept responding. What the review still misses is then lost.
+    /// True if the review timed out although the cluster kept responding. Data that is still missing then counts as
+    /// lost.
     pub(crate) is_overdue: bool,
     pub(crate) first_fault: Duration,
 }
@@ -66,15 +67,15 @@ pub(crate) trait Workload {
     /// The next requests for a node, which are sent at the same moment.
     fn requests(&mut self, node: usize, rng: &mut Rng) -> Vec<Value>;
 
-    /// A write that fills the server's files, if the checker can afford many thousands of them.
+    /// Returns a write for filling the server's files, or `None` if the checker cannot handle many thousands of writes.
     fn bulk_write(&mut self) -> Option<Value> {
         None
     }
 
-    /// A write that shows whether a node accepts any. If the workload has keys, it is for this one.
+    /// Returns a write that tests whether a node accepts writes. A workload with keys writes to `key`.
     fn probe(&mut self, key: Option<&str>) -> Value;
 
-    /// A read of the key of this write, if the workload has keys.
+    /// Returns a read of the key that `write` changed, if the workload has keys.
     fn read_back(&self, _write: &Operation) -> Option<Value> {
         None
     }
@@ -84,43 +85,44 @@ pub(crate) trait Workload {
         None
     }
 
-    /// A read of something that was written lately, if reads must be up to date.
+    /// Returns a read of recently written data, if the workload checks reads for staleness.
     fn recent_read(&self, _rng: &mut Rng) -> Option<Value> {
         None
     }
 
-    /// True if losing the response to this request tests something.
+    /// True if the fault `lose-response` may drop the response to this request.
     fn may_lose(&self, _request: &Value) -> bool {
         false
     }
 
-    /// Notes how the operation with this index has ended.
+    /// Records the outcome of an operation, and optionally returns a request to send next.
     fn observe(&mut self, index: usize, operation: &Operation, rng: &mut Rng) -> Option<FollowUp>;
 
-    /// Begins to read back what was written, with the operation `first`. Before the last review, all others have ended.
+    /// Begins a review, which reads back what was written. `first` is the index of the review's first operation. No
+    /// request is in flight when the last review begins.
     fn begin_review(&mut self, first: usize, is_last: bool);
 
-    /// The next requests of the review, with their nodes. There are none when it is complete.
+    /// Returns the review's next requests with their target nodes, or an empty list when the review is complete.
     fn review(&mut self) -> Vec<(usize, Value)>;
 
-    /// A number that changes for as long as the review gets anywhere.
+    /// Returns a number that changes whenever the review makes progress.
     fn progress(&self) -> u64;
 
     fn check(&self, operations: &[Operation], circumstances: Circumstances) -> Step;
 
-    /// The operations as `archipel check` reads them.
+    /// Converts the operations to the history format of `archipel check`.
     fn history(&self, _operations: &[Operation]) -> Option<History> {
         None
     }
 }
 
-/// Letters for the names of a trial's keys, tasks, messages and payments. A server may keep data outside its folder,
-/// where a later trial finds it, so they must not follow from the seed.
+/// Draws the random letters that appear in all keys, tasks, messages and payments of a trial. The tag must not depend
+/// on the seed, because a server may keep data outside its folder, where a later trial would find it.
 pub(crate) fn draw_tag(rng: &mut Rng) -> String {
     (0..TAG_LETTERS).map(|_| char::from(b'a' + rng.below(26) as u8)).collect()
 }
 
-/// True if a name has a prefix, the tag of another trial, and a number.
+/// True if `name` consists of `prefix`, the tag of another trial, and a number.
 fn is_of_other_trial(name: &str, prefix: &str, tag: &str) -> bool {
     let parts = name.strip_prefix(prefix).and_then(|rest| rest.split_at_checked(TAG_LETTERS));
     parts.is_some_and(|(letters, number)| {
@@ -146,8 +148,8 @@ fn violation(rule: BrokenRule, summary: impl Into<String>, mut evidence: Vec<usi
     Err(Stop::Violated(Violation { rule, summary: summary.into(), evidence, crash: None }))
 }
 
-/// Stops if nothing that was written has ever been read back. That is far more often a mistake in the configuration
-/// than in the server, so it is no violation.
+/// Ends the trial as undecided if no written data was ever read back. The cause is far more often a wrong configuration
+/// than a bug in the server, so this is not a violation.
 fn require_read_back(
     has_read_back: bool,
     operations: &[Operation],
@@ -172,8 +174,8 @@ fn require_read_back(
     )))
 }
 
-/// A history for a checker, and the index of the operation behind each of its own. `convert` makes any number of them
-/// from one, each with its output if that one was done.
+/// Builds a history for a checker. `convert` maps each recorded operation to any number of checker operations, with
+/// outputs if the operation succeeded. Also returns the index of the recorded operation behind each checker operation.
 fn convert_history<Input: OperationInput>(
     operations: &[Operation],
     convert: impl Fn(&Operation) -> Vec<(Input, Option<Input::Output>)>,
@@ -194,6 +196,7 @@ fn convert_history<Input: OperationInput>(
             continue;
         }
         for (input, output) in convert(operation) {
+            // Each checker operation gets its own process, so that operations may overlap freely.
             let process = Process(origins.len() as u64);
             push(process, Event::Invoke(input));
             origins.push(index);
@@ -211,7 +214,8 @@ mod tests {
 
     use super::{Circumstances, Config, Duration, Operation, Outcome, Rng, Stop, Value, create};
 
-    /// The rules that these requests break, one after the other and all done: at once, and when the review is overdue.
+    /// Checks a sequence of successful requests. Returns the broken rule, if any, before and after the review times
+    /// out.
     fn broken_rules(workload: &str, steps: &[(Value, Value)]) -> [Option<&'static str>; 2] {
         let text = format!(
             "command = 'a {{port}}'\nnodes = 1\n{workload}\n[client]\nprotocol = 'adapter'\ncommand = 'b'"
@@ -253,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn a_write_is_lost_only_if_no_read_of_the_review_finds_it() {
+    fn a_write_is_lost_only_if_none_of_the_final_reads_returns_it() {
         let write = |value| (json!({ "type": "write", "key": "k", "value": value }), json!({}));
         let read = |value| (json!({ "type": "read", "key": "k" }), json!({ "value": value }));
         let rules =
@@ -264,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn a_task_is_lost_only_when_it_is_overdue_and_must_not_come_twice() {
+    fn the_queue_check_reports_duplicate_deliveries_at_once_and_lost_tasks_after_a_timeout() {
         let put = |task| (json!({ "type": "put", "task": task }), json!({}));
         let take = (json!({ "type": "take" }), json!({ "task": "task-a" }));
         let complete = (json!({ "type": "complete", "task": "task-a" }), json!({}));
@@ -285,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reader_may_be_behind_but_gets_each_message_once_and_in_order() {
+    fn a_reader_may_lag_but_must_get_each_message_once_and_in_order() {
         let post =
             |text, number| (json!({ "type": "post", "text": text }), json!({ "number": number }));
         let read = |after, messages: &[(u64, &str)]| {

@@ -1,4 +1,5 @@
-//! Payments: clients pay from one account, and repeat a payment until they know its result. Each must count once.
+//! The payments workload: clients pay from one account, and retry each payment until they learn its result. Every
+//! payment must be charged exactly once.
 
 use std::collections::BTreeMap;
 
@@ -11,18 +12,18 @@ use serde_json::{Value, json};
 use super::{Circumstances, FollowUp, Workload, violation};
 use crate::{BrokenRule, Operation, Outcome, trial::Step};
 
-/// The amounts are 1 to this number in turn, so that a wrong balance points to few payments.
+/// Amounts cycle from 1 to this number, so that a wrong balance can be traced to a few payments.
 const AMOUNT_MAX: u64 = 97;
-/// The checker's balances cannot be negative, so it is given the difference from this one.
+/// The initial balance given to the checker. It is huge because the checker's balances cannot be negative.
 const START: u64 = 1 << 60;
 
 #[derive(Default)]
 struct Payment {
-    /// The indexes of its requests that have ended.
+    /// The operation indexes of the payment's completed attempts.
     attempts: Vec<usize>,
-    /// True if it was paid, and false if it was declined, by its first response.
+    /// Whether the first definite response said paid or declined. `None` until such a response arrives.
     is_paid: Option<bool>,
-    /// True if a request for it may have arrived.
+    /// True if any attempt may have reached the server.
     may_be_paid: bool,
 }
 
@@ -43,7 +44,7 @@ struct BalanceChange {
 
 pub(super) struct Payments {
     node_count: usize,
-    /// How each id begins.
+    /// The prefix of every payment id.
     prefix: String,
     payments: Vec<Payment>,
     /// The balance before the first payment.
@@ -123,7 +124,7 @@ impl Workload for Payments {
         if rng.ratio(1, 2) {
             return Vec::new();
         }
-        // A customer who clicks twice.
+        // Sometimes send the payment twice at once, like a customer who double-clicks.
         vec![self.probe(None); if rng.ratio(1, 10) { 2 } else { 1 }]
     }
 
@@ -153,6 +154,8 @@ impl Workload for Payments {
         if payment.is_paid.is_none() && operation.result().is_some() {
             payment.is_paid = Some(operation.is_acknowledged_write());
         }
+
+        // Retry after an unknown outcome, and occasionally after a known one, to test idempotency.
         let repeats = payment.attempts.len() == 1
             && (operation.outcome == Outcome::Unknown || rng.ratio(1, 10));
         if !repeats {
@@ -191,6 +194,7 @@ impl Workload for Payments {
         operations: &[Operation],
         Circumstances { is_overdue, .. }: Circumstances,
     ) -> Step {
+        // All attempts of a payment must get the same result.
         for Payment { attempts, is_paid, .. } in &self.payments {
             let answered = || {
                 attempts.iter().copied().filter(|attempt| operations[*attempt].result().is_some())
@@ -206,6 +210,8 @@ impl Workload for Payments {
                 );
             }
         }
+
+        // Charging too much is always wrong. Charging too little may be lag, until the review has timed out.
         let paid = self.paid();
         let suspect = match self.changes().max() {
             Some(largest) if largest.amount > paid => Some(largest),
@@ -246,6 +252,8 @@ impl Workload for Payments {
              payments is shown below.",
             repeated.clone().count()
         );
+
+        // Prefer a payment whose amount equals the excess, because it is the likely duplicate.
         let example = repeated.min_by_key(|(number, _)| amount(*number) != change - paid);
         let attempts = example.map(|(_, payment)| arrived(payment)).unwrap_or_default();
         violation(

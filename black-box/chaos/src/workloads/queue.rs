@@ -1,4 +1,5 @@
-//! A work queue: producers put tasks, and workers take and complete them. Some workers die with their task.
+//! The queue workload: producers put tasks, and workers take and complete them. Some workers abandon their task, as if
+//! they had crashed.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -46,13 +47,14 @@ impl Queue {
         }
     }
 
-    /// Two deliveries of a task within one lease. After a fault that is allowed, since leases need not be durable.
+    /// Finds two deliveries of a task within one lease. Only deliveries before `until`, the first fault, count, because
+    /// leases need not be durable.
     fn find_two_holders(&self, operations: &[Operation], until: Duration) -> Option<Vec<usize>> {
         let mut latest = BTreeMap::new();
         operations.iter().enumerate().find_map(|(index, second)| {
             let first = latest.insert(taken(second)?, index)?;
             let ended = second.ended.max(operations[first].ended)?;
-            // The server may round the end of a lease.
+            // Only the first half of the lease counts, because the server may round the expiry time.
             let is_early = ended < until && ended < operations[first].began + self.lease / 2;
             is_early.then(|| vec![first, index])
         })
@@ -63,7 +65,7 @@ fn taken(operation: &Operation) -> Option<&str> {
     operation.result()?["task"].as_str()
 }
 
-/// Stops if an empty queue is taken for a task, or if no task can be completed.
+/// Ends the trial if the response for an empty queue is mistaken for a task, or if `complete` never succeeds.
 fn check_configuration(operations: &[Operation]) -> Step {
     if let Some(take) = operations
         .iter()
@@ -98,6 +100,8 @@ impl Workload for Queue {
         if rng.ratio(2, 5) {
             return vec![self.probe(None)];
         }
+
+        // Sometimes two workers race for the same task.
         vec![json!({ "type": "take" }); if rng.ratio(1, 8) { 2 } else { 1 }]
     }
 
@@ -201,7 +205,7 @@ impl Workload for Queue {
     }
 }
 
-/// The checker compares neither tokens nor times here, so all are 0.
+/// Converts an operation for the queue checker. Tokens and times are 0, because this check does not compare them.
 fn convert(operation: &Operation) -> Option<(QueueInput, Option<QueueOutput>)> {
     let delivery = |task: &str| Delivery { task: task.into(), token: 0 };
     let (input, output) = match operation.kind() {

@@ -1,7 +1,7 @@
-//! Registers: clients write, read and perhaps compare-and-set keys. Each value is written once.
+//! The registers workload: clients write, read and optionally compare-and-set keys. Every written value is unique.
 //!
-//! Most keys are in use only briefly, so that a lost write is not overwritten before a read can miss it. One key stays
-//! in use from review to review, so that its writes race.
+//! Most keys are used only briefly, so that a lost write is not overwritten before a read can detect the loss. One hot
+//! key is used from one review to the next, so that its writes race.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +19,7 @@ use crate::{
     trial::{Step, Stop},
 };
 
-/// How many of the latest keys get most requests.
+/// The number of recently created keys on which the load concentrates.
 const RECENT_KEYS: u64 = 3;
 /// The number of the key that nobody writes.
 const UNWRITTEN: usize = 0;
@@ -29,9 +29,9 @@ struct Key {
     /// The latest value that a client has seen.
     value: Option<String>,
     is_acknowledged: bool,
-    /// True if it was written since the last review.
+    /// True if the key was written since the last review.
     is_changed: bool,
-    /// True if it is one of so many that a review asks only one node for it.
+    /// True if a bulk write created the key. There are so many such keys that a review reads each from only one node.
     is_bulk: bool,
     /// The latest read at each node during the current review.
     reviewed: BTreeMap<usize, ReviewRead>,
@@ -111,7 +111,8 @@ impl Registers {
         self.keys.len() - 1
     }
 
-    /// With eventual consistency, the nodes must come to agree. Otherwise, any response will do.
+    /// True if the review is done with this key. Under eventual consistency all nodes must agree; otherwise one
+    /// successful read is enough.
     fn is_reviewed(&self, key: &Key) -> bool {
         let values: BTreeSet<_> = key.reviewed.values().map(|read| &read.value).collect();
         match self.model {
@@ -124,7 +125,8 @@ impl Registers {
         }
     }
 
-    /// The operations that the model judges. Eventual consistency says nothing about reads before the nodes agree.
+    /// Returns the indexes of the operations to check. Under eventual consistency only the final reads count, because
+    /// earlier reads may be stale.
     fn judged(&self, operations: &[Operation], is_overdue: bool) -> Vec<usize> {
         let last_reads = self.keys.iter().filter(|key| is_overdue || self.is_reviewed(key));
         let last_reads: BTreeSet<usize> =
@@ -140,7 +142,7 @@ impl Registers {
             .collect()
     }
 
-    /// Stops if the configuration does not say how the server responds for a key without a value.
+    /// Ends the trial if the server's response for a missing key is not listed in the configuration.
     fn check_missing(&self, operations: &[Operation], written: &BTreeSet<&str>) -> Step {
         let name = self.read(UNWRITTEN)["key"].take();
         let reads =
@@ -164,7 +166,8 @@ impl Registers {
         )))
     }
 
-    /// The operations that violate the model on their own.
+    /// Checks the operations at `indexes`. If they violate the model, returns a subset that is enough to show the
+    /// violation.
     fn find_evidence(
         &self,
         operations: &[Operation],
@@ -202,9 +205,9 @@ impl Workload for Registers {
         }
     }
 
-    /// Each has a new key, so that no later write hides its loss.
+    /// Writes to a new key every time, so that no later write can hide a lost write.
     fn bulk_write(&mut self) -> Option<Value> {
-        // The other models are not checked key by key.
+        // Only linearizability is checked key by key. The other checks cannot handle so many writes.
         if self.model != Consistency::Linearizable {
             return None;
         }
@@ -250,7 +253,7 @@ impl Workload for Registers {
         }
         key.value = operation.stored().map(str::to_owned);
         key.is_acknowledged = true;
-        // Replication that lags shows only to a read right after the write.
+        // Replication lag is only visible to a read that closely follows the write.
         if !rng.ratio(1, 3) {
             return None;
         }
@@ -269,7 +272,7 @@ impl Workload for Registers {
         self.hot = self.add_key();
     }
 
-    /// Every node is asked for a key that has changed, and one for each of the others.
+    /// Reads changed keys from every node, and other keys from one node. Retries go to every node.
     fn review(&mut self) -> Vec<(usize, Value)> {
         let unreviewed = self.unreviewed.iter().filter(|key| !self.is_reviewed(&self.keys[**key]));
         self.unreviewed = unreviewed.copied().collect();
@@ -306,6 +309,8 @@ impl Workload for Registers {
             let summary = format!("These requests alone violate the model {}.", self.model.name());
             return violation(BrokenRule::Model(self.model), summary, evidence);
         }
+
+        // Linearizability is compositional, so each key can be checked separately.
         let mut keys: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
         for index in judged {
             keys.entry(operations[index].text("key")).or_default().push(index);
@@ -327,6 +332,8 @@ impl Workload for Registers {
             1 => String::new(),
             count => format!(" {count} of {} keys are not linearizable.", keys.len()),
         };
+
+        // Report the clearest finding: a lost write if there is one, and then the shortest evidence.
         findings.sort_by_key(|Finding { rule, evidence, .. }| {
             (*rule != BrokenRule::LostWrite, evidence.len(), evidence.last().copied())
         });
@@ -344,7 +351,7 @@ fn found(operation: &Operation) -> Option<&str> {
     operation.result()?["value"].as_str()
 }
 
-/// Names the kind of a violation on one key: its rule, a summary, and the operations that show it.
+/// Classifies a linearizability violation on one key, based on the last read in the evidence.
 fn explain(
     all: &[Operation],
     of_key: &[usize],
@@ -382,7 +389,7 @@ fn explain(
                        that the write had no effect, remove that response from `not-done`.";
         return Finding { rule: BrokenRule::RefusedWrite, summary, evidence: vec![writer, read] };
     }
-    // What the read should have seen: an operation before it that wrote or returned another value.
+    // Find what the read should have seen: an earlier operation that wrote or returned a different value.
     let is_newer = |index: &&usize| {
         let operation = &all[**index];
         let seen = found(operation).or_else(|| operation.stored());
@@ -447,6 +454,8 @@ fn to_history(operations: &[Operation], indexes: &[usize]) -> History {
             Some(ended) if is_end => ended,
             _ => operation.began,
         };
+
+        // Responses may be recorded out of arrival order, but times in a history must not decrease.
         time_ns = u64::try_from(time.as_nanos()).unwrap_or(u64::MAX).max(time_ns);
         let event = Event { time_ns, process: Process(operation.client), kind };
         history

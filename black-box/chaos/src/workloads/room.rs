@@ -1,5 +1,5 @@
-//! A room: clients post messages, which get the numbers 1, 2, 3 and so on. A reader at each node must get all of them,
-//! once and in order, but may get them late.
+//! The chat room workload: clients post messages, which the server numbers from 1. A reader at each node must receive
+//! every message exactly once and in order, but may lag behind.
 
 use std::collections::BTreeSet;
 
@@ -21,10 +21,10 @@ const TEXT_PREFIX: &str = "message-";
 
 struct Reader {
     node: usize,
-    /// The number of the last message that it has got.
+    /// The number of the last message that the reader received.
     after: u64,
     is_reading: bool,
-    /// True if its node has served it. Some servers let only their leader do that.
+    /// True if at least one of the reader's reads succeeded. Some servers serve reads only at the leader.
     is_served: bool,
 }
 
@@ -39,7 +39,7 @@ struct Post {
 pub(super) struct Room {
     node_count: usize,
     tag: String,
-    /// One for each node, and in the last review a second one, which begins with the first message.
+    /// One reader per node. The last review adds a second reader per node, which starts from the first message.
     readers: Vec<Reader>,
     post_count: u64,
     /// The acknowledged post with the highest number.
@@ -96,7 +96,7 @@ impl Room {
     }
 }
 
-/// The number and the text of each message that a read has got.
+/// The number and the text of each message that a read returned.
 fn messages(operation: &Operation) -> impl Iterator<Item = (u64, &str)> {
     let messages =
         operation.result().and_then(|result| result["messages"].as_array()).into_iter().flatten();
@@ -147,7 +147,7 @@ impl Workload for Room {
         for reader in self.behind() {
             let node = self.readers[reader].node;
             requests.push((node, self.read(reader)));
-            // A connection on which nothing is pushed may belong to a node that hangs. A post shows whether it does.
+            // A silent connection may mean that the node is hung. An occasional post tests whether the node responds.
             if self.review_rounds % 10 == 9 {
                 requests.push((node, self.post()));
             }
@@ -233,7 +233,7 @@ impl Workload for Room {
     }
 }
 
-/// The highest number that any response has had, at each position of the history.
+/// Returns the highest message number seen in any response so far, for each event position in the history.
 fn highest_numbers(operations: &[Operation]) -> Vec<u64> {
     let mut highest = 0;
     let mut by_position = Vec::new();
@@ -248,8 +248,8 @@ fn highest_numbers(operations: &[Operation]) -> Vec<u64> {
     by_position
 }
 
-/// Each message of a read becomes a page of its own. Its room is said to end with the latest message that anybody knew
-/// by then, because a reader may be behind.
+/// Converts an operation for the chat checker. Each message of a read becomes a separate page. A page reports the
+/// highest number known at that time as the room's last message, so that a lagging reader is not a violation.
 fn convert(known: &[u64], operation: &Operation) -> Vec<(ChatInput, Option<ChatOutput>)> {
     if operation.kind() == "post" {
         let input = ChatInput::PostMessage {

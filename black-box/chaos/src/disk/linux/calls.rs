@@ -1,6 +1,7 @@
-//! What each system call means for the undo log. The calling thread waits meanwhile, and `/proc` shows its files.
+//! Records intercepted system calls in the undo log. The calling thread is blocked meanwhile, so its files can be
+//! inspected through `/proc`.
 //!
-//! `sync_file_range` is absent on purpose: by its manual page, it guarantees nothing after a crash.
+//! `sync_file_range` deliberately does not count as a flush: its manual page guarantees nothing after a crash.
 
 use std::{
     ffi::{CStr, OsStr},
@@ -24,7 +25,7 @@ const SLOW_FLUSH: Duration = Duration::from_millis(100);
 
 type Handler = fn(&mut Caller<'_>, [u64; 6]) -> io::Result<Response>;
 
-/// The offset of a write at the descriptor's own position.
+/// A sentinel offset that stands for the descriptor's current file position.
 const POSITION: u64 = u64::MAX;
 /// `MAP_SHARED_VALIDATE | MAP_SYNC`.
 const MAP_PERSISTENT: u64 = 0x8_0003;
@@ -41,7 +42,7 @@ const CALLS: &[(c_long, Handler)] = &[
     (libc::SYS_sendfile, |caller, [fd, _, _, bytes, ..]| caller.copy(fd, 0, bytes)),
     (libc::SYS_splice, |caller, [_, _, fd, pointer, bytes, _]| caller.copy(fd, pointer, bytes)),
     (libc::SYS_copy_file_range, |caller, [_, _, fd, pointer, bytes, _]| caller.copy(fd, pointer, bytes)),
-    // These two write nothing, but a descriptor with `O_SYNC` makes the new size durable.
+    // `ftruncate` and `fallocate` write no data, but with `O_SYNC` they make the new size durable.
     (libc::SYS_ftruncate, |caller, [fd, ..]| caller.copy(fd, 0, 0)),
     (libc::SYS_fallocate, |caller, [fd, ..]| caller.copy(fd, 0, 0)),
     (libc::SYS_mmap, |caller, [_, _, protection, flags, fd, _]| caller.map(fd, protection, flags)),
@@ -67,7 +68,7 @@ const CALLS: &[(c_long, Handler)] = &[
     (libc::SYS_io_submit, |caller, _| caller.exempt_all(Exemption::AsynchronousIo)),
 ];
 
-/// The creation of a file matters only if its name can be lost.
+/// Lists the system calls that the filter must report. File creation matters only if a power cut can lose file names.
 pub(super) fn to_report(can_lose_names: bool) -> Vec<(c_long, Condition)> {
     let creates = |argument| {
         can_lose_names.then_some(Condition::Bits { argument, any: libc::O_CREAT, none: 0 })
@@ -85,7 +86,7 @@ pub(super) fn to_report(can_lose_names: bool) -> Vec<(c_long, Condition)> {
     CALLS.iter().filter_map(|&(number, _)| Some((number, condition(number)?))).collect()
 }
 
-/// Records a call before it is executed. After an error, a flush may have been overlooked.
+/// Records a call before it is executed. If recording fails, the caller must assume that a flush was missed.
 pub(super) fn record(call: &Call, log: &mut UndoLog) -> io::Result<Response> {
     if log.exemption.is_some() {
         return Ok(Response::Continue);
@@ -104,7 +105,8 @@ struct Caller<'a> {
 }
 
 impl Caller<'_> {
-    /// `extent` returns the offset and the length. It is not called for the many writes to sockets and pipes.
+    /// Records a write. `extent` computes the offset and the length lazily, because most writes go to sockets and
+    /// pipes.
     fn write(
         &mut self,
         fd: u64,
@@ -119,7 +121,7 @@ impl Caller<'_> {
         if bytes > 0 && self.log.locate(&self.link(fd), &file) && file.len() == 0 {
             self.log.reach(Moment::NewFile);
         }
-        // The bits of `O_SYNC` include that of `O_DSYNC`.
+        // `O_SYNC` includes the `O_DSYNC` bit, so one test covers both flags.
         if flags & libc::O_DSYNC != 0 || write_flags & (libc::RWF_DSYNC | libc::RWF_SYNC) != 0 {
             self.log.exempt(&file, Exemption::Synchronous);
         } else if flags & libc::O_DIRECT != 0 {
@@ -150,7 +152,7 @@ impl Caller<'_> {
         })
     }
 
-    /// A write whose offset is behind a pointer, which may be null.
+    /// Records a write whose offset is passed by pointer. A null pointer means the current file position.
     fn copy(&mut self, fd: u64, pointer: u64, bytes: u64) -> io::Result<Response> {
         self.write(fd, 0, |caller| {
             let offset =
@@ -212,7 +214,8 @@ impl Caller<'_> {
         Ok(Response::Continue)
     }
 
-    /// The flushes in an io_uring pass no filter. Node sets one up in every program, but works the same without it.
+    /// Handles `io_uring_setup`. seccomp cannot see flushes submitted through io_uring, so all files become exempt.
+    /// Node.js always sets up a ring but works without one, so its call is refused instead.
     fn set_up_ring(&mut self) -> io::Result<Response> {
         let program = fs::read_link(format!("/proc/{}/exe", self.call.thread()))?;
         if program.ends_with("node") || program.ends_with("nodejs") {
@@ -226,7 +229,7 @@ impl Caller<'_> {
         Ok(Response::Continue)
     }
 
-    /// A path to the file behind a descriptor, even if that has been renamed or has no name.
+    /// Returns the `/proc` path of a descriptor, which works even if the file was renamed or deleted.
     fn link(&self, fd: u64) -> PathBuf {
         match fd as i32 {
             AT_FDCWD => format!("/proc/{}/cwd", self.call.thread()).into(),
@@ -234,10 +237,10 @@ impl Caller<'_> {
         }
     }
 
-    /// `None` if the descriptor is not open, so that the call will fail.
+    /// Returns the metadata of a descriptor's file, or `None` if the descriptor is not open.
     fn metadata(&self, fd: u64) -> io::Result<Option<Metadata>> {
         match fs::metadata(self.link(fd)) {
-            // With the mount option `hidepid`, it is the whole process that is not found.
+            // The mount option `hidepid` hides the whole process, which must not be mistaken for a closed descriptor.
             Err(error) if error.kind() == ErrorKind::NotFound => {
                 fs::metadata(format!("/proc/{}", self.call.thread())).map(|_| None)
             }
@@ -245,7 +248,7 @@ impl Caller<'_> {
         }
     }
 
-    /// See proc_pid_fdinfo(5).
+    /// Reads a descriptor's file position and open flags. See proc_pid_fdinfo(5).
     fn position_and_flags(&self, fd: u64) -> io::Result<(u64, i32)> {
         let text =
             fs::read_to_string(format!("/proc/{}/fdinfo/{}", self.call.thread(), fd as i32))?;
@@ -264,7 +267,7 @@ impl Caller<'_> {
     }
 }
 
-/// The path without symbolic links before its last part. `None` if its folder does not exist, so that the call fails.
+/// Resolves the symbolic links in a path's parent folder. Returns `None` if that folder does not exist.
 fn resolve(path: &Path) -> Option<PathBuf> {
     Some(path.parent()?.canonicalize().ok()?.join(path.file_name()?))
 }

@@ -20,15 +20,15 @@ use self::undo_log::{Exemption, UndoLog};
 use super::{DiskFault, Moment, PowerCut};
 use crate::intercept::os::{Call, Condition, Response};
 
-/// It outlives the node's processes, as the page cache does: what a killed process has left unflushed can still be
-/// lost.
+/// The unflushed writes of one node. Like the page cache, this state outlives the node's processes, so a later power
+/// cut can still drop what a killed process wrote.
 pub(crate) struct Disk {
     log: Mutex<UndoLog>,
     began: Instant,
 }
 
 impl Disk {
-    /// The times of flushes count from `began`.
+    /// Starts tracking writes to `folder`. Flush times are relative to `began`.
     pub(crate) fn new(folder: &Path, faults: &[DiskFault], began: Instant) -> io::Result<Self> {
         Ok(Self { log: Mutex::new(UndoLog::new(folder.canonicalize()?, faults)), began })
     }
@@ -42,6 +42,7 @@ impl Disk {
         let mut log = self.log();
         log.advance(self.began.elapsed());
         calls::record(call, &mut log).unwrap_or_else(|_| {
+            // The call may have been a flush, so no write can safely be undone, unless the caller was killed first.
             if call.is_waiting() {
                 log.exemption = Some(Exemption::Inaccessible);
             }
@@ -49,7 +50,7 @@ impl Disk {
         })
     }
 
-    /// No flush returns from now until the power cut, as on a slow disk.
+    /// Makes every flush block from now until the power cut, as on a very slow disk.
     pub(crate) fn stall_flushes(&self) {
         self.log().is_stalled = true;
     }

@@ -1,7 +1,7 @@
 //! [`UnflushedNames`]: the names that were created or renamed since their folder was last flushed.
 //!
-//! Forgetting a record makes that change durable, which is always safe. The two names of a rename are forgotten
-//! together, because a rename is atomic.
+//! Dropping a record makes its change durable, which can never cause a false violation. The old and new names of a
+//! rename are dropped together, because a rename is atomic.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -11,14 +11,14 @@ use std::{
     time::Duration,
 };
 
-/// Each may keep a file open.
+/// The maximum number of recorded names. Each record may keep a file open.
 const NAMES_MAX: usize = 64;
 
 #[derive(Default)]
 pub(super) struct UnflushedNames {
-    /// The file that had each name at the folder's last flush. It stays readable after it has been replaced.
+    /// The file that each path referred to at the folder's last flush. The open handle keeps a replaced file readable.
     pub(super) earlier: BTreeMap<PathBuf, Option<File>>,
-    /// The folders between which a file has moved. A flush of one counts for all.
+    /// The folders between which files were moved. Flushing one of these folders counts as flushing all of them.
     joined_folders: BTreeSet<PathBuf>,
     /// The time of the oldest change.
     pub(super) since: Duration,

@@ -1,4 +1,4 @@
-//! Applies the undo log to a node's folder. This is the only code of a power cut that changes files.
+//! Applies the undo log to a node's folder. No other part of the power cut simulation modifies files.
 
 use std::{
     collections::BTreeMap,
@@ -30,6 +30,8 @@ pub(super) fn roll_back(log: &UndoLog) -> io::Result<PowerCut> {
         cut.spared.push(Spared { path: None, description: format!("any file: {reason}") });
         return Ok(cut);
     }
+
+    // Restore the contents of files first, because restoring a name copies the content of its earlier file.
     let mut kept: BTreeMap<Exemption, Vec<PathBuf>> = BTreeMap::new();
     for (id, (metadata, paths)) in list_files(&log.folder)? {
         let state = log.state(id);
@@ -54,6 +56,8 @@ pub(super) fn roll_back(log: &UndoLog) -> io::Result<PowerCut> {
     for (path, earlier) in log.names.iter().flat_map(|names| &names.earlier) {
         cut.losses.extend(undo_name(log, path, earlier.as_ref())?);
     }
+
+    // A story shows only the first few losses, so the largest go first.
     cut.losses.sort_by(|one, other| (other.bytes, &one.file).cmp(&(one.bytes, &other.file)));
     kept.insert(Exemption::Outside, log.outside.iter().cloned().collect());
     for (exemption, paths) in kept {
@@ -66,7 +70,7 @@ fn report_kept(cut: &mut PowerCut, log: &UndoLog, exemption: Exemption, mut path
     paths.retain(|path| path.is_file());
     paths.sort();
     let reason = explain(exemption);
-    // Many servers have temporary files elsewhere, with a new name at each start.
+    // Files outside the folder get no note, because many servers create new temporary files at every start.
     if let Some(first) = paths.first()
         && exemption != Exemption::Outside
     {
@@ -103,7 +107,8 @@ const fn explain(exemption: Exemption) -> &'static str {
     }
 }
 
-/// The regular files below a folder, each with all its names there. No symbolic link is followed.
+/// Lists the regular files under a folder, each with all its hard links in that folder. Symbolic links are not
+/// followed.
 fn list_files(root: &Path) -> io::Result<BTreeMap<FileId, (Metadata, Vec<PathBuf>)>> {
     let mut files = BTreeMap::new();
     let mut folders = vec![root.to_owned()];
@@ -126,6 +131,7 @@ fn list_files(root: &Path) -> io::Result<BTreeMap<FileId, (Metadata, Vec<PathBuf
 }
 
 fn open(metadata: &Metadata, paths: &[PathBuf]) -> Result<File, Exemption> {
+    // Rolling back a file with a hard link elsewhere would change data outside the node's folder.
     if metadata.nlink() > paths.len() as u64 {
         return Err(Exemption::LinkedOutside);
     }
@@ -139,7 +145,8 @@ fn open(metadata: &Metadata, paths: &[PathBuf]) -> Result<File, Exemption> {
     if is_synchronous { Err(Exemption::Synchronous) } else { Ok(file) }
 }
 
-/// A server may create a file as read-only, and write through the descriptor that created it.
+/// Opens a file for writing even if it is read-only. A server can write such a file through the descriptor that created
+/// it.
 fn open_despite_mode(path: &Path, metadata: &Metadata) -> io::Result<File> {
     let open = || File::options().read(true).write(true).custom_flags(libc::O_NOFOLLOW).open(path);
     match open() {
@@ -169,7 +176,7 @@ fn undo_file(
         unfinished_flush: state.unfinished_flush,
     };
     if let Some(rename) = &undo.rename {
-        // Otherwise the rename has failed, or the file has got another name since.
+        // If the paths differ, the rename failed or the file has been renamed again.
         if paths == [rename.path.as_path()] {
             loss.bytes = undo_rename(file, rename)?;
             loss.flushed = rename.flushed;
@@ -185,8 +192,8 @@ fn undo_file(
     Ok((loss.bytes > 0).then_some(loss))
 }
 
-/// What reaches the disk of the first unflushed write, if that can be torn. An overwrite tears only between sectors.
-/// An append may end anywhere, because the file's size is stored separately.
+/// Returns the part of the first unflushed write that survives when the write is torn. An overwrite tears only at a
+/// sector boundary. An append may tear anywhere, because the file size is stored separately.
 fn surviving_part(undo: &Undo, file_bytes: u64) -> Option<Range<u64>> {
     let start = undo.first_write.start;
     let end = undo.first_write.end.min(file_bytes);
@@ -199,7 +206,7 @@ fn surviving_part(undo: &Undo, file_bytes: u64) -> Option<Range<u64>> {
     }
 }
 
-/// Returns the number of bytes that are lost.
+/// Undoes the unflushed writes outside `part`, and returns the number of bytes lost.
 fn undo_writes_except(file: &File, undo: &Undo, part: Range<u64>) -> io::Result<u64> {
     // A huge write tears after its first megabyte, which bounds the memory.
     let mut survivor = vec![0; (part.end - part.start).min(1 << 20) as usize];
@@ -212,7 +219,7 @@ fn undo_writes_except(file: &File, undo: &Undo, part: Range<u64>) -> io::Result<
     Ok(lost.saturating_sub((survivor.len() - unchanged) as u64))
 }
 
-/// Gives a name back to the file that had it at the folder's last flush, or removes it.
+/// Restores the file that was at `path` at the folder's last flush, or removes `path` if it did not exist then.
 fn undo_name(log: &UndoLog, path: &Path, earlier: Option<&File>) -> io::Result<Option<Loss>> {
     // The folder may be gone, or a symbolic link may have taken its place.
     let is_real = |folder: &Path| folder.canonicalize().is_ok_and(|real| real == folder);
@@ -241,7 +248,7 @@ fn undo_name(log: &UndoLog, path: &Path, earlier: Option<&File>) -> io::Result<O
     }))
 }
 
-/// Returns the number of bytes that are lost.
+/// Undoes all unflushed writes to a file, and returns the number of bytes lost.
 fn undo_writes(file: &File, undo: &Undo) -> io::Result<u64> {
     let length = file.metadata()?.len();
     let size = undo.size.min(length);
@@ -256,7 +263,7 @@ fn undo_writes(file: &File, undo: &Undo) -> io::Result<u64> {
     Ok(lost)
 }
 
-/// Returns the same.
+/// Restores the content that a rename replaced, and returns the number of bytes lost.
 fn undo_rename(file: &File, rename: &Rename) -> io::Result<u64> {
     let lost = file.metadata()?.len();
     match &rename.replaced {

@@ -1,4 +1,4 @@
-//! Real processes write files, and the power is cut.
+//! Tests simulated power cuts on files that real processes have written.
 
 use std::{
     fs,
@@ -14,7 +14,7 @@ use process_runner::ScratchFolder;
 use super::{Disk, DiskFault, PowerCut};
 use crate::intercept::Supervisor;
 
-/// It opens the file `a` as `f`.
+/// Python code that runs before each test script. It opens the file `a` as `f`.
 const PRELUDE: &str = "\
 import ctypes, mmap, random
 from os import *
@@ -30,7 +30,7 @@ struct Machine {
 }
 
 impl Machine {
-    /// The file `a` has the durable content "old".
+    /// Creates a machine on which the file `a` durably contains "old".
     fn new() -> Self {
         Self::with(&[])
     }
@@ -159,7 +159,7 @@ fn a_power_cut_changes_nothing_outside_the_folder() {
 
 #[test]
 #[ignore = "needs seccomp: `cargo xtask ci --only models` runs it"]
-fn old_writes_and_very_large_ones_survive() {
+fn old_writes_and_very_large_overwrites_survive_a_power_cut() {
     let machine = Machine::new();
     machine.run("write(f, b'new')");
     machine.disk.log().advance(Duration::from_hours(1));
@@ -171,7 +171,7 @@ fn old_writes_and_very_large_ones_survive() {
 
 #[test]
 #[ignore = "needs seccomp: `cargo xtask ci --only models` runs it"]
-fn a_new_name_survives_only_if_its_folder_was_flushed() {
+fn a_new_file_name_survives_a_power_cut_only_if_its_folder_was_flushed() {
     let prelude = "def flush(folder): fsync(open(folder, O_RDONLY))
 mkdir('d'); g = create('b'); write(g, b'new'); fsync(g)";
     for (script, expected) in [
@@ -205,7 +205,7 @@ mkdir('d'); g = create('b'); write(g, b'new'); fsync(g)";
 
 #[test]
 #[ignore = "needs seccomp: `cargo xtask ci --only models` runs it"]
-fn an_append_tears_anywhere_and_an_overwrite_only_between_sectors() {
+fn an_append_can_tear_anywhere_but_an_overwrite_only_at_a_sector_boundary() {
     let torn = "y".repeat(512) + &"x".repeat(688);
     for (script, left, lost) in [
         ("pwrite(f, b'1234', 3); pwrite(f, b'5', 7)", "old12", 3),
@@ -223,7 +223,7 @@ fn an_append_tears_anywhere_and_an_overwrite_only_between_sectors() {
 /// At each flush, the script copies the file to a place that the power cut does not reach.
 #[test]
 #[ignore = "needs seccomp: `cargo xtask ci --only models` runs it"]
-fn after_random_writes_a_file_is_as_it_was_at_its_last_flush() {
+fn a_power_cut_after_random_writes_restores_the_last_flushed_content() {
     let machine = Machine::new();
     for seed in 0..10 {
         let cut = machine.run(&format!(

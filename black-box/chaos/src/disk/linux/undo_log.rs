@@ -17,11 +17,11 @@ use crate::disk::{DiskFault, Moment};
 const PAGE_BYTES: u64 = 4096;
 /// Linux writes data back after this time even without a flush (`vm.dirty_expire_centisecs`).
 const WRITEBACK_TIME: Duration = Duration::from_secs(30);
-/// How often old writes are looked for.
+/// How often to check for writes that are older than [`WRITEBACK_TIME`].
 const WRITEBACK_INTERVAL: Duration = Duration::from_millis(100);
-/// The most bytes that are saved for one node.
+/// The maximum size of one node's undo data.
 const SAVED_BYTES_MAX: u64 = 64 << 20;
-/// The most files outside the folder that are recorded for one node.
+/// The maximum number of recorded files outside a node's folder.
 const OUTSIDE_FILES_MAX: usize = 1024;
 
 /// Identifies a file regardless of its name.
@@ -37,7 +37,7 @@ pub(super) fn identify(file: &Metadata) -> FileId {
     FileId { device: file.dev(), inode: file.ino(), created: file.created().ok() }
 }
 
-/// Why a power cut leaves a file as it is. Only the first reason means that the file is durable.
+/// Why a power cut leaves a file unchanged. Only `Synchronous` means that the file is really durable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Exemption {
     Synchronous,
@@ -59,38 +59,40 @@ pub(super) struct FileState {
     pub(super) unfinished_flush: Option<Duration>,
     pub(super) exemption: Option<Exemption>,
     is_mapped: bool,
-    /// True if an ordinary write has followed the last flush, even one that cannot be undone.
+    /// True if there was a buffered write since the last flush, even if that write cannot be undone.
     pub(super) is_dirty: bool,
-    /// Whether it was in the node's folder at its first write. `None` if the node has not written it.
+    /// Whether the file was in the node's folder when it was first written. `None` if the node has not written the
+    /// file.
     pub(super) is_inside: Option<bool>,
 }
 
 /// How to undo the unflushed writes of a file.
 pub(super) struct Undo {
-    /// The time of the first.
+    /// The time of the first unflushed write.
     since: Duration,
-    /// The bytes that the first has written.
+    /// The byte range of the first unflushed write.
     pub(super) first_write: Range<u64>,
-    /// The smallest size that the file had before one of them. A truncation is durable at once.
+    /// The smallest size that the file had before any of the unflushed writes. Truncation counts as immediately
+    /// durable.
     pub(super) size: u64,
     /// The earlier content of the overwritten pages, by their offsets.
     pages: BTreeMap<u64, Vec<u8>>,
     pub(super) rename: Option<Rename>,
 }
 
-/// A file that was never flushed has taken a name. ext4 commits such a rename only together with the data, so a power
-/// cut brings the replaced file back.
+/// The rename of a file that was never flushed. ext4 commits such a rename only together with the file's data, so a
+/// power cut brings the replaced file back.
 pub(super) struct Rename {
     pub(super) path: PathBuf,
     folder: FileId,
-    /// The durable content under that name, if there was any.
+    /// The durable content of the file that the rename replaced, if there was such a file.
     pub(super) replaced: Option<Vec<u8>>,
-    /// When that was flushed.
+    /// When the replaced file was last flushed.
     pub(super) flushed: Option<Duration>,
 }
 
 impl Undo {
-    /// The saved pages, as far as they lie within a file of this size.
+    /// Returns the saved pages with their offsets, clipped to a file of `size` bytes.
     pub(super) fn pages_within(&self, size: u64) -> impl Iterator<Item = (u64, &[u8])> {
         self.pages
             .range(..size)
@@ -102,7 +104,7 @@ impl Undo {
         self.pages.len() as u64 * PAGE_BYTES + replaced.map_or(0, Vec::len) as u64
     }
 
-    /// Saves the pages of this range that are not saved yet, in at most `room` bytes.
+    /// Saves the pages in `range` that are not saved yet. Fails if they need more than `room` bytes.
     fn save(&mut self, path: &Path, range: Range<u64>, mut room: u64) -> io::Result<()> {
         let file = File::open(path)?;
         for page_number in range.start / PAGE_BYTES..range.end.div_ceil(PAGE_BYTES) {
@@ -122,19 +124,20 @@ impl Undo {
 pub(super) struct UndoLog {
     /// The node's folder, without symbolic links.
     pub(super) folder: PathBuf,
-    /// The files that the node has written elsewhere.
+    /// The files that the node has written outside its folder.
     pub(super) outside: BTreeSet<PathBuf>,
-    /// Only with [`DiskFault::UnflushedFolder`].
+    /// The unflushed changes to file names. `None` unless [`DiskFault::UnflushedFolder`] is enabled.
     pub(super) names: Option<UnflushedNames>,
     pub(super) tears_writes: bool,
-    /// The moments that the node has reached, and the one at which its flushes begin to stall.
+    /// The moments that the node has reached.
     pub(super) moments: BTreeSet<Moment>,
+    /// The moment at which the node's flushes will begin to stall.
     pub(super) aim: Option<Moment>,
     files: BTreeMap<FileId, FileState>,
     pub(super) unflushed: BTreeMap<FileId, Undo>,
-    /// Applies to all files.
+    /// An exemption that applies to all of the node's files.
     pub(super) exemption: Option<Exemption>,
-    /// While this is true, a flush begins but has no effect.
+    /// While this is true, flushes block and make nothing durable.
     pub(super) is_stalled: bool,
     now: Duration,
     next_writeback: Duration,
@@ -150,7 +153,7 @@ impl UndoLog {
         }
     }
 
-    /// Records a moment. True if the flushes begin to stall with it.
+    /// Records that the node reached a moment. Returns true if this moment makes the flushes begin to stall.
     pub(super) fn reach(&mut self, moment: Moment) -> bool {
         self.moments.insert(moment);
         let is_hit = !self.is_stalled && self.aim == Some(moment);
@@ -158,7 +161,7 @@ impl UndoLog {
         is_hit
     }
 
-    /// Records that the file behind a descriptor's link is written. True if it is in the node's folder.
+    /// Records the location of a file that is being written. Returns true if the file is in the node's folder.
     pub(super) fn locate(&mut self, link: &Path, file: &Metadata) -> bool {
         let id = identify(file);
         if let Some(is_inside) = self.state(id).is_inside {
@@ -183,7 +186,7 @@ impl UndoLog {
         self.files.get(&id).copied().unwrap_or_default()
     }
 
-    /// Sets the time. Files whose first unflushed write is old are written back.
+    /// Advances the clock, and treats writes older than [`WRITEBACK_TIME`] as durable.
     pub(super) fn advance(&mut self, now: Duration) {
         self.now = now;
         if now >= self.next_writeback {
@@ -216,6 +219,8 @@ impl UndoLog {
         };
         let undo = self.unflushed.entry(id).or_insert(first);
         undo.size = undo.size.min(file.len());
+
+        // Appended bytes need no copy, because truncating the file undoes them.
         let overwritten = range.start..range.end.min(undo.size);
         if !overwritten.is_empty()
             && let Err(error) = undo.save(path, overwritten, room)
@@ -224,7 +229,7 @@ impl UndoLog {
         }
     }
 
-    /// Records a call that creates this file unless it exists.
+    /// Records an `open` with `O_CREAT`, if the file does not exist yet.
     pub(super) fn create(&mut self, path: &Path) {
         if let Some(names) = &mut self.names
             && path.starts_with(&self.folder)
@@ -241,12 +246,12 @@ impl UndoLog {
         match [from, to].map(|path| path.starts_with(&self.folder)) {
             [true, true] => names.change(&[from, to], self.now),
             [false, false] => {}
-            // Only one half of this rename could be undone.
+            // The rename crosses the boundary of the node's folder, so it cannot be undone as a whole.
             _ => names.flush_all(),
         }
     }
 
-    /// Saves what a rename is about to replace, if nothing of the new file is durable.
+    /// Saves the file that a rename is about to replace, if the renamed file has no durable data yet.
     fn save_replaced(&mut self, from: &Path, to: &Path) {
         let Ok(file) = fs::symlink_metadata(from) else { return };
         let id = identify(&file);
@@ -275,6 +280,8 @@ impl UndoLog {
             Ok(old) if !old.is_file() => return Err(ErrorKind::InvalidInput.into()),
             old => old?,
         };
+
+        // The replaced file may have unflushed writes of its own, which must not become part of the saved content.
         let earlier = self.unflushed.remove(&identify(&old));
         undo.since = earlier.as_ref().map_or(undo.since, |earlier| earlier.since.min(undo.since));
         match earlier {
@@ -312,7 +319,8 @@ impl UndoLog {
         }
     }
 
-    /// `msync` also flushes what `write` has put into a mapped file. Which of them it means is not looked up.
+    /// Handles `msync`, which also flushes ordinary writes to a mapped file. For simplicity, all mapped files count as
+    /// flushed.
     pub(super) fn flush_mapped(&mut self) {
         self.flush_where(|state| state.is_mapped);
     }
@@ -348,11 +356,11 @@ impl UndoLog {
         self.files.entry(identify(file)).or_default().is_mapped = true;
     }
 
-    /// The file loses nothing in the next power cut. It would not be enough to count a synchronous write as a flush:
-    /// it is reported before it is executed, so undoing another thread's write could remove it.
+    /// Exempts a file from the next power cut. Counting a synchronous write as a flush would not be enough: the write
+    /// is reported before it executes, so undoing another thread's write could erase it.
     pub(super) fn exempt(&mut self, file: &Metadata, exemption: Exemption) {
         let state = self.files.entry(identify(file)).or_default();
-        // A synchronous write does not make up for the writes that cannot be observed.
+        // `Synchronous` is the smallest variant, so it never hides a reason to doubt the file's durability.
         state.exemption = state.exemption.max(Some(exemption));
         self.unflushed.remove(&identify(file));
     }
@@ -370,7 +378,7 @@ impl UndoLog {
         SAVED_BYTES_MAX.saturating_sub(self.unflushed.values().map(Undo::saved_bytes).sum())
     }
 
-    /// After a power cut, all that is left is durable.
+    /// Resets the log after a power cut. All data that survived is now durable.
     pub(super) fn reboot(&mut self) {
         self.unflushed.clear();
         if let Some(names) = &mut self.names {

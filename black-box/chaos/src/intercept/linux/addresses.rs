@@ -14,7 +14,7 @@ use std::{
 
 use super::Call;
 
-/// `None` unless it is an address of IPv4 or IPv6. An address that needs a scope is left alone too.
+/// Reads a socket address from the caller's memory. Returns `None` for non-IP addresses and link-local IPv6 addresses.
 pub(super) fn read(call: &Call, pointer: u64, length: u64) -> io::Result<Option<SocketAddr>> {
     if pointer == 0 {
         return Ok(None);
@@ -31,7 +31,8 @@ pub(super) fn read(call: &Call, pointer: u64, length: u64) -> io::Result<Option<
     Ok(Some(SocketAddr::new(ip, u16::from_be_bytes([port_high, port_low]))))
 }
 
-/// Stores an address as `getpeername` does: cut to the size of the buffer, which is replaced by the full size.
+/// Writes an address as `getpeername` does: truncates the address to fit `buffer`, and stores its full length at
+/// `size`.
 pub(super) fn write(call: &Call, address: SocketAddr, buffer: u64, size: u64) -> io::Result<()> {
     let (family, rest) = match address.ip() {
         IpAddr::V4(ip) => (libc::AF_INET, [&ip.octets()[..], &[0; 8]].concat()),
@@ -44,19 +45,20 @@ pub(super) fn write(call: &Call, address: SocketAddr, buffer: u64, size: u64) ->
     call.write_memory(size, &(bytes.len() as u32).to_le_bytes())
 }
 
-/// Where packets to this address arrive, if that is on this machine.
+/// Returns the canonical form of a destination on this machine, or `None` for a remote destination.
 pub(super) fn local_destination(address: SocketAddr) -> Option<SocketAddr> {
     let ip = match address.ip().to_canonical() {
         IpAddr::V4(Ipv4Addr::UNSPECIFIED) => Ipv4Addr::LOCALHOST.into(),
         IpAddr::V6(Ipv6Addr::UNSPECIFIED) => Ipv6Addr::LOCALHOST.into(),
         ip => ip,
     };
-    // A server may announce the address of the machine's host name. Another machine's address cannot be bound.
+    // A server may advertise a non-loopback address of this machine. Binding succeeds only for local addresses.
     let is_local = ip.is_loopback() || UdpSocket::bind((ip, 0)).is_ok();
     is_local.then(|| SocketAddr::new(ip, address.port()))
 }
 
-/// An IPv6 socket, such as any of Java's, names an IPv4 address as `::ffff:127.0.0.1`.
+/// Converts `address` to the address family of `model`. IPv6 sockets, which Java uses by default, need IPv4 addresses
+/// in the form `::ffff:127.0.0.1`.
 pub(super) fn in_family_of(model: SocketAddr, address: SocketAddr) -> SocketAddr {
     match address.ip() {
         IpAddr::V4(ip) if model.is_ipv6() => (ip.to_ipv6_mapped(), address.port()).into(),
@@ -64,7 +66,7 @@ pub(super) fn in_family_of(model: SocketAddr, address: SocketAddr) -> SocketAddr
     }
 }
 
-/// For each port, the nodes that have bound it and their addresses. The latest comes last.
+/// For each port, the IP addresses and nodes that have bound it, oldest first.
 #[derive(Default)]
 pub(super) struct Owners(BTreeMap<u16, Vec<(IpAddr, usize)>>);
 
@@ -76,7 +78,7 @@ impl Owners {
         owners.push(owner);
     }
 
-    /// The nodes that may receive what is sent to this destination. The latest comes first.
+    /// Returns the nodes that have bound this destination, most recent first.
     pub(super) fn of(&self, destination: SocketAddr) -> impl Iterator<Item = usize> {
         let owners = self.0.get(&destination.port()).into_iter().flatten().rev();
         owners

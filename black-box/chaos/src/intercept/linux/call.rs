@@ -1,4 +1,5 @@
-//! [`Call`]: a system call whose thread waits for the supervisor. `/proc` shows its memory and descriptors meanwhile.
+//! [`Call`]: an intercepted system call. Its thread is blocked until the supervisor responds, so the thread's memory
+//! and descriptors can be read through `/proc`.
 
 use std::{
     fs::{self, File},
@@ -20,18 +21,18 @@ use socket2::Socket;
 
 use super::filter::{ARCHITECTURE, X32_FIRST};
 
-/// What becomes of a call.
+/// The supervisor's decision about an intercepted call.
 #[derive(Clone, Copy)]
 pub(crate) enum Response {
-    /// The kernel executes it.
+    /// The kernel executes the call.
     Continue,
-    /// It is not executed, and returns 0 after this time.
+    /// The call is skipped, and returns 0 after this delay.
     SucceedAfter(Duration),
-    /// It is not executed, and never returns.
+    /// The call is skipped, and never returns.
     Stall,
-    /// It is not executed, and returns this value.
+    /// The call is skipped, and returns this value.
     Return(u64),
-    /// It is not executed, and fails with this error number.
+    /// The call is skipped, and fails with this error number.
     Fail(i32),
 }
 
@@ -51,7 +52,7 @@ pub(crate) struct Call {
 }
 
 impl Call {
-    /// `None` for a call of another architecture.
+    /// The system call number, or `None` if the caller uses another architecture's numbers.
     pub(crate) fn number(&self) -> Option<c_long> {
         let data = &self.notification.data;
         (data.arch == ARCHITECTURE && (data.nr as u32) < X32_FIRST).then_some(data.nr.into())
@@ -65,12 +66,13 @@ impl Call {
         self.notification.pid
     }
 
-    /// False if the thread was killed meanwhile. The call is then never executed.
+    /// True while the calling thread still waits for a response. If the thread was killed, its call never executes.
     pub(crate) fn is_waiting(&self) -> bool {
         !matches!(seccompy::check_validity(self.listener, &self.notification), Ok(false))
     }
 
-    /// Returns what was opened by the thread's id, unless that id may have gone to another process.
+    /// Returns a resource that was opened by thread id. Fails if the thread has died, because its id may have been
+    /// reused.
     fn confirm<T>(&self, opened: T) -> io::Result<T> {
         if self.is_waiting() { Ok(opened) } else { Err(ErrorKind::NotFound.into()) }
     }
@@ -96,7 +98,8 @@ impl Call {
         self.confirm(memory)?.write_all_at(bytes, address)
     }
 
-    /// The socket in the first argument. It is shared with the node, including its options and `O_NONBLOCK`.
+    /// Duplicates the socket in the call's first argument. The duplicate shares its options and `O_NONBLOCK` with the
+    /// node.
     pub(super) fn socket(&self) -> io::Result<Socket> {
         // Before Linux 6.9, a pidfd can only name a whole process.
         let status = fs::read(format!("/proc/{}/status", self.thread()))?;

@@ -1,4 +1,4 @@
-//! Partitions UDP. A datagram needs no proxy: during a cut, its call reports success without being executed.
+//! Partitions UDP traffic without a proxy. While a link is cut, the sending system call is skipped and reports success.
 
 use std::{
     io,
@@ -40,7 +40,8 @@ impl Router {
             return Ok(Response::Continue);
         };
         let socket = call.socket()?;
-        // The port may be chosen by the system. If binding fails here, the node's own call reports why.
+        // Bind on the node's behalf, to learn a port that the system chooses. On failure, the node's own call reports
+        // the error.
         if socket.r#type()? != Type::DGRAM || socket.bind(&address.into()).is_err() {
             return Ok(Response::Continue);
         }
@@ -67,7 +68,8 @@ impl Router {
         Ok(datagram.map_or(Response::Continue, Datagram::deliver_or_drop))
     }
 
-    /// `sendmmsg` may send only the beginning of its batch, so datagrams can be dropped there, but not further on.
+    /// Handles `sendmmsg`. The call can report a partial send, so the first datagram of a batch can be dropped, but
+    /// later datagrams cannot.
     pub(super) fn send_messages(&self, node: usize, call: &Call) -> io::Result<Response> {
         let [_, batch, count, ..] = call.arguments();
         for index in 0..u64::from(count as u32).min(libc::UIO_MAXIOV as u64) {
@@ -84,8 +86,8 @@ impl Router {
         Ok(Response::Continue)
     }
 
-    /// A connected socket sends with plain writes, which are not intercepted. It may be connected before the receiver
-    /// has bound its port, so this is not decided at the `connect`.
+    /// Detects connected UDP sockets between nodes, whose plain writes are not intercepted. The check cannot run during
+    /// `connect`, because the receiver may bind its port later.
     pub(super) fn find_udp_connection(&self) {
         let tables = self.tables();
         for &(destination, from) in &tables.udp_connections {
@@ -98,7 +100,8 @@ impl Router {
         }
     }
 
-    /// A `msghdr` begins with the address and its length, and the buffers and their number.
+    /// Reads a `msghdr`. Its first four words are the address, the address length, the buffer array and the buffer
+    /// count.
     fn read_message(
         &self,
         node: usize,
@@ -143,7 +146,8 @@ impl Router {
     }
 
     fn record_owner(&self, node: usize, socket: &Socket) -> io::Result<()> {
-        // A socket gets its port with its first datagram. That is too late to recognize the replies.
+        // An unbound socket would get its port only when it sends. Bind it now, so that replies can be attributed to
+        // this node.
         let own = socket.local_addr()?;
         if own.as_socket().is_some_and(|address| address.port() == 0) {
             let _ = socket.bind(&own);
@@ -155,7 +159,7 @@ impl Router {
     }
 }
 
-/// TCP Fast Open connects without `connect`. It is refused, as on a system that has turned it off.
+/// Detects TCP Fast Open, which would bypass the interception of `connect` and is therefore refused.
 const fn is_fast_open(flags: u64) -> bool {
     flags as i32 & libc::MSG_FASTOPEN != 0
 }

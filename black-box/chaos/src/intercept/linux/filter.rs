@@ -12,19 +12,20 @@ use seccompy::{
 
 use super::obstacles::explain_refusal;
 
-/// The calls of another architecture, such as those of a 32-bit program, have other numbers.
+/// The native architecture. Other architectures, such as that of a 32-bit program, number their system calls
+/// differently.
 pub(super) const ARCHITECTURE: u32 = Architecture::compile_time_arch() as u32;
-/// So have those of the x32 ABI, from this one on.
+/// The lowest system call number of the x32 ABI, which also has its own numbering.
 pub(super) const X32_FIRST: u32 = 0x4000_0000;
 
 const REPORT: BpfInstruction = instruction(libc::BPF_RET, SECCOMP_RET_USER_NOTIF, 0, 0);
 const ALLOW: BpfInstruction = instruction(libc::BPF_RET, SECCOMP_RET_ALLOW, 0, 0);
 
-/// When a call is reported. Arguments count from 0.
+/// The condition under which the filter reports a call. Argument indexes start at 0.
 #[derive(Clone, Copy)]
 pub(crate) enum Condition {
     Always,
-    /// The argument has one of the bits of `any`, and none of `none`.
+    /// The argument has at least one bit of the mask `any` set, and no bit of the mask `none`.
     Bits {
         argument: usize,
         any: i32,
@@ -46,6 +47,7 @@ pub(super) fn install(calls: &[(c_long, Condition)]) -> io::Result<OwnedFd> {
 }
 
 fn program(calls: &[(c_long, Condition)]) -> Vec<BpfInstruction> {
+    // Calls of other architectures are always reported, so that the supervisor learns that it cannot interpret them.
     let mut program = vec![
         load(offset_of!(seccomp_data, arch)),
         instruction(libc::BPF_JMP | BPF_JEQ, ARCHITECTURE, 1, 0),

@@ -1,7 +1,8 @@
 //! Intercepts system calls with seccomp_unotify(2), which needs no privileges and works for static programs.
 //!
-//! A filter belongs to a thread, and to all processes that it starts. So each supervisor has two threads: one installs
-//! the filter and starts the node's programs, and the other receives their calls.
+//! A filter applies to the thread that installs it, and to all processes that the thread starts. Each supervisor
+//! therefore has two threads: one installs the filter and starts the node's programs, and the other handles their
+//! calls.
 
 mod addresses;
 mod call;
@@ -38,7 +39,8 @@ struct StartRequest {
     started: mpsc::Sender<io::Result<Process>>,
 }
 
-/// Linux allows one listener for each process, so the network and the disk of a node share it.
+/// Intercepts both the network calls and the disk calls of a node, because Linux allows only one seccomp listener per
+/// process.
 pub(crate) struct Supervisor {
     requests: mpsc::Sender<StartRequest>,
 }
@@ -79,7 +81,7 @@ impl Supervisor {
         Ok(Self { requests })
     }
 
-    /// Starts a program whose calls are intercepted, and those of its descendants.
+    /// Starts a program, and intercepts the calls of the program and its descendants.
     pub(crate) fn start(&self, command: Command) -> io::Result<Process> {
         let (started, process) = mpsc::channel();
         let _ = self.requests.send(StartRequest { command, started });
@@ -87,7 +89,7 @@ impl Supervisor {
     }
 }
 
-/// Returns when no thread has the filter any more.
+/// Handles intercepted calls until all threads that use the filter have exited.
 fn receive_calls(listener: &Arc<OwnedFd>, handle: impl Fn(&Call) -> Response) {
     loop {
         let mut polled = [PollFd::new(listener, PollFlags::IN)];
@@ -112,6 +114,7 @@ fn respond(listener: &Arc<OwnedFd>, notification: SeccompNotif, response: Respon
         Response::Fail(code) => seccompy::fail_syscall(notification, code as u16),
         Response::Stall => return,
         Response::SucceedAfter(delay) => {
+            // Sleep on another thread, so that the node's other calls are still handled.
             let listener = Arc::clone(listener);
             let _ = thread::Builder::new().spawn(move || {
                 thread::sleep(delay);

@@ -8,7 +8,7 @@ use seccompy::SetFilterError;
 use super::{Supervisor, call::copy_descriptor};
 use crate::socket_table;
 
-/// Why this system cannot simulate a power cut, if it cannot.
+/// Returns the reason why this system cannot simulate power cuts, or `None` if it can.
 #[must_use]
 pub fn power_cut_obstacle() -> Option<&'static str> {
     static OBSTACLE: LazyLock<Option<String>> = LazyLock::new(|| {
@@ -20,7 +20,8 @@ pub fn power_cut_obstacle() -> Option<&'static str> {
     OBSTACLE.as_deref()
 }
 
-/// Why this system cannot redirect connections, if it cannot. That needs access to a node's sockets as well.
+/// Returns the reason why this system cannot redirect connections, or `None` if it can. Redirection needs seccomp and
+/// access to the nodes' sockets.
 pub(crate) fn redirect_obstacle() -> Option<&'static str> {
     static OBSTACLE: LazyLock<Option<&str>> =
         LazyLock::new(|| power_cut_obstacle().or_else(find_socket_obstacle));

@@ -1,7 +1,8 @@
 //! [`Router`]: sends each connection between two nodes through the proxy of their link.
 //!
 //! A port belongs to the node that listens on it, so nodes may compute their ports or let the system choose them. The
-//! supervisor connects the node's own socket to the proxy, which keeps its options and its place in an event loop.
+//! supervisor connects the node's own socket to the proxy, so the socket keeps its options and stays registered with
+//! its event loop.
 
 use std::{
     collections::BTreeSet,
@@ -36,8 +37,8 @@ pub(super) const CALLS: [(c_long, Condition); 7] = [
     (libc::SYS_sendmmsg, Condition::Always),
 ];
 
-/// After so long a cut, new connections fail, as on a local network when ARP gives up. A proxy would accept them, and
-/// a health check that only connects would never notice the cut.
+/// Once a link has been cut for this long, new connections fail, as they do on a LAN when ARP times out. Otherwise the
+/// proxy would accept them, and a health check that only connects would never notice the partition.
 const UNREACHABLE_AFTER: Duration = Duration::from_secs(3);
 
 #[derive(Default)]
@@ -57,7 +58,7 @@ pub(crate) struct Router {
 }
 
 impl Router {
-    /// It fails only on systems without interception.
+    /// Never fails on Linux. The `Result` matches the signature on systems without interception.
     pub(crate) fn new(network: &Network) -> io::Result<Self> {
         Ok(Self {
             routes: network.routes(),
@@ -68,7 +69,7 @@ impl Router {
         })
     }
 
-    /// Describes traffic between nodes that a cut does not stop, if there was any.
+    /// Describes any observed traffic between nodes that a partition cannot stop.
     pub(crate) fn bypass(&self) -> Option<&str> {
         self.find_udp_connection();
         self.bypass.get().map(String::as_str)
@@ -92,7 +93,7 @@ impl Router {
         self.tables.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// `None` if this is not one of [`CALLS`].
+    /// Handles a network call. Returns `None` if the call is not one of [`CALLS`].
     pub(super) fn handle(&self, node: usize, call: &Call) -> Option<Response> {
         let Some(number) = call.number() else {
             self.note_bypass(
@@ -112,7 +113,7 @@ impl Router {
             _ => return None,
         };
         Some(response.unwrap_or_else(|error| {
-            // With a bad descriptor or pointer, the call fails by itself.
+            // A bad descriptor or pointer is not a bypass, because the kernel will reject the call anyway.
             let is_invalid =
                 matches!(error.raw_os_error(), Some(libc::EBADF | libc::ENOTSOCK | libc::EIO));
             let has_destination = matches!(number, libc::SYS_connect | libc::SYS_sendto);
@@ -159,9 +160,12 @@ impl Router {
 
         let tables = self.tables();
         if !socket_table::is_listening(destination)? {
-            // The kernel refuses this connection. The lock keeps the port closed until it has.
+            // Nothing listens there, so let the kernel refuse. Holding the lock stops any node from listening in the
+            // meantime.
             return Ok(socket.connect(&named.into()).into());
         }
+
+        // Connections to the node itself and to programs outside the cluster are not redirected.
         let Some(to) = tables.tcp.of(destination).next().filter(|to| *to != from) else {
             return Ok(Response::Continue);
         };
@@ -173,7 +177,7 @@ impl Router {
         Ok(socket.connect(&in_family_of(named, proxy).into()).into())
     }
 
-    /// Hides the proxy from `getpeername`. Otherwise a node could pass its address on to a third node.
+    /// Hides the proxy from `getpeername`. Otherwise a node could pass the proxy's address on to a third node.
     fn name_peer(&self, call: &Call) -> io::Result<Response> {
         let Some(peer) = call.socket()?.peer_addr()?.as_socket() else {
             return Ok(Response::Continue);

@@ -1,4 +1,4 @@
-//! Two real processes talk to each other on ports that the system has chosen.
+//! Tests interception with two real processes that communicate on ports chosen by the system.
 
 use std::{
     io::{self, BufRead, BufReader, PipeReader, PipeWriter, Write},
@@ -61,7 +61,7 @@ fn start() -> (Network, Arc<Router>, [Node; 2]) {
 
 #[test]
 #[ignore = "needs seccomp and IPv6: `cargo xtask ci --only models` runs it"]
-fn each_kind_of_connection_passes_a_proxy_that_the_node_does_not_see() {
+fn ipv4_and_ipv6_connections_are_transparently_redirected_through_a_proxy() {
     let (network, router, [mut server, mut client]) = start();
     for (listener, family, host) in [
         ("('127.0.0.1', 0)", "AF_INET", "localhost"),
@@ -88,7 +88,7 @@ fn each_kind_of_connection_passes_a_proxy_that_the_node_does_not_see() {
 
 #[test]
 #[ignore = "needs seccomp: `cargo xtask ci --only models` runs it"]
-fn a_closed_port_refuses_and_a_long_cut_makes_an_open_one_unreachable() {
+fn connecting_fails_during_a_long_partition_and_is_refused_at_a_closed_port() {
     let (network, _, [mut server, mut client]) = start();
     let port = server.ask("s = create_server(('127.0.0.1', 0)); result = s.getsockname()[1]");
     let connect = format!("create_connection(('127.0.0.1', {port})).close()");
@@ -104,7 +104,7 @@ fn a_closed_port_refuses_and_a_long_cut_makes_an_open_one_unreachable() {
 
 #[test]
 #[ignore = "needs seccomp: `cargo xtask ci --only models` runs it"]
-fn a_cut_drops_datagrams_both_ways_and_a_connected_socket_is_reported() {
+fn a_partition_drops_datagrams_and_a_connected_udp_socket_is_reported_as_a_bypass() {
     let (network, router, [mut server, mut client]) = start();
     let port = server
         .ask("s = socket(type=SOCK_DGRAM); s.bind(('127.0.0.1', 0)); result = s.getsockname()[1]");
