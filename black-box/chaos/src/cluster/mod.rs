@@ -96,24 +96,7 @@ impl Cluster {
         let senders = Senders::default();
         let ports = Ports::reserve(config.ports.len(), &config.preferred_ports)?;
 
-        // Only traffic between nodes passes through proxies. Clients connect directly, even during a partition.
-        let for_peers = |node| {
-            ports.get(if config.has_peer_port(node) { FOR_PEERS } else { FOR_CLIENTS }, node)
-        };
-        let for_peers: Vec<u16> = (0..count).map(for_peers).collect();
-        let mut network = match config.layout() {
-            Proxy::Redirected => Network::on_demand(&for_peers),
-            Proxy::PerLink => Network::per_link(&for_peers)?,
-            Proxy::PerNode => {
-                let senders = senders.clone();
-                Network::per_node(&for_peers, move |stream| senders.find(stream))?
-            }
-        };
-        for number in 1..=config.ports.len() {
-            let named: Vec<u16> =
-                (0..count).map(|node| ports.get(FOR_PEERS + number, node)).collect();
-            network.add_proxies(&named)?;
-        }
+        let network = create_network(&config, &ports, &senders)?;
         let router = match config.layout() {
             Proxy::Redirected => Some(Arc::new(Router::new(&network)?)),
             Proxy::PerLink | Proxy::PerNode => None,
@@ -344,6 +327,29 @@ impl Drop for Cluster {
         self.kill(&(0..self.nodes.len()).collect::<Vec<_>>());
         self.nodes.iter_mut().for_each(|node| node.log.wait_for_end());
     }
+}
+
+/// Sets up the proxies for the nodes' peer ports and named ports.
+fn create_network(config: &ClusterConfig, ports: &Ports, senders: &Senders) -> io::Result<Network> {
+    let count = config.nodes.len();
+
+    // Only traffic between nodes passes through proxies. Clients connect directly, even during a partition.
+    let for_peers =
+        |node| ports.get(if config.has_peer_port(node) { FOR_PEERS } else { FOR_CLIENTS }, node);
+    let for_peers: Vec<u16> = (0..count).map(for_peers).collect();
+    let mut network = match config.layout() {
+        Proxy::Redirected => Network::on_demand(&for_peers),
+        Proxy::PerLink => Network::per_link(&for_peers)?,
+        Proxy::PerNode => {
+            let senders = senders.clone();
+            Network::per_node(&for_peers, move |stream| senders.find(stream))?
+        }
+    };
+    for number in 1..=config.ports.len() {
+        let named: Vec<u16> = (0..count).map(|node| ports.get(FOR_PEERS + number, node)).collect();
+        network.add_proxies(&named)?;
+    }
+    Ok(network)
 }
 
 /// Builds a command that runs in `folder`. Fails if the program cannot be found.

@@ -289,7 +289,10 @@ fn read_requests(
             _ if !has_templates && (!is_optional || (*kind == "cas" && has_cas)) => "",
             _ if is_optional || requests.contains_key(kind) => continue,
             _ => {
-                return Err(mistake_at(table, format!("[client] is missing the request `{kind}`.")));
+                return Err(mistake_at(
+                    table,
+                    format!("[client] is missing the request `{kind}`."),
+                ));
             }
         };
         requests.entry(*kind).or_insert_with(|| default.to_owned());

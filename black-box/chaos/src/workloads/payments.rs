@@ -108,6 +108,26 @@ impl Payments {
         }
         records
     }
+
+    /// Checks that all attempts of a payment got the same result.
+    fn check_results(&self, operations: &[Operation]) -> Step {
+        for Payment { attempts, is_paid, .. } in &self.payments {
+            let answered = || {
+                attempts.iter().copied().filter(|attempt| operations[*attempt].result().is_some())
+            };
+            if let Some(other) = answered()
+                .find(|attempt| Some(operations[*attempt].is_acknowledged_write()) != *is_paid)
+            {
+                let evidence = answered().take(1).chain([other]).collect();
+                return violation(
+                    BrokenRule::ChangedResult,
+                    "One payment was both paid and declined.",
+                    evidence,
+                );
+            }
+        }
+        Ok(())
+    }
 }
 
 impl Workload for Payments {
@@ -194,22 +214,7 @@ impl Workload for Payments {
         operations: &[Operation],
         Circumstances { is_overdue, .. }: Circumstances,
     ) -> Step {
-        // All attempts of a payment must get the same result.
-        for Payment { attempts, is_paid, .. } in &self.payments {
-            let answered = || {
-                attempts.iter().copied().filter(|attempt| operations[*attempt].result().is_some())
-            };
-            if let Some(other) = answered()
-                .find(|attempt| Some(operations[*attempt].is_acknowledged_write()) != *is_paid)
-            {
-                let evidence = answered().take(1).chain([other]).collect();
-                return violation(
-                    BrokenRule::ChangedResult,
-                    "One payment was both paid and declined.",
-                    evidence,
-                );
-            }
-        }
+        self.check_results(operations)?;
 
         // Charging too much is always wrong. Charging too little may be lag, until the review has timed out.
         let paid = self.paid();

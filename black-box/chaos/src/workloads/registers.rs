@@ -185,6 +185,38 @@ impl Registers {
             }
         }
     }
+
+    fn check_linearizability(&self, operations: &[Operation], judged: Vec<usize>) -> Step {
+        // Linearizability is compositional, so each key can be checked separately.
+        let mut keys: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+        for index in judged {
+            keys.entry(operations[index].text("key")).or_default().push(index);
+        }
+        let mut findings = Vec::new();
+        let mut undecided = Ok(());
+        for indexes in keys.values() {
+            match self.find_evidence(operations, indexes) {
+                Ok(None) => {}
+                Ok(Some(evidence)) => {
+                    findings.push(explain(operations, indexes, evidence, self.review_first));
+                }
+                Err(stop) => undecided = Err(stop),
+            }
+        }
+
+        let others = match findings.len() {
+            0 => return undecided,
+            1 => String::new(),
+            count => format!(" {count} of {} keys are not linearizable.", keys.len()),
+        };
+
+        // Report the clearest finding: a lost write if there is one, and then the shortest evidence.
+        findings.sort_by_key(|Finding { rule, evidence, .. }| {
+            (*rule != BrokenRule::LostWrite, evidence.len(), evidence.last().copied())
+        });
+        let Finding { rule, summary, evidence } = findings.remove(0);
+        violation(rule, format!("{summary}{others}"), evidence)
+    }
 }
 
 impl Workload for Registers {
@@ -310,35 +342,7 @@ impl Workload for Registers {
             return violation(BrokenRule::Model(self.model), summary, evidence);
         }
 
-        // Linearizability is compositional, so each key can be checked separately.
-        let mut keys: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
-        for index in judged {
-            keys.entry(operations[index].text("key")).or_default().push(index);
-        }
-        let mut findings = Vec::new();
-        let mut undecided = Ok(());
-        for indexes in keys.values() {
-            match self.find_evidence(operations, indexes) {
-                Ok(None) => {}
-                Ok(Some(evidence)) => {
-                    findings.push(explain(operations, indexes, evidence, self.review_first));
-                }
-                Err(stop) => undecided = Err(stop),
-            }
-        }
-
-        let others = match findings.len() {
-            0 => return undecided,
-            1 => String::new(),
-            count => format!(" {count} of {} keys are not linearizable.", keys.len()),
-        };
-
-        // Report the clearest finding: a lost write if there is one, and then the shortest evidence.
-        findings.sort_by_key(|Finding { rule, evidence, .. }| {
-            (*rule != BrokenRule::LostWrite, evidence.len(), evidence.last().copied())
-        });
-        let Finding { rule, summary, evidence } = findings.remove(0);
-        violation(rule, format!("{summary}{others}"), evidence)
+        self.check_linearizability(operations, judged)
     }
 
     fn history(&self, operations: &[Operation]) -> Option<History> {

@@ -181,37 +181,7 @@ impl Workload for Room {
             operations.iter().flat_map(messages).any(|(_, text)| texts.contains(text));
         require_read_back(has_read_back, operations, "read", "text")?;
 
-        let known = highest_numbers(operations);
-        let (history, origins) =
-            convert_history(operations, |operation| convert(&known, operation));
-        if let Some(found) =
-            check_chat(&history, &Guarantees { kept_messages_min: 0, page_messages_max: 1 })
-        {
-            let (rule, summary) = match found.rule {
-                Rule::NeverPosted => (
-                    BrokenRule::NeverPosted,
-                    "A reader got a message that nobody had posted, or whose post was refused.",
-                ),
-                Rule::TwoNumbers => (BrokenRule::TwoNumbers, "One message has two numbers."),
-                Rule::DuplicateNumber => {
-                    (BrokenRule::DuplicateNumber, "Two messages have the same number.")
-                }
-                Rule::MissingMessage => (
-                    BrokenRule::Gap,
-                    "A reader got a message that does not directly follow the previous message it received.",
-                ),
-                Rule::ReplyFirst => (BrokenRule::Gap, "A message has a number below 1."),
-                _ => (
-                    BrokenRule::LostMessage,
-                    "A post got a lower number than a message that already existed before the post was sent.",
-                ),
-            };
-            return violation(
-                rule,
-                summary,
-                found.operations.iter().map(|at| origins[*at]).collect(),
-            );
-        }
+        check_numbering(operations)?;
 
         if !is_overdue {
             return Ok(());
@@ -231,6 +201,37 @@ impl Workload for Room {
             evidence,
         )
     }
+}
+
+/// Checks that every message has one unique number, and that readers received the messages in order.
+fn check_numbering(operations: &[Operation]) -> Step {
+    let known = highest_numbers(operations);
+    let (history, origins) = convert_history(operations, |operation| convert(&known, operation));
+    if let Some(found) =
+        check_chat(&history, &Guarantees { kept_messages_min: 0, page_messages_max: 1 })
+    {
+        let (rule, summary) = match found.rule {
+            Rule::NeverPosted => (
+                BrokenRule::NeverPosted,
+                "A reader got a message that nobody had posted, or whose post was refused.",
+            ),
+            Rule::TwoNumbers => (BrokenRule::TwoNumbers, "One message has two numbers."),
+            Rule::DuplicateNumber => {
+                (BrokenRule::DuplicateNumber, "Two messages have the same number.")
+            }
+            Rule::MissingMessage => (
+                BrokenRule::Gap,
+                "A reader got a message that does not directly follow the previous message it received.",
+            ),
+            Rule::ReplyFirst => (BrokenRule::Gap, "A message has a number below 1."),
+            _ => (
+                BrokenRule::LostMessage,
+                "A post got a lower number than a message that already existed before the post was sent.",
+            ),
+        };
+        return violation(rule, summary, found.operations.iter().map(|at| origins[*at]).collect());
+    }
+    Ok(())
 }
 
 /// Returns the highest message number seen in any response so far, for each event position in the history.
