@@ -5,57 +5,57 @@ use std::{collections::BTreeSet, time::Duration};
 use node_tester::language::Language;
 
 use crate::{
-    FaultKind, Operation, Outcome, Scenario, ScenarioReport, config::node_name,
-    sentences::list_nodes,
+    FaultKind, Outcome, Scenario, ScenarioReport, config::node_name, sentences::list_nodes,
 };
 
-/// What has followed from a fault on the leader.
+/// How the cluster reacted to a fault on the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// The other nodes have acknowledged writes in its place.
+    /// Other nodes acknowledged writes in the leader's place.
     Takeover {
-        /// The new leader. It is unknown if every node accepts writes, and none can be asked.
+        /// The new leader. `None` if every node accepts writes and there is no way to ask which node leads.
         successor: Option<usize>,
-        /// The time from the fault to the first such write.
+        /// The time from the fault to the first write that another node acknowledged.
         after: Duration,
     },
-    /// The other nodes have gone on without a pause, so that node did not lead, or none does.
+    /// The other nodes served without interruption, so the target was not the leader, or the cluster is leaderless.
     Unaffected,
-    /// No node has taken over for as long as the fault lasted.
+    /// No node took over while the fault lasted.
     NoTakeover,
-    /// The node was to be cut off, but data has passed.
+    /// The partition should have isolated the node, but data got through.
     Bypassed,
-    /// The scenario has ended before the effect was seen.
+    /// The scenario ended before the effect could be observed.
     Interrupted,
 }
 
-/// A fault on the node that was taken for the leader.
+/// A fault injected into the presumed leader.
 #[derive(Clone, Debug)]
 pub struct LeaderFault {
-    /// Its kind.
+    /// The kind of fault.
     pub kind: FaultKind,
-    /// The index of that node.
+    /// The index of the presumed leader.
     pub node: usize,
-    /// True if the node has not said that it leads, and others have accepted the same writes.
+    /// True if the leader was guessed: the node neither reported itself as the leader nor was the only node to accept
+    /// writes.
     pub is_guess: bool,
-    /// When it began, from the start of the scenario.
+    /// When the fault began, relative to the start of the scenario.
     pub began: Duration,
-    /// When it was repaired.
+    /// When the fault was repaired.
     pub ended: Option<Duration>,
-    /// What has followed.
+    /// How the cluster reacted.
     pub effect: Effect,
 }
 
-/// How the requests at one node have ended.
+/// The number of requests at one node, by outcome.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct NodeOutcomes {
-    /// It has served so many.
+    /// Requests that the node served.
     pub done: usize,
-    /// It has refused so many, or was not reached.
+    /// Requests that the node refused, or that never reached it.
     pub not_done: usize,
-    /// The outcome of so many is unknown.
+    /// Requests with an unknown outcome.
     pub unknown: usize,
-    /// It has sent so many to another node, where they count too.
+    /// Requests that the node redirected. They are also counted at the target of the redirect.
     pub redirected: usize,
 }
 
@@ -85,7 +85,7 @@ impl ScenarioReport {
         counts
     }
 
-    /// One line on the situation that has arisen, such as "n2 led, and was cut off for 14 s; n3 took over after 11 s".
+    /// Summarizes in one line what was tested, such as "n2 led, and was cut off for 14 s; n3 took over after 11 s".
     #[must_use]
     pub fn tested(&self) -> Option<String> {
         match self.scenario {
@@ -98,28 +98,30 @@ impl ScenarioReport {
         }
     }
 
-    /// What a pass of this scenario does not show, as a sentence.
+    /// Returns a warning if a failover was expected but never happened, which makes a pass less meaningful.
     #[must_use]
     pub fn caveat(&self) -> Option<String> {
-        let fault = self.leader_faults.last().filter(|it| it.effect == Effect::NoTakeover)?;
-        let is_alone =
-            self.leader_faults.iter().all(|it| !matches!(it.effect, Effect::Takeover { .. }));
+        let fault = self.leader_faults.last().filter(|fault| fault.effect == Effect::NoTakeover)?;
+        let has_takeover =
+            self.leader_faults.iter().any(|fault| matches!(fault.effect, Effect::Takeover { .. }));
+        if has_takeover || !self.expects_failover {
+            return None;
+        }
+
         let idle: Vec<usize> =
-            (0..self.nodes.len()).filter(|it| self.outcomes_at(*it).done == 0).collect();
+            (0..self.nodes.len()).filter(|node| self.outcomes_at(*node).done == 0).collect();
         let idle = if idle.is_empty() {
             String::new()
         } else {
             format!(", and {} served no request", names(&idle))
         };
         let longest =
-            self.leader_faults.iter().max_by_key(|it| self.duration_of(it)).unwrap_or(fault);
-        (self.expects_failover && is_alone).then(|| {
-            format!(
-                "No node took over while {} {}{idle}.",
-                node_name(longest.node),
-                self.describe_fault(longest)
-            )
-        })
+            self.leader_faults.iter().max_by_key(|fault| self.duration_of(fault)).unwrap_or(fault);
+        Some(format!(
+            "No node took over while {} {}{idle}.",
+            node_name(longest.node),
+            self.describe_fault(longest)
+        ))
     }
 
     fn duration_of(&self, fault: &LeaderFault) -> Duration {
@@ -138,18 +140,14 @@ impl ScenarioReport {
     fn describe_nodes(&self) -> String {
         let describe = |node| {
             let NodeOutcomes { done, not_done, unknown, redirected } = self.outcomes_at(node);
-            let (count, verb) = match done {
-                0 => [(not_done, "refused"), (redirected, "redirected"), (unknown, "failed")]
-                    .into_iter()
-                    .max(),
-                _ => None,
-            }
-            .unwrap_or((done, "served"));
-            format!(
-                "{} {verb} {count}{}",
-                node_name(node),
-                if node == 0 { " requests" } else { "" }
-            )
+            // A node that served nothing is described by its most frequent other outcome.
+            let (count, verb) = if done > 0 {
+                (done, "served")
+            } else {
+                (not_done, "refused").max((redirected, "redirected")).max((unknown, "failed"))
+            };
+            let unit = if node == 0 { " requests" } else { "" };
+            format!("{} {verb} {count}{unit}", node_name(node))
         };
         (0..self.nodes.len()).map(describe).collect::<Vec<_>>().join(", ")
     }
@@ -161,19 +159,19 @@ impl ScenarioReport {
         let led = if last.is_guess { "seemed to lead" } else { "led" };
         Some(match last.effect {
             Effect::Bypassed => {
-                format!("the links of {name} were cut, but its data went around them")
+                format!("the links of {name} were cut, but its traffic bypassed the partition")
             }
             Effect::Takeover { successor, after } => {
                 let others: Vec<usize> =
-                    (0..self.nodes.len()).filter(|it| *it != last.node).collect();
-                let successor = successor.map_or_else(
-                    || format!("{} served again", names(&others)),
-                    |node| format!("{} took over", node_name(node)),
-                );
+                    (0..self.nodes.len()).filter(|node| *node != last.node).collect();
+                let successor = match successor {
+                    Some(node) => format!("{} took over", node_name(node)),
+                    None => format!("{} served again", names(&others)),
+                };
                 format!("{name} {led}, and {fault}; {successor} after {}", seconds(after))
             }
             Effect::Unaffected => {
-                let nodes: Vec<usize> = self.leader_faults.iter().map(|it| it.node).collect();
+                let nodes: Vec<usize> = self.leader_faults.iter().map(|fault| fault.node).collect();
                 let state = if last.kind == FaultKind::Partition { "cut off" } else { "down" };
                 let were = if nodes.len() == 1 {
                     format!("was {state}")
@@ -181,7 +179,7 @@ impl ScenarioReport {
                     format!("were {state} in turn")
                 };
                 format!(
-                    "{} {were}; the others served without a pause, so no leader was found",
+                    "{} {were}; the other nodes served without interruption, so no leader was found",
                     names(&nodes)
                 )
             }
@@ -197,23 +195,26 @@ impl ScenarioReport {
 
     fn describe_restart(&self) -> Option<String> {
         let kill = self.faults.last()?;
-        let later =
-            self.operations.iter().filter(|it| it.began > kill.began && it.result().is_some());
-        let service = later.filter_map(|it: &Operation| it.ended).min().map_or_else(
-            || "no request was served afterwards".to_owned(),
-            |time| format!("requests were served again after {}", seconds(time - kill.began)),
-        );
-        Some(format!(
-            "{} {} killed; {service}",
-            names(&kill.nodes),
-            if kill.nodes.len() == 1 { "was" } else { "were" }
-        ))
+        let served_later = self
+            .operations
+            .iter()
+            .filter(|operation| operation.began > kill.began && operation.result().is_some());
+        let service = match served_later.filter_map(|operation| operation.ended).min() {
+            Some(time) => {
+                format!("requests were served again after {}", seconds(time - kill.began))
+            }
+            None => "no request was served afterwards".to_owned(),
+        };
+        let were = if kill.nodes.len() == 1 { "was" } else { "were" };
+        Some(format!("{} {were} killed; {service}", names(&kill.nodes)))
     }
 
     fn describe_power_cuts(&self) -> String {
         let count = self.faults.len();
         let bytes: u64 =
-            self.faults.iter().flat_map(|it| &it.losses).map(|(_, loss)| loss.bytes).sum();
+            self.faults.iter().flat_map(|fault| &fault.losses).map(|(_, loss)| loss.bytes).sum();
+
+        // Count the acknowledged writes between consecutive power cuts.
         let mut stretches = vec![0_usize; count + 1];
         for write in self.operations.iter().filter(|operation| operation.is_acknowledged_write()) {
             stretches[self.faults.partition_point(|cut| cut.began < write.began)] += 1;
@@ -231,13 +232,15 @@ impl ScenarioReport {
                 .iter()
                 .filter(|fault| fault.kind == *kind && fault.has_effect)
                 .map(|fault| fault.began);
+
+            // One fault may be split into several records, which share their start time.
             let count = times.collect::<BTreeSet<_>>().len();
             (count > 0).then(|| format!("{count} {}", kind.name()))
         };
         let faults = FaultKind::ALL.iter().filter_map(count).collect::<Vec<_>>().join(", ");
         let faults = if faults.is_empty() { "none with an effect" } else { &faults };
-        let time = |it: &LeaderFault| {
-            if let Effect::Takeover { after, .. } = it.effect { Some(after) } else { None }
+        let time = |fault: &LeaderFault| {
+            if let Effect::Takeover { after, .. } = fault.effect { Some(after) } else { None }
         };
         let times: Vec<Duration> = self.leader_faults.iter().filter_map(time).collect();
         match (times.len(), times.iter().max()) {

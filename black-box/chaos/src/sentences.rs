@@ -1,4 +1,4 @@
-//! What the stories say about faults and requests, in English and in French.
+//! The English and French sentences that describe faults and requests in the story of a violation.
 
 use std::collections::BTreeSet;
 
@@ -10,14 +10,14 @@ use serde_json::Value;
 
 use crate::{FaultKind, Loss, LossKind, Operation, Outcome, config::node_name, disk::Moment};
 
-/// How many files of one node a story names.
+/// The maximum number of damaged files that a story lists for one node.
 const LOSSES_MAX: usize = 3;
 
 fn in_both(say: impl Fn(Language) -> String) -> Translated {
     Translated { english: say(Language::English), french: say(Language::French) }
 }
 
-/// Such as "n1, n2 and n3".
+/// Formats a list of nodes, such as "n1, n2 and n3".
 pub(crate) fn list_nodes(nodes: &[usize], language: Language) -> String {
     let names: Vec<String> =
         nodes.iter().copied().collect::<BTreeSet<_>>().into_iter().map(node_name).collect();
@@ -29,19 +29,20 @@ pub(crate) fn list_nodes(nodes: &[usize], language: Language) -> String {
     }
 }
 
-/// The nodes, and what is said of one or of several.
+/// Builds a sentence with the nodes as its subject. `one` and `several` are the singular and plural predicates, in
+/// English and French.
 fn about(nodes: &[usize], one: [&'static str; 2], several: [&'static str; 2]) -> Translated {
     let verb = if nodes.len() == 1 { one } else { several };
     in_both(|language| format!("{} {}", list_nodes(nodes, language), language.choose(verb)))
 }
 
-/// Such as "n1 is killed".
+/// Describes a kill, as in "n1 is killed".
 #[must_use]
 pub fn killed(nodes: &[usize]) -> Translated {
     about(nodes, ["is killed", "est tué"], ["are killed", "sont tués"])
 }
 
-/// These nodes lose power.
+/// Describes a power cut, as in "n1 loses power".
 #[must_use]
 pub fn power_cut(nodes: &[usize]) -> Translated {
     about(
@@ -51,14 +52,14 @@ pub fn power_cut(nodes: &[usize]) -> Translated {
     )
 }
 
-/// Such as "n1 loses power just before a rename".
+/// Describes a power cut and its timing, as in "n1 loses power just before a rename".
 pub(crate) fn power_cut_at(nodes: &[usize], moment: Option<Moment>) -> Translated {
     let when = match moment {
         None => ["", ""],
         Some(Moment::SlowFlush) => [" just after a slow flush", " juste après un fsync lent"],
         Some(Moment::NewFile) => [
             " just after the first write to a file",
-            " juste après la première écriture d'un fichier",
+            " juste après la première écriture dans un fichier",
         ],
         Some(Moment::BeforeRename) => [" just before a rename", " juste avant un renommage"],
         Some(Moment::AfterRename) => [" just after a rename", " juste après un renommage"],
@@ -79,8 +80,8 @@ pub fn losses(all: &[(usize, Loss)], language: Language) -> Vec<String> {
         if count > LOSSES_MAX {
             lines.push(translate!(
                 language,
-                "{name} loses bytes of {count} files in all",
-                "{name} perd des octets de {count} fichiers en tout"
+                "{name} loses data in {count} files in total",
+                "{name} perd des données dans {count} fichiers au total"
             ));
         }
     }
@@ -94,10 +95,11 @@ fn describe_loss(name: &str, loss: &Loss, language: Language) -> String {
     if loss.kind == LossKind::Name {
         return translate!(
             language,
-            "{name} loses the new {file:?}, because its folder was not flushed",
-            "{name} perd le nouveau {file:?}, faute de fsync sur son dossier"
+            "{name} loses the new file {file:?}, because its folder was not flushed",
+            "{name} perd le nouveau fichier {file:?}, faute de fsync sur son dossier"
         );
     }
+
     let mut text = translate!(
         language,
         "{name} loses {bytes} byte{s} of {file:?}, ",
@@ -109,7 +111,11 @@ fn describe_loss(name: &str, loss: &Loss, language: Language) -> String {
             "last flushed at {time:.3}",
             "dont le dernier fsync date de {time:.3}"
         ),
-        None => translate!(language, "which was never flushed", "qui n'a jamais eu de fsync"),
+        None => translate!(
+            language,
+            "which was never flushed",
+            "sur lequel fsync n'a jamais été appelé"
+        ),
     };
     if loss.kind == LossKind::TornWrite {
         text +=
@@ -129,7 +135,8 @@ pub(crate) fn paused(nodes: &[usize]) -> Translated {
     about(nodes, ["is paused", "est suspendu"], ["are paused", "sont suspendus"])
 }
 
-/// Such as "n1 is cut off from n2 and n3". The partition may replace another one.
+/// Describes a partition, as in "n1 is cut off from n2 and n3". `is_replacement` is true if it replaces an earlier
+/// partition.
 #[must_use]
 pub fn cut_off(nodes: &[usize], others: &[usize], is_replacement: bool) -> Translated {
     let start =
@@ -141,7 +148,7 @@ pub fn cut_off(nodes: &[usize], others: &[usize], is_replacement: bool) -> Trans
     })
 }
 
-/// Such as "the link between n1 and n2 is cut".
+/// Describes a cut link, as in "the link between n1 and n2 is cut".
 #[must_use]
 pub fn link_cut(one: usize, other: usize) -> Translated {
     in_both(|language| {
@@ -150,12 +157,12 @@ pub fn link_cut(one: usize, other: usize) -> Translated {
     })
 }
 
-/// Such as "the links of n1 take 50 ms each way".
+/// Describes a delay, as in "messages to and from n1 are delayed by 50 ms".
 #[must_use]
 pub fn slowed_down(node: usize, ms: u128) -> Translated {
     let name = node_name(node);
     Translated {
-        english: format!("the links of {name} take {ms} ms each way"),
+        english: format!("messages to and from {name} are delayed by {ms} ms"),
         french: format!("les messages de {name} mettent {ms} ms dans chaque sens"),
     }
 }
@@ -164,7 +171,7 @@ pub(crate) fn responses_lost() -> Translated {
     in_both(|language| translate!(language, "some responses are lost", "des réponses se perdent"))
 }
 
-/// The end of a fault, such as "n1 is started again".
+/// Describes the repair of a fault, as in "n1 is started again".
 #[must_use]
 pub fn repaired(kind: FaultKind, nodes: &[usize]) -> Translated {
     match kind {
@@ -185,13 +192,13 @@ fn show(value: &Value) -> String {
 }
 
 impl Operation {
-    /// The request and its result in a few English words, such as "read a: got 7". It is not escaped.
+    /// Describes the request and its result in English, as in "read a: got 7". The text is not escaped.
     #[must_use]
     pub fn describe(&self) -> String {
         self.describe_in(Language::English)
     }
 
-    /// The same in any language.
+    /// Like [`Self::describe`], in the given language.
     #[must_use]
     pub fn describe_in(&self, language: Language) -> String {
         let request = self.describe_request(language);
@@ -266,10 +273,11 @@ fn got(what: &str, language: Language) -> String {
 }
 
 fn describe_messages(messages: &[Value], language: Language) -> String {
-    let show =
-        |it: &Value| format!("{} ({})", it["number"], it["text"].as_str().unwrap_or_default());
+    let show = |message: &Value| {
+        format!("{} ({})", message["number"], message["text"].as_str().unwrap_or_default())
+    };
     match messages {
-        [] => translate!(language, "got none", "n'en a obtenu aucun"),
+        [] => translate!(language, "got no messages", "n'a obtenu aucun message"),
         [first, _, _, .., last] => {
             let count = messages.len();
             let first = show(first);

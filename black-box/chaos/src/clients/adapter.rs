@@ -1,6 +1,7 @@
-//! Requests through the user's own program, which gets the labs' messages on standard input and speaks any protocol.
+//! Sends requests through an adapter: a user-supplied program that reads lab messages on standard input and translates
+//! them to the server's protocol.
 //!
-//! Each node has one such process, which no fault touches.
+//! Each node gets its own adapter process. Faults are never injected into adapters.
 
 use std::{
     collections::BTreeMap,
@@ -23,7 +24,7 @@ use crate::{
     template,
 };
 
-/// Where the replies go, by the ids of their requests.
+/// The reply channel of each pending request, by message id.
 type Waiting = Arc<Mutex<BTreeMap<u64, mpsc::Sender<Value>>>>;
 
 struct Adapter {
@@ -62,6 +63,7 @@ impl Adapters {
             let words: Vec<String> = context.config.adapter.iter().map(fill).collect();
             let mut command = cluster::command(&words, folder)?;
             let name = format!("adapter-{}", node_name(node));
+
             let start = || {
                 let (input, mut stdin) = io::pipe()?;
                 let (stdout, output) = io::pipe()?;
@@ -79,6 +81,8 @@ impl Adapters {
             };
             let adapter =
                 start().map_err(|error| format!("{} cannot be started: {error}.", words[0]))?;
+
+            // The lab protocol starts with an `init` message, which tells the adapter its node.
             let names: Vec<String> = (0..ports.len()).map(node_name).collect();
             adapter.send(
                 node,
@@ -98,6 +102,7 @@ impl Adapter {
     }
 }
 
+/// Reads an adapter's output, and hands each reply to the call that waits for it. Other lines are ignored.
 fn pass_replies(stdout: PipeReader, waiting: &Waiting) {
     let mut reader = BufReader::new(stdout);
     let mut line = Vec::new();
@@ -105,11 +110,10 @@ fn pass_replies(stdout: PipeReader, waiting: &Waiting) {
         .by_ref()
         .take(RESPONSE_BYTES_MAX as u64)
         .read_until(b'\n', &mut line)
-        .is_ok_and(|it| it > 0)
+        .is_ok_and(|bytes| bytes > 0)
     {
-        let body =
-            serde_json::from_slice::<Value>(&line).ok().and_then(|it| it.get("body").cloned());
-        let body = body.unwrap_or_default();
+        let message: Value = serde_json::from_slice(&line).unwrap_or_default();
+        let body = message["body"].clone();
         if let Some(sender) = body["in_reply_to"].as_u64().and_then(|id| lock(waiting).remove(&id))
         {
             let _ = sender.send(body);
@@ -121,21 +125,29 @@ fn pass_replies(stdout: PipeReader, waiting: &Waiting) {
 impl Client for Adapters {
     fn call(&self, call: &Call) -> Response {
         let (sender, receiver) = mpsc::channel();
+
+        // Message id 0 belongs to `init`.
         let id = call.number as u64 + 1;
         let mut body = call.request.clone();
         body["msg_id"] = id.into();
         // In `[ready]` and `[leader]`, the `request` is the type of the message.
-        if let Some(kind) = self.config.requests.get(call.kind()).filter(|it| !it.is_empty()) {
+        if let Some(kind) = self.config.requests.get(call.kind()).filter(|kind| !kind.is_empty()) {
             body["type"] = kind.as_str().into();
         }
+
+        // To complete a task, the adapter needs only the token from its reply to `take`.
         if let Some(taken) = body.as_object_mut().and_then(|fields| fields.shift_remove("taken")) {
             body["token"] = taken["token"].clone();
         }
+
+        // Register before sending, so that a fast reply is not dropped.
         lock(&self.waiting).insert(id, sender);
         self.adapters[call.node].send(call.node, &body);
         let reply = receiver.recv_timeout(call.remaining().unwrap_or_default());
         lock(&self.waiting).remove(&id);
         let Ok(reply) = reply else { return call.fail(&io::ErrorKind::TimedOut.into()) };
+
+        // Some error codes are ordinary results, such as a missing key or a failed comparison.
         let result = match (reply["code"].as_i64(), call.kind()) {
             _ if reply["type"] != "error" => responses::extract(&self.config, call, &reply),
             (Some(code::KEY_DOES_NOT_EXIST), "read") => {
@@ -160,7 +172,9 @@ impl Client for Adapters {
             );
             log.wait_for_end();
             let lines = log_excerpt(&self.logs, name, Duration::MAX, 15).join("\n");
-            Some(format!("{name} {ended}. It must keep running when its node fails.\n{lines}"))
+            Some(format!(
+                "{name} {ended}. An adapter must keep running when its node fails.\n{lines}"
+            ))
         })
     }
 }

@@ -1,4 +1,4 @@
-//! Requests over HTTP/1.1. Each has a connection of its own, so that a refused connection means "not done".
+//! Sends requests over HTTP/1.1. Each request opens its own connection, so a refused connection is a definite failure.
 
 use std::io::Write;
 
@@ -14,17 +14,20 @@ use crate::{
     http::{self, Request},
 };
 
-pub(super) struct Http(pub(super) Context);
+pub(super) struct Http {
+    pub(super) context: Context,
+}
 
 impl Client for Http {
     fn call(&self, call: &Call) -> Response {
         let respond = || {
-            let (method, rest) = first_word(self.0.template(call));
+            let (method, rest) = first_word(self.context.template(call));
             let (path, body) = first_word(rest);
-            let path = self.0.fill(path, call, percent::encode)?;
-            let body = self.0.fill(body, call, escape_for_json)?;
-            let (call, received) = exchange(&self.0, call, Request::new(method, path).body(body))?;
-            Ok(self.0.interpret(&call, &received))
+            let path = self.context.fill(path, call, percent::encode)?;
+            let body = self.context.fill(body, call, escape_for_json)?;
+            let (call, received) =
+                exchange(&self.context, call, Request::new(method, path).body(body))?;
+            Ok(self.context.interpret(&call, &received))
         };
         respond().unwrap_or_else(|failure| failure)
     }
@@ -36,7 +39,7 @@ fn first_word(text: &str) -> (&str, &str) {
     (word, rest.trim())
 }
 
-/// Sends a request, and follows redirects to other nodes. Returns the call as the last node has got it.
+/// Sends a request, and follows redirects to other nodes. The returned call names the node that finally responded.
 pub(super) fn exchange(
     context: &Context,
     call: &Call,
@@ -54,21 +57,26 @@ pub(super) fn exchange(
             None => failure,
         })?;
         let sent = stream.write_all(encode(context, &call, request.clone()).as_bytes());
-        let response = sent.and_then(|()| http::Response::read(TimedReader(&stream, &call)));
+        let response =
+            sent.and_then(|()| http::Response::read(TimedReader { stream: &stream, call: &call }));
         let response = response.map_err(|error| call.fail(&error))?;
+
         let status = response.status;
         let location = response.header("location").map(str::to_owned);
         let is_error = !(200..300).contains(&status);
         let received = Received { status: Some(status), is_error, body: response.body };
-        let Some(location) = location.filter(|_| matches!(status, 301 | 302 | 307 | 308)) else {
+        if !matches!(status, 301 | 302 | 307 | 308) {
+            return Ok((call, received));
+        }
+        let Some(location) = location else {
             return Ok((call, received));
         };
-        // Some servers send 301 or 302 after they have done the request. 307 and 308 ask for it to be repeated.
+        // Some servers send 301 or 302 after executing the request. Only 307 and 308 ask the client to resend it.
         let had_no_effect = matches!(call.kind(), "read" | "setup" | "ready" | "leader")
             || received.meaning(&context.config, call.kind()) == Some(Meaning::NotDone);
         if !had_no_effect && !matches!(status, 307 | 308) {
             let text = format!(
-                "{status} to {location}, which is followed only if `not-done` lists {status}"
+                "a {status} redirect to {location}, which is followed only if `not-done` lists {status}"
             );
             return Err(call.end(Outcome::Unknown, text));
         }
@@ -77,14 +85,14 @@ pub(super) fn exchange(
         }
         (call.node, request.path) =
             context.addresses.resolve(call.node, &location).ok_or_else(|| {
-                let text = format!("a redirect to {location}, which is no node of this cluster");
+                let text = format!("a redirect to {location}, which is not a node of this cluster");
                 call.end(Outcome::NotDone, text)
             })?;
     }
     Err(call.end(Outcome::NotDone, "too many redirects"))
 }
 
-/// The request with the configured headers.
+/// Encodes the request with the configured headers. A header is omitted if one of its placeholders has no value.
 fn encode(context: &Context, call: &Call, mut request: Request) -> String {
     for (name, text) in &context.config.headers {
         if let Ok(value) = context.fill(text, call, escape_for_json) {

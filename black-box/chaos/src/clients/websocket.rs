@@ -1,6 +1,7 @@
-//! Requests over WebSocket. A connection has one request at a time, and is used again only after its reply.
+//! Sends requests over WebSocket. A connection carries one request at a time, and is reused only after the reply.
 //!
-//! A reader of a room keeps its connection after `join`. Each `read` then collects what the node has pushed meanwhile.
+//! A reader of a chat room keeps its connection open after `join`. Each `read` collects the messages pushed since the
+//! previous `read`.
 
 use std::{
     collections::BTreeMap,
@@ -22,26 +23,30 @@ use super::{
 };
 use crate::{Outcome, config::Meaning};
 
-/// How long a read collects pushes.
+/// How long a read waits for pushed messages.
 const READ_TIME: Duration = Duration::from_millis(40);
 
 type Socket = tungstenite::WebSocket<TcpStream>;
-/// The node of a connection, and the reader that has joined on it.
-type Owner = (usize, Option<u64>);
+/// The key of the connection pool: the node, and the id of the reader that joined on the connection, if any.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct PoolKey {
+    node: usize,
+    reader: Option<u64>,
+}
 
 pub(super) struct WebSockets {
     context: Context,
     /// The connections that are not in use.
-    idle: Mutex<BTreeMap<Owner, Vec<Socket>>>,
+    idle: Mutex<BTreeMap<PoolKey, Vec<Socket>>>,
 }
 
 impl Client for WebSockets {
     fn call(&self, call: &Call) -> Response {
-        let reader = call.request["reader"]
-            .as_u64()
-            .filter(|_| self.context.config.requests.contains_key("join"));
+        let has_join = self.context.config.requests.contains_key("join");
+        let reader = if has_join { call.request["reader"].as_u64() } else { None };
+        let key = PoolKey { node: call.node, reader };
         let idle = || self.idle.lock().unwrap_or_else(PoisonError::into_inner);
-        let socket = idle().entry((call.node, reader)).or_default().pop();
+        let socket = idle().entry(key).or_default().pop();
         let exchange = || {
             let is_new_reader = socket.is_none() && reader.is_some();
             let mut socket = socket.map_or_else(|| self.open(call, reader.is_some()), Ok)?;
@@ -49,11 +54,11 @@ impl Client for WebSockets {
                 Some(_) => self.collect_pushes(&mut socket, call)?,
                 None => self.ask(&mut socket, call)?,
             };
-            // A reader expects no reply, so the handshake counts as its answer.
+            // A reader sends no request, so a completed handshake is what shows that the node is responsive.
             response.is_answered |= is_new_reader;
-            // The reply may still come, and the next request would take it for its own.
+            // After an unknown outcome the connection is dropped, or a late reply would be matched to the next request.
             if response.outcome != Outcome::Unknown {
-                idle().entry((call.node, reader)).or_default().push(socket);
+                idle().entry(key).or_default().push(socket);
             }
             Ok(response)
         };
@@ -69,8 +74,9 @@ impl WebSockets {
     fn open(&self, call: &Call, joins: bool) -> Result<Socket, Response> {
         let context = &self.context;
         let config = &self.context.config;
-        let refused =
-            |reason: String| call.end(Outcome::NotDone, format!("no WebSocket: {reason}"));
+        let refused = |reason: String| {
+            call.end(Outcome::NotDone, format!("cannot open a WebSocket: {reason}"))
+        };
         let path = context.fill(&config.path, call, percent::encode)?;
         let url = format!(
             "ws://127.0.0.1:{}/{}",
@@ -82,9 +88,10 @@ impl WebSockets {
             let Ok(value) = context.fill(text, call, escape_for_json) else { continue };
             let header = name.parse::<tungstenite::http::HeaderName>().ok().zip(value.parse().ok());
             let (name, value) =
-                header.ok_or_else(|| refused(format!("{name} is no valid header")))?;
+                header.ok_or_else(|| refused(format!("{name} is not a valid header")))?;
             request.headers_mut().insert(name, value);
         }
+
         let limits = WebSocketConfig::default()
             .read_buffer_size(8 << 10)
             .max_message_size(Some(RESPONSE_BYTES_MAX));
@@ -99,29 +106,31 @@ impl WebSockets {
             HandshakeError::Failure(tungstenite::Error::Io(error)) => failed(error),
             HandshakeError::Failure(error) => refused(error.to_string()),
         })?;
-        for text in config.hello.iter().chain(config.requests.get("join").filter(|_| joins)) {
+        let join = if joins { config.requests.get("join") } else { None };
+        for text in config.hello.iter().chain(join) {
             let message = Message::text(context.fill(text, call, escape_for_json)?);
             socket.send(message).map_err(|error| refused(error.to_string()))?;
         }
         Ok(socket)
     }
 
-    /// The reply is the next message that a pattern matches, or without a pattern for replies any message.
+    /// Sends a request, and waits for a message that matches a pattern. Without a `reply` pattern, any message matches.
     fn ask(&self, socket: &mut Socket, call: &Call) -> Result<Response, Response> {
         let config = &self.context.config;
         let text = self.context.fill(self.context.template(call), call, escape_for_json)?;
         socket.send(Message::text(text)).map_err(|error| call.fail(&to_io_error(error)))?;
         loop {
             let received = receive(socket, call.deadline).map_err(|error| call.fail(&error))?;
-            let is_reply =
-                config.reply.is_empty() || config.reply.iter().any(|it| received.matches(it));
+            let is_reply = config.reply.is_empty()
+                || config.reply.iter().any(|pattern| received.matches(pattern));
             if is_reply || received.meaning(config, call.kind()).is_some() {
                 return Ok(self.context.interpret(call, &received));
             }
         }
     }
 
-    /// The error is a response too, after which the reader must join again.
+    /// Collects the messages that the node has pushed. `Err` also carries a response, but means that the reader must
+    /// reconnect.
     fn collect_pushes(&self, socket: &mut Socket, call: &Call) -> Result<Response, Response> {
         let config = &self.context.config;
         let deadline = Instant::now() + READ_TIME;
@@ -147,13 +156,14 @@ impl WebSockets {
                 }
             }
         };
-        // A node that hangs keeps its connections open too.
+        // An open but silent connection does not count as an answer, because the node may be hung.
         let is_answered = !pushes.is_empty() || !is_open;
         let result = responses::extract(config, call, &pushes.into());
-        if !is_open && result.as_ref().is_ok_and(|it| it["messages"][0].is_null()) {
-            return Err(
-                call.end(Outcome::Unknown, format!("the connection has ended after {last}"))
-            );
+        if !is_open && result.as_ref().is_ok_and(|result| result["messages"][0].is_null()) {
+            return Err(call.end(
+                Outcome::Unknown,
+                format!("the connection was closed; last received: {last}"),
+            ));
         }
         let response = Response { is_answered, ..responses::conclude(call, result, &last) };
         if is_open { Ok(response) } else { Err(response) }
@@ -162,7 +172,8 @@ impl WebSockets {
 
 fn receive(socket: &mut Socket, deadline: Instant) -> io::Result<Received> {
     loop {
-        let remaining = deadline.checked_duration_since(Instant::now()).filter(|it| !it.is_zero());
+        let remaining =
+            deadline.checked_duration_since(Instant::now()).filter(|time| !time.is_zero());
         socket.get_ref().set_read_timeout(Some(remaining.ok_or(io::ErrorKind::TimedOut)?))?;
         let message = socket.read().map_err(to_io_error)?;
         if message.is_text() || message.is_binary() {
@@ -192,14 +203,14 @@ mod tests {
     const ROOM: &str = "command = 'server {port}'\nnodes = 1\nworkload = 'room'
         [client]\nprotocol = 'websocket'\njoin = 'join {after}'\npost = 'post {text}'";
 
-    /// The port of a node, and a client for it.
+    /// Returns a listener that plays the node, and a client that connects to it.
     fn listen() -> (TcpListener, Arc<dyn Client>) {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let folder = Path::new(".");
         let ports = vec![listener.local_addr().unwrap().port()];
         let config = Config::parse(ROOM, folder).unwrap();
         let addresses = Addresses { ports, aliases: Vec::new() };
-        (listener, create(&config, addresses, (folder, Instant::now())).unwrap())
+        (listener, create(&config, addresses, folder, Instant::now()).unwrap())
     }
 
     fn read_within(timeout: Duration) -> Call {
@@ -208,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn a_handshake_or_a_push_shows_that_a_node_runs_but_an_open_connection_does_not() {
+    fn a_handshake_or_a_pushed_message_counts_as_an_answer_but_silence_does_not() {
         let (listener, client) = listen();
         let node =
             thread::spawn(move || tungstenite::accept(listener.accept().unwrap().0).unwrap());
@@ -224,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn a_handshake_that_times_out_is_no_refusal_but_a_closed_connection_is_one() {
+    fn a_handshake_timeout_counts_as_unanswered_and_a_closed_connection_as_answered() {
         let (_listener, client) = listen();
         let silence = client.call(&read_within(Duration::from_millis(100)));
         assert_eq!((silence.outcome, silence.is_answered), (Outcome::NotDone, false));

@@ -5,17 +5,17 @@ use std::collections::BTreeMap;
 use toml::{Spanned, Value};
 
 use super::{
-    Checked, Mistake, at, check_placeholders, choose,
+    Checked, Mistake, check_placeholders, choose,
     file::{Any, Client, Text},
-    words,
+    mistake_at, words,
 };
 use crate::{template, workloads::WorkloadKind};
 
-/// The placeholders of every request.
-const OF_REQUEST: &[&str] = &["request", "name", "port"];
-/// The fields of responses.
+/// The placeholders that every request may use.
+const REQUEST_PLACEHOLDERS: &[&str] = &["request", "name", "port"];
+/// The response fields that `[client.fields]` can rename.
 const FIELDS: [&str; 5] = ["value", "task", "number", "text", "balance"];
-/// With these errors, Redis has not executed a command.
+/// The Redis errors that guarantee that the command was not executed.
 const REFUSED_BY_REDIS: [&str; 8] = [
     "READONLY",
     "LOADING",
@@ -38,26 +38,26 @@ pub(crate) enum Protocol {
 }
 
 impl Protocol {
-    /// True if its requests and responses need no templates and patterns.
+    /// True if the protocol defines its own requests and responses, so no templates or patterns are needed.
     pub(crate) const fn has_fixed_meanings(self) -> bool {
         matches!(self, Self::Etcd | Self::Adapter)
     }
 }
 
-/// What a pattern says about a response.
+/// The meaning of a response that matches a pattern.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Meaning {
-    /// It is a success, even if it looks like an error.
+    /// The request succeeded, even if the response looks like an error.
     Done,
     NotDone,
     Unknown,
-    /// The key has no value, or the queue no task.
+    /// The key has no value, or the queue is empty.
     Missing,
     Mismatch,
     Declined,
 }
 
-/// Matches a response by its status, by a part of its text, or by both.
+/// Matches a response by its status code, by a substring of its body, or by both.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Pattern {
     pub(crate) status: Option<u16>,
@@ -67,14 +67,14 @@ pub(crate) struct Pattern {
 #[derive(Clone, Debug)]
 pub(crate) struct ClientConfig {
     pub(crate) protocol: Protocol,
-    /// The template of each type of request. It is empty where the protocol needs none.
+    /// The template for each request type. Templates are empty for protocols with built-in requests.
     pub(crate) requests: BTreeMap<&'static str, String>,
     pub(crate) meanings: Vec<(Pattern, Meaning)>,
     fields: BTreeMap<String, String>,
     pub(crate) headers: BTreeMap<String, String>,
     pub(crate) path: String,
     pub(crate) hello: Vec<String>,
-    /// For Redis, the words of a `WAIT` or `WAITAOF` that follows each write.
+    /// The Redis command `WAIT` or `WAITAOF` to send after each write, split into words.
     pub(crate) confirm: Vec<String>,
     pub(crate) reply: Vec<Pattern>,
     pub(crate) is_serializable: bool,
@@ -82,7 +82,7 @@ pub(crate) struct ClientConfig {
 }
 
 impl ClientConfig {
-    /// `questions` are the requests of `[ready]` and `[leader]`.
+    /// Validates the `[client]` table. `questions` holds the requests from `[ready]` and `[leader]`.
     pub(super) fn of(
         table: &Spanned<Client>,
         workload: WorkloadKind,
@@ -99,33 +99,45 @@ impl ClientConfig {
         ];
         let protocol = choose(client.protocol.as_ref(), &protocols)?;
         if protocol == Protocol::Etcd && workload != WorkloadKind::Registers {
-            return Err(at(table, "The protocol of etcd has only the workload \"registers\"."));
+            return Err(mistake_at(
+                table,
+                "The etcd protocol supports only the workload \"registers\".",
+            ));
         }
+
         let adapter = match (&client.command, protocol == Protocol::Adapter) {
             (Some(command), true) => words(command, &["name", "number", "index", "port"])?,
             (None, false) => Vec::new(),
             (Some(command), false) => {
-                return Err(at(
+                return Err(mistake_at(
                     command,
-                    "In [client], only protocol = \"adapter\" has a `command`.",
+                    "In [client], only protocol = \"adapter\" takes a `command`.",
                 ));
             }
-            (None, true) => return Err(at(table, "Add the `command` that starts the adapter.")),
+            (None, true) => {
+                return Err(mistake_at(table, "Add the `command` that starts the adapter."));
+            }
         };
+
         let mut fields = BTreeMap::new();
         for (name, own) in &client.fields {
-            fields.insert(choose(Some(name), &FIELDS.map(|it| (it, it)))?.to_owned(), own.clone());
+            fields.insert(
+                choose(Some(name), &FIELDS.map(|field| (field, field)))?.to_owned(),
+                own.clone(),
+            );
         }
         for text in client.hello.iter().chain(&client.path).chain(client.headers.values()) {
             check_request_placeholders(client, text, &[])?;
         }
         check_hello(client, protocol)?;
+
         let mut requests = read_requests(table, workload, protocol)?;
         for &(kind, text) in questions {
             let syntax = if protocol == Protocol::Etcd { Protocol::Http } else { protocol };
-            check_template(client, syntax, (kind, text), &[], &[])?;
+            check_template(client, syntax, kind, text, &[], &[])?;
             requests.insert(kind, text.get_ref().clone());
         }
+
         let plain = |text: &Text| text.get_ref().clone();
         Ok(Self {
             protocol,
@@ -141,12 +153,12 @@ impl ClientConfig {
             hello: client.hello.iter().map(plain).collect(),
             confirm: client.confirm.as_ref().map_or_else(|| Ok(Vec::new()), read_confirm)?,
             reply: client.reply.as_ref().map_or_else(|| Ok(Vec::new()), patterns)?,
-            is_serializable: client.serializable.as_ref().is_some_and(|it| *it.get_ref()),
+            is_serializable: client.serializable.as_ref().is_some_and(|flag| *flag.get_ref()),
             adapter,
         })
     }
 
-    /// What the server calls a field of its responses.
+    /// Returns the server's name for a response field.
     pub(crate) fn field<'a>(&'a self, name: &'a str) -> &'a str {
         self.fields.get(name).map_or(name, String::as_str)
     }
@@ -157,12 +169,15 @@ fn check_hello(client: &Client, protocol: Protocol) -> Checked<()> {
         return client
             .hello
             .iter()
-            .try_for_each(|it| check_template(client, protocol, ("hello", it), &[], &[]));
+            .try_for_each(|hello| check_template(client, protocol, "hello", hello, &[], &[]));
     }
-    let Some(hello) = client.hello.first().filter(|_| client.reply.is_none()) else {
-        return Ok(());
-    };
-    Err(at(hello, "With `hello`, add a pattern `reply` that tells a response from other messages."))
+    if let Some(hello) = client.hello.first()
+        && client.reply.is_none()
+    {
+        let advice = "`hello` is set, so add a `reply` pattern that distinguishes responses from other messages.";
+        return Err(mistake_at(hello, advice));
+    }
+    Ok(())
 }
 
 fn read_confirm(text: &Text) -> Checked<Vec<String>> {
@@ -171,29 +186,46 @@ fn read_confirm(text: &Text) -> Checked<Vec<String>> {
         (words.first().map(String::as_str), words.len()),
         (Some("WAIT"), 3) | (Some("WAITAOF"), 4)
     );
-    if is_wait && words[1..].iter().all(|it| it.parse::<u32>().is_ok()) {
+    if is_wait && words[1..].iter().all(|word| word.parse::<u32>().is_ok()) {
         return Ok(words);
     }
-    Err(at(text, "Write WAIT or WAITAOF with its numbers, as in \"WAIT 1 1000\"."))
+    Err(mistake_at(
+        text,
+        "`confirm` must be WAIT or WAITAOF with numeric arguments, as in \"WAIT 1 1000\".",
+    ))
 }
 
-/// The types of a workload's requests. Each has the placeholders that it needs, and those that it may have.
-pub(super) const fn request_types(
-    workload: WorkloadKind,
-) -> &'static [(&'static str, &'static [&'static str], &'static [&'static str])] {
+/// A type of request, with the placeholders that its template must use and may use.
+pub(super) struct RequestType {
+    kind: &'static str,
+    pub(super) needed: &'static [&'static str],
+    pub(super) optional: &'static [&'static str],
+}
+
+/// Every workload allows a `setup` request.
+const SETUP: RequestType = RequestType { kind: "setup", needed: &[], optional: &[] };
+
+pub(super) const fn request_types(workload: WorkloadKind) -> &'static [RequestType] {
     match workload {
         WorkloadKind::Registers => &[
-            ("write", &["key", "value"], &[]),
-            ("read", &["key"], &[]),
-            ("cas", &["key", "from", "to"], &[]),
+            RequestType { kind: "write", needed: &["key", "value"], optional: &[] },
+            RequestType { kind: "read", needed: &["key"], optional: &[] },
+            RequestType { kind: "cas", needed: &["key", "from", "to"], optional: &[] },
         ],
-        WorkloadKind::Queue => {
-            &[("put", &["task"], &[]), ("take", &[], &[]), ("complete", &[], &[])]
-        }
-        WorkloadKind::Room => {
-            &[("post", &["text"], &["id"]), ("read", &[], &["after"]), ("join", &[], &["after"])]
-        }
-        WorkloadKind::Payments => &[("pay", &["amount"], &["payment"]), ("read", &[], &[])],
+        WorkloadKind::Queue => &[
+            RequestType { kind: "put", needed: &["task"], optional: &[] },
+            RequestType { kind: "take", needed: &[], optional: &[] },
+            RequestType { kind: "complete", needed: &[], optional: &[] },
+        ],
+        WorkloadKind::Room => &[
+            RequestType { kind: "post", needed: &["text"], optional: &["id"] },
+            RequestType { kind: "read", needed: &[], optional: &["after"] },
+            RequestType { kind: "join", needed: &[], optional: &["after"] },
+        ],
+        WorkloadKind::Payments => &[
+            RequestType { kind: "pay", needed: &["amount"], optional: &["payment"] },
+            RequestType { kind: "read", needed: &[], optional: &[] },
+        ],
     }
 }
 
@@ -206,7 +238,7 @@ fn read_requests(
     let cas = client
         .cas
         .as_ref()
-        .and_then(|it| Some(Text::new(it.span(), it.get_ref().as_str()?.to_owned())));
+        .and_then(|cas| Some(Text::new(cas.span(), cas.get_ref().as_str()?.to_owned())));
     let written = [
         ("setup", &client.setup),
         ("read", &client.read),
@@ -222,26 +254,33 @@ fn read_requests(
     let has_templates = !protocol.has_fixed_meanings();
     let types = request_types(workload);
     let mut requests = BTreeMap::new();
-    for (kind, text) in written.into_iter().filter_map(|(kind, text)| Some((kind, text.as_ref()?)))
-    {
-        let known =
-            types.iter().chain(&[("setup", &[][..], &[][..])]).copied().find(|it| it.0 == kind);
+    for (kind, text) in written {
+        let Some(text) = text else { continue };
         let is_possible = has_templates && (kind != "join" || protocol == Protocol::WebSocket);
-        let Some((_, needed, optional)) = known.filter(|_| is_possible) else {
-            return Err(at(
+        let known = if is_possible {
+            types.iter().chain([&SETUP]).find(|known| known.kind == kind)
+        } else {
+            None
+        };
+        let Some(RequestType { needed, optional, .. }) = known else {
+            return Err(mistake_at(
                 text,
-                format!("With this `workload` and `protocol`, [client] has no request `{kind}`."),
+                format!(
+                    "This `workload` and `protocol` do not use the request `{kind}`. Remove it."
+                ),
             ));
         };
-        check_template(client, protocol, (kind, text), needed, optional)?;
+        check_template(client, protocol, kind, text, needed, optional)?;
         requests.insert(kind, text.get_ref().clone());
     }
+
+    // Requests that the file omits get a default, if the protocol has one.
     let has_cas = client
         .cas
         .as_ref()
-        .and_then(|it| it.get_ref().as_bool())
+        .and_then(|cas| cas.get_ref().as_bool())
         .unwrap_or(protocol == Protocol::Etcd);
-    for (kind, ..) in types {
+    for RequestType { kind, .. } in types {
         let is_optional =
             matches!(*kind, "cas" | "join") || (*kind == "read" && requests.contains_key("join"));
         let default = match (protocol, workload, *kind) {
@@ -249,7 +288,12 @@ fn read_requests(
             (Protocol::Redis, WorkloadKind::Registers, "write") => "SET {key} {value}",
             _ if !has_templates && (!is_optional || (*kind == "cas" && has_cas)) => "",
             _ if is_optional || requests.contains_key(kind) => continue,
-            _ => return Err(at(table, format!("[client] lacks the request `{kind}`."))),
+            _ => {
+                return Err(mistake_at(
+                    table,
+                    format!("[client] is missing the request `{kind}`."),
+                ));
+            }
         };
         requests.entry(*kind).or_insert_with(|| default.to_owned());
     }
@@ -259,50 +303,54 @@ fn read_requests(
 fn check_template(
     client: &Client,
     protocol: Protocol,
-    (kind, text): (&str, &Text),
+    kind: &str,
+    text: &Text,
     needed: &[&str],
     optional: &[&str],
 ) -> Checked<()> {
     let mut words = text.get_ref().split_whitespace();
     let is_http =
-        words.next().is_some_and(|method| method.chars().all(|it| it.is_ascii_uppercase()))
+        words.next().is_some_and(|method| method.chars().all(|letter| letter.is_ascii_uppercase()))
             && words.next().is_some_and(|path| path.starts_with('/'));
     if protocol == Protocol::Http && !is_http {
-        return Err(at(
+        return Err(mistake_at(
             text,
-            "Write a method and a path without a host, as in \"PUT /kv/{key} {value}\".",
+            "This is not a valid HTTP request. Write a method and a path without a host, as in \"PUT /kv/{key} \
+             {value}\".",
         ));
     }
     if protocol == Protocol::Redis
-        && template::split_words(text.get_ref()).is_none_or(|it| it.is_empty())
+        && template::split_words(text.get_ref()).is_none_or(|words| words.is_empty())
     {
-        return Err(at(
+        return Err(mistake_at(
             text,
-            "Write a command whose quotes are closed, as in \"SET {key} {value}\".",
+            "The command is empty or has an unclosed quote. Write a command such as \"SET {key} {value}\".",
         ));
     }
     // `complete` may name any field of the response to `take`.
     if kind != "complete" {
         check_request_placeholders(client, text, &[needed, optional].concat())?;
     }
-    let texts = || client.headers.values().chain([text]);
-    let is_used = |name: &&&str| {
-        texts().any(|it| template::placeholders(it.get_ref()).any(|used| used == **name))
-    };
-    match needed.iter().find(|name| !is_used(name)) {
-        Some(name) => Err(at(text, format!("The request `{kind}` needs {{{name}}}."))),
+
+    // A required placeholder may appear in a header instead of the request itself.
+    let texts = client.headers.values().chain([text]);
+    let used: Vec<&str> = texts.flat_map(|text| template::placeholders(text.get_ref())).collect();
+    match needed.iter().find(|name| !used.contains(name)) {
+        Some(name) => {
+            Err(mistake_at(text, format!("The request `{kind}` must contain {{{name}}}.")))
+        }
         None => Ok(()),
     }
 }
 
-/// After a `setup`, a placeholder may also name a field of its response. A header is sent with the requests that have
-/// its placeholders.
+/// Rejects unknown placeholders. The check is skipped if there is a `setup` request, because any field of its response
+/// may be a placeholder. Headers are skipped too, because a header is only sent with requests that can fill it in.
 fn check_request_placeholders(client: &Client, text: &Text, own: &[&str]) -> Checked<()> {
     if client.setup.is_some() || client.headers.values().any(|header| header.span() == text.span())
     {
         return Ok(());
     }
-    check_placeholders(text.get_ref(), text.span(), &[own, OF_REQUEST].concat())
+    check_placeholders(text.get_ref(), text.span(), &[own, REQUEST_PLACEHOLDERS].concat())
 }
 
 fn read_meanings(client: &Client, protocol: Protocol) -> Checked<Vec<(Pattern, Meaning)>> {
@@ -320,14 +368,14 @@ fn read_meanings(client: &Client, protocol: Protocol) -> Checked<Vec<(Pattern, M
         (Meaning::Declined, &client.declined, vec![status(402)]),
     ] {
         let patterns = written.as_ref().map_or(Ok(default), patterns)?;
-        // The defaults come first, so that a written pattern overrides one that is alike.
+        // Defaults go first, so that a pattern from the file wins over an equally specific default.
         let at = if written.is_some() { meanings.len() } else { 0 };
         meanings.splice(at..at, patterns.into_iter().map(|pattern| (pattern, meaning)));
     }
     Ok(meanings)
 }
 
-/// One pattern, or a list of them.
+/// Parses a single pattern or a list of patterns.
 pub(super) fn patterns(written: &Any) -> Checked<Vec<Pattern>> {
     let status = |text: &str| text.parse().ok().filter(|status| (100..600).contains(status));
     let read = |item: &Value| match item {
@@ -341,12 +389,13 @@ pub(super) fn patterns(written: &Any) -> Checked<Vec<Pattern>> {
         }
         _ => None,
     };
-    let items = written
-        .get_ref()
-        .as_array()
-        .map_or_else(|| vec![written.get_ref()], |it| it.iter().collect());
-    items.into_iter().map(read).collect::<Option<_>>().ok_or_else(|| {
-        let advice = "Each item is a status, a text, or both, as in [503, \"no leader\", \"500 not the leader\"].";
+    let items = match written.get_ref() {
+        Value::Array(items) => items.as_slice(),
+        single => std::slice::from_ref(single),
+    };
+    items.iter().map(read).collect::<Option<_>>().ok_or_else(|| {
+        let advice = "This is not a valid pattern. Each pattern must be a status code, a string, or both, as in \
+                      [503, \"no leader\", \"500 not the leader\"].";
         Mistake(written.span(), advice.to_owned())
     })
 }

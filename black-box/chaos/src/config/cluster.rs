@@ -8,14 +8,14 @@ use std::{
 use toml::{Spanned, Value};
 
 use super::{
-    Checked, Mistake, at, check_placeholders, choose,
+    Checked, Mistake, check_placeholders, choose,
     file::{Any, File, Node, Text},
-    number, words,
+    mistake_at, number, words,
 };
 use crate::{disk::DiskFault, intercept::redirect_obstacle, template};
 
-/// The placeholders that describe a node to itself, besides those of its named ports and of the other nodes.
-const OF_NODE: [&str; 11] = [
+/// The fixed placeholders in a node's configuration. Named ports and the names of nodes add more.
+const NODE_PLACEHOLDERS: [&str; 11] = [
     "name",
     "number",
     "index",
@@ -28,8 +28,8 @@ const OF_NODE: [&str; 11] = [
     "peers",
     "cluster",
 ];
-/// Those that describe it to another node.
-const OF_PEER: [&str; 8] =
+/// The placeholders that describe a node to one of its peers.
+const PEER_PLACEHOLDERS: [&str; 8] =
     ["name", "number", "index", "address", "port", "peer_port", "client_port", "folder"];
 pub(crate) const NODES_MAX: u16 = 9;
 const NAMED_PORTS_MAX: usize = 6;
@@ -43,22 +43,22 @@ pub(crate) enum Proxy {
     Redirected,
 }
 
-/// How one node is started. All texts have placeholders.
+/// How one node is started. All strings may contain placeholders.
 #[derive(Clone, Debug, Default)]
 pub struct NodeConfig {
     /// The program and its arguments.
     pub command: Vec<String>,
-    /// What is added to its environment.
+    /// Additional environment variables.
     pub env: BTreeMap<String, String>,
-    /// Where the paths of its programs begin, and by default where they run.
+    /// The base folder for relative program paths, and the default working folder.
     pub folder: PathBuf,
-    /// Where its programs run instead.
+    /// The working folder, if it differs from `folder`.
     pub working_folder: Option<String>,
-    /// More programs, which are started, paused and killed with it.
+    /// Additional programs that are started, paused and killed together with the node.
     pub sidecars: Vec<Vec<String>>,
-    /// What is written into its data folder before its first start, by path.
+    /// The files to create in the node's data folder before its first start, by relative path.
     pub files: BTreeMap<String, String>,
-    /// The commands that then run once.
+    /// The commands that run once before the node's first start, after `files` have been written.
     pub prepare: Vec<Vec<String>>,
 }
 
@@ -66,18 +66,18 @@ pub struct NodeConfig {
 #[derive(Clone, Debug)]
 pub struct ClusterConfig {
     pub(crate) nodes: Vec<NodeConfig>,
-    /// The ports for clients that the first nodes get, if all of them are free.
+    /// Client ports for the first nodes. These ports are used only if all of them are free.
     pub preferred_ports: Vec<u16>,
     pub(crate) peer: String,
     pub(crate) separator: String,
     /// True if connections are redirected where the system allows it.
     pub(crate) intercepts: bool,
-    /// The proxies that the nodes are given otherwise.
+    /// The proxy layout to use when connections are not intercepted.
     proxy: Proxy,
     pub(crate) disk_faults: Vec<DiskFault>,
-    /// True if all nodes have a port of their own for their peers, even those whose texts do not name it.
+    /// True if every node gets a separate peer port, even if its configuration does not use `{peer_port}`.
     pub(crate) has_peer_port: bool,
-    /// The names of further ports, each of which has proxies.
+    /// The names of each node's additional ports, which are proxied like the peer port.
     pub(crate) ports: Vec<String>,
     /// The commands that run once, after all nodes have started for the first time.
     pub(crate) init: Vec<Vec<String>>,
@@ -90,7 +90,7 @@ pub fn node_name(index: usize) -> String {
 }
 
 impl NodeConfig {
-    /// The placeholders in all its texts.
+    /// The placeholders used in the node's commands, environment and files.
     pub(crate) fn placeholders(&self) -> impl Iterator<Item = &str> {
         let commands = [&self.command].into_iter().chain(&self.sidecars).chain(&self.prepare);
         let texts = commands.flatten().chain(self.env.values()).chain(self.files.values());
@@ -103,10 +103,10 @@ impl NodeConfig {
 }
 
 impl ClusterConfig {
-    /// These nodes, with a proxy for each link.
+    /// Creates a configuration for these nodes, with one proxy per link.
     ///
     /// # Panics
-    /// If there are more than nine.
+    /// If there are more than nine nodes.
     #[must_use]
     pub fn new(nodes: Vec<NodeConfig>) -> Self {
         assert!(nodes.len() <= NODES_MAX.into(), "each node has ports of its own");
@@ -128,22 +128,28 @@ impl ClusterConfig {
         let count = number(file.nodes.as_ref(), 3, 1..=NODES_MAX)?.into();
         let names: Vec<String> = (0..count).map(node_name).collect();
         if let Some(name) = file.node.keys().find(|name| !names.contains(name.get_ref())) {
-            return Err(at(name, format!("The nodes are {}.", names.join(", "))));
+            return Err(mistake_at(
+                name,
+                format!("There is no node {name}. The nodes are {}.", names.join(", ")),
+            ));
         }
+
         let mut config = Self::new(vec![NodeConfig::default(); count]);
         config.read_ports(&file.ports)?;
         if let Some(peer) = &file.peer {
             check_placeholders(peer.get_ref(), peer.span(), &config.placeholders_of_peer())?;
             config.has_peer_port |=
-                template::placeholders(peer.get_ref()).any(|it| it == "peer_port");
+                template::placeholders(peer.get_ref()).any(|name| name == "peer_port");
             config.peer.clone_from(peer.get_ref());
         }
+
         let allowed = config.placeholders_of_node();
         let default = Node::default();
         for (node, name) in config.nodes.iter_mut().zip(&names) {
             let own = file.node.iter().find(|(key, _)| key.get_ref() == name);
             *node = read_node(file, own.map_or(&default, |(_, own)| own), folder, &allowed)?;
         }
+
         let proxies = [("link", Proxy::PerLink), ("node", Proxy::PerNode)];
         Ok(Self {
             separator: file.separator.clone().map_or(config.separator, Spanned::into_inner),
@@ -168,14 +174,14 @@ impl ClusterConfig {
         }
     }
 
-    /// Says why the connections are not intercepted, although the file allows it.
+    /// Explains why interception is unavailable, if the configuration asks for it.
     pub(crate) fn interception_notice(&self) -> Option<String> {
         if !self.intercepts {
             return None;
         }
         Some(format!(
-            "Interception of connections is unavailable: {}. Faults reach only TCP connections to the addresses that \
-             the nodes are given, and no UDP.",
+            "Interception of connections is unavailable: {}. Faults affect only TCP connections to the addresses that \
+             the nodes are given, and do not affect UDP.",
             redirect_obstacle()?
         ))
     }
@@ -183,8 +189,12 @@ impl ClusterConfig {
     fn read_ports(&mut self, names: &[Text]) -> Checked<()> {
         for written in names {
             let name = written.get_ref();
-            let is_word = name.starts_with(|it: char| it.is_ascii_lowercase())
-                && name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_');
+            let is_word = name.starts_with(|character: char| character.is_ascii_lowercase())
+                && name
+                    .chars()
+                    .all(|character| character.is_ascii_alphanumeric() || character == '_');
+
+            // These names would produce placeholders that already exist, such as `{client_port}`.
             let is_taken = ["client", "announced"].contains(&name.as_str())
                 || name.ends_with("_announced")
                 || self.ports.contains(name);
@@ -192,10 +202,10 @@ impl ClusterConfig {
                 self.has_peer_port = true;
             } else if !is_word || is_taken || self.ports.len() == NAMED_PORTS_MAX {
                 let advice = format!(
-                    "List at most {NAMED_PORTS_MAX} different names in small letters, other than \"client\" and \
+                    "List at most {NAMED_PORTS_MAX} different names in lowercase, other than \"client\" and \
                      \"announced\", as in ports = [\"bus\"]."
                 );
-                return Err(at(written, advice));
+                return Err(mistake_at(written, advice));
             } else {
                 self.ports.push(name.clone());
             }
@@ -204,22 +214,25 @@ impl ClusterConfig {
     }
 
     fn with_named_ports(&self, fixed: &[&str], endings: &[&str]) -> Vec<String> {
-        let named =
-            self.ports.iter().flat_map(|name| endings.iter().map(move |it| format!("{name}_{it}")));
+        let named = self
+            .ports
+            .iter()
+            .flat_map(|name| endings.iter().map(move |ending| format!("{name}_{ending}")));
         fixed.iter().map(|name| (*name).to_owned()).chain(named).collect()
     }
 
     fn placeholders_of_peer(&self) -> Vec<String> {
-        self.with_named_ports(&OF_PEER, &["port", "address"])
+        self.with_named_ports(&PEER_PLACEHOLDERS, &["port", "address"])
     }
 
-    /// All that a node's texts may have. `{n2.port}` and its like come last.
+    /// Returns every placeholder that a node's configuration may use. Dotted names such as `{n2.port}` come last.
     pub(super) fn placeholders_of_node(&self) -> Vec<String> {
-        let mut all = self.with_named_ports(&OF_NODE, &["port", "address", "announced_port"]);
+        let mut all =
+            self.with_named_ports(&NODE_PLACEHOLDERS, &["port", "address", "announced_port"]);
         let names = || (0..self.nodes.len()).map(node_name);
         all.extend(names());
         for name in names() {
-            all.extend(self.placeholders_of_peer().iter().map(|it| format!("{name}.{it}")));
+            all.extend(self.placeholders_of_peer().iter().map(|detail| format!("{name}.{detail}")));
         }
         all
     }
@@ -229,20 +242,22 @@ impl ClusterConfig {
         self.has_peer_port || self.nodes[node].uses("peer_port")
     }
 
-    /// True if a node may take its port for peers from its own entry in `{cluster}`, which has its port for clients.
+    /// True if a node might bind its client port twice: once as `{port}`, and once for its peers, because the node's
+    /// own entry in `{cluster}` contains the same port.
     pub(crate) fn may_bind_port_twice(&self) -> bool {
         let is_ambiguous = |(index, node): (usize, &NodeConfig)| {
             let has_own_entry =
-                ["cluster", "address", &node_name(index)].iter().any(|it| node.uses(it));
+                ["cluster", "address", &node_name(index)].iter().any(|name| node.uses(name));
             !self.has_peer_port(index) && node.uses("port") && has_own_entry
         };
         self.nodes.iter().enumerate().any(is_ambiguous)
     }
 }
 
+/// Builds a node's configuration. Keys in the node's `own` table override the top-level keys of the file.
 fn read_node(file: &File, own: &Node, folder: &Path, allowed: &[String]) -> Checked<NodeConfig> {
     let command = own.command.as_ref().or(file.command.as_ref()).ok_or_else(|| {
-        Mistake(0..0, "Add the `command` that starts a node, above all tables.".to_owned())
+        Mistake(0..0, "Add the `command` that starts a node, before the first [table].".to_owned())
     })?;
     let checked = |text: &Text| {
         check_placeholders(text.get_ref(), text.span(), allowed).map(|()| text.get_ref().clone())
@@ -255,40 +270,48 @@ fn read_node(file: &File, own: &Node, folder: &Path, allowed: &[String]) -> Chec
         prepare: commands(own.prepare.as_ref().or(file.prepare.as_ref()), allowed)?,
         ..NodeConfig::default()
     };
+
     for (key, value) in file.env.iter().chain(&own.env) {
         let text =
             value.get_ref().as_str().map_or_else(|| value.get_ref().to_string(), str::to_owned);
         node.env.insert(key.clone(), checked(&Text::new(value.span(), text))?);
     }
+
     for (path, content) in file.files.iter().chain(&own.files) {
-        let is_inside = Path::new(path).components().all(|it| matches!(it, Component::Normal(_)));
+        let is_inside =
+            Path::new(path).components().all(|part| matches!(part, Component::Normal(_)));
         if !is_inside || path.is_empty() || path.contains('{') {
-            let advice =
-                "Name a file by its path within the node's {folder}, as in \"conf/server.conf\".";
-            return Err(at(content, advice));
+            let advice = "A file name must be a relative path within the node's {folder}, as in \"conf/server.conf\".";
+            return Err(mistake_at(content, advice));
         }
         let text = content.get_ref().as_str().ok_or_else(|| {
-            at(content, "Put a file's name between quotes, as in \"server.conf\" = '''its text'''.")
+            let advice = "The file's content is not a string. Put both its name and its content in quotes, as in \
+                          \"server.conf\" = '''content'''.";
+            mistake_at(content, advice)
         })?;
         node.files.insert(path.clone(), checked(&Text::new(content.span(), text.to_owned()))?);
     }
+
     if !["port", "address", "cluster"].into_iter().any(|name| node.uses(name)) {
-        return Err(at(
+        return Err(mistake_at(
             command,
-            "The command, its `env` or its `files` must tell the node its {port}.",
+            "The node is never told its {port}. Use that placeholder in `command`, `env` or `files`.",
         ));
     }
     Ok(node)
 }
 
-/// One command, or a list of them.
+/// Parses a single command or a list of commands.
 fn commands(written: Option<&Any>, allowed: &[String]) -> Checked<Vec<Vec<String>>> {
     let Some(written) = written else { return Ok(Vec::new()) };
     let Value::Array(items) = written.get_ref() else { return Ok(vec![words(written, allowed)?]) };
     let read = |item: &Value| {
         let command = words(&Any::new(written.span(), item.clone()), allowed)?;
         if command[0].starts_with('-') {
-            return Err(at(written, "Each item of this list is a whole command."));
+            return Err(mistake_at(
+                written,
+                "An item of this list starts with \"-\", but each item must be a whole command.",
+            ));
         }
         Ok(command)
     };

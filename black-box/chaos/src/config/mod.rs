@@ -24,17 +24,17 @@ pub(crate) use self::{
 };
 use crate::{FaultKind, template, workloads::WorkloadKind};
 
-/// A file to begin with.
+/// A starter `cluster.toml`.
 pub const EXAMPLE: &str = include_str!("example.toml");
 
 const DEFAULT_RECOVERY_S: u64 = 8;
-/// Redis Sentinel and Patroni take 30 s with their default timers.
+/// The default failover timeout. Redis Sentinel and Patroni need 30 s with their default settings.
 const DEFAULT_FAILOVER_S: u64 = 60;
 
 /// A mistake in the file, or a warning.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConfigError {
-    /// Its line, from 1.
+    /// The line number, starting at 1.
     pub line: usize,
     /// What is wrong, and what to write instead.
     pub message: String,
@@ -48,10 +48,10 @@ type Checked<T> = Result<T, Mistake>;
 /// A server, and how to test it.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Where an adapter runs.
+    /// The working folder of adapters.
     pub(crate) folder: PathBuf,
     pub(crate) cluster: ClusterConfig,
-    /// True if the configuration is known to be right, so that the nodes are to blame if they do not serve.
+    /// True if the configuration is known to be correct, so a failure to serve requests is the nodes' fault.
     pub(crate) is_trusted: bool,
     pub(crate) workload: WorkloadKind,
     pub(crate) model: Consistency,
@@ -59,11 +59,11 @@ pub struct Config {
     pub(crate) timeout: Duration,
     pub(crate) recovery: Duration,
     pub(crate) is_recovery_written: bool,
-    /// The longest wait for a node to take over from the leader. `None` if the file says that none ever does.
+    /// How long to wait for another node to take over from the leader. `None` if the cluster never fails over.
     pub(crate) failover: Option<Duration>,
     pub(crate) ready: Option<Question>,
     pub(crate) leader: Option<Question>,
-    /// Requests a second, for each node.
+    /// Requests per second, per node.
     pub(crate) rate: u32,
     pub(crate) faults: Vec<FaultKind>,
     pub(crate) client: ClientConfig,
@@ -71,19 +71,19 @@ pub struct Config {
 }
 
 impl Config {
-    /// Reads the text of a file in `folder`.
+    /// Parses the text of a `cluster.toml` that is located in `folder`.
     ///
     /// # Errors
-    /// The first mistake.
+    /// Returns the first mistake in the text.
     pub fn parse(text: &str, folder: &Path) -> Result<Self, ConfigError> {
         Self::read(text, folder, None)
     }
 
-    /// Reads a text that has only the workload and the client, for nodes that must follow its protocol. It is then a
-    /// violation if one does not start, or if they do not serve although the machine lets them run.
+    /// Parses a configuration that describes only the workload and the client, for the given cluster. The configuration
+    /// is trusted: a node that does not start, or does not serve despite getting CPU time, causes a violation.
     ///
     /// # Errors
-    /// The first mistake.
+    /// Returns the first mistake in the text.
     pub fn for_cluster(text: &str, cluster: ClusterConfig) -> Result<Self, ConfigError> {
         Self::read(text, Path::new("."), Some(cluster))
     }
@@ -94,23 +94,24 @@ impl Config {
         cluster: Option<ClusterConfig>,
     ) -> Result<Self, ConfigError> {
         let locate = |Mistake(span, message)| {
-            let line = text.as_bytes()[..span.start].iter().filter(|it| **it == b'\n').count() + 1;
+            let line =
+                text.as_bytes()[..span.start].iter().filter(|byte| **byte == b'\n').count() + 1;
             ConfigError { line, message }
         };
         let file: File = toml::from_str(text).map_err(|error| locate(explain(&error, text)))?;
         let config = Self::of(&file, folder, cluster).map_err(locate)?;
         let warnings =
-            file.client.iter().flat_map(|it| warnings::find(&file, it.get_ref(), &config));
+            file.client.iter().flat_map(|client| warnings::find(&file, client.get_ref(), &config));
         Ok(Self { warnings: warnings.map(locate).collect(), ..config })
     }
 
-    /// The keys of the file that have no effect.
+    /// Warnings about keys that have no effect.
     #[must_use]
     pub fn warnings(&self) -> &[ConfigError] {
         &self.warnings
     }
 
-    /// Says why this system cannot intercept the nodes' connections, and what follows from that.
+    /// Explains why this system cannot intercept the nodes' connections, and how that limits the faults.
     #[must_use]
     pub fn interception_notice(&self) -> Option<String> {
         self.cluster.interception_notice()
@@ -122,13 +123,13 @@ impl Config {
         self.cluster.nodes.len()
     }
 
-    /// True if `faults` lists power cuts, which it does not by default.
+    /// True if power cuts are enabled. They are off by default.
     #[must_use]
     pub fn cuts_power(&self) -> bool {
         self.faults.contains(&FaultKind::PowerCut)
     }
 
-    /// What a run that passes has shown, as in "a work queue".
+    /// Names what the workload checks, such as "a work queue".
     #[must_use]
     pub fn guarantee(&self) -> String {
         match self.workload {
@@ -139,7 +140,7 @@ impl Config {
         }
     }
 
-    /// By how much a scenario may exceed the time of the run. Whoever allows a slow recovery wants to wait for it.
+    /// How far a scenario may overrun the time limit. A user who configures a long `recovery` expects the test to wait.
     pub(crate) fn extra_time(&self) -> Duration {
         self.recovery.saturating_sub(Duration::from_secs(DEFAULT_RECOVERY_S)) * 2
     }
@@ -150,32 +151,40 @@ impl Config {
         if let Some(model) = file.model.as_ref()
             && workload != WorkloadKind::Registers
         {
-            return Err(at(model, "Only the workload \"registers\" has a `model`."));
+            return Err(mistake_at(model, "Only the workload \"registers\" takes a `model`."));
         }
         if workload == WorkloadKind::Queue && file.lease.is_none() {
-            let advice =
-                "Add how long a worker keeps a task that it has taken, as in lease = \"2s\".";
+            let advice = "The queue workload needs a `lease`: how long a worker may keep a task, as in lease = \"2s\".";
             return Err(Mistake(
                 file.workload.as_ref().map_or(0..0, Spanned::span),
                 advice.to_owned(),
             ));
         }
+
         let mut faults: Vec<FaultKind> = match &file.faults {
             Some(names) => names.iter().map(fault_kind).collect::<Checked<_>>()?,
-            None => FaultKind::ALL.into_iter().filter(|it| *it != FaultKind::PowerCut).collect(),
+            None => {
+                FaultKind::ALL.into_iter().filter(|kind| *kind != FaultKind::PowerCut).collect()
+            }
         };
+
+        // Disk faults only happen during power cuts, so listing any enables power cuts.
         if !file.disk_faults.is_empty() && !faults.contains(&FaultKind::PowerCut) {
             faults.push(FaultKind::PowerCut);
         }
+
         let client = file.client.as_ref().ok_or_else(|| {
             Mistake(0..0, "Add a table [client] that says how to send requests.".to_owned())
         })?;
         let is_trusted = cluster.is_some();
         let cluster = cluster.map_or_else(|| ClusterConfig::of(file, folder), Ok)?;
         let allowed = cluster.placeholders_of_node();
-        let ask =
-            |table: &Option<_>| table.as_ref().map(|it| Question::of(it, &allowed)).transpose();
+        let ask = |table: &Option<_>| {
+            table.as_ref().map(|table| Question::of(table, &allowed)).transpose()
+        };
         let client = ClientConfig::of(client, workload, &question::requests(file))?;
+
+        // etcd reports its leader, so it needs no `[leader]` table.
         let of_etcd = Question { is_built_in: true, ..Question::default() };
         Ok(Self {
             folder: folder.to_owned(),
@@ -199,39 +208,40 @@ impl Config {
     }
 }
 
-/// An error of the parser, with advice for the usual causes.
+/// Converts an error from the TOML parser, and adds advice for the common causes.
 fn explain(error: &toml::de::Error, text: &str) -> Mistake {
     let span = error.span().unwrap_or_default();
     let start = text[..span.start].rfind('\n').map_or(0, |end| end + 1);
     let line = text[start..].lines().next().unwrap_or_default();
     let message = error.message().trim_end_matches('.').replace("unknown field", "unknown key");
-    let advice = if message.starts_with("unknown key") {
-        " Words are joined by hyphens, and a key belongs to the last [table] above it."
+    let advice = if error.message().starts_with("unknown field") {
+        " Keys are spelled with hyphens, and a key belongs to the last [table] above it."
     } else if line.contains(['“', '”', '‘', '’', '«', '\u{a0}']) {
-        " This line has typographic quotes or a no-break space."
+        " This line contains typographic quotes or a no-break space."
     } else if line.contains('\\') || line.contains("{\"") {
-        " Put a text with backslashes or double quotes between single quotes."
+        " Use single quotes around a string that contains backslashes or double quotes."
     } else {
         ""
     };
     Mistake(span, format!("{message}.{advice}"))
 }
 
-fn at<T>(value: &Spanned<T>, message: impl Into<String>) -> Mistake {
+fn mistake_at<T>(value: &Spanned<T>, message: impl Into<String>) -> Mistake {
     Mistake(value.span(), message.into())
 }
 
-/// The choice with this name, or else the first one.
+/// Looks up a choice by name. The first choice is the default.
 fn choose<T: Copy>(name: Option<&Text>, choices: &[(&str, T)]) -> Checked<T> {
     let Some(name) = name else { return Ok(choices[0].1) };
     let found = choices.iter().find(|(known, _)| known.eq_ignore_ascii_case(name.get_ref().trim()));
     found.map(|(_, choice)| *choice).ok_or_else(|| {
         let names: Vec<String> = choices.iter().map(|(known, _)| format!("{known:?}")).collect();
-        at(name, format!("{:?} is not one of {}.", name.get_ref(), names.join(", ")))
+        mistake_at(name, format!("{:?} is not one of {}.", name.get_ref(), names.join(", ")))
     })
 }
 
-/// An item of `faults`. For a fault that only other commands have, the error names the nearest one.
+/// Parses an item of `faults`. For a fault that only other archipel commands support, the error suggests the closest
+/// match.
 fn fault_kind(name: &Text) -> Checked<FaultKind> {
     let nearest = match name.get_ref().trim() {
         "restart" => "\"kill\", after which the node is restarted",
@@ -241,14 +251,17 @@ fn fault_kind(name: &Text) -> Checked<FaultKind> {
         "one-way" => "\"partition\", which cuts both directions",
         _ => return choose(Some(name), &FaultKind::ALL.map(|kind| (kind.name(), kind))),
     };
-    Err(at(name, format!("There is no fault {:?} here. The nearest is {nearest}.", name.get_ref())))
+    Err(mistake_at(
+        name,
+        format!("There is no fault {:?} here. The nearest is {nearest}.", name.get_ref()),
+    ))
 }
 
 fn number(value: Option<&Spanned<i64>>, default: u16, range: RangeInclusive<u16>) -> Checked<u16> {
     let Some(value) = value else { return Ok(default) };
     let found = u16::try_from(*value.get_ref()).ok().filter(|found| range.contains(found));
     found.ok_or_else(|| {
-        at(value, format!("Write a number from {} to {}.", range.start(), range.end()))
+        mistake_at(value, format!("Write a number from {} to {}.", range.start(), range.end()))
     })
 }
 
@@ -257,37 +270,44 @@ fn duration(value: Option<&Any>, default_s: u64) -> Checked<Duration> {
     let duration = value.get_ref().as_str().and_then(|text| notation::duration::parse(text, None));
     let allowed = Duration::from_millis(10)..=Duration::from_secs(600);
     duration.filter(|duration| allowed.contains(duration)).ok_or_else(|| {
-        at(value, "Write a duration from 10ms to 10m in quotes, such as \"500ms\" or \"2s\".")
+        mistake_at(
+            value,
+            "Write a duration from 10ms to 10m in quotes, such as \"500ms\" or \"2s\".",
+        )
     })
 }
 
 fn failover(value: Option<&Any>) -> Checked<Option<Duration>> {
-    if let Some(is_expected) = value.and_then(|it| it.get_ref().as_bool()) {
+    if let Some(is_expected) = value.and_then(|value| value.get_ref().as_bool()) {
         return Ok(is_expected.then_some(Duration::from_secs(DEFAULT_FAILOVER_S)));
     }
     duration(value, DEFAULT_FAILOVER_S).map(Some).map_err(|Mistake(span, _)| {
         Mistake(
             span,
-            "Write false, or the longest wait for a takeover in quotes, such as \"2m\".".to_owned(),
+            "`failover` must be false, or the failover timeout in quotes, such as \"2m\"."
+                .to_owned(),
         )
     })
 }
 
-/// A command, which is one text or a list of words.
+/// Parses a command, which is written either as one string or as a list of words.
 fn words(command: &Any, allowed: &[impl AsRef<str>]) -> Checked<Vec<String>> {
     let words = match command.get_ref() {
         Value::String(text) => template::split_words(text),
-        Value::Array(items) => items.iter().map(|it| it.as_str().map(str::to_owned)).collect(),
+        Value::Array(items) => items.iter().map(|item| item.as_str().map(str::to_owned)).collect(),
         _ => None,
     };
     let words = words.filter(|words| !words.is_empty()).ok_or_else(|| {
-        at(command, "Write a command as one text whose quotes are closed, or as a list of texts.")
+        mistake_at(
+            command,
+            "A command must be a non-empty string with balanced quotes, or a list of strings.",
+        )
     })?;
     let is_for_shell = |word: &String| ["&&", "|", ">", "&", ";"].contains(&word.as_str());
     if words[0].contains('=') || (command.get_ref().is_str() && words.iter().any(is_for_shell)) {
-        let advice = "No shell runs this command. Put variables into [env], and other commands into \
-                      `prepare`, `init` or `sidecars`.";
-        return Err(at(command, advice));
+        let advice = "No shell runs this command, so shell syntax does not work. Put variables in [env], and other \
+            commands in `prepare`, `init` or `sidecars`.";
+        return Err(mistake_at(command, advice));
     }
     words.iter().try_for_each(|word| check_placeholders(word, command.span(), allowed))?;
     Ok(words)
@@ -295,15 +315,18 @@ fn words(command: &Any, allowed: &[impl AsRef<str>]) -> Checked<Vec<String>> {
 
 fn check_placeholders(text: &str, span: Range<usize>, allowed: &[impl AsRef<str>]) -> Checked<()> {
     let allowed = || allowed.iter().map(AsRef::as_ref);
-    let Some(name) = template::placeholders(text).find(|name| !allowed().any(|it| it == *name))
+    let Some(name) =
+        template::placeholders(text).find(|name| !allowed().any(|known| known == *name))
     else {
         return Ok(());
     };
-    // For `{n2.prot}`, the list has what can be said about that node.
+    // For a typo such as `{n2.prot}`, list only the placeholders that start with `n2.`.
     let node_of = |name: &str| name.split_once('.').map(|(node, _)| node.to_owned());
-    let node = node_of(name).filter(|node| allowed().any(|it| it == node));
-    let known: Vec<String> =
-        allowed().filter(|it| node_of(it) == node).map(|it| format!("{{{it}}}")).collect();
+    let node = node_of(name).filter(|node| allowed().any(|known| known == node));
+    let known: Vec<String> = allowed()
+        .filter(|known| node_of(known) == node)
+        .map(|known| format!("{{{known}}}"))
+        .collect();
     Err(Mistake(
         span,
         format!("There is no placeholder {{{name}}} here, only {}.", known.join(", ")),
@@ -315,7 +338,7 @@ mod tests {
     use super::{Config, EXAMPLE, Path};
 
     #[test]
-    fn a_duration_is_written_as_on_the_command_line() {
+    fn durations_use_the_same_syntax_as_on_the_command_line() {
         for (text, ms) in [("1m30s", 90_000), ("1.5 min", 90_000), ("1e1ms", 10), ("10m", 600_000)]
         {
             let file = format!("recovery = {text:?}\n{EXAMPLE}");
@@ -324,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_names_its_line() {
+    fn a_configuration_error_includes_its_line_number_and_advice() {
         assert_eq!(Config::parse(EXAMPLE, Path::new(".")).unwrap().node_count(), 3);
         for (old, new, advice) in [
             ("nodes = 3", "nodes = 30", "from 1 to 9"),
@@ -347,11 +370,11 @@ mod tests {
             ("--port {port}", "--port 80", "its {port}"),
             ("\"python3", "\"A=1 python3", "No shell"),
             ("{key} {value}\"", "{key} {\"value\": {value}}\"", "single quotes"),
-            ("{key} {value}\"", "{key}\"", "needs {value}"),
+            ("{key} {value}\"", "{key}\"", "must contain {value}"),
             ("\"GET /kv", "\"GET http://example.com/kv", "a method and a path"),
             ("not-done = [503]", "not-done = [5030]", "a status"),
             ("not-done = [503]", "rate = 3", "last [table]"),
-            ("not-done = [503]", "take = \"GET /\"", "has no request `take`"),
+            ("not-done = [503]", "take = \"GET /\"", "do not use the request `take`"),
         ] {
             let error = Config::parse(&EXAMPLE.replace(old, new), Path::new(".")).unwrap_err();
             let line = EXAMPLE.lines().position(|line| line.contains(old)).unwrap() + 1;

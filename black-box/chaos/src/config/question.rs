@@ -1,12 +1,12 @@
-//! [`Question`]: the tables `[ready]` and `[leader]`, which say how to ask a node.
+//! [`Question`]: the tables `[ready]` and `[leader]`, which say how to ask a node whether it is ready or is the leader.
 
 use toml::Spanned;
 
 use super::{
-    Checked, Pattern, at, check_placeholders,
+    Checked, Pattern, check_placeholders,
     client::patterns,
     file::{self, Text},
-    words,
+    mistake_at, words,
 };
 
 /// What a node is asked.
@@ -17,7 +17,7 @@ pub(crate) enum Topic {
 }
 
 impl Topic {
-    /// The name of its table, and the type of its request.
+    /// The name of the topic's table, which is also its request type.
     pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::Ready => "ready",
@@ -26,14 +26,15 @@ impl Topic {
     }
 }
 
-/// The answer is yes if the request or the command succeeds, and one of the patterns matches, if there are any.
+/// A yes-or-no check on a node. The answer is yes if the request or command succeeds and its output matches one of the
+/// patterns. Without patterns, success is enough.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Question {
-    /// Without one, the client has a request of the topic's type.
+    /// The command to run. If `None`, the client sends the topic's request instead.
     pub(crate) command: Option<Vec<String>>,
-    /// Their texts have placeholders.
+    /// The patterns that mean yes. They may contain placeholders.
     pub(crate) patterns: Vec<Pattern>,
-    /// True if the file has not asked for it, so that the server need not answer.
+    /// True if the question is a protocol default and not from the file, so the server is not required to answer it.
     pub(crate) is_built_in: bool,
 }
 
@@ -43,25 +44,31 @@ impl Question {
         if written.request.is_some() == written.command.is_some() {
             let advice =
                 "Write either a `request` in the protocol of [client], or a `command` to run.";
-            return Err(at(table, advice));
+            return Err(mistake_at(table, advice));
         }
         let mut question = Self {
-            command: written.command.as_ref().map(|it| words(it, allowed)).transpose()?,
+            command: written.command.as_ref().map(|command| words(command, allowed)).transpose()?,
             ..Self::default()
         };
         if let Some(matches) = &written.matches {
             question.patterns = patterns(matches)?;
-            let check = |it: &Pattern| check_placeholders(&it.text, matches.span(), allowed);
+            let check =
+                |pattern: &Pattern| check_placeholders(&pattern.text, matches.span(), allowed);
             question.patterns.iter().try_for_each(check)?;
         }
         Ok(question)
     }
 }
 
-/// The requests of both tables, by their types.
+/// Returns the request templates of `[ready]` and `[leader]`, each with its request type.
 pub(super) fn requests(file: &file::File) -> Vec<(&'static str, &Text)> {
-    let tables = [(Topic::Ready, &file.ready), (Topic::Leader, &file.leader)].into_iter();
-    tables
-        .filter_map(|(topic, it)| Some((topic.name(), it.as_ref()?.get_ref().request.as_ref()?)))
-        .collect()
+    let mut requests = Vec::new();
+    for (topic, table) in [(Topic::Ready, &file.ready), (Topic::Leader, &file.leader)] {
+        if let Some(table) = table
+            && let Some(request) = &table.get_ref().request
+        {
+            requests.push((topic.name(), request));
+        }
+    }
+    requests
 }

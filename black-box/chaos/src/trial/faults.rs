@@ -1,4 +1,4 @@
-//! What an episode can do to the cluster of a trial. Each fault is recorded, and so is its repair.
+//! Injects faults into a trial's cluster and repairs them. Every injection and repair is recorded.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::{
     sentences,
 };
 
-/// Of so many responses between nodes, one is lost.
+/// The fault `lose-response` drops one in this many responses between nodes.
 const LOSS_INTERVAL: u64 = 5;
 
 impl Trial<'_> {
@@ -21,7 +21,8 @@ impl Trial<'_> {
         (0..self.config.node_count()).filter(|node| !excluded.contains(node)).collect()
     }
 
-    /// As many random nodes as a majority can do without, but at least one if there is any.
+    /// Picks a random minority of the largest possible size, avoiding `excluded`. Picks at least one node if any is
+    /// available.
     pub(crate) fn minority_without(&mut self, excluded: &[usize]) -> Vec<usize> {
         let mut nodes = self.all_but(excluded);
         while nodes.len() > ((self.config.node_count() - 1) / 2).max(1) {
@@ -38,7 +39,7 @@ impl Trial<'_> {
             text,
             began: self.began.elapsed(),
             ended: None,
-            // If a node survives its kill, the trial ends as undecided.
+            // Kills always count as effective, because `require_killed` ends the trial if a node survives.
             has_effect: matches!(kind, Kill | KillAll | PowerCut),
             earlier_impact: self.impact_of(kind),
             losses: Vec::new(),
@@ -56,20 +57,18 @@ impl Trial<'_> {
         }
     }
 
-    /// Looks for evidence that the open faults have taken effect.
+    /// Looks for evidence that the active faults have taken effect.
     pub(super) fn note_effects(&mut self) {
         for index in 0..self.faults.len() {
             let fault = &self.faults[index];
             if fault.ended.is_some() {
                 continue;
             }
+
+            // The proxies cannot see a pause. Its evidence is a request that the paused node did not serve.
             let has_effect = if fault.kind == Pause {
-                let mut during = self
-                    .recorder
-                    .operations
-                    .iter()
-                    .rev()
-                    .take_while(|request| request.began > fault.began);
+                let newest_first = self.recorder.operations.iter().rev();
+                let mut during = newest_first.take_while(|request| request.began > fault.began);
                 during.any(|request| {
                     fault.nodes.contains(&request.node) && request.result().is_none()
                 })
@@ -80,16 +79,21 @@ impl Trial<'_> {
         }
     }
 
-    /// Ends the open faults that are chosen, and returns their nodes.
+    /// Marks the active faults that match `is_chosen` as ended, and returns their nodes.
     fn end(&mut self, is_chosen: impl Fn(&Fault) -> bool) -> Vec<usize> {
         self.note_effects();
         let now = self.began.elapsed();
         let mut nodes = Vec::new();
-        for fault in self.faults.iter_mut().filter(|it| it.ended.is_none() && is_chosen(it)) {
+        for fault in
+            self.faults.iter_mut().filter(|fault| fault.ended.is_none() && is_chosen(fault))
+        {
             fault.ended = Some(now);
             nodes.extend(&fault.nodes);
-            let aimed = self.leader_faults.iter_mut().filter(|it| it.began == fault.began);
-            aimed.filter(|it| fault.nodes.contains(&it.node)).for_each(|it| it.ended = Some(now));
+            for aimed in &mut self.leader_faults {
+                if aimed.began == fault.began && fault.nodes.contains(&aimed.node) {
+                    aimed.ended = Some(now);
+                }
+            }
         }
         nodes
     }
@@ -104,31 +108,34 @@ impl Trial<'_> {
     pub(super) fn require_killed(&self, node: usize) -> Step {
         if self.is_warm && !self.config.is_trusted && self.cluster.has_survivor(node) {
             return Err(Stop::Undecided(format!(
-                "{} was killed, but its port still accepts connections, so the kill shows nothing. Its server must be \
-                 the process of its `command`, or a descendant of that.",
+                "{} was killed, but its port still accepts connections, so the kill tested nothing. The server \
+                 must run in the process that `command` starts, or in a descendant of that process.",
                 node_name(node)
             )));
         }
         Ok(())
     }
 
-    /// Starts those of the nodes that are down.
+    /// Starts each of these nodes that is down.
     pub(crate) fn restart(&mut self, nodes: &[usize]) -> Step {
         let is_started = |node: &usize| nodes.contains(node);
         let is_kill = |fault: &Fault| {
             matches!(fault.kind, Kill | KillAll | PowerCut) && fault.ended.is_none()
         };
-        // The nodes of a kill that stay down get a record of their own.
-        if let Some(at) =
-            self.faults.iter().position(|it| is_kill(it) && !it.nodes.iter().all(is_started))
+        // If only some nodes of a kill are restarted, split its record so that the fault stays active for the others.
+        if let Some(at) = self
+            .faults
+            .iter()
+            .position(|fault| is_kill(fault) && !fault.nodes.iter().all(is_started))
         {
             let (started, down): (Vec<usize>, Vec<usize>) =
-                self.faults[at].nodes.iter().partition(|it| is_started(it));
+                self.faults[at].nodes.iter().partition(|node| is_started(node));
             let fault = Fault { nodes: down, losses: Vec::new(), ..self.faults[at].clone() };
             self.faults[at].nodes = started;
             self.faults.insert(at + 1, fault);
         }
         self.end(|fault| is_kill(fault) && fault.nodes.iter().all(is_started));
+
         for &node in nodes {
             if self.cluster.is_up(node) {
                 continue;
@@ -150,7 +157,7 @@ impl Trial<'_> {
         }
     }
 
-    /// Separates these nodes from the others, in place of any earlier partition.
+    /// Partitions these nodes from the others, replacing any earlier partition.
     pub(crate) fn cut_off(&mut self, nodes: &[usize]) {
         let is_replacement = !self.end(|fault| fault.kind == Partition).is_empty();
         let text = sentences::cut_off(nodes, &self.all_but(nodes), is_replacement);

@@ -1,31 +1,34 @@
-//! Finds faults that have missed. A scenario with one does not pass, because its situation has not arisen.
+//! Detects faults that had no effect. A scenario with such a fault cannot pass, because it did not test what it was
+//! meant to test.
 
 use std::{
     collections::BTreeMap,
     time::{Duration, Instant},
 };
 
-use super::{NO_TRAFFIC, Step, Stop, Trial, service::Health};
+use super::{Obstacle, Step, Stop, Trial, service::Health};
 use crate::{
     Consistency, Effect, FaultKind, LeaderFault, Operation, Outcome, Scenario,
     config::{Protocol, Proxy, node_name},
     workloads::WorkloadKind,
 };
 
-/// How long nodes that only poll each other may be silent.
+/// How long to wait for traffic between nodes, which may only poll each other occasionally.
 const SILENCE_MAX: Duration = Duration::from_secs(30);
 const ADAPTER_ADVICE: &str = " An adapter must send each request only to its own node.";
 
 impl Trial<'_> {
+    /// Ends the trial as undecided unless there is evidence that its faults took effect.
     pub(super) fn require_effects(&mut self) -> Step {
-        let mut cuts =
-            self.leader_faults.iter().enumerate().filter(|(_, it)| it.kind == FaultKind::Partition);
-        if let Some((index, reason)) =
-            cuts.find_map(|(index, cut)| Some((index, self.find_bypass(cut)?)))
-        {
-            self.leader_faults[index].effect = Effect::Bypassed;
-            return Err(Stop::Undecided(reason));
+        for (index, fault) in self.leader_faults.iter().enumerate() {
+            if fault.kind == FaultKind::Partition
+                && let Some(reason) = self.find_bypass(fault)
+            {
+                self.leader_faults[index].effect = Effect::Bypassed;
+                return Err(Stop::Undecided(reason));
+            }
         }
+
         let miss = self
             .find_missed_pause()
             .or_else(|| self.find_uncut_traffic())
@@ -34,7 +37,10 @@ impl Trial<'_> {
             .or_else(|| self.find_idle_follower())
             .or_else(|| self.find_unread_copy())
             .or_else(|| self.find_missing_takeover());
-        miss.map_or(Ok(()), |reason| Err(Stop::Undecided(reason)))
+        match miss {
+            Some(reason) => Err(Stop::Undecided(reason)),
+            None => Ok(()),
+        }
     }
 
     pub(super) fn has_traffic(&self) -> bool {
@@ -45,7 +51,7 @@ impl Trial<'_> {
     pub(super) fn wait_for_traffic(&mut self) -> Step {
         let needs_traffic = matches!(self.scenario, Scenario::LeaderCutOff | Scenario::Random)
             && self.config.node_count() > 1
-            && self.obstacle(FaultKind::Partition) == Some(NO_TRAFFIC);
+            && self.obstacle(FaultKind::Partition) == Some(Obstacle::NoTraffic);
         if needs_traffic && !self.config.is_trusted {
             (self.on_step)("waiting for traffic between the nodes");
             self.wait_until(Instant::now() + SILENCE_MAX, Self::has_traffic)?;
@@ -53,7 +59,7 @@ impl Trial<'_> {
         Ok(())
     }
 
-    /// Holds the present cut until a message has been stopped.
+    /// Keeps the current partition in place until it has blocked a message.
     pub(crate) fn wait_for_stopped_message(&mut self) -> Step {
         if !self.config.is_trusted && !self.is_cut_bypassed() {
             let has_stopped = |trial: &Self| trial.impact_of(FaultKind::Partition) > 0;
@@ -62,7 +68,7 @@ impl Trial<'_> {
         Ok(())
     }
 
-    /// True if data passes the present cut, so that waiting longer is of no use.
+    /// True if data is getting past the current partition, so waiting longer is pointless.
     pub(super) fn is_cut_bypassed(&self) -> bool {
         let Some(cut) =
             self.leader_faults.last().filter(|fault| fault.kind == FaultKind::Partition)
@@ -78,7 +84,7 @@ impl Trial<'_> {
         self.config.cluster.layout() == Proxy::Redirected
     }
 
-    /// What to do if the cuts do not reach the traffic between the nodes.
+    /// Returns advice for the user when partitions do not affect the traffic between the nodes.
     pub(super) fn advice_on_links(&self) -> String {
         let advice = match self.config.cluster.layout() {
             Proxy::Redirected => {
@@ -86,15 +92,17 @@ impl Trial<'_> {
                  program. If they connect through io_uring or from a sandbox, add intercept = false."
             }
             Proxy::PerLink => {
-                "The nodes must reach each other only at the addresses that they are given. If they pass their \
-                 addresses on, use proxy = \"node\", and let each announce its {address}."
+                "The nodes must reach each other only at the addresses that they are given. If the nodes share \
+                 addresses with each other, use proxy = \"node\", and make each node advertise its {address}."
             }
             Proxy::PerNode => {
-                "The nodes must reach each other only at the addresses that they are given. Let each announce its \
-                 {address}, and list further ports under `ports`."
+                "The nodes must reach each other only at the addresses that they are given. Make each node \
+                 advertise its {address}, and list further ports under `ports`."
             }
         };
-        format!("{advice} To test the rest, leave \"partition\" and \"delay\" out of `faults`.")
+        format!(
+            "{advice} To test the other faults, leave \"partition\" and \"delay\" out of `faults`."
+        )
     }
 
     fn find_uncut_traffic(&self) -> Option<String> {
@@ -112,8 +120,9 @@ impl Trial<'_> {
         ))
     }
 
-    /// Some faults cannot affect some servers: one-way streams have no response to lose, for example. These leave a
-    /// note. But a partition must have stopped something, and so must one fault at least.
+    /// Returns a reason for an undecided verdict if partitions blocked nothing, or if no fault had any effect. Other
+    /// ineffective faults only add a note, because some faults cannot affect some servers: a one-way stream has no
+    /// responses to lose.
     fn find_ineffective_faults(&mut self) -> Option<String> {
         if self.config.is_trusted {
             return None;
@@ -122,11 +131,13 @@ impl Trial<'_> {
         for kind in FaultKind::ALL {
             let effects =
                 self.faults.iter().filter(|fault| fault.kind == kind).map(|fault| fault.has_effect);
+
+            // Skip a kind that was never injected, or that took effect at least once.
             if effects.max() != Some(false) {
                 continue;
             }
             let text = format!(
-                "The fault `{}` has affected no message, so it shows nothing.",
+                "The fault `{}` did not affect any message, so it tested nothing.",
                 kind.name()
             );
             if kind == FaultKind::Partition {
@@ -144,18 +155,22 @@ impl Trial<'_> {
         self.config.client.protocol == Protocol::Adapter
     }
 
-    /// Says what has passed a cut.
+    /// If data got past a partition, returns an explanation with the requests that prove it.
     fn find_bypass(&self, cut: &LeaderFault) -> Option<String> {
         let crossing = self.find_crossing(cut)?;
         let is_bypassed = match cut.effect {
-            // An adapter that finds the leader by itself makes data seem to cross.
+            // An adapter may find the new leader on its own, which only looks as if data crossed the partition.
             Effect::Takeover { .. } => !self.is_adapter(),
-            // Without interception, a follower may forward requests to the leader's port for clients.
+            // Without interception, a follower may forward requests to the leader's client port.
             Effect::Unaffected => !self.has_takeover_after_cut(),
             Effect::NoTakeover | Effect::Bypassed | Effect::Interrupted => true,
         };
+        if !is_bypassed {
+            return None;
+        }
+
         let mut text = format!(
-            "The cut has not isolated {}, so it shows nothing. These requests were on different sides of it:",
+            "The partition did not isolate {}, so it tested nothing. These requests were on different sides of it:",
             node_name(cut.node)
         );
         for operation in crossing {
@@ -165,15 +180,20 @@ impl Trial<'_> {
         }
         text += "\n";
         text += &self.describe_bypass().unwrap_or_else(|| self.advice_on_links());
-        is_bypassed.then(|| text + if self.is_adapter() { ADAPTER_ADVICE } else { "" })
+        if self.is_adapter() {
+            text += ADAPTER_ADVICE;
+        }
+        Some(text)
     }
 
     fn has_takeover_after_cut(&self) -> bool {
-        let is_takeover = |it: &LeaderFault| matches!(it.effect, Effect::Takeover { .. });
-        self.leader_faults.iter().any(|it| it.kind == FaultKind::Partition && is_takeover(it))
+        let is_takeover = |fault: &LeaderFault| matches!(fault.effect, Effect::Takeover { .. });
+        self.leader_faults
+            .iter()
+            .any(|fault| fault.kind == FaultKind::Partition && is_takeover(fault))
     }
 
-    /// The operations that have begun and ended within a time.
+    /// Returns the operations that ran entirely between `began` and `ended`.
     fn between(
         &self,
         began: Duration,
@@ -181,16 +201,17 @@ impl Trial<'_> {
     ) -> impl Iterator<Item = &Operation> {
         let operations = &self.recorder.operations;
         let ended = ended.unwrap_or(Duration::MAX);
-        let later = operations[operations.partition_point(|it| it.began <= began)..].iter();
+        let later =
+            operations[operations.partition_point(|operation| operation.began <= began)..].iter();
         later
-            .take_while(move |it| it.began < ended)
-            .filter(move |it| it.ended.is_some_and(|end| end < ended))
+            .take_while(move |operation| operation.began < ended)
+            .filter(move |operation| operation.ended.is_some_and(|end| end < ended))
     }
 
-    /// A write that one side of a cut has acknowledged, and a read that has found it on the other side.
+    /// Finds a write that was acknowledged on one side of a partition, and a read that returned it on the other side.
     fn find_crossing(&self, cut: &LeaderFault) -> Option<[&Operation; 2]> {
         self.find_crossing_of(cut, |write| match cut.effect {
-            // After a takeover, the old leader may forward requests to its successor's port for clients.
+            // After a takeover, the old leader may forward requests to its successor's client port.
             Effect::Takeover { after, .. } => {
                 write.node == cut.node && write.ended < Some(cut.began + after)
             }
@@ -205,9 +226,9 @@ impl Trial<'_> {
     ) -> Option<[&Operation; 2]> {
         let writes = self
             .between(cut.began, cut.ended)
-            .filter(|it| it.is_acknowledged_write() && is_chosen(it));
+            .filter(|write| write.is_acknowledged_write() && is_chosen(write));
         let writes: BTreeMap<&str, &Operation> =
-            writes.filter_map(|it| Some((it.stored()?, it))).collect();
+            writes.filter_map(|write| Some((write.stored()?, write))).collect();
         self.between(cut.began, cut.ended).find_map(|read| {
             let mut sources = read.observed().filter_map(|value| writes.get(value));
             sources
@@ -219,15 +240,17 @@ impl Trial<'_> {
     fn find_missed_pause(&self) -> Option<String> {
         // A signal takes a moment to stop all threads.
         let grace = Duration::from_millis(100);
-        // The reader of a room may only collect what the node has pushed before the pause.
-        let needs_node =
-            |it: &&Operation| self.config.workload != WorkloadKind::Room || it.is_write();
-        self.faults.iter().filter(|it| it.kind == FaultKind::Pause).find_map(|pause| {
+        // Reads of a chat room prove nothing, because they may return messages that were pushed before the pause.
+        let needs_node = |operation: &&Operation| {
+            self.config.workload != WorkloadKind::Room || operation.is_write()
+        };
+        self.faults.iter().filter(|fault| fault.kind == FaultKind::Pause).find_map(|pause| {
             let mut during = self.between(pause.began + grace, pause.ended).filter(needs_node);
-            let served = during.find(|it| pause.nodes.contains(&it.node) && it.result().is_some())?;
+            let served = during
+                .find(|operation| pause.nodes.contains(&operation.node) && operation.result().is_some())?;
             Some(format!(
-                "{} has served a request while it was paused ({}), so the pause shows nothing. Its server must be the \
-                 process of its `command`, or a descendant of that.{}",
+                "{} served a request while it was paused ({}), so the pause tested nothing. The server must run in \
+                 the process that `command` starts, or in a descendant of that process.{}",
                 node_name(served.node),
                 served.describe(),
                 if self.is_adapter() { ADAPTER_ADVICE } else { "" }
@@ -235,58 +258,71 @@ impl Trial<'_> {
         })
     }
 
-    /// A cluster that has failed over before does not lack failover by design, so this scenario has missed its aim.
+    /// Reports a missing failover if the cluster failed over in an earlier scenario, and is therefore known to support
+    /// failover.
     fn find_missing_takeover(&self) -> Option<String> {
         let is_expected = self.pace.has_takeover()
             && self.config.failover.is_some()
             && self.scenario != Scenario::Random;
-        let fault = self
-            .leader_faults
-            .last()
-            .filter(|it| is_expected && it.effect == Effect::NoTakeover)?;
+        let fault = self.leader_faults.last()?;
+        if !is_expected || fault.effect != Effect::NoTakeover {
+            return None;
+        }
         Some(format!(
-            "No node has taken over from {}, although one did in an earlier scenario. If this takes longer, raise \
-             `failover`. If the nodes notice only a closed connection, leave \"partition\" out of `faults`.",
+            "No node took over from {}, although failover worked in an earlier scenario. If failover needs more \
+             time, raise `failover`. If the nodes only detect a failure when a connection closes, leave \
+             \"partition\" out of `faults`.",
             node_name(fault.node)
         ))
     }
 
-    /// The copies agree trivially if a broken one cannot be read. Such a node may still forward writes.
+    /// Under eventual consistency, reports a node that never served a read. The replicas would seem to agree even if
+    /// that node's replica were broken.
     fn find_unread_copy(&self) -> Option<String> {
         if self.config.model != Consistency::Eventual || self.config.is_trusted {
             return None;
         }
-        (0..self.config.node_count()).find_map(|node| {
-            let mut reads = self.recorder.operations.iter().filter(|read| read.asked == node && read.kind() == "read");
-            let last = reads.clone().next_back()?;
-            (last.outcome == Outcome::Unknown && reads.all(|read| read.result().is_none())).then(|| {
-                format!(
-                    "{} has served no read, so nothing shows that its copy converges. If this response is a \
+        for node in 0..self.config.node_count() {
+            let mut reads = self
+                .recorder
+                .operations
+                .iter()
+                .filter(|read| read.asked == node && read.kind() == "read");
+            let Some(last) = reads.clone().next_back() else { continue };
+            if last.outcome == Outcome::Unknown && reads.all(|read| read.result().is_none()) {
+                return Some(format!(
+                    "{} has served no read, so there is no evidence that its replica converges. If this response is a \
                      refusal, list it under `not-done`:\n  {}",
                     node_name(node),
                     last.response
-                )
-            })
-        })
+                ));
+            }
+        }
+        None
     }
 
-    /// A follower whose requests all fail has shown that it works only if a node has taken over.
+    /// Reports a follower whose requests all failed, if no failover has shown that the followers work.
     fn find_idle_follower(&self) -> Option<String> {
-        let has_waited = self.leader_faults.iter().any(|it| it.effect == Effect::NoTakeover);
+        let has_waited = self.leader_faults.iter().any(|fault| fault.effect == Effect::NoTakeover);
         if !has_waited || self.pace.has_takeover() || self.config.is_trusted {
             return None;
         }
         let operations = &self.recorder.operations;
-        let has_served =
-            |node| operations.iter().any(|it| it.node == node && it.result().is_some());
+        let has_served = |node| {
+            operations
+                .iter()
+                .any(|operation| operation.node == node && operation.result().is_some())
+        };
         let node = self
             .all_but(&[])
             .into_iter()
-            .find(|it| !has_served(*it) && self.health(*it, 0) == Health::Fails)?;
-        let last = operations.iter().rfind(|it| it.asked == node && it.is_answered)?;
+            .find(|node| !has_served(*node) && self.health(*node, 0) == Health::Fails)?;
+        let last = operations
+            .iter()
+            .rfind(|operation| operation.asked == node && operation.is_answered)?;
         Some(format!(
-            "{} has served no request and has not taken over, so nothing shows that it works. If this response is a \
-             refusal, list it under `not-done`:\n  {}",
+            "{} has served no request and has not taken over, so there is no evidence that it works. If this \
+             response is a refusal, list it under `not-done`:\n  {}",
             node_name(node),
             last.response
         ))

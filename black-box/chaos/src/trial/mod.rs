@@ -3,8 +3,9 @@
 //! ```text
 //!   start ─▶ warm up ─▶ episode of faults ─▶ repair ─▶ review ─▶ check ─▶ … ─▶ last review ─▶ check
 //! ```
-//! `load` sends requests whenever a step waits. `faults` has what an episode can do, `takeover` holds a fault until its
-//! effect is seen, and `misses` finds the faults that had none. `power` has the power cuts.
+//! A review reads back what was written. The module `load` sends requests whenever a step waits, `faults` injects and
+//! repairs faults, `takeover` waits for a failover, `misses` detects faults that had no effect, and `power` simulates
+//! power cuts.
 
 mod faults;
 mod load;
@@ -17,6 +18,7 @@ mod takeover;
 
 use std::{
     collections::BTreeSet,
+    fmt,
     hash::{BuildHasher, RandomState},
     path::Path,
     time::{Duration, Instant},
@@ -40,25 +42,42 @@ use crate::{
     workloads::{self, Workload, WorkloadKind},
 };
 
-/// The time before the planned end at which no episode begins any more: for one episode, its repair and its review.
-/// An episode has up to three takeovers, which come on top.
+/// The time reserved for one episode with its repair and review, excluding its failovers. No episode starts if less
+/// time is left.
 const RESERVE: Duration = Duration::from_secs(12);
-/// The same for waiting at all.
+/// The time reserved at the end of a run, during which nothing waits any more.
 pub(crate) const FINAL_RESERVE: Duration = Duration::from_secs(2);
-/// If the named scenarios leave less, the cluster or the machine is too slow for the planned time.
+/// If less time than this is left for the random scenario, the cluster or the machine counts as slow.
 const RANDOM_TIME_MIN: Duration = Duration::from_secs(20);
-/// How often a review must have asked in vain, before what it misses counts as lost.
+/// How many review rounds must pass without progress before missing data counts as lost.
 const IDLE_ROUNDS_MIN: usize = 20;
-/// The memory of the check for sequential consistency grows with the square of this number.
+/// The maximum history length for sequential consistency, whose check needs quadratic memory.
 const SEQUENTIAL_REQUESTS_MAX: usize = 5_000;
 
-const NO_TRAFFIC: &str = "no traffic between the nodes was seen";
+/// Why a kind of fault cannot be injected.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Obstacle {
+    NotListed,
+    NoTraffic,
+    /// The operating system does not support the fault, for the given reason.
+    Unsupported(&'static str),
+}
 
-/// What the trials of a run share.
+impl fmt::Display for Obstacle {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(match self {
+            Self::NotListed => "`faults` does not list it",
+            Self::NoTraffic => "no traffic between the nodes was seen",
+            Self::Unsupported(reason) => reason,
+        })
+    }
+}
+
+/// The timing state that all trials of a run share.
 pub(crate) struct Schedule {
-    /// When the run should end. Unless there is a deadline, a cluster that elects slowly gets longer.
+    /// When the run should end. Without a deadline, a cluster with slow elections gets extra time.
     pub(crate) planned_end: Instant,
-    /// When all waiting ends.
+    /// The hard time limit, which interrupts any wait.
     pub(crate) deadline: Option<Instant>,
     pub(crate) pace: Pace,
 }
@@ -72,7 +91,7 @@ pub(crate) enum TrialError {
     PortBoundTwice,
 }
 
-/// Why a trial does not go on.
+/// Why a trial ends early.
 #[derive(Debug)]
 pub(crate) enum Stop {
     Violated(Violation),
@@ -95,7 +114,7 @@ pub(crate) struct Trial<'a> {
     began: Instant,
     scenario: Scenario,
     planned_end: Instant,
-    /// When all waiting ends. Without a time limit it is never reached.
+    /// The hard time limit, which interrupts any wait. If the user set no limit, it lies a day ahead.
     deadline: Instant,
     has_time_limit: bool,
     pace: &'a mut Pace,
@@ -103,21 +122,21 @@ pub(crate) struct Trial<'a> {
     on_step: &'a mut dyn FnMut(&str),
     faults: Vec<Fault>,
     leader_faults: Vec<LeaderFault>,
-    /// The nodes that said that they led, when they were last asked before a fault.
+    /// The nodes that reported themselves as leaders just before the latest fault.
     leaders: Vec<usize>,
-    /// The first operation that shows the cluster as it is since the last takeover or repair.
+    /// The index of the first operation that reflects the cluster's state since the last failover or repair.
     period_first: usize,
     /// True if the proxies can tell which node has opened a connection.
     can_tell_senders: bool,
     notes: BTreeSet<String>,
-    /// Says that a node has filled the proxies with its connections.
+    /// A note for the report, set if a node saturated the proxies with its connections.
     excess_note: Option<String>,
     /// The letters that all keys, tasks and messages of this trial contain.
     tag: String,
     reach: Reach,
     /// When the cluster was last ready after a repair.
     recovered_at: Duration,
-    /// The kinds of faults that the scenario still has to play.
+    /// The kinds of faults that the scenario has yet to inject.
     unplayed: Vec<FaultKind>,
     load: load::Load,
     /// False until all nodes have started once.
@@ -129,7 +148,8 @@ pub(crate) struct Trial<'a> {
 impl<'a> Trial<'a> {
     pub(crate) fn run(
         config: &'a Config,
-        (scenario, rng): (Scenario, Rng),
+        scenario: Scenario,
+        rng: Rng,
         schedule: &'a mut Schedule,
         folder: &'a Path,
         on_step: &'a mut dyn FnMut(&str),
@@ -138,13 +158,17 @@ impl<'a> Trial<'a> {
         let cluster = Cluster::new(config.cluster.clone(), folder, began).map_err(|error| {
             let folder = folder.display();
             TrialError::Misconfigured(format!(
-                "The cluster cannot be prepared, with logs in {folder}: {error}."
+                "The cluster cannot be set up (log folder: {folder}): {error}."
             ))
         })?;
-        let client = clients::create(config, cluster.addresses(), (folder, began))
+        let client = clients::create(config, cluster.addresses(), folder, began)
             .map_err(TrialError::Misconfigured)?;
+
+        // The tag and the request numbers ignore the seed, so that they differ from data that an earlier run left
+        // behind.
         let mut unseeded = Rng::new(RandomState::new().hash_one(began));
         let tag = workloads::draw_tag(&mut unseeded);
+
         let mut trial = Self {
             config,
             cluster,
@@ -175,10 +199,14 @@ impl<'a> Trial<'a> {
             is_warm: false,
             lacks_traffic: false,
         };
+
         let played = trial.play().and_then(|()| trial.require_effects());
+
+        // "Address in use" during startup may mean that the nodes need a separate peer port. The caller then retries.
         let may_be_bound_twice =
             !trial.is_warm && !config.is_trusted && config.cluster.may_bind_port_twice();
-        if may_be_bound_twice && (0..config.node_count()).any(|it| trial.has_logged_port_in_use(it))
+        if may_be_bound_twice
+            && (0..config.node_count()).any(|node| trial.has_logged_port_in_use(node))
         {
             return Err(TrialError::PortBoundTwice);
         }
@@ -194,6 +222,8 @@ impl<'a> Trial<'a> {
         let has_cut_nothing = partitions.map(|fault| fault.has_effect).max() == Some(false);
         let has_missed_connections =
             (self.lacks_traffic || has_cut_nothing) && !self.cluster.has_uncut_udp();
+
+        // Stop the nodes, so that their logs are complete when the report is read.
         drop(self.cluster);
         ScenarioReport {
             scenario: self.scenario,
@@ -211,28 +241,25 @@ impl<'a> Trial<'a> {
         }
     }
 
-    /// Shows one of the responses that were not understood, for each type of request.
+    /// Returns a note for each request type with responses that were not understood, with one example response.
     fn describe_doubts(&self) -> Vec<String> {
-        let doubtful = || self.recorder.operations.iter().filter(|it| it.doubt.is_some());
+        let doubtful =
+            || self.recorder.operations.iter().filter(|operation| operation.doubt.is_some());
         let describe = |kind| {
-            let example = doubtful().rfind(|it| it.kind() == kind)?;
+            let example = doubtful().rfind(|operation| operation.kind() == kind)?;
             Some(format!(
-                "A response to `{kind}` was not understood ({} in all), so its outcome is unknown: {}\n{}",
-                doubtful().filter(|it| it.kind() == kind).count(),
+                "A response to `{kind}` was not understood ({} in total), so its outcome is unknown: {}\n{}",
+                doubtful().filter(|operation| operation.kind() == kind).count(),
                 example.response.split_whitespace().collect::<Vec<_>>().join(" "),
                 example.doubt?.advice()
             ))
         };
-        doubtful()
-            .map(Operation::kind)
-            .collect::<BTreeSet<_>>()
-            .into_iter()
-            .filter_map(describe)
-            .collect()
+        let kinds: BTreeSet<&str> = doubtful().map(Operation::kind).collect();
+        kinds.into_iter().filter_map(describe).collect()
     }
 
     fn judge(&mut self, played: Step) -> Result<ScenarioVerdict, String> {
-        // A contradiction counts even if the cluster has stopped serving afterwards.
+        // An inconsistent history is a violation even if the trial stopped early for another reason.
         let checked = match played {
             Err(Stop::Undecided(_) | Stop::OutOfTime) => match self.check(false) {
                 Err(stop @ (Stop::Violated(_) | Stop::Misconfigured(_))) => Err(stop),
@@ -240,32 +267,36 @@ impl<'a> Trial<'a> {
             },
             _ => played,
         };
+
         let restarts: String = (0..self.config.node_count())
             .filter_map(|node| self.describe_failed_restart(node))
             .collect();
+        let was_awaiting_takeover =
+            self.leader_faults.last().is_some_and(|fault| fault.effect == Effect::Interrupted);
+
         Ok(match checked {
             Ok(()) => ScenarioVerdict::Passed,
             Err(Stop::Violated(mut violation)) => {
-                let restart = violation.crash.and_then(|(node, _)| self.describe_failed_restart(node));
+                let restart =
+                    violation.crash.and_then(|(node, _)| self.describe_failed_restart(node));
                 violation.summary.extend(restart);
                 ScenarioVerdict::Violated(self.with_doubt(violation))
             }
             Err(Stop::Undecided(reason)) => ScenarioVerdict::Undecided(reason + &restarts),
             Err(Stop::Skipped(reason)) => ScenarioVerdict::Skipped(reason),
-            Err(Stop::OutOfTime) if self.leader_faults.last().is_some_and(|it| it.effect == Effect::Interrupted) => {
-                ScenarioVerdict::Undecided(
-                    "The time was up before another node had taken over. Give more with --time, or leave it out. If \
-                     this cluster never fails over, add failover = false."
-                        .to_owned(),
-                )
+            Err(Stop::OutOfTime) if was_awaiting_takeover => {
+                let reason = "Time ran out before another node took over. Raise --time, or omit that option. If this \
+                     cluster never fails over, add failover = false.";
+                ScenarioVerdict::Undecided(reason.to_owned())
             }
             Err(Stop::OutOfTime) => {
                 let names: Vec<&str> = self.unplayed.iter().map(|kind| kind.name()).collect();
-                let rest = match names.is_empty() {
-                    true => String::new(),
-                    false => format!(" before these faults were tested: {}", names.join(", ")),
+                let rest = if names.is_empty() {
+                    String::new()
+                } else {
+                    format!(" before these faults were tested: {}", names.join(", "))
                 };
-                ScenarioVerdict::Undecided(format!("The time was up{rest}. Give more with --time.{restarts}"))
+                ScenarioVerdict::Undecided(format!("Time ran out{rest}. Raise --time.{restarts}"))
             }
             Err(Stop::Misconfigured(message)) => return Err(message),
         })
@@ -276,7 +307,7 @@ impl<'a> Trial<'a> {
         let is_doubtful = |operation: &Operation| {
             let response = operation.response.to_lowercase();
             operation.is_acknowledged_write()
-                && ["error", "false", "fail", "not "].iter().any(|it| response.contains(it))
+                && ["error", "false", "fail", "not "].iter().any(|sign| response.contains(sign))
         };
         if violation.evidence.iter().any(|index| is_doubtful(&self.recorder.operations[*index])) {
             violation.summary +=
@@ -285,8 +316,14 @@ impl<'a> Trial<'a> {
         violation
     }
 
+    /// Starts the cluster, and runs episodes of faults until the scenario is complete.
     fn play(&mut self) -> Step {
-        if self.possible_episodes()?.iter().any(|it| it.needs.contains(&FaultKind::PowerCut)) {
+        // Disk tracking must be set up before the nodes start.
+        if self
+            .possible_episodes()?
+            .iter()
+            .any(|episode| episode.needs.contains(&FaultKind::PowerCut))
+        {
             let observed = self.cluster.observe_disks(self.began);
             observed.map_err(|error| {
                 Stop::Undecided(format!("The nodes' flushes cannot be observed: {error}."))
@@ -294,12 +331,14 @@ impl<'a> Trial<'a> {
         }
         self.warm_up()?;
         self.wait_for_traffic()?;
+
         let mut episodes = self.possible_episodes()?;
         let is_needed =
             |kind: &FaultKind| episodes.iter().any(|episode| episode.needs.contains(kind));
         if self.scenario == Scenario::Random && !self.config.is_trusted {
             self.unplayed = FaultKind::ALL.into_iter().filter(is_needed).collect();
         }
+
         let mut count = 0;
         loop {
             if episodes.is_empty() {
@@ -310,13 +349,14 @@ impl<'a> Trial<'a> {
             self.recover()?;
             self.unplayed.retain(|kind| !episode.needs.contains(kind));
             count += 1;
+
             let is_last = self.is_history_full()
                 || (self.unplayed.is_empty() && !self.has_time_for_episode(count));
             self.review(is_last)?;
             if is_last {
                 for kind in &self.unplayed {
                     self.notes.insert(format!(
-                        "The fault `{}` was not injected: the history was full.",
+                        "The fault `{}` was not injected: the history reached its size limit.",
                         kind.name()
                     ));
                 }
@@ -325,7 +365,8 @@ impl<'a> Trial<'a> {
         }
     }
 
-    /// A pass needs every kind of fault. So the missing kinds come first if time may run out.
+    /// Returns the index of the next episode. A pass requires every kind of fault, so untested kinds go first when time
+    /// may run out.
     fn choose_episode(&self, episodes: &[Episode], count: usize) -> usize {
         if !self.has_time_limit && self.has_time_for_episode(count) {
             return 0;
@@ -340,7 +381,7 @@ impl<'a> Trial<'a> {
             && self.recorder.operations.len() > SEQUENTIAL_REQUESTS_MAX
     }
 
-    /// True if another episode follows after so many.
+    /// True if another episode should run after `count` completed episodes.
     fn has_time_for_episode(&self, count: usize) -> bool {
         let reserve =
             RESERVE + 3 * self.pace.takeover().max(Duration::from_secs(1)) + self.config.lease;
@@ -350,24 +391,23 @@ impl<'a> Trial<'a> {
             && (is_owed || Instant::now() + reserve < self.planned_end)
     }
 
-    /// The episodes whose faults can be injected. The others leave a note.
+    /// Returns the episodes whose faults can be injected, and adds notes about configured faults that cannot.
     fn possible_episodes(&mut self) -> Step<Vec<Episode>> {
         let scenario = self.scenario;
         let mut possible = Vec::new();
         let mut reason = "it needs more nodes".to_owned();
-        for episode in scenario
-            .episodes(self.config.cuts_power(), &mut self.rng)
-            .into_iter()
-            .filter(|it| it.nodes_min <= self.config.node_count())
-        {
+        for episode in scenario.episodes(self.config.cuts_power(), &mut self.rng) {
+            if episode.nodes_min > self.config.node_count() {
+                continue;
+            }
             match episode.needs.iter().find_map(|kind| Some((kind, self.obstacle(*kind)?))) {
                 None => possible.push(episode),
-                // Most likely the nodes talk in a way that the faults do not reach.
-                Some((FaultKind::Partition, NO_TRAFFIC)) => {
+                // The nodes most likely communicate in a way that bypasses the proxies.
+                Some((FaultKind::Partition, obstacle @ Obstacle::NoTraffic)) => {
                     self.lacks_traffic = true;
                     return Err(Stop::Undecided(self.describe_bypass().unwrap_or_else(|| {
                         format!(
-                            "No link can be cut, because {NO_TRAFFIC}. {}",
+                            "No link can be cut, because {obstacle}. {}",
                             self.advice_on_links()
                         )
                     })));
@@ -376,7 +416,7 @@ impl<'a> Trial<'a> {
                     reason = format!("the fault was not injected: {obstacle}");
                 }
                 Some((kind, obstacle)) => {
-                    reason = format!("no {}: {obstacle}", kind.name());
+                    reason = format!("the fault `{}` was not injected: {obstacle}", kind.name());
                     if scenario == Scenario::Random && self.config.faults.contains(kind) {
                         self.notes.insert(format!(
                             "The fault `{}` was not injected: {obstacle}.",
@@ -390,24 +430,24 @@ impl<'a> Trial<'a> {
     }
 
     /// Why a fault cannot be injected.
-    fn obstacle(&self, kind: FaultKind) -> Option<&'static str> {
-        // Only the clients of these workloads gain anything from a lost response of their own.
+    fn obstacle(&self, kind: FaultKind) -> Option<Obstacle> {
+        // These workloads also drop responses to clients, which needs no proxy.
         let loses_own =
             matches!(self.config.workload, WorkloadKind::Queue | WorkloadKind::Payments);
         let needs_proxy = matches!(kind, FaultKind::Partition | FaultKind::Delay)
             || (kind == FaultKind::LoseResponse && !loses_own);
         if !self.config.faults.contains(&kind) {
-            Some("`faults` does not list it")
+            Some(Obstacle::NotListed)
         } else if kind == FaultKind::PowerCut {
-            power_cut_obstacle()
+            power_cut_obstacle().map(Obstacle::Unsupported)
         } else if kind == FaultKind::Pause && !Process::CAN_PAUSE {
-            Some("Windows cannot pause a process")
+            Some(Obstacle::Unsupported("Windows cannot pause a process"))
         } else if needs_proxy && !self.can_tell_senders {
-            Some(
-                "with proxy = \"node\", this system does not tell which node has opened a connection",
-            )
+            Some(Obstacle::Unsupported(
+                "with proxy = \"node\", this system cannot tell which node opened a connection",
+            ))
         } else if needs_proxy && self.is_warm && !self.has_traffic() {
-            Some(NO_TRAFFIC)
+            Some(Obstacle::NoTraffic)
         } else {
             None
         }
@@ -422,13 +462,14 @@ impl<'a> Trial<'a> {
         }
         self.workload.begin_review(self.recorder.operations.len(), is_last);
         let first = self.recorder.operations.len();
-        // Copies converge and tasks return only after the nodes have reconnected, which is part of their recovery.
+        // Replicas converge and tasks are redelivered only after the nodes reconnect, so allow the full recovery time.
         let recovery =
             if self.config.is_trusted { self.config.recovery } else { self.service_limit() };
         let limit = recovery.max(2 * self.pace.takeover()) + self.config.lease;
+
         let began = Instant::now();
         let mut requests = self.workload.review();
-        // The time counts from the last progress, so a review that is merely slow misses nothing.
+        // The timeout restarts whenever the review makes progress, so that slowness is not mistaken for data loss.
         let mut progress = self.workload.progress();
         let mut progress_at = began;
         let mut idle_rounds = 0;
@@ -443,6 +484,8 @@ impl<'a> Trial<'a> {
             }
             self.wait(if requests.is_empty() { 0 } else { 40 })?;
         }
+
+        // Missing data counts as lost only if the cluster kept responding while the review asked for it repeatedly.
         let is_overdue = !requests.is_empty()
             && progress_at.elapsed() >= limit
             && idle_rounds >= IDLE_ROUNDS_MIN
@@ -450,14 +493,15 @@ impl<'a> Trial<'a> {
         let mut checked = self.check(is_overdue);
         if is_overdue && let Err(Stop::Violated(violation)) = &mut checked {
             violation.summary += &format!(
-                " The test has waited {} s; if your server needs longer, raise `recovery`.",
+                " The test waited {} s; if your server needs longer, raise `recovery`.",
                 limit.as_secs()
             );
         }
         checked?;
+
         if !requests.is_empty() {
             return Err(self.undecided(
-                "What was written could not all be read back",
+                "Some of the written data could not be read back",
                 limit,
                 first,
             ));

@@ -1,4 +1,4 @@
-//! Asks the nodes whether they are ready, or whether they lead. The load goes on meanwhile.
+//! Asks the nodes whether they are ready, or whether they are the leader. The load keeps running meanwhile.
 
 use std::{
     sync::Arc,
@@ -16,7 +16,7 @@ use crate::{
     config::{Pattern, Question, Topic, node_name},
 };
 
-/// How much longer than a request a command may take. It has to start first.
+/// The extra time that a command gets beyond the request timeout, because its process has to start first.
 const COMMAND_TIME: Duration = Duration::from_secs(8);
 const SHOWN_CHARACTERS_MAX: usize = 300;
 
@@ -26,6 +26,7 @@ pub(super) struct Answer {
     text: String,
 }
 
+/// A question that is waiting for its answer.
 enum Asked {
     Request(JoinHandle<Response>),
     Command(Box<Task>),
@@ -39,18 +40,16 @@ impl Asked {
         }
     }
 
-    /// Whether the node itself has responded with a success, and the text.
+    /// Returns whether the question succeeded without a redirect to another node, and the text of the answer.
     fn result(self, node: usize) -> (bool, String) {
         match self {
             Self::Request(thread) => {
                 let response = thread.join().expect("a client does not panic");
-                (
-                    matches!(response.outcome, Outcome::Done(_)) && response.node == node,
-                    response.text,
-                )
+                let is_done = matches!(response.outcome, Outcome::Done(_));
+                (is_done && response.node == node, response.text)
             }
             Self::Command(mut task) => {
-                (task.exit_status().is_some_and(|it| it.success()), task.output())
+                (task.exit_status().is_some_and(|status| status.success()), task.output())
             }
         }
     }
@@ -64,7 +63,7 @@ impl<'a> Trial<'a> {
         }
     }
 
-    /// Asks these nodes at once. There are no answers if the file does not say how to ask.
+    /// Asks these nodes concurrently. Returns no answers if the configuration has no question for the topic.
     pub(super) fn ask(&mut self, topic: Topic, nodes: &[usize]) -> Step<Vec<Answer>> {
         let Some(question) = self.question(topic) else { return Ok(Vec::new()) };
         let begin =
@@ -74,6 +73,7 @@ impl<'a> Trial<'a> {
         while !asked.iter_mut().all(Asked::has_ended) && Instant::now() < until {
             self.wait(2)?;
         }
+
         let answer = |(&node, asked): (&usize, Asked)| {
             let (is_success, text) = asked.result(node);
             let matches = |pattern: &Pattern| {
@@ -104,7 +104,7 @@ impl<'a> Trial<'a> {
         let call = Call { node, number, request: json!({ "type": topic.name() }), deadline };
         let client = Arc::clone(&self.recorder.client);
         let thread = thread::Builder::new().spawn(move || client.call(&call));
-        thread.map(Asked::Request).map_err(|error| format!("No thread can be started: {error}."))
+        thread.map(Asked::Request).map_err(|error| format!("A thread cannot be started: {error}."))
     }
 
     /// Waits until each node has said that it is ready.
@@ -119,7 +119,7 @@ impl<'a> Trial<'a> {
             }
             if Instant::now() > until {
                 return Err(unanswered(
-                    "Not all nodes have become ready",
+                    "Not all nodes became ready",
                     Topic::Ready,
                     limit,
                     &answers,
@@ -131,23 +131,23 @@ impl<'a> Trial<'a> {
         }
     }
 
-    /// Waits until a node says that it leads, so that a mistake in `[leader]` does not go unnoticed.
+    /// Waits until a node reports that it is the leader, so that a mistake in `[leader]` is detected early.
     pub(super) fn wait_for_leader(&mut self, limit: Duration) -> Step {
         let until = Instant::now() + limit;
-        while self.config.leader.as_ref().is_some_and(|it| !it.is_built_in) {
+        while self.config.leader.as_ref().is_some_and(|question| !question.is_built_in) {
             let answers = self.ask(Topic::Leader, &self.all_but(&[]))?;
             if answers.iter().any(|answer| answer.is_yes) {
                 break;
             }
             if Instant::now() > until {
                 return Err(unanswered(
-                    "No node has said that it leads",
+                    "No node reported that it is the leader",
                     Topic::Leader,
                     limit,
                     &answers,
                 ));
             }
-            (self.on_step)("waiting until a node says that it leads");
+            (self.on_step)("waiting until a node reports that it is the leader");
             self.wait(200)?;
         }
         Ok(())

@@ -1,4 +1,4 @@
-//! Waits until a cluster serves: it acknowledges a write, and each node shows that it takes part.
+//! Waits until a cluster is serving: it acknowledges a write, and every node shows signs of participating.
 
 use std::time::{Duration, Instant};
 
@@ -11,18 +11,19 @@ use crate::{
     sentences::list_nodes,
 };
 
-/// How long a cluster may take to serve, unless the file says so. Its failover may not have been seen yet.
+/// The default time that a cluster gets to start serving. It is generous, because the failover time may not be known
+/// yet.
 const SERVICE_TIME: Duration = Duration::from_secs(30);
-/// How many of a node's latest responses show its state.
+/// How many of a node's latest responses determine its [`Health`].
 const RECENT_RESPONSES: usize = 5;
 
 /// What a node does with requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Health {
     Serves,
-    /// It refuses or redirects them, as a follower may.
+    /// The node refuses or redirects requests, which is normal for a follower.
     Refuses,
-    /// Their outcomes are all unknown. These may be refusals that the file does not list.
+    /// All recent outcomes are unknown. The responses may be refusals that `not-done` does not list.
     Fails,
     Silent,
 }
@@ -49,11 +50,13 @@ impl Trial<'_> {
         self.wait(300)
     }
 
-    /// Judges by the operations from `first` on.
+    /// Waits until the operations from index `first` onward show that the cluster is serving. `since` opens the timeout
+    /// message.
     pub(super) fn wait_for_service(&mut self, since: &str, first: usize, limit: Duration) -> Step {
         let until = Instant::now() + limit;
         let fair_end = self.cluster.fair_time() + limit;
         while let Some(problem) = self.find_problem(first) {
+            // A timeout is a violation here, so it is measured on the fair clock, which allows for a busy machine.
             if self.config.is_trusted && self.cluster.fair_time() >= fair_end {
                 return Err(self.unavailable(first));
             }
@@ -67,10 +70,12 @@ impl Trial<'_> {
 
     pub(super) fn health(&self, node: usize, first: usize) -> Health {
         let responses = self.recorder.operations[first..].iter().rev();
-        let responses =
-            responses.filter(|it| it.asked == node && it.is_answered).take(RECENT_RESPONSES);
+        let responses = responses
+            .filter(|operation| operation.asked == node && operation.is_answered)
+            .take(RECENT_RESPONSES);
         let responses: Vec<&Operation> = responses.collect();
-        if responses.iter().any(|it| it.node == node && it.result().is_some()) {
+        if responses.iter().any(|operation| operation.node == node && operation.result().is_some())
+        {
             return Health::Serves;
         }
         // An adapter responds even if its node does not.
@@ -78,69 +83,83 @@ impl Trial<'_> {
         if responses.is_empty() || (is_adapter && !self.cluster.is_listening(node)) {
             return Health::Silent;
         }
-        let is_refused = |it: &&Operation| it.node != node || it.outcome == Outcome::NotDone;
+        let is_refused = |operation: &&Operation| {
+            operation.node != node || operation.outcome == Outcome::NotDone
+        };
         if responses.iter().any(is_refused) { Health::Refuses } else { Health::Fails }
     }
 
-    /// What is missing before the cluster counts as serving.
+    /// Explains why the cluster does not count as serving yet, or returns `None` if it does.
     fn find_problem(&self, first: usize) -> Option<String> {
         let health: Vec<Health> =
-            self.all_but(&[]).into_iter().map(|it| self.health(it, first)).collect();
+            self.all_but(&[]).into_iter().map(|node| self.health(node, first)).collect();
         let names = |is_chosen: &dyn Fn(usize) -> bool| {
             let nodes: Vec<usize> = (0..health.len()).filter(|node| is_chosen(*node)).collect();
             (!nodes.is_empty()).then(|| list_nodes(&nodes, Language::English))
         };
         if let Some(silent) = names(&|node| health[node] == Health::Silent) {
-            return Some(format!("no response has come from {silent}"));
+            return Some(format!("no response came from {silent}"));
         }
         if !self.has_write_since(first) {
             return Some("no write was acknowledged".to_owned());
         }
-        // If all followers fail, that is most likely how they refuse. If only some do, these are broken.
-        let has_working_follower = health.iter().filter(|it| **it != Health::Fails).count() > 1;
+        // If all followers return errors, that is probably their way of refusing requests. If only some do, those
+        // followers are broken.
+        let has_working_follower =
+            health.iter().filter(|state| **state != Health::Fails).count() > 1;
         if let Some(failing) = names(&|node| health[node] == Health::Fails && has_working_follower)
         {
             return Some(format!(
-                "no request was served at {failing}, or refused in a way that `not-done` lists,"
+                "{failing} neither served a request nor sent a refusal that `not-done` lists"
             ));
         }
+
+        // A node that refuses every request must at least talk to its peers, or it may never have joined the cluster.
         let has_traffic = |node| self.cluster.network.passed_bytes(node) > 0;
         let is_traffic_known = (0..health.len()).any(has_traffic) && self.can_tell_senders;
         let absent = names(&|node| {
             health[node] != Health::Serves && is_traffic_known && !has_traffic(node)
         })?;
-        Some(format!(
-            "no request was served at {absent}, and nothing was exchanged with the other nodes,"
-        ))
+        Some(format!("{absent} neither served a request nor exchanged data with the other nodes"))
     }
 
-    /// The cluster does not serve. The evidence is each node's latest failure, from the operation `first` on.
+    /// Builds the violation for a cluster that does not serve. The evidence is each node's latest failed operation from
+    /// index `first` onward.
     fn unavailable(&self, first: usize) -> Stop {
         let operations = &self.recorder.operations;
         let latest = |node: usize| {
-            let has_failed =
-                |it: &Operation| it.asked == node && it.ended.is_some() && it.result().is_none();
+            let has_failed = |operation: &Operation| {
+                operation.asked == node && operation.ended.is_some() && operation.result().is_none()
+            };
             (first..operations.len()).rfind(|index| has_failed(&operations[*index]))
         };
-        // With the last success, the story also has the faults since then.
+        // Including the last successful write makes the story show all faults since that write.
         let success = operations[..first].iter().rposition(Operation::is_acknowledged_write);
         let evidence = (0..self.config.node_count()).filter_map(latest).chain(success).collect();
-        let summary = "The cluster does not serve, although nothing is broken.".to_owned();
+        let summary =
+            "The cluster does not serve requests, although no fault is active.".to_owned();
         Stop::Violated(Violation { rule: BrokenRule::Unavailable, summary, evidence, crash: None })
     }
 
-    /// Says what has not happened in time, with the latest response of each node from the operation `first` on.
+    /// Builds an undecided verdict for a timeout. The message shows a recent response from each node, from operation
+    /// `first` onward.
     pub(super) fn undecided(&self, what: &str, limit: Duration, first: usize) -> Stop {
-        let ended =
-            || self.recorder.operations[first..].iter().rev().filter(|it| it.ended.is_some());
+        let ended = || {
+            self.recorder.operations[first..]
+                .iter()
+                .rev()
+                .filter(|operation| operation.ended.is_some())
+        };
         let latest = |node: usize| {
             let failed = ended()
-                .filter(|it| it.node == node)
+                .filter(|operation| operation.node == node)
                 .take(10)
-                .find(|it| !matches!(it.outcome, Outcome::Done(_)));
-            let operation = failed.or_else(|| ended().find(|it| it.node == node))?;
-            let advice =
-                operation.doubt.map(|it| format!("\n      {}", it.advice())).unwrap_or_default();
+                .find(|operation| !matches!(operation.outcome, Outcome::Done(_)));
+            let operation = failed.or_else(|| ended().find(|operation| operation.node == node))?;
+            let advice = operation
+                .doubt
+                .map(|doubt| format!("\n      {}", doubt.advice()))
+                .unwrap_or_default();
             Some(format!(
                 "\n  {}: {} ({}){advice}",
                 node_name(node),

@@ -7,16 +7,11 @@ use process_runner::describe_exit;
 use serde_json::{Value, json};
 
 use super::{Step, Stop, Trial};
-use crate::{
-    Operation,
-    clients::{Doubt, wording},
-    cluster::Task,
-    config::node_name,
-};
+use crate::{Operation, clients::wording, cluster::Task, config::node_name};
 
-/// How long the nodes may take to start, besides the time to recover.
+/// The time that the nodes get for their first start, in addition to the recovery time.
 const START_TIME: Duration = Duration::from_secs(10);
-/// How long a node may take to return what it has acknowledged, before the reads count as not understood.
+/// How long to try reading back an acknowledged write before concluding that read responses are not understood.
 const READ_BACK_TIME: Duration = Duration::from_secs(5);
 /// How many lines of a failed command are shown.
 const OUTPUT_LINES: usize = 15;
@@ -29,32 +24,35 @@ impl Trial<'_> {
         for (node, own) in config.cluster.nodes.iter().enumerate() {
             (self.on_step)("starting the nodes");
             self.cluster.write_files(node).map_err(Stop::Misconfigured)?;
-            // A later node may have to copy from an earlier one, which is still starting.
-            own.prepare
-                .iter()
-                .try_for_each(|words| self.run_step("prepare", node, words, node > 0, limit))?;
+            // Later nodes may retry `prepare`, because they may need to copy data from a node that is still starting.
+            let may_repeat = node > 0;
+            for words in &own.prepare {
+                self.run_step("prepare", node, words, may_repeat, limit)?;
+            }
             self.restart(&[node])?;
         }
+
         if !config.cluster.init.is_empty() {
             self.wait_for_ports(limit)?;
         }
-        config
-            .cluster
-            .init
-            .iter()
-            .try_for_each(|words| self.run_step("init", 0, words, true, limit))?;
+        for words in &config.cluster.init {
+            self.run_step("init", 0, words, true, limit)?;
+        }
+
         self.wait_until_ready(limit)?;
         self.send_first_requests(limit)?;
         self.load.is_on = true;
-        self.wait_for_service("Since the start", 0, limit)?;
+        self.wait_for_service("After startup", 0, limit)?;
         self.wait_for_leader(limit)?;
         self.learn_missing_response()?;
+
         self.is_warm = true;
         self.begin_period();
         self.wait(500)
     }
 
-    /// Runs a command of `prepare` or `init`. If it `may_repeat`, it runs until it succeeds.
+    /// Runs a `prepare` or `init` command. If `may_repeat` is true, a failed command is retried until `limit` has
+    /// passed.
     fn run_step(
         &mut self,
         key: &str,
@@ -72,18 +70,21 @@ impl Trial<'_> {
             let mut task = task.map_err(|error| {
                 Stop::Misconfigured(format!("{line} cannot be started: {error}."))
             })?;
-            // An attempt that begins late still gets its time, so that its own error is the one that is shown.
+            // Every attempt gets the full time limit, so that the user sees the command's own error and not a timeout.
             let attempt_end = Instant::now() + limit;
             while task.exit_status().is_none() && Instant::now() < attempt_end {
                 self.wait(10)?;
             }
+
             let status = task.exit_status();
             let output = task.output();
-            let repeats =
-                may_repeat && status.is_some_and(|it| !it.success()) && Instant::now() < until;
-            // The errors of attempts that came too early would crowd out the node's own lines.
+            let repeats = may_repeat
+                && status.is_some_and(|status| !status.success())
+                && Instant::now() < until;
+            // Log only the last line of an attempt that will be retried, so that its errors do not crowd out the node's
+            // output.
             let skipped = if repeats { output.lines().count().saturating_sub(1) } else { 0 };
-            output.lines().skip(skipped).for_each(|it| self.cluster.note(node, it));
+            output.lines().skip(skipped).for_each(|line| self.cluster.note(node, line));
             let ended = match status {
                 Some(status) if status.success() => return Ok(()),
                 Some(_) if repeats => {
@@ -92,10 +93,11 @@ impl Trial<'_> {
                 }
                 Some(status) => describe_exit(status, Language::English),
                 None => format!(
-                    "has not ended within {} s; if it is just slow, raise `recovery`",
+                    "did not finish within {} s; if it is just slow, raise `recovery`",
                     limit.as_secs()
                 ),
             };
+
             let lines: Vec<&str> = output.lines().collect();
             let lines = lines[lines.len().saturating_sub(OUTPUT_LINES)..].join("\n  ");
             let owner =
@@ -107,7 +109,8 @@ impl Trial<'_> {
         }
     }
 
-    /// Some servers open their port for clients only after `init`, so it runs in the end even if they do not.
+    /// Waits for the nodes' client ports to open. A timeout is not an error, because some servers listen only after
+    /// `init`.
     fn wait_for_ports(&mut self, limit: Duration) -> Step {
         let until = Instant::now() + limit.min(START_TIME);
         for node in self.all_but(&[]) {
@@ -118,6 +121,7 @@ impl Trial<'_> {
         Ok(())
     }
 
+    /// Sends `setup` and the workload's initial request, trying each node in turn until they succeed.
     fn send_first_requests(&mut self, limit: Duration) -> Step {
         let until = Instant::now() + limit;
         let mut node = 0;
@@ -126,7 +130,11 @@ impl Trial<'_> {
         for request in setup.into_iter().chain(self.workload.first_request()) {
             while self.send_one(node, &request)?.result().is_none() {
                 if Instant::now() > until {
-                    return Err(self.undecided("No first request has succeeded", limit, 0));
+                    return Err(self.undecided(
+                        "The initial request did not succeed on any node",
+                        limit,
+                        0,
+                    ));
                 }
                 node = (node + 1) % self.config.node_count();
                 self.wait(100)?;
@@ -135,24 +143,29 @@ impl Trial<'_> {
         Ok(())
     }
 
-    /// A server may report a missing key and a refusal in the same way, as in `200 {"error": …}`. What a node says
-    /// about a key that nobody has written, between two reads that it serves, is no refusal.
+    /// Learns how the server reports a missing key, which may look like a refusal, as in `200 {"error": …}`. The method
+    /// reads an unwritten key between two successful reads at the same node, when a refusal is unlikely.
     fn learn_missing_response(&mut self) -> Step {
-        let has_fixed_meanings =
-            self.config.is_trusted || self.config.client.protocol.has_fixed_meanings();
-        let Some(unwritten) = self.workload.unwritten_read().filter(|_| !has_fixed_meanings) else {
+        if self.config.is_trusted || self.config.client.protocol.has_fixed_meanings() {
+            return Ok(());
+        }
+        let Some(unwritten) = self.workload.unwritten_read() else {
             return Ok(());
         };
+
         let until = Instant::now() + READ_BACK_TIME;
-        let has_value = |read: &Operation| read.result().is_some_and(|it| !it["value"].is_null());
+        let has_value =
+            |read: &Operation| read.result().is_some_and(|result| !result["value"].is_null());
         loop {
             let operations = &self.recorder.operations;
             let write = operations
                 .iter()
-                .rfind(|it| it.is_acknowledged_write())
+                .rfind(|operation| operation.is_acknowledged_write())
                 .expect("the cluster serves");
-            let node = operations.iter().rfind(|it| has_value(it)).unwrap_or(write).node;
-            let written = self.workload.read_back(write).expect("it has keys");
+            let node =
+                operations.iter().rfind(|operation| has_value(operation)).unwrap_or(write).node;
+            let written = self.workload.read_back(write).expect("the workload has keys");
+
             let before = self.send_one(node, &written)?;
             let missing = self.send_one(node, &unwritten)?;
             if before.doubt.is_none() && missing.doubt.is_none() && missing.result().is_some() {
@@ -164,20 +177,23 @@ impl Trial<'_> {
                 }
                 return Ok(());
             }
+
             if Instant::now() > until {
                 let is_any_understood = self.recorder.operations.iter().any(has_value);
-                return before.doubt.map(Doubt::advice).filter(|_| !is_any_understood).map_or(Ok(()), |advice| {
-                    Err(Stop::Undecided(format!(
-                        "No `read` has returned anything that was written. One response:\n  {}\n{advice}",
+                if !is_any_understood && let Some(doubt) = before.doubt {
+                    let advice = doubt.advice();
+                    return Err(Stop::Undecided(format!(
+                        "No `read` has returned anything that was written. Example response:\n  {}\n{advice}",
                         before.response
-                    )))
-                });
+                    )));
+                }
+                return Ok(());
             }
             self.wait(100)?;
         }
     }
 
-    /// Sends a request, and returns it when it has ended.
+    /// Sends a request, waits for it to complete, and returns its operation.
     fn send_one(&mut self, node: usize, request: &Value) -> Step<Operation> {
         let index = self.recorder.operations.len();
         self.recorder.send(node, request.clone(), false);

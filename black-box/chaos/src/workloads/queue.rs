@@ -1,4 +1,5 @@
-//! A work queue: producers put tasks, and workers take and complete them. Some workers die with their task.
+//! The queue workload: producers put tasks, and workers take and complete them. Some workers abandon their task, as if
+//! they had crashed.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -34,27 +35,26 @@ pub(super) struct Queue {
 
 impl Queue {
     pub(super) fn new(node_count: usize, lease: Duration, tag: String) -> Self {
-        let accepted = BTreeSet::new();
-        let completed = BTreeSet::new();
         Self {
             node_count,
             lease,
             tag,
             task_count: 0,
             delivery_count: 0,
-            accepted,
-            completed,
+            accepted: BTreeSet::new(),
+            completed: BTreeSet::new(),
             is_draining: false,
         }
     }
 
-    /// Two deliveries of a task within one lease. After a fault that is allowed, since leases need not be durable.
+    /// Finds two deliveries of a task within one lease. Only deliveries before `until`, the first fault, count, because
+    /// leases need not be durable.
     fn find_two_holders(&self, operations: &[Operation], until: Duration) -> Option<Vec<usize>> {
         let mut latest = BTreeMap::new();
         operations.iter().enumerate().find_map(|(index, second)| {
             let first = latest.insert(taken(second)?, index)?;
             let ended = second.ended.max(operations[first].ended)?;
-            // The server may round the end of a lease.
+            // Only the first half of the lease counts, because the server may round the expiry time.
             let is_early = ended < until && ended < operations[first].began + self.lease / 2;
             is_early.then(|| vec![first, index])
         })
@@ -65,10 +65,11 @@ fn taken(operation: &Operation) -> Option<&str> {
     operation.result()?["task"].as_str()
 }
 
-/// Stops if an empty queue is taken for a task, or if no task can be completed.
+/// Ends the trial if the response for an empty queue is mistaken for a task, or if `complete` never succeeds.
 fn check_configuration(operations: &[Operation]) -> Step {
-    if let Some(take) =
-        operations.iter().find(|it| taken(it).is_some_and(|task| !task.starts_with(TASK_PREFIX)))
+    if let Some(take) = operations
+        .iter()
+        .find(|operation| taken(operation).is_some_and(|task| !task.starts_with(TASK_PREFIX)))
     {
         return Err(Stop::Misconfigured(format!(
             "A `take` got this response:\n  {}\nIf it means that there is no task, add its status or a part of its \
@@ -76,13 +77,20 @@ fn check_configuration(operations: &[Operation]) -> Step {
             take.response
         )));
     }
-    let completions = || operations.iter().filter(|it| it.kind() == "complete" && it.is_answered);
-    let Some(last) = completions().nth(9).filter(|_| completions().all(|it| it.result().is_none()))
-    else {
+    let completions = || {
+        operations
+            .iter()
+            .filter(|operation| operation.kind() == "complete" && operation.is_answered)
+    };
+    if completions().any(|completion| completion.result().is_some()) {
+        return Ok(());
+    }
+    // Fewer than ten failures may be bad luck.
+    let Some(last) = completions().nth(9) else {
         return Ok(());
     };
     Err(Stop::Undecided(format!(
-        "No `complete` has succeeded. Check that request. One response:\n  {}",
+        "No `complete` has succeeded. Check that request in [client]. Example response:\n  {}",
         last.response
     )))
 }
@@ -92,6 +100,8 @@ impl Workload for Queue {
         if rng.ratio(2, 5) {
             return vec![self.probe(None)];
         }
+
+        // Sometimes two workers race for the same task.
         vec![json!({ "type": "take" }); if rng.ratio(1, 8) { 2 } else { 1 }]
     }
 
@@ -111,8 +121,14 @@ impl Workload for Queue {
             ("complete", Outcome::Done(_) | Outcome::Unknown) => drop(self.completed.insert(task)),
             _ => {}
         }
-        self.delivery_count += u64::from(taken(operation).is_some());
-        let task = taken(operation).filter(|_| self.is_draining || rng.ratio(9, 10))?;
+        let task = taken(operation)?;
+        self.delivery_count += 1;
+
+        // One worker in ten abandons its task, which the queue must then deliver again.
+        let completes = self.is_draining || rng.ratio(9, 10);
+        if !completes {
+            return None;
+        }
         let request =
             json!({ "type": "complete", "task": task, "taken": operation.result()?["taken"] });
         Some(FollowUp { request, is_elsewhere: false })
@@ -140,55 +156,56 @@ impl Workload for Queue {
     ) -> Step {
         let has_read_back =
             operations.iter().filter_map(taken).any(|task| self.accepted.contains(task));
-        require_read_back(has_read_back, operations, ("take", "task"))?;
+        require_read_back(has_read_back, operations, "take", "task")?;
         check_configuration(operations)?;
+
         if let Some(evidence) = self.find_two_holders(operations, first_fault) {
             return violation(
                 BrokenRule::TwoHolders,
-                "A task was delivered again while a worker had its lease.",
+                "A task was delivered again while a worker still held its lease.",
                 evidence,
             );
         }
+
         let (history, origins) = convert_history(operations, |operation| {
             let task = taken(operation).unwrap_or_else(|| operation.text("task"));
-            convert(operation)
-                .filter(|_| !is_of_other_trial(task, TASK_PREFIX, &self.tag))
-                .into_iter()
-                .collect()
+            if is_of_other_trial(task, TASK_PREFIX, &self.tag) {
+                return Vec::new();
+            }
+            convert(operation).into_iter().collect()
         });
         let Some(found) = check_deliveries(&history, is_overdue) else { return Ok(()) };
         let (rule, summary) = match found.rule {
             Rule::NeverPut => (
                 BrokenRule::NeverPut,
-                "A task was delivered that nobody had put, or whose put was refused.",
+                "A task was delivered although no client had put it in the queue, or its put was refused.",
             ),
             Rule::DeliveredAfterEnd => {
                 (BrokenRule::DeliveredAfterEnd, "A task was delivered after it was completed.")
             }
-            Rule::Lost => (BrokenRule::LostTask, "A task was accepted, and never delivered."),
+            Rule::Lost => (BrokenRule::LostTask, "A task was accepted but never delivered."),
             _ => (
                 BrokenRule::LostTask,
-                "A task was not completed, and did not come again after its lease.",
+                "A task was not completed, and was not redelivered after its lease expired.",
             ),
         };
-        let is_of_task =
-            |it: &Operation| it.kind() == "put" && it.text("task").as_bytes() == found.task;
-        let last_take =
-            operations.iter().rposition(|it| it.kind() == "take" && it.result().is_some());
-        let context = operations
+
+        let is_of_task = |operation: &Operation| {
+            operation.kind() == "put" && operation.text("task").as_bytes() == found.task
+        };
+        let last_take = operations
             .iter()
-            .position(is_of_task)
-            .into_iter()
-            .chain(last_take.filter(|_| rule == BrokenRule::LostTask));
-        violation(
-            rule,
-            summary,
-            found.operations.iter().map(|at| origins[*at]).chain(context).collect(),
-        )
+            .rposition(|operation| operation.kind() == "take" && operation.result().is_some());
+        let mut evidence: Vec<usize> = found.operations.iter().map(|at| origins[*at]).collect();
+        evidence.extend(operations.iter().position(is_of_task));
+        if rule == BrokenRule::LostTask {
+            evidence.extend(last_take);
+        }
+        violation(rule, summary, evidence)
     }
 }
 
-/// The checker compares neither tokens nor times here, so all are 0.
+/// Converts an operation for the queue checker. Tokens and times are 0, because this check does not compare them.
 fn convert(operation: &Operation) -> Option<(QueueInput, Option<QueueOutput>)> {
     let delivery = |task: &str| Delivery { task: task.into(), token: 0 };
     let (input, output) = match operation.kind() {
