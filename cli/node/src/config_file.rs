@@ -61,10 +61,10 @@ pub(crate) fn parse(
         if !matches!(source, Some(ValueSource::CommandLine | ValueSource::EnvVariable)) {
             // A start accepts such a path, as it always has.
             let is_checking = matches!(matches.try_get_one::<bool>("check"), Ok(Some(true)));
-            let suspicious = value
-                .as_str()
-                .filter(|_| is_checking)
-                .and_then(|text| suspicious_path(setting, text));
+            let suspicious = match value.as_str() {
+                Some(text) if is_checking => suspicious_path(setting, text),
+                _ => None,
+            };
             let own = suspicious.map_or_else(|| flags_of(setting, &key, &value), Err);
             flags.extend(
                 own.map_err(|why| error(format!("The value of {key:?} is invalid: {why}.")))?,
@@ -246,7 +246,9 @@ pub(crate) fn print(command: &Command, matches: &ArgMatches) -> String {
 }
 
 fn settings(command: &Command) -> impl Iterator<Item = &Arg> {
-    command.get_arguments().filter(|it| !COMMAND_LINE_ONLY.contains(&it.get_id().as_str()))
+    command
+        .get_arguments()
+        .filter(|argument| !COMMAND_LINE_ONLY.contains(&argument.get_id().as_str()))
 }
 
 fn help_comment(setting: &Arg) -> String {

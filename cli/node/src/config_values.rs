@@ -96,7 +96,7 @@ mod tests {
             "token-ttl = \"2d\"",
             "trace-sample-rate = 0.125",
         ] {
-            assert!(current.lines().any(|it| it == line), "{line} in {current}");
+            assert!(current.lines().any(|printed| printed == line), "{line} in {current}");
         }
         assert_eq!(printed(&current), current);
     }

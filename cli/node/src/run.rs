@@ -104,7 +104,7 @@ pub(crate) async fn run(
     let failing = async {
         tokio::select! { it = opening => it, it = joining => it }
     };
-    until_stopped(options, running, (listeners, server), (failing, stop_signals)).await
+    until_stopped(options, running, listeners, server, failing, stop_signals).await
 }
 
 fn warn_of_wrong_clock() {
@@ -166,8 +166,10 @@ fn listen(address: &str, option: &str) -> CommandResult<TcpListener> {
 async fn until_stopped(
     options: &NodeOptions,
     running: StartedNode,
-    (listeners, server): (Listeners, Arc<CommonServer>),
-    (failing, mut stop_signals): (impl Future<Output = CommandError>, StopSignals),
+    listeners: Listeners,
+    server: Arc<CommonServer>,
+    failing: impl Future<Output = CommandError>,
+    mut stop_signals: StopSignals,
 ) -> CommandResult {
     let node = running.node.clone();
     let (stop, stop_signal) = watch::channel(false);
@@ -237,7 +239,7 @@ async fn open_when_authentication_is_on(
         return error;
     }
     if let Some((protected, advice)) = protected {
-        return security::open_when_authentication_is_on((&protected, advice), &server).await;
+        return security::open_when_authentication_is_on(&protected, advice, &server).await;
     }
     server.open();
     std::future::pending().await

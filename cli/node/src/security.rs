@@ -180,7 +180,8 @@ pub(crate) fn address_to_protect(
 
 /// Admits clients once authentication is known to be on. Returns only if it is off.
 pub(crate) async fn open_when_authentication_is_on(
-    (address, advice): (&str, &str),
+    address: &str,
+    advice: &str,
     server: &CommonServer,
 ) -> CommandError {
     loop {
@@ -230,7 +231,7 @@ pub(crate) fn addresses_without_certificates(
     let peers = first_public(&[addresses.peer_listen.parse().ok()]);
     let security = &options.security;
     (
-        clients.filter(|_| !security.require_client_certs),
-        peers.filter(|_| security.cacert.is_none()),
+        if security.require_client_certs { None } else { clients },
+        if security.cacert.is_some() { None } else { peers },
     )
 }

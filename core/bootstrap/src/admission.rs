@@ -10,6 +10,32 @@
 //!
 //! A founder with a folder from before format 17 passes on no disks of its peers. It only refuses a peer whose disk has
 //! changed, and may be unable to reach that peer. So new disks join each other only if it has accepted all or none.
+//!
+//! # Example
+//!
+//! n1, n2 and n3 are the *founders*: the members that the cluster is created with. Their disks are a, b and c.
+//!
+//! 1. n1 and n2 start, while n3 is still off. Both have new disks, so they listen. They are *empty*: they cannot have
+//!    acknowledged a write. Their hellos agree, so n1 counts n2 as `confirmed`, but does not accept its messages yet.
+//! 2. After a second, each stores its own disk, begins to serve and sends a new hello. Now n1 admits n2 and stores
+//!    disk b, and n2 stores disk a.
+//! 3. n3 starts, listens and serves, but reaches only n2. The next hello of n2 lists disk c, so n1 stores that disk
+//!    too. n2 has *vouched for* n3: n1 has learned of n3 from a node that it has admitted.
+//! 4. The disk of n1 is erased, and n1 starts with the same options on disk d. While n1 listens, a hello of n2 says
+//!    that n1 has disk a. So n2 is an earlier member. One earlier member is enough to fence an empty node: n1 does not
+//!    serve, and cannot vote a second time in a term. n2 and n3 continue without it.
+//!
+//! These are the other nodes in the sets of n1 after each step. `voters` and `founders` always contain all three.
+//!
+//! ```text
+//!   step   confirmed   vouched_for   admitted   fenced_by
+//!   1      n2          -             -          -
+//!   2      n2          n2            n2         -
+//!   3      n2 n3       n2 n3         n2         -
+//!   4      -           -             -          n2
+//! ```
+//! `confirmed` ends the wait for absent founders. `vouched_for` lets a new cluster accept a founder whose version sends
+//! no hello. `admitted` shows whether a majority may have continued without this node.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use core::time::Duration;

@@ -16,7 +16,7 @@ fn id(number: u8) -> NodeId {
 }
 
 /// One of `count` founders, just after its start.
-fn listening((number, count): (u8, u8), disk: u128, known: KnownDisks) -> Admission {
+fn listening(number: u8, count: u8, disk: u128, known: KnownDisks) -> Admission {
     let member = |number| (id(number), Member { name: format!("n{number}"), ..Member::default() });
     let members = Membership::of_voters((1..=count).map(member).collect());
     let node = id(number);
@@ -35,12 +35,12 @@ fn serving(mut admission: Admission) -> Admission {
 
 /// One of three founders, after it has listened for earlier members.
 fn founder(number: u8, disk: u128, known: KnownDisks) -> Admission {
-    serving(listening((number, 3), disk, known))
+    serving(listening(number, 3, disk, known))
 }
 
 /// One of `count` founders with a new disk, which the last one has accepted meanwhile. That one sends no hello.
-fn beside_old_founder((number, count): (u8, u8), disk: u128) -> Admission {
-    let mut admission = listening((number, count), disk, KnownDisks::default());
+fn beside_old_founder(number: u8, count: u8, disk: u128) -> Admission {
+    let mut admission = listening(number, count, disk, KnownDisks::default());
     assert_eq!(admission.admit_without_hello(id(count), DiskId(30)), Ok(false));
     serving(admission)
 }
@@ -106,7 +106,7 @@ fn a_new_founder_does_not_connect_an_old_one_with_an_erased_one() {
     let mut after_upgrade = after_start.clone();
     three.admit_without_hello(id(2), DiskId(20)).unwrap();
     assert_eq!(connect(&mut after_upgrade, &mut three), Ok(true));
-    for mut one in [beside_old_founder((1, 3), 10), after_start, after_upgrade] {
+    for mut one in [beside_old_founder(1, 3, 10), after_start, after_upgrade] {
         let conflict = Conflict::UnmetOldFounder { founder: id(2), old: id(3) };
         assert_eq!(connect(&mut one, &mut founder(2, 21, KnownDisks::default())), Err(conflict));
         assert_eq!(one.admit_without_hello(id(3), DiskId(30)), Ok(true));
@@ -117,14 +117,14 @@ fn a_new_founder_does_not_connect_an_old_one_with_an_erased_one() {
 fn a_handshake_of_an_old_founder_does_not_show_that_it_accepts_a_disk() {
     let mut two = founder(2, 21, KnownDisks::default());
     assert_eq!(two.check_without_hello(id(3), DiskId(30)), Ok(()));
-    assert!(connect(&mut beside_old_founder((1, 3), 10), &mut two).is_err());
+    assert!(connect(&mut beside_old_founder(1, 3, 10), &mut two).is_err());
     two.meet_earlier_member(id(3), DiskId(30), None);
     assert!(!two.is_serving());
 }
 
 #[test]
 fn a_node_that_was_never_admitted_does_not_vouch_for_an_old_founder() {
-    let mut one = listening((1, 3), 10, KnownDisks::default());
+    let mut one = listening(1, 3, 10, KnownDisks::default());
     let known = KnownDisks { peers: [(id(3), DiskId(30))].into(), ..KnownDisks::default() };
     let hello = Hello { node: NodeId(4), is_serving: true, known, ..Hello::default() };
     assert_eq!(one.admit(&hello), Ok(false));
@@ -136,10 +136,10 @@ fn a_node_that_was_never_admitted_does_not_vouch_for_an_old_founder() {
 #[test]
 fn founders_of_both_versions_create_a_cluster_once_all_have_met_the_old_one() {
     let mut late = founder(2, 20, KnownDisks::default());
-    assert!(connect(&mut beside_old_founder((1, 3), 10), &mut late).is_err());
+    assert!(connect(&mut beside_old_founder(1, 3, 10), &mut late).is_err());
     assert_eq!(late.admit_without_hello(id(3), DiskId(30)), Ok(true));
-    for mut two in [beside_old_founder((2, 3), 20), late] {
-        let mut one = beside_old_founder((1, 3), 10);
+    for mut two in [beside_old_founder(2, 3, 20), late] {
+        let mut one = beside_old_founder(1, 3, 10);
         assert_eq!(connect(&mut one, &mut two), Ok(true));
         for node in [&mut one, &mut two] {
             assert_eq!(node.admit_without_hello(id(3), DiskId(30)), Ok(true));
@@ -149,12 +149,12 @@ fn founders_of_both_versions_create_a_cluster_once_all_have_met_the_old_one() {
 
 #[test]
 fn a_majority_of_new_founders_admits_a_late_one_without_the_old_one() {
-    let mut one = beside_old_founder((1, 5), 10);
-    let mut others = [2, 3].map(|number| beside_old_founder((number, 5), number.into()));
+    let mut one = beside_old_founder(1, 5, 10);
+    let mut others = [2, 3].map(|number| beside_old_founder(number, 5, number.into()));
     for other in &mut others {
         assert_eq!(connect(&mut one, other), Ok(true));
     }
-    let mut four = serving(listening((4, 5), 40, KnownDisks::default()));
+    let mut four = serving(listening(4, 5, 40, KnownDisks::default()));
     for member in [&mut one, &mut others[1]] {
         assert_eq!(connect(member, &mut four), Ok(true));
     }
@@ -166,7 +166,7 @@ fn strays_fence_a_single_node_that_serves_only_if_they_have_half_of_their_voters
     let current = Hello::default();
     let outdated = Hello { may_be_outdated: true, ..Hello::default() };
     for (hello, serves) in [(None, true), (Some(&outdated), true), (Some(&current), false)] {
-        let mut empty = listening((1, 1), 10, KnownDisks::default());
+        let mut empty = listening(1, 1, 10, KnownDisks::default());
         let mut single = serving(empty.clone());
         for stray in [2, 3].map(NodeId) {
             single.meet_earlier_member(stray, DiskId(1), hello);

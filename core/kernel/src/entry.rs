@@ -349,7 +349,7 @@ mod tests {
     #[test]
     fn a_fingerprint_takes_eight_bytes_and_only_where_there_is_one() {
         let plain = full();
-        let session = plain.session().map(|it| Session { fingerprint: Some(11), ..it });
+        let session = plain.session().map(|session| Session { fingerprint: Some(11), ..session });
         let entry = Entry::new(EntryHead { session, ..*plain.head() }, plain.data());
         assert_eq!(Entry::from_frame(entry.frame().clone()).unwrap().session(), session);
         assert_eq!(entry.frame().len(), plain.frame().len() + 8);

@@ -102,7 +102,8 @@ pub fn apply_with_limit<S: StateMachine>(
     work_max: u64,
     collectors: (&mut Tables, &mut AppliedResponses),
 ) -> Result<bool, FatalError> {
-    apply_if(machine, entry, work_max, collectors, |_| true)
+    let (tables, outcome) = collectors;
+    apply_if(machine, entry, work_max, tables, outcome, |_| true)
 }
 
 /// As [`apply_with_limit`], but also rolls a complete entry back unless `accepts` returns true for the tables after it.
@@ -113,7 +114,8 @@ pub fn apply_if<S: StateMachine>(
     machine: &mut S,
     entry: &Entry,
     work_max: u64,
-    (tables, outcome): (&mut Tables, &mut AppliedResponses),
+    tables: &mut Tables,
+    outcome: &mut AppliedResponses,
     accepts: impl FnOnce(&Tables) -> bool,
 ) -> Result<bool, FatalError> {
     let savepoint = tables.begin_entry(work_max);

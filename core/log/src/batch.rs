@@ -201,7 +201,7 @@ pub(crate) fn encode_body(start: Option<&BatchRecord>, records: &[(GroupId, Reco
     /// About the size of a record without its entries, in bytes.
     const RECORD_BYTES: usize = 64;
     let size = |(_, record): &(GroupId, Record)| match record {
-        Record::Entries(entries) => entries.iter().map(|it| 4 + it.frame().len()).sum(),
+        Record::Entries(entries) => entries.iter().map(|entry| 4 + entry.frame().len()).sum(),
         _ => 0,
     };
     let entry_bytes: usize = records.iter().map(size).sum();

@@ -80,12 +80,9 @@ fn start_incarnation(
 ) -> Vec<DiskOperation> {
     let body = log.start_body();
     if continues_segment && log.fits(body.len()) {
-        log.prepared_segment =
-            empty_segment.map(|empty_segment| empty_segment.segment).filter(|_| {
-                empty_segment.is_some_and(|empty_segment| {
-                    empty_segment.bytes_len == log.limits.segment_bytes
-                })
-            });
+        log.prepared_segment = empty_segment
+            .filter(|empty_segment| empty_segment.bytes_len == log.limits.segment_bytes)
+            .map(|empty_segment| empty_segment.segment);
         return log.start_batch().to_vec();
     }
     let next = log.tail.segment.next();

@@ -61,7 +61,7 @@ impl LeaderState {
     pub(crate) fn next_deadline(&self, tick_at: Option<Instant>) -> Instant {
         let transfer = self.transfer.as_ref().map(|transfer| transfer.deadline);
         // During a transfer nothing is appended to the log, not even a tick.
-        let tick_at = tick_at.filter(|_| transfer.is_none());
+        let tick_at = if transfer.is_none() { tick_at } else { None };
         [tick_at, transfer].into_iter().flatten().fold(self.heartbeat_at, Instant::min)
     }
 
@@ -200,7 +200,10 @@ impl Raft {
     /// applied, or if cluster time stops before.
     pub(crate) fn next_tick_at(&self) -> Option<Instant> {
         let leader_state = self.leader_state()?;
-        let next = self.next_deadline.filter(|_| leader_state.last_tick <= self.applied)?;
+        if leader_state.last_tick > self.applied {
+            return None;
+        }
+        let next = self.next_deadline?;
         leader_state.clock.instant_of(next)
     }
 }

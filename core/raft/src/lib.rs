@@ -16,6 +16,8 @@
 //!   transfer      leadership transfer                        thesis §3.10
 //!   snapshot      snapshots of what is no longer in the log  §7
 //!   stall         stops cluster time while nothing can be committed
+//!   clock         puts the leader's clocks into the log, so that no request sees an outdated time
+//!   space         refuses commands that add data while disks are nearly full
 //!   commitment    applies committed entries, then compacts the log
 //!
 //!   raft_log  cache  durability  progress  quorum  tickets   data structures of the files above

@@ -124,7 +124,7 @@ impl Progress {
 
     /// Keeps the log after `matched` for the member, until the member has everything up to `commit`.
     pub(crate) fn release_log_if_caught_up(&mut self, commit: Index) {
-        let log_kept_after = self.log_kept_after.filter(|_| self.matched < commit);
+        let log_kept_after = if self.matched < commit { self.log_kept_after } else { None };
         self.log_kept_after = log_kept_after.map(|after| after.max(self.matched));
     }
 

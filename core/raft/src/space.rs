@@ -74,7 +74,7 @@ impl Raft {
 
     /// The level in the notice of another member, until that expires.
     fn reported_space(&self, node: NodeId) -> DiskSpace {
-        let notice = self.space.notices.get(&node).filter(|it| self.now < it.expires_at);
+        let notice = self.space.notices.get(&node).filter(|notice| self.now < notice.expires_at);
         notice.map_or(DiskSpace::Ample, |notice| notice.level)
     }
 

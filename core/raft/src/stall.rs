@@ -139,7 +139,10 @@ impl Raft {
     /// Notes if the other voters could not elect a leader, because their disks are stalled too: they have received the
     /// next entry and do not acknowledge it. The leader then stays, if the holder of a lease may need it.
     pub(crate) fn note_shared_stall(&mut self) {
-        let Some(leader_state) = self.leader_state().filter(|_| self.is_stalled()) else { return };
+        let Some(leader_state) = self.leader_state() else { return };
+        if !self.is_stalled() {
+            return;
+        }
         let now = self.now;
         let commit = self.hard_state.commit;
         let is_stalled = |peer: &Progress| {
@@ -167,7 +170,8 @@ impl Raft {
         let now = self.now;
         let commit = self.hard_state.commit;
         let is_known = self.is_stalled() && self.log.term_at(commit) == Some(self.hard_state.term);
-        let Some(leader_state) = self.leader_state_mut().filter(|_| is_known) else {
+        let leader_state = if is_known { self.leader_state_mut() } else { None };
+        let Some(leader_state) = leader_state else {
             return self.end_request(origin, ForwardOutcome::Done(Bytes::new()));
         };
         let stall = Stall { commit, cluster_time: leader_state.clock.time(now) };

@@ -200,7 +200,8 @@ impl Sessions {
         &self,
         session: Session,
         growth: impl FnOnce() -> Growth,
-        (bytes_max, format): (u64, FormatVersion),
+        bytes_max: u64,
+        format: FormatVersion,
         tables: &Tables,
     ) -> Result<Option<SlotRoom>, FatalError> {
         let Some(excess_bytes) = self.bytes.checked_sub(bytes_max) else {
@@ -235,7 +236,8 @@ impl Sessions {
         }
         let old_bytes =
             tables.with_value(SESSIONS, &slot_key(session), |row| row.map_or(0, <[u8]>::len))?;
-        Ok(response.filter(|_| row(session, response, ClusterTime(0)).len() <= old_bytes))
+        let fits = response.is_some() && row(session, response, ClusterTime(0)).len() <= old_bytes;
+        Ok(if fits { response } else { None })
     }
 
     /// Adds what the tables have grown by since `growth_before`.
@@ -283,7 +285,8 @@ impl Sessions {
     pub(crate) fn record(
         &mut self,
         session: Session,
-        (response, now): (Option<&Bytes>, ClusterTime),
+        response: Option<&Bytes>,
+        now: ClusterTime,
         tables: &mut Tables,
     ) -> Result<(), FatalError> {
         self.store_row(session, &row(session, response, now), now, tables)
@@ -400,7 +403,8 @@ impl StoredResponse {
             let serial = reader.take_u64()?;
             let fingerprint = if has_fingerprint { Some(reader.take_u64()?) } else { None };
             let outcome = reader.take_u8()?;
-            let response = Some(reader.take_rest()).filter(|_| outcome == RESPONDED);
+            let rest = reader.take_rest();
+            let response = if outcome == RESPONDED { Some(rest) } else { None };
             let is_refused = outcome == REFUSED;
             Ok(Self { applied, serial, fingerprint, response, is_refused })
         };
@@ -425,7 +429,7 @@ fn row(session: Session, response: Option<&Bytes>, now: ClusterTime) -> Vec<u8> 
 fn count_bytes(view: &ReadView) -> Result<u64, FatalError> {
     let mut bytes = 0;
     for table in [SESSIONS, EXPIRIES] {
-        each_row(view, table, (&[], None), |key, value| {
+        each_row(view, table, &[], None, |key, value| {
             bytes += 1 + pair_bytes(&key, &value);
             Ok::<_, FatalError>(())
         })?;
@@ -501,7 +505,7 @@ mod tests {
         let mut sessions = Sessions::rebuild(&tables.read_view()).unwrap();
         for number in 0..CLIENTS {
             let session = Session::new(ClientId(number.into()), 1);
-            sessions.record(session, (None, ClusterTime(number)), &mut tables).unwrap();
+            sessions.record(session, None, ClusterTime(number), &mut tables).unwrap();
         }
         let storage = MapStorage::of(&tables.read_view());
         let mut tables = open(&storage);

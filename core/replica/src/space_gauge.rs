@@ -118,7 +118,8 @@ impl SpaceGauge {
     /// have changed by so much that this is worth an entry of the log.
     pub fn update_limits(
         &mut self,
-        (available_bytes, disk_bytes): (u64, u64),
+        available_bytes: u64,
+        disk_bytes: u64,
         applied: AppliedSizes,
     ) -> Option<DiskLimits> {
         let spare =
@@ -205,7 +206,7 @@ mod tests {
         let mut measure = |available_bytes, large_growth_bytes, unflushed_bytes| {
             let applied =
                 AppliedSizes { large_growth_bytes, unflushed_bytes, ..AppliedSizes::default() };
-            let limits = gauge.update_limits((available_bytes, 20_000), applied);
+            let limits = gauge.update_limits(available_bytes, 20_000, applied);
             limits.map(|limits| (limits.large_growth_bytes_max, limits.session_bytes_max))
         };
         assert_eq!(measure(10_140, 0, 0), Some((4000, 2048)));

@@ -83,7 +83,8 @@ impl EventLoop {
         stop: watch::Receiver<bool>,
     ) -> io::Result<(Self, ReactorThread)> {
         let inbox = Arc::default();
-        let (thread, waker) = ReactorThread::new(|it| Scheduler::start(number, &inbox, it))?;
+        let (thread, waker) =
+            ReactorThread::new(|reactor| Scheduler::start(number, &inbox, reactor))?;
         Ok((Self { inbox, waker }.until(stop), thread))
     }
 

@@ -92,7 +92,10 @@ impl Scheduler {
     /// Runs tasks until the loop is stopped.
     async fn run(mut self, number: usize) {
         let inbox = Arc::downgrade(&self.event_loop.inbox);
-        context::with(|context| (context.number, context.inbox) = (number, inbox));
+        context::with(|context| {
+            context.number = number;
+            context.inbox = inbox;
+        });
         let mut ready = Vec::new();
         let mut timeout = None;
         let runtime = self.runtime.clone();
@@ -105,9 +108,15 @@ impl Scheduler {
             let now = Instant::now();
             let _runtime = runtime.enter();
             self.wake_expired(now);
-            context::with(|context| (context.now, context.budget) = (Some(now), budget.clone()));
+            context::with(|context| {
+                context.now = Some(now);
+                context.budget = budget.clone();
+            });
             let has_work = self.run_turn(now, &budget);
-            context::with(|context| (context.now, context.has_submitted) = (None, false));
+            context::with(|context| {
+                context.now = None;
+                context.has_submitted = false;
+            });
             let next_turn = if has_work { Some(now) } else { self.next_deadline };
             timeout = next_turn.map(|at| at.saturating_duration_since(now));
         }

@@ -353,7 +353,10 @@ impl<N: Node, S: StateMachine> ApplierThread<N, S> {
         // Errors of the disk, and entries of a newer version, are not caused by the entry itself.
         let is_caused_by_entry =
             !matches!(error, FatalError::Storage(_) | FatalError::NewerFormat { .. });
-        let Some(entry) = entry.filter(|_| is_caused_by_entry) else {
+        if !is_caused_by_entry {
+            return;
+        }
+        let Some(entry) = entry else {
             return;
         };
         let fatal = FatalEntry::new::<S>(entry, &error.to_string());

@@ -35,7 +35,8 @@ impl BusyPoll {
     /// Waits for events like [`Poll::poll`].
     pub(crate) fn wait(
         &mut self,
-        (poll, events): (&mut Poll, &mut Events),
+        poll: &mut Poll,
+        events: &mut Events,
         timeout: Option<Duration>,
         clock: Clock,
     ) -> io::Result<()> {

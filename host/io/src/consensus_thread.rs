@@ -142,8 +142,7 @@ impl<N: Hosted> ConsensusThread<N> {
             } else {
                 self.wait_time(loop_start, is_paused)
             };
-            if let Err(error) =
-                busy_poll.wait((&mut self.poll, &mut events), wait, self.shared.clock)
+            if let Err(error) = busy_poll.wait(&mut self.poll, &mut events, wait, self.shared.clock)
                 && error.kind() != io::ErrorKind::Interrupted
             {
                 return End::Failed(FatalError::Storage(format!("waiting for sockets: {error}")));
@@ -181,7 +180,7 @@ impl<N: Hosted> ConsensusThread<N> {
     }
 
     fn node_deadline(&self) -> Option<Instant> {
-        self.node.deadline().filter(|_| self.state.has_served)
+        if self.state.has_served { self.node.deadline() } else { None }
     }
 
     fn report_wall_clock(&mut self, now: Instant) {
@@ -218,7 +217,7 @@ impl<N: Hosted> ConsensusThread<N> {
     fn wait_time(&self, now: Instant, is_paused: bool) -> Option<Duration> {
         let delayed_stop = self.state.delayed_stop.as_ref().map(|(stop_at, _)| *stop_at);
         let deadlines = [
-            self.node_deadline().filter(|_| !is_paused),
+            if is_paused { None } else { self.node_deadline() },
             self.state.deferred.front().map(|(at, ..)| *at),
             self.transport.deadline(),
             self.state.publish_at,

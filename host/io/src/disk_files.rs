@@ -89,7 +89,7 @@ pub fn are_of_two_bootstraps(one: &Path, other: &Path) -> bool {
 
 fn hello_of(folder: &Path) -> Option<Hello> {
     let identity = read_identity(folder).ok()??;
-    let known = StoredDisks::read(folder, &identity).map(|it| it.known).unwrap_or_default();
+    let known = StoredDisks::read(folder, &identity).map(|stored| stored.known).unwrap_or_default();
     Some(Hello { node: identity.node, disk: identity.disk, known, ..Hello::default() })
 }
 

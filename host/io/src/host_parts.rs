@@ -91,7 +91,9 @@ impl HostParts {
             node_identity,
             admission,
             TransportLimits::of(&config.limits),
-            (Arc::clone(&metrics), config.notices.clone(), random_u64()),
+            Arc::clone(&metrics),
+            config.notices.clone(),
+            random_u64(),
         )?
         .with_credentials(config.credentials)
         .with_routes(config.peer_routes);

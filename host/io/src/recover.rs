@@ -126,7 +126,8 @@ impl InitialTables {
 pub(crate) fn create_with_tables(
     config: &HostConfig,
     folder: &Folder,
-    (base, cluster_time): (EntryId, ClusterTime),
+    base: EntryId,
+    cluster_time: ClusterTime,
     fill: &mut dyn FnMut(&mut InitialTables) -> Result<(), FatalError>,
 ) -> Result<Incarnation, StartError> {
     let base = EntryId { term: base.term.max(Term(1)), index: base.index.max(Index(1)) };

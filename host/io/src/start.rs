@@ -128,7 +128,8 @@ pub fn create_with_tables(
         let found = format!("the data of {}", config.name);
         return Err(StartError::NotEmpty { folder, found });
     }
-    let incarnation = recover::create_with_tables(config, &folder, base, fill)?;
+    let (base, cluster_time) = base;
+    let incarnation = recover::create_with_tables(config, &folder, base, cluster_time, fill)?;
     folder.begin_incarnation(incarnation)
 }
 

@@ -76,7 +76,7 @@ pub fn read_stopped_nodes<S: StateMachine>(
     let electors = electors.map(|(node, _)| node).collect();
     let stop_entries = stop_entries(config, &folders[position].layout)?;
     let node = config.node;
-    let view = apply_all((node, machine), data, stop_entries).map_err(unreadable)?;
+    let view = apply_all(node, machine, data, stop_entries).map_err(unreadable)?;
     Ok(StoppedNode { view, node, membership, electors, _folders: folders })
 }
 
@@ -99,7 +99,8 @@ fn stop_entries(config: &HostConfig, layout: &Layout) -> Result<StopEntries, Sta
 
 /// The tables after all entries of the log.
 fn apply_all<S: StateMachine>(
-    (node, machine): (NodeId, S),
+    node: NodeId,
+    machine: S,
     data: StoppedNodeData,
     StopEntries { refused, fatal }: StopEntries,
 ) -> Result<ReadView, FatalError> {

@@ -79,7 +79,8 @@ pub fn with_descendants(
     table: &[RunningProcess],
     is_root: impl Fn(&RunningProcess) -> bool,
 ) -> Vec<&RunningProcess> {
-    let (mut found, mut others): (Vec<_>, Vec<_>) = table.iter().partition(|it| is_root(it));
+    let (mut found, mut others): (Vec<_>, Vec<_>) =
+        table.iter().partition(|process| is_root(process));
     let mut visited = 0;
     while let Some(parent) = found.get(visited).map(|process| process.id) {
         found.extend(others.extract_if(.., |child| child.parent == parent));

@@ -52,7 +52,9 @@ pub(crate) fn command_line(id: u32) -> String {
 pub fn variable(id: u32, name: &str) -> Option<Vec<u8>> {
     let variables = fs::read(format!("/proc/{id}/environ")).ok()?;
     let mut variables = variables.split(|byte| *byte == 0);
-    variables.find_map(|it| Some(it.strip_prefix(name.as_bytes())?.strip_prefix(b"=")?.to_vec()))
+    variables.find_map(|variable| {
+        Some(variable.strip_prefix(name.as_bytes())?.strip_prefix(b"=")?.to_vec())
+    })
 }
 
 /// The inodes of the sockets that a process has open.

@@ -69,7 +69,10 @@ impl<'a> Iterator for Values<'a> {
         let (&[tag, length], rest) = self.0.split_first_chunk()?;
         // Above 127, this is the number of bytes that hold the length.
         let digits = if length < 0x80 { 0 } else { usize::from(length - 0x80) };
-        let (length_bytes, rest) = rest.split_at_checked(digits).filter(|_| digits <= 3)?;
+        if digits > 3 {
+            return None;
+        }
+        let (length_bytes, rest) = rest.split_at_checked(digits)?;
         let length_bytes = length_bytes.iter().fold(0, |sum, digit| sum << 8 | usize::from(*digit));
         let length = if digits == 0 { usize::from(length) } else { length_bytes };
         let (content, rest) = rest.split_at_checked(length)?;
@@ -91,8 +94,10 @@ fn common_name(subject: Values<'_>) -> Option<String> {
 fn is_for_servers(extensions: &[u8]) -> Option<bool> {
     let usage = Values(Values(extensions).list()?).find_map(|(_, extension)| {
         let mut extension = Values(extension);
-        let is_match = extension.next()?.1 == EXTENDED_KEY_USAGE;
-        extension.last().filter(|_| is_match).map(|(_, bytes)| bytes)
+        if extension.next()?.1 != EXTENDED_KEY_USAGE {
+            return None;
+        }
+        extension.last().map(|(_, bytes)| bytes)
     })?;
     Some(Values(Values(usage).list()?).any(|(_, purpose)| purpose == FOR_SERVERS))
 }

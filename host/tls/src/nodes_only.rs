@@ -27,7 +27,8 @@ impl ClientCertVerifier for NodesOnly {
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
         let verified = self.0.verify_client_cert(end_entity, intermediates, now)?;
-        let is_node = Certificate::read(end_entity).is_some_and(|it| it.is_for_servers);
+        let is_node =
+            Certificate::read(end_entity).is_some_and(|certificate| certificate.is_for_servers);
         if is_node { Ok(verified) } else { Err(CertificateError::InvalidPurpose.into()) }
     }
 

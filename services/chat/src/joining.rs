@@ -73,7 +73,7 @@ impl Subscription {
         }
         // Subscribe first, then read: messages that are posted from now on arrive as events, and earlier ones are read.
         self.add_room(room);
-        let opened = self.open_room(room, key.filter(|_| has_modes)).await;
+        let opened = self.open_room(room, if has_modes { key } else { None }).await;
         let (details, view) = opened.inspect_err(|_| {
             if is_new {
                 self.remove_room(room);
@@ -81,13 +81,22 @@ impl Subscription {
         })?;
         self.service.record_read(&view, room, &self.user)?;
         let start_of_last = |count| readers::start_of_last(&view, &details, &self.user, count);
-        let starts = (start_of_last(RECENT_MESSAGES)?, start_of_last(MISSED_MESSAGES_MAX)?);
+        let first_recent = start_of_last(RECENT_MESSAGES)?;
+        let first_missed = start_of_last(MISSED_MESSAGES_MAX)?;
         drop(view);
         let read_position = self.read_position(&details, has_modes).await?;
         let (cursor, is_complete) = if self.is_foreign_message(room, &since).await {
-            (Self::start_cursor(&details, starts, ResumeFrom::Recent, None, epoch_id).0, false)
+            let (cursor, _) = Self::start_cursor(
+                &details,
+                first_recent,
+                first_missed,
+                ResumeFrom::Recent,
+                None,
+                epoch_id,
+            );
+            (cursor, false)
         } else {
-            Self::start_cursor(&details, starts, since, read_position, epoch_id)
+            Self::start_cursor(&details, first_recent, first_missed, since, read_position, epoch_id)
         };
         if is_new && direct_room_users(room).is_none() {
             self.service.add_presence(room, &self.user, self.status);
@@ -144,7 +153,8 @@ impl Subscription {
     /// say where the recent messages begin, and the most missed ones. Hidden messages do not count for either.
     fn start_cursor(
         details: &RoomDetails,
-        (first_recent, first_missed): (u64, u64),
+        first_recent: u64,
+        first_missed: u64,
         since: ResumeFrom,
         read_position: Option<u64>,
         epoch_id: impl Fn(u64) -> String,
@@ -206,7 +216,8 @@ impl Subscription {
             Response::Failed(Failure::Key) if can_ask => {}
             response => return Err(response.into()),
         }
-        let command = match key.filter(|_| can_ask) {
+        let usable_key = if can_ask { key } else { None };
+        let command = match usable_key {
             Some(key) => {
                 let key = Bytes::copy_from_slice(key.as_bytes());
                 let takes_operator = !channel::would_takeover_delete(&view, &room, &user)?;

@@ -425,11 +425,12 @@ mod tests {
         let is_profile = |change: &PresenceChange| matches!(change, PresenceChange::Profile(_));
         let people = presence.next_report(now);
         let place_of = |room: &Bytes, is_it: &dyn Fn(&PresenceChange) -> bool| {
-            let is_it = |it: &PersonChange| it.0 == *room && it.1 == new && is_it(&it.2);
+            let is_it =
+                |person: &PersonChange| person.0 == *room && person.1 == new && is_it(&person.2);
             people.iter().position(is_it).unwrap()
         };
         let profile = place_of(&LOBBY, &is_profile);
-        assert!(place_of(&LOBBY, &|it| !is_profile(it)) < profile, "{people:?}");
+        assert!(place_of(&LOBBY, &|change| !is_profile(change)) < profile, "{people:?}");
         assert!(profile < place_of(&ROOM, &|_| true), "{people:?}");
     }
 

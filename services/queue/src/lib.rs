@@ -286,7 +286,7 @@ impl QueueService {
             ready.push((filter, count as usize));
         }
         let delay = self.turn_delay(&view);
-        let decision = self.wait_queues().decide(&ready, (delay, self.node.now()));
+        let decision = self.wait_queues().decide(&ready, delay, self.node.now());
         self.submit_takes(decision.takes);
         if decision.has_begun_delay {
             self.recheck_in(delay);

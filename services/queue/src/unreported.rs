@@ -37,7 +37,9 @@ impl UnreportedTasks {
         &mut self,
         is_known: impl Fn(TaskId) -> bool,
     ) -> Option<(TaskId, Bytes, Duration)> {
-        self.uncertain_takes.borrow_and_update().has_changed().then_some(())?;
+        if !self.uncertain_takes.borrow_and_update().has_changed() {
+            return None;
+        }
         let Ok(view) = self.service.read_view().await else {
             // The outcome is still unknown. It can be read once there is a leader.
             self.uncertain_takes.mark_changed();

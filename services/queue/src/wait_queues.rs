@@ -184,12 +184,12 @@ impl WaitQueues {
     /// Begins takes for tasks that were put at this node, without reading the tables.
     pub(super) fn take_local_puts(&mut self, filter: &Arc<TakeFilter>) -> Vec<BatchedTake> {
         // The task types are not counted, so a filter with types matches nothing here.
-        let queues = filter.queues.iter().filter(|_| filter.kinds.is_empty());
+        let queues = if filter.kinds.is_empty() { filter.queues.iter() } else { [].iter() };
         let ready_here: usize = queues.filter_map(|queue| self.local_puts.get(queue)).sum();
         let mut takes = Vec::new();
         // A consumer with another filter may have come first.
         if ready_here > 0 && self.waiting.rivals(filter).next().is_none() {
-            let numbers = self.by_filter.get(filter).map(|it| it.next_in_line(ready_here));
+            let numbers = self.by_filter.get(filter).map(|queue| queue.next_in_line(ready_here));
             for number in numbers.into_iter().flatten() {
                 self.start_take(filter, number, &mut takes);
             }
@@ -229,7 +229,8 @@ impl WaitQueues {
     pub(super) fn decide(
         &mut self,
         ready: &[(Arc<TakeFilter>, usize)],
-        (delay, now): (Duration, Instant),
+        delay: Duration,
+        now: Instant,
     ) -> TakeDecision {
         let mut line = Vec::new();
         for (filter, count) in ready {
@@ -412,7 +413,7 @@ mod tests {
         ready: usize,
     ) -> Vec<Vec<u64>> {
         let decision =
-            wait_queues.decide(&[(Arc::clone(filter), ready)], (Duration::ZERO, Instant::now()));
+            wait_queues.decide(&[(Arc::clone(filter), ready)], Duration::ZERO, Instant::now());
         decision.takes.into_iter().map(|take| take.numbers).collect()
     }
 
@@ -480,7 +481,7 @@ mod tests {
         let delay = Duration::from_millis(2);
         // How many takes begin, and whether a delay does.
         let decide = |wait_queues: &mut WaitQueues, ready, now| {
-            let decision = wait_queues.decide(&[(Arc::clone(&filter), ready)], (delay, now));
+            let decision = wait_queues.decide(&[(Arc::clone(&filter), ready)], delay, now);
             (decision.takes.len(), decision.has_begun_delay)
         };
         assert_eq!(decide(&mut wait_queues, 1, now), (1, false));

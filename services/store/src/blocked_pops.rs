@@ -282,7 +282,7 @@ impl BlockedState {
                 } else {
                     ITEMS_OF_OTHERS
                 };
-                self.take_for_key(&(database, key.clone()), (spec, items), taken);
+                self.take_for_key(&(database, key.clone()), spec, items, taken);
             }
         }
     }
@@ -291,7 +291,8 @@ impl BlockedState {
     fn take_for_key(
         &mut self,
         key: &DatabaseKey,
-        (spec, items): (&CommandSpec, usize),
+        spec: &CommandSpec,
+        items: usize,
         taken: &mut Vec<SubmittedPop>,
     ) {
         let Self { pops, by_key } = self;
@@ -450,7 +451,7 @@ fn count_items(
 ) -> Result<u64, FatalError> {
     let wanted = match source {
         Source::Group(group) => {
-            let unread = store::undelivered_entries(view, *database, (key, group))?;
+            let unread = store::undelivered_entries(view, *database, key, group)?;
             return Ok(unread.unwrap_or(u64::MAX));
         }
         Source::List => "list",

@@ -92,7 +92,7 @@ impl StoreService {
         let takes_new_items = spec.read_group(args).is_none() || ids.all(|id| &id[..] == b">");
         let timeout_s = args.last().and_then(|arg| str::from_utf8(arg).ok()?.parse().ok());
         let is_plain = PLAIN_POPS.contains(&spec.name)
-            && timeout_s.is_some_and(|it| (0.0..PLAIN_TIMEOUT_MAX_S).contains(&it));
+            && timeout_s.is_some_and(|seconds| (0.0..PLAIN_TIMEOUT_MAX_S).contains(&seconds));
         let keys: Vec<_> = keys.into_iter().map(|key| (database, key)).collect();
         let write = Arc::new(vec![batch]);
         let guard = self.waiters.pops.add(arrival, Arc::clone(&write), keys.clone());
@@ -114,7 +114,7 @@ impl StoreService {
         Ok(found
             .map_err(|_| RequestError::Stopped)?
             .into_iter()
-            .map(|it| (it.key, it.revision))
+            .map(|watched| (watched.key, watched.revision))
             .collect())
     }
 
@@ -234,7 +234,7 @@ impl Claim {
         let (sender, longest) = oneshot::channel();
         let search = move || {
             self.keys.iter().try_fold(None, |longest, key| {
-                store::longest_idle_ms(&view, self.database, (key, &self.group), now)
+                store::longest_idle_ms(&view, self.database, key, &self.group, now)
                     .map(|ms| ms.max(longest))
             })
         };

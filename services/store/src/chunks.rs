@@ -49,17 +49,16 @@ pub(super) async fn send_ahead(
     if written.is_ok_and(|written| written >= CHUNKS_WHOLE_BATCHES) {
         let mut encoded = Writer::default();
         encoded.put_list(&batch.commands);
-        let position = (0, ChunkedArg::ALL);
         batch
             .chunked_args
-            .push(send_chunks(service, position, &encoded.into_bytes(), budget).await?);
+            .push(send_chunks(service, 0, ChunkedArg::ALL, &encoded.into_bytes(), budget).await?);
         batch.commands = vec![CommandArgs(vec![Bytes::new()])];
         return Ok(());
     }
     let long_bytes = long_arg_bytes(batch);
     for (command, CommandArgs(args)) in (0..).zip(&mut batch.commands) {
         for (position, arg) in (0..).zip(args).filter(|(_, arg)| arg.len() > long_bytes) {
-            batch.chunked_args.push(send_chunks(service, (command, position), arg, budget).await?);
+            batch.chunked_args.push(send_chunks(service, command, position, arg, budget).await?);
             *arg = Bytes::new();
         }
     }
@@ -69,7 +68,8 @@ pub(super) async fn send_ahead(
 /// Sends one part of a batch in chunks. The position says where it belongs.
 async fn send_chunks(
     service: &StoreService,
-    (command, arg): (u32, u32),
+    command: u32,
+    arg: u32,
     bytes: &Bytes,
     budget: &RetryBudget,
 ) -> Result<ChunkedArg, RequestError> {

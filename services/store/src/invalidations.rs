@@ -159,7 +159,8 @@ impl InvalidationTable {
         let is_concerning = self.state.try_lock().ok().is_none_or(|mut state| {
             // The entries since the last concerning one are skipped, before the store removes their changes.
             if state.queued_entries == self.concerning_entries() {
-                state.next_change = state.next_change.map(|it| it.max(changes.first_invalidation));
+                state.next_change =
+                    state.next_change.map(|next| next.max(changes.first_invalidation));
             }
             let is_tracked = |key: &Bytes| {
                 state.readers.contains_key(key) || state.followers_of(key).next().is_some()
@@ -351,7 +352,7 @@ impl TrackingState {
         }
         for ((number, _), keys) in keys_of_client {
             let client = self.clients.get(&number);
-            if let Some(client) = client.filter(|it| writer == 0 || it.writer != writer) {
+            if let Some(client) = client.filter(|client| writer == 0 || client.writer != writer) {
                 client.invalidate(Invalidation::Keys(keys));
             }
         }
@@ -439,13 +440,16 @@ impl InvalidationStream {
 
     /// Says whether the connection sends invalidations at once. Only then do writes wait for it.
     pub fn set_idle(&self, is_idle: bool) {
-        self.progress.send_if_modified(|it| std::mem::replace(&mut it.is_idle, is_idle) != is_idle);
+        self.progress.send_if_modified(|progress| {
+            std::mem::replace(&mut progress.is_idle, is_idle) != is_idle
+        });
     }
 
     /// Says that all invalidations that were taken are on their way to the client.
     pub fn confirm_sent(&self) {
-        self.progress
-            .send_if_modified(|it| std::mem::replace(&mut it.sent, self.taken) != self.taken);
+        self.progress.send_if_modified(|progress| {
+            std::mem::replace(&mut progress.sent, self.taken) != self.taken
+        });
     }
 
     /// A client that has missed an invalidation must invalidate everything.

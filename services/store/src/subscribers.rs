@@ -235,7 +235,9 @@ impl State {
         receivers.dedup();
         let message = Arc::new(message);
         for receiver in receivers {
-            if let Some(subscriber) = self.all.get_mut(&receiver).filter(|it| number >= it.first) {
+            if let Some(subscriber) =
+                self.all.get_mut(&receiver).filter(|subscriber| number >= subscriber.first)
+            {
                 subscriber.send(&message, delivery);
             }
         }
@@ -297,7 +299,11 @@ impl Subscription {
     /// Subscribes to a channel or a pattern.
     pub fn add(&self, filter: ChannelFilter) {
         let mut state = self.service.waiters.subscribers.state();
-        if state.all.get_mut(&self.number).is_some_and(|it| it.filters.insert(filter.clone())) {
+        if state
+            .all
+            .get_mut(&self.number)
+            .is_some_and(|subscriber| subscriber.filters.insert(filter.clone()))
+        {
             state.by_filter.entry(filter.clone()).or_default().insert(self.number);
             drop(state);
             self.service.reporter.add(&filter);
@@ -307,7 +313,11 @@ impl Subscription {
     /// Unsubscribes from a channel or a pattern.
     pub fn remove(&self, filter: &ChannelFilter) {
         let mut state = self.service.waiters.subscribers.state();
-        if state.all.get_mut(&self.number).is_some_and(|it| it.filters.remove(filter)) {
+        if state
+            .all
+            .get_mut(&self.number)
+            .is_some_and(|subscriber| subscriber.filters.remove(filter))
+        {
             state.remove_from_index(filter, self.number);
             drop(state);
             self.service.reporter.remove(filter);
@@ -340,7 +350,8 @@ impl Drop for Subscription {
     fn drop(&mut self) {
         let subscribers = &self.service.waiters.subscribers;
         let mut state = subscribers.state();
-        let filters = state.all.remove(&self.number).map(|it| it.filters).unwrap_or_default();
+        let filters =
+            state.all.remove(&self.number).map(|subscriber| subscriber.filters).unwrap_or_default();
         filters.iter().for_each(|filter| state.remove_from_index(filter, self.number));
         subscribers.has_any.store(!state.all.is_empty(), Ordering::SeqCst);
         if state.all.is_empty() {

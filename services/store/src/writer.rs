@@ -176,7 +176,8 @@ fn submit(
     node: &LocalNode,
     writes: Vec<Write>,
 ) -> impl Future<Output = Vec<WriteResult>> + Send + use<> {
-    let (node, response) = (node.clone(), submit_to_leader(node, request_of(&writes)));
+    let response = submit_to_leader(node, request_of(&writes));
+    let node = node.clone();
     async move {
         match response.await {
             Err(error) if (is_too_much(&error) || error == NEEDS_SPACE) && writes.len() > 1 => {

@@ -51,8 +51,11 @@ impl<C: SimulatedSystem> Simulation<C> {
             return Ok(());
         };
         let changed = process.gauge.update(disk);
-        let sizes = (disk.available_bytes, capacity_bytes);
-        let limits = process.gauge.update_limits(sizes, process.applier.sizes());
+        let limits = process.gauge.update_limits(
+            disk.available_bytes,
+            capacity_bytes,
+            process.applier.sizes(),
+        );
         let is_tight = process.gauge.level() >= DiskSpace::Tight;
         process.log_writer.set_short_of_space(is_tight);
         if is_tight {
@@ -62,7 +65,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         changes
             .into_iter()
             .flatten()
-            .try_for_each(|it| self.push_input(node, Input::DiskStatus(it)))
+            .try_for_each(|status| self.push_input(node, Input::DiskStatus(status)))
     }
 
     /// Gives a running node these limits, in a simulation whose disks have no capacity.

@@ -66,7 +66,10 @@ impl<C: SimulatedSystem> Simulation<C> {
 
     /// Passes entries from the node to the applier through memory, where sometimes a bit flips.
     pub(crate) fn flip_memory_bits(&mut self, node: NodeId, entries: Vec<Entry>) -> Vec<Entry> {
-        let Some(one_in) = self.settings.memory_flips_one_in.filter(|_| !self.is_healed) else {
+        if self.is_healed {
+            return entries;
+        }
+        let Some(one_in) = self.settings.memory_flips_one_in else {
             return entries;
         };
         let rng = &mut self.rngs.threads;

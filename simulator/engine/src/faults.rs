@@ -385,7 +385,7 @@ impl<C: SimulatedSystem> Simulation<C> {
         let leader = self.latest_leader();
         self.trace_fault("transfer", &[node], FaultDuration::Momentary, format_args!(""));
         let request = self.system.transfer_request(to);
-        let receiver = leader.filter(|_| is_cut_off).unwrap_or(node);
+        let receiver = if is_cut_off { leader.unwrap_or(node) } else { node };
         self.send_request(receiver, request, PendingRequest::Trial)?;
         if let Some(leader) = leader
             && is_cut_off

@@ -337,7 +337,9 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
 
     /// Lets the next write of a node's log hang for so many nanoseconds, or until the node crashes.
     pub fn hang_disk(&mut self, node: NodeId, time_ns: u64) {
-        if let Some(process) = self.computers.get_mut(&node).and_then(|it| it.process.as_mut()) {
+        if let Some(process) =
+            self.computers.get_mut(&node).and_then(|computer| computer.process.as_mut())
+        {
             process.hangs_until_ns = self.now_ns + time_ns;
         }
     }
@@ -507,7 +509,8 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
     }
 
     fn wake(&mut self, at_ns: u64, peer: PeerId) {
-        let Some(process) = self.process(peer).filter(|it| it.wakes_ns == Some(at_ns)) else {
+        let Some(process) = self.process(peer).filter(|process| process.wakes_ns == Some(at_ns))
+        else {
             return;
         };
         process.wakes_ns = None;
@@ -524,7 +527,10 @@ impl<N: Node, S: StateMachine + Default> LeaderlessNetwork<N, S> {
         let mut inputs = VecDeque::from([input]);
         while let Some(input) = inputs.pop_front() {
             let computer = self.computers.get_mut(&at);
-            let Some(process) = computer.and_then(|it| it.process.as_deref_mut()) else { return };
+            let Some(process) = computer.and_then(|computer| computer.process.as_deref_mut())
+            else {
+                return;
+            };
             let me = process.me;
             let mut effects = Vec::new();
             let recorded = self.handled.is_some().then(|| input.clone());

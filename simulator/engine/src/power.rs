@@ -49,7 +49,7 @@ impl<C: SimulatedSystem> Simulation<C> {
             operations.reverse();
         }
         let may_garble = self.victim == Some(node) && self.has_spare();
-        let garbled_one_in = self.settings.disk.garbled_one_in.filter(|_| may_garble);
+        let garbled_one_in = if may_garble { self.settings.disk.garbled_one_in } else { None };
         let rng = &mut self.rngs.disk;
         let computer = &mut self.computers[node];
         for list in &operations {

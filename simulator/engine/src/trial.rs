@@ -247,7 +247,8 @@ impl<C: SimulatedSystem> Simulation<C> {
         for node in nodes {
             self.push_input(node, Input::DiskStatus(LogDiskStatus::Limits(limits)))?;
         }
-        let growth = |run: &Self| run.process(leader).map_or(0, |it| it.applier.growth_bytes());
+        let growth =
+            |run: &Self| run.process(leader).map_or(0, |process| process.applier.growth_bytes());
         let before = growth(self);
         let result = self.await_request(leader, request, Stall::OpenLargeCommand)?;
         let grown_bytes = u64::try_from(growth(self) - before).unwrap_or(0);

@@ -137,7 +137,10 @@ impl<C: SimulatedSystem> Simulation<C> {
             }
             // Half of the time, the current leader is isolated instead.
             Fault::Isolate => {
-                let leader = self.latest_leader().filter(|_| self.rngs.faults.ratio(1, 2));
+                let leader = match self.latest_leader() {
+                    Some(leader) if self.rngs.faults.ratio(1, 2) => Some(leader),
+                    _ => None,
+                };
                 self.inject(Fault::Isolate, leader.unwrap_or(node))
             }
             other => self.inject(other, node),

@@ -148,7 +148,9 @@ impl fmt::Display for Violation {
             Self::NotLinearizable(found) => write_counterexample(formatter, found),
             Self::Queue(rule, task, operations) => {
                 write!(formatter, "{rule}: task {task}:")?;
-                operations.iter().try_for_each(|(at, it)| write!(formatter, "\n  {at:>5} {it}"))
+                operations
+                    .iter()
+                    .try_for_each(|(at, operation)| write!(formatter, "\n  {at:>5} {operation}"))
             }
             Self::Chat(rule, operations) => write!(formatter, "{rule}{operations}"),
             Self::ChatDisplay(error, operation) => write!(formatter, "{error}{operation}"),

@@ -204,9 +204,8 @@ impl<'a> Search<'a> {
     fn has_value_without_writer(&self) -> bool {
         self.register.values().filter(|value| *value != self.value).any(|value| {
             self.register.unserved_readers(value, None).is_some_and(|unserved| {
-                let change = (self.value, value);
                 let until = unserved.first.returned.unwrap_or(usize::MAX);
-                !self.classes.can_write(self.register, change, until, &mut Vec::new())
+                !self.classes.can_write(self.register, self.value, value, until, &mut Vec::new())
             })
         })
     }
@@ -228,7 +227,7 @@ impl<'a> Search<'a> {
         for (value, Span { returned, .. }) in replaced_value.into_iter().chain(new_value) {
             let until = returned.expect("only operations that returned need a value");
             let mut exhausted = Vec::new();
-            if !self.classes.can_write(self.register, (after, value), until, &mut exhausted) {
+            if !self.classes.can_write(self.register, after, value, until, &mut exhausted) {
                 let used = |class: usize| (class, self.classes.used(class));
                 let node = self.nodes.last_mut().expect("there is a last configuration");
                 node.exhausted.extend(exhausted.into_iter().map(used));

@@ -130,7 +130,10 @@ impl BrokenKey<'_> {
                     is_longest = true;
                 }
                 SearchResult::Impossible => broken = middle,
-                SearchResult::LimitReached(_) => (explained, is_longest) = (middle, false),
+                SearchResult::LimitReached(_) => {
+                    explained = middle;
+                    is_longest = false;
+                }
             }
         }
         let unexplained = self.operations[responses[broken - 1].1].clone();

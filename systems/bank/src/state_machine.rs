@@ -60,8 +60,8 @@ fn pay(
     }
     let card_key = card.0.to_be_bytes();
     let stored_card: Option<Card> = store::load(tables, CARDS, &card_key)?;
-    let debited_card =
-        stored_card.and_then(|it| Some(Card { balance: it.balance.checked_sub(amount)?, ..it }));
+    let debited_card = stored_card
+        .and_then(|card| Some(Card { balance: card.balance.checked_sub(amount)?, ..card }));
     let result = if debited_card.is_some() { PaymentResult::Paid } else { PaymentResult::Declined };
     if let Some(card) = &debited_card {
         store::save(tables, CARDS, &card_key, card)?;
@@ -122,9 +122,9 @@ impl StateMachine for BankMachine {
     fn check(&self, view: &ReadView) -> Result<(), FatalError> {
         let BankState { cards, payments } = BankState::read(view)?;
         for (token, card) in cards {
-            let card_payments = payments.iter().filter(|(_, it)| it.card == token);
-            let paid = card_payments.filter(|(_, it)| it.result == PaymentResult::Paid);
-            let paid: u64 = paid.map(|(_, it)| it.amount).sum();
+            let card_payments = payments.iter().filter(|(_, payment)| payment.card == token);
+            let paid = card_payments.filter(|(_, payment)| payment.result == PaymentResult::Paid);
+            let paid: u64 = paid.map(|(_, payment)| payment.amount).sum();
             assert_eq!(
                 card.initial_balance,
                 card.balance + paid,

@@ -50,8 +50,8 @@ pub fn users_with_voice(view: &ReadView, room: &[u8]) -> Result<Vec<Bytes>, Fata
 pub fn masks(view: &ReadView, room: &[u8], list: MaskList) -> Result<Vec<RoomMask>, FatalError> {
     let mut masks = modes::masks(view, room, list)?;
     if list == MaskList::Bans {
-        let named: Vec<Bytes> = masks.iter().filter_map(|it| user_of_mask(&it.mask)).collect();
-        let is_named = |name: &Bytes| named.iter().any(|it| it.eq_ignore_ascii_case(name));
+        let named: Vec<Bytes> = masks.iter().filter_map(|ban| user_of_mask(&ban.mask)).collect();
+        let is_named = |name: &Bytes| named.iter().any(|user| user.eq_ignore_ascii_case(name));
         let mut banned = rooms::with_role(view, room, Role::Banned)?;
         banned.retain(|name| !is_named(name));
         let users = banned.into_iter().map(|name| [&name[..], b"!*@*"].concat());
@@ -150,7 +150,7 @@ pub fn would_takeover_delete(
     let first = messages::find(view, room, stored_room.first)?;
     Ok(first.is_some_and(|message| message.cluster_time < owner.since)
         && rooms::role(view, room, &settings, &name)? == Role::Guest
-        && readers::needs_mask(view, (room, settings.is_private), &name)?)
+        && readers::needs_mask(view, room, settings.is_private, &name)?)
 }
 
 /// True if the cluster must learn that this user has read a room, by [`ReportReads`](crate::Command::ReportReads).

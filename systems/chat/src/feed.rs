@@ -133,7 +133,7 @@ pub fn message(
     let Some(message) = messages::find(view, room, number)? else {
         return Ok(None);
     };
-    Ok(Some((found.epoch, messages::add_edited_text(view, (room, found.first), message)?)))
+    Ok(Some((found.epoch, messages::add_edited_text(view, room, found.first, message)?)))
 }
 
 /// Appends an event.

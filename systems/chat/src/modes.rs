@@ -253,7 +253,8 @@ pub fn matches_mask(mask: &[u8], text: &[u8]) -> bool {
 /// the nickname. Nothing if these parts of the mask have wildcards.
 #[must_use]
 pub fn user_of_mask(mask: &[u8]) -> Option<Bytes> {
-    let has_wildcard = |part: &[u8]| part.is_empty() || part.iter().any(|it| b"*?".contains(it));
+    let has_wildcard =
+        |part: &[u8]| part.is_empty() || part.iter().any(|byte| b"*?".contains(byte));
     let (source, host) = split_host(mask);
     let (nick, user) = match source.iter().position(|byte| *byte == b'!') {
         Some(end) => (&source[..end], &source[end + 1..]),
@@ -274,7 +275,7 @@ pub fn user_of_mask(mask: &[u8]) -> Option<Bytes> {
 #[must_use]
 pub fn addresses_of_mask(mask: &[u8]) -> Option<AddressRange> {
     let (source, host) = split_host(mask);
-    range_of_host(host).filter(|_| source == b"*!*")
+    if source == b"*!*" { range_of_host(host) } else { None }
 }
 
 /// True if a ban also covers the address of the user whom it names, as `anna!*@address` does. Addresses are not shown,

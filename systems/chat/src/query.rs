@@ -147,7 +147,7 @@ impl Query {
         let (Self::History { room, user, range, limit }, Ok(())) = (self, self.check()) else {
             return Ok(Response::Failed(Failure::NoRoom));
         };
-        page(view, (room, user), Some(Failure::NoRoom), *range, page_limit(*limit))
+        page(view, room, user, Some(Failure::NoRoom), *range, page_limit(*limit))
             .map_or_else(ApplyError::into_response, |page| Ok(Response::Page(page)))
     }
 
@@ -191,11 +191,10 @@ impl Query {
             },
             Self::History { room, user, range, limit } => {
                 let refusal = refusal(view, room, user)?;
-                Response::Page(page(view, (room, user), refusal, *range, page_limit(*limit))?)
+                Response::Page(page(view, room, user, refusal, *range, page_limit(*limit))?)
             }
             Self::MessageAtTime { room, user, time_ms } => {
-                let (stored_room, _) =
-                    readable_room(view, (room, user), refusal(view, room, user)?)?;
+                let (stored_room, _) = readable_room(view, room, user, refusal(view, room, user)?)?;
                 Response::Number(messages::seek(view, room, &stored_room, *time_ms)?)
             }
             Self::Users { room, user } => {
@@ -273,12 +272,13 @@ pub(crate) fn page_limit(limit: u32) -> usize {
 
 fn page(
     view: &ReadView,
-    (room, user): (&Bytes, &Bytes),
+    room: &Bytes,
+    user: &Bytes,
     refusal: Option<Failure>,
     which: HistoryRange,
     limit: usize,
 ) -> Result<Page, ApplyError> {
-    let (stored_room, readable) = readable_room(view, (room, user), refusal)?;
+    let (stored_room, readable) = readable_room(view, room, user, refusal)?;
     let first = match which {
         HistoryRange::After(number) => stored_room.first.max(number.saturating_add(1)),
         HistoryRange::Before(number) => readable.start_of_last(limit as u64, number),
@@ -291,18 +291,21 @@ fn page(
         epoch: stored_room.epoch,
         first: stored_room.first,
         // Those who are kept out do not learn how much was posted since.
-        last: readable.last().filter(|_| refusal.is_some()).unwrap_or(stored_room.last),
+        last: match readable.last() {
+            Some(last) if refusal.is_some() => last,
+            _ => stored_room.last,
+        },
         messages: Vec::new(),
     };
     let mut bytes = 0;
     // If the page is full, the messages before a number are cut at the old end, so they are read backwards.
-    let messages = readable.messages(view, room, (first, end), limit)?;
+    let messages = readable.messages(view, room, first, end, limit)?;
     let messages: Vec<_> = match which {
         HistoryRange::After(_) => messages,
         HistoryRange::Before(_) => messages.into_iter().rev().collect(),
     };
     for (number, message) in messages {
-        let message = readable.show(view, (room, &stored_room), (number, message))?;
+        let message = readable.show(view, room, &stored_room, number, message)?;
         bytes += message.text.len();
         if bytes > PAGE_BYTES_MAX && !page.messages.is_empty() {
             break;
@@ -327,7 +330,7 @@ fn partners(view: &ReadView, user: &Bytes) -> Result<Vec<Bytes>, ApplyError> {
         }
         for other in candidates {
             let room = direct_room(user, &other);
-            let latest = page(view, (&room, user), None, HistoryRange::Before(u64::MAX), 1)?;
+            let latest = page(view, &room, user, None, HistoryRange::Before(u64::MAX), 1)?;
             if !latest.messages.is_empty() {
                 partners.push(other.clone());
             }
@@ -343,11 +346,12 @@ fn partners(view: &ReadView, user: &Bytes) -> Result<Vec<Bytes>, ApplyError> {
 /// user may not enter, and is the error if nothing is left for them.
 fn readable_room(
     view: &ReadView,
-    (room, user): (&Bytes, &Bytes),
+    room: &Bytes,
+    user: &Bytes,
     refusal: Option<Failure>,
 ) -> Result<(rooms::Room, Readable), ApplyError> {
     let mut stored_room = rooms::find(view, room)?.ok_or(Failure::NoRoom)?;
-    let readable = Readable::of_user(view, (room, &stored_room), user, refusal.is_none())?;
+    let readable = Readable::of_user(view, room, &stored_room, user, refusal.is_none())?;
     if let (Some(failure), None) = (refusal, readable.first()) {
         return Err(failure.into());
     }
@@ -360,7 +364,7 @@ fn readable_room(
 /// The data of a room, with the first message and the topic that this user may read.
 fn details(view: &ReadView, room: &Bytes, user: &Bytes) -> Result<RoomDetails, ApplyError> {
     let (_, mut details) = require_access(view, room, user)?;
-    let (stored_room, readable) = readable_room(view, (room, user), None)?;
+    let (stored_room, readable) = readable_room(view, room, user, None)?;
     details.first = stored_room.first;
     let hidden_topic = audiences::state(view, room)?.hidden_topic;
     if details.topic_ms == 0

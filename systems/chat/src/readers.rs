@@ -51,7 +51,8 @@ impl Readable {
     /// What a user may read of a room. `is_admitted` says whether they may enter it.
     pub(crate) fn of_user(
         view: &impl ReadTables,
-        (room, stored_room): (&[u8], &Room),
+        room: &[u8],
+        stored_room: &Room,
         user: &[u8],
         is_admitted: bool,
     ) -> Result<Self, FatalError> {
@@ -65,7 +66,7 @@ impl Readable {
             all.end
         } else if direct_room_users(room).is_some()
             || !name.is_empty()
-                && is_admitted_by_name(view, (room, settings.is_private), (&name, role))?
+                && is_admitted_by_name(view, room, settings.is_private, &name, role)?
         {
             messages::first_since(view, room, all.clone(), since.unwrap_or(ClusterTime(u64::MAX)))?
         } else {
@@ -137,7 +138,8 @@ impl Readable {
         &self,
         view: &impl ReadTables,
         room: &[u8],
-        (from, end): (u64, u64),
+        from: u64,
+        end: u64,
         limit: usize,
     ) -> Result<Vec<(u64, ChatMessage)>, FatalError> {
         let mut found = Vec::new();
@@ -145,8 +147,9 @@ impl Readable {
             if found.len() == limit {
                 break;
             }
-            let part = (from.max(range.start), end.min(range.end));
-            found.extend(messages::between(view, room, part, limit - found.len())?);
+            let part_from = from.max(range.start);
+            let part_end = end.min(range.end);
+            found.extend(messages::between(view, room, part_from, part_end, limit - found.len())?);
         }
         Ok(found)
     }
@@ -155,12 +158,15 @@ impl Readable {
     pub(crate) fn show(
         &self,
         view: &ReadView,
-        room: (&[u8], &Room),
-        (number, mut message): (u64, ChatMessage),
+        room: &[u8],
+        stored_room: &Room,
+        number: u64,
+        mut message: ChatMessage,
     ) -> Result<ChatMessage, FatalError> {
         if message.kind == MessageKind::Edit {
-            message.text = self.text_of(view, room, message.reply_to)?.unwrap_or_default();
-        } else if self.has_hidden_edit(view, room, (number, &message))? {
+            message.text =
+                self.text_of(view, room, stored_room, message.reply_to)?.unwrap_or_default();
+        } else if self.has_hidden_edit(view, room, stored_room, number, &message)? {
             (message.text, message.fields) = Default::default();
         }
         Ok(message)
@@ -169,12 +175,13 @@ impl Readable {
     fn text_of(
         &self,
         view: &ReadView,
-        room: (&[u8], &Room),
+        room: &[u8],
+        stored_room: &Room,
         number: u64,
     ) -> Result<Option<Bytes>, FatalError> {
         if self.contains(number)
-            && let Some(message) = messages::find(view, room.0, number)?
-            && !self.has_hidden_edit(view, room, (number, &message))?
+            && let Some(message) = messages::find(view, room, number)?
+            && !self.has_hidden_edit(view, room, stored_room, number, &message)?
         {
             return Ok(Some(message.text));
         }
@@ -185,8 +192,10 @@ impl Readable {
     fn has_hidden_edit(
         &self,
         view: &ReadView,
-        (room, stored_room): (&[u8], &Room),
-        (number, message): (u64, &ChatMessage),
+        room: &[u8],
+        stored_room: &Room,
+        number: u64,
+        message: &ChatMessage,
     ) -> Result<bool, FatalError> {
         Ok(message.edited_ms > 0
             && self.range_of(number).is_none_or(|range| range.end <= stored_room.last)
@@ -212,7 +221,7 @@ pub fn may_receive(
         return Ok(true);
     };
     if message.kind == MessageKind::Edit && !message.text.is_empty() {
-        let readable = Readable::of_user(view, (room, &stored_room), user, true)?;
+        let readable = Readable::of_user(view, room, &stored_room, user, true)?;
         return Ok(readable.contains(message.reply_to));
     }
     let owner = nick_owners::find(view, &casefold(user))?;
@@ -233,7 +242,7 @@ pub fn start_of_last(
     let Some(stored_room) = rooms::find(view, &details.room)? else {
         return Ok(details.first);
     };
-    let readable = Readable::of_user(view, (&details.room, &stored_room), user, true)?;
+    let readable = Readable::of_user(view, &details.room, &stored_room, user, true)?;
     Ok(readable.start_of_last(count, details.last + 1))
 }
 
@@ -246,7 +255,7 @@ pub(crate) fn first_readable(
 ) -> Result<u64, FatalError> {
     let RoomDetails { room, first, last, .. } = details;
     let name = casefold(user);
-    if is_admitted_by_name(view, (room, details.is_private), (&name, details.role))?
+    if is_admitted_by_name(view, room, details.is_private, &name, details.role)?
         && let Some(owner) = nick_owners::find(view, &name)?
     {
         return messages::first_since(view, room, *first..last + 1, owner.since);
@@ -257,12 +266,15 @@ pub(crate) fn first_readable(
 /// True if a mode would keep a user out, were it not for a mask or their presence.
 pub(crate) fn is_admitted_by_name(
     view: &impl ReadTables,
-    (room, is_private): (&[u8], bool),
-    (name, role): (&[u8], Role),
+    room: &[u8],
+    is_private: bool,
+    name: &[u8],
+    role: Role,
 ) -> Result<bool, FatalError> {
-    let Some(modes) = modes::find(view, room)?.filter(|_| role == Role::Guest) else {
+    let Some(modes) = modes::find(view, room)? else { return Ok(false) };
+    if role != Role::Guest {
         return Ok(false);
-    };
+    }
     Ok(is_private
         || !modes.key.is_empty() && modes::privileges(view, room, name)?.shown_key == 0
         || modes.has_masks && modes::has_match(view, room, MaskList::Bans, name)?)
@@ -271,7 +283,8 @@ pub(crate) fn is_admitted_by_name(
 /// True if a guest needs a mask to enter a room, even with its key.
 pub(crate) fn needs_mask(
     view: &impl ReadTables,
-    (room, is_private): (&[u8], bool),
+    room: &[u8],
+    is_private: bool,
     name: &[u8],
 ) -> Result<bool, FatalError> {
     Ok(is_private || modes::has_match(view, room, MaskList::Bans, name)?)
@@ -281,6 +294,6 @@ pub(crate) fn needs_mask(
 fn is_singled_out(view: &impl ReadTables, room: &[u8], name: &[u8]) -> Result<bool, FatalError> {
     let address = nick_owners::find(view, name)?.and_then(|owner| owner.address);
     let bans_user = |mask: &[u8]| matches_user(mask, name, address) && !matches_everybody(mask);
-    Ok(modes::masks(view, room, MaskList::Bans)?.iter().any(|it| bans_user(&it.mask))
+    Ok(modes::masks(view, room, MaskList::Bans)?.iter().any(|ban| bans_user(&ban.mask))
         && !modes::has_match(view, room, MaskList::Exceptions, name)?)
 }

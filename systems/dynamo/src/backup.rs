@@ -81,7 +81,9 @@ impl JoinedTables {
                 state.layout.nodes = view.meta().membership.members.keys().copied().collect();
             }
         }
-        views.retain(|(node, _)| state.members_in(MemberState::Removed).all(|it| it != *node));
+        views.retain(|(node, _)| {
+            state.members_in(MemberState::Removed).all(|removed| removed != *node)
+        });
         Ok(Self { views, state, next: Some(Cursor::default()) })
     }
 
@@ -116,7 +118,8 @@ impl JoinedTables {
         }
         let mut page = Page::join(pages);
         for (key, object) in &mut page.objects {
-            if self.state.buckets.get(key.bucket()).is_some_and(|it| it.is_last_write_wins) {
+            if self.state.buckets.get(key.bucket()).is_some_and(|bucket| bucket.is_last_write_wins)
+            {
                 object.keep_last_write();
             }
         }

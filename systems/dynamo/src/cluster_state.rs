@@ -208,7 +208,9 @@ mod tests {
             state(1, MemberState::Leaving, "a"),
             state(0, MemberState::Removed, "c"),
         ];
-        for (left, right) in rows.iter().flat_map(|left| rows.iter().map(move |it| (left, it))) {
+        for (left, right) in
+            rows.iter().flat_map(|left| rows.iter().map(move |right| (left, right)))
+        {
             let mut one = left.clone();
             let mut other = right.clone();
             one.join(right.clone());

@@ -295,7 +295,8 @@ impl Wire for Message {
                 writer.put_list(heartbeats);
             }
             Self::Partitions(hashes) => {
-                let hashes: Vec<_> = hashes.iter().map(|(it, hash)| (it.0, *hash)).collect();
+                let hashes: Vec<_> =
+                    hashes.iter().map(|(partition, hash)| (partition.0, *hash)).collect();
                 put_hashes(&hashes, writer);
             }
             Self::Leaves(partition, hashes) => {

@@ -82,7 +82,7 @@ impl Notes {
 
     /// Raises all notes to those of `other`. True if any was lower.
     pub(crate) fn join(&mut self, other: &Self) -> bool {
-        other.iter().fold(false, |has_changed, (note, it)| self.raise(note, it) | has_changed)
+        other.iter().fold(false, |has_changed, (note, value)| self.raise(note, value) | has_changed)
     }
 
     /// Notes the format that an incarnation of a node reads.

@@ -82,7 +82,8 @@ impl Object {
         &mut self,
         change: &Change,
         seen: Option<&Context>,
-        (actor, now_ms): (Actor, u64),
+        actor: Actor,
+        now_ms: u64,
         rules: Rules,
     ) {
         let seen = match (seen, change) {

@@ -37,7 +37,10 @@ impl Placement {
 
     /// The ring that reads use.
     pub(crate) fn ring(&self) -> &Ring {
-        self.next.as_ref().filter(|_| self.is_switching).unwrap_or(&self.ring)
+        match &self.next {
+            Some(next) if self.is_switching => next,
+            _ => &self.ring,
+        }
     }
 
     /// The ring that replaces the present one.
@@ -52,7 +55,7 @@ impl Placement {
 
     /// How many partitions `node` copies to their new replicas.
     pub(crate) fn moves_of(&self, node: NodeId) -> usize {
-        self.moves.iter().filter(|it| it.from.contains(&node)).count()
+        self.moves.iter().filter(|movement| movement.from.contains(&node)).count()
     }
 
     /// The replicas that reads use.
@@ -198,12 +201,13 @@ mod tests {
                             .map(|(nodes, step)| (Quorum { nodes, is_strict: true }, &steps[step]));
                         let written = sets
                             .iter()
-                            .filter(|it| writes.1.can_acknowledge(partition, it, writes.0));
+                            .filter(|nodes| writes.1.can_acknowledge(partition, nodes, writes.0));
                         for written in written {
-                            let mut read =
-                                sets.iter().filter(|it| reads.1.can_read(partition, it, reads.0));
+                            let mut read = sets
+                                .iter()
+                                .filter(|nodes| reads.1.can_read(partition, nodes, reads.0));
                             let meets =
-                                |read: &Vec<NodeId>| read.iter().any(|it| written.contains(it));
+                                |read: &Vec<NodeId>| read.iter().any(|node| written.contains(node));
                             assert!(
                                 read.all(meets),
                                 "W {w}, step {write}: {written:?} is not read"

@@ -89,7 +89,7 @@ impl Ring {
             let to = next.replicas(partition, count).iter().filter(|node| !from.contains(node));
             Move { partition, from: from.to_vec(), to: to.copied().collect() }
         };
-        Partition::all().map(new_replicas).filter(|it| !it.to.is_empty()).collect()
+        Partition::all().map(new_replicas).filter(|movement| !movement.to.is_empty()).collect()
     }
 }
 
@@ -129,7 +129,9 @@ mod tests {
         for nodes in [3, 5, 10] {
             let ring = ring(nodes);
             for node in ring.nodes() {
-                let stored = Partition::all().filter(|it| ring.is_replica(*node, *it, 3)).count();
+                let stored = Partition::all()
+                    .filter(|partition| ring.is_replica(*node, *partition, 3))
+                    .count();
                 let fair = 3 * Partition::COUNT / ring.nodes().len();
                 assert!(
                     stored * 10 > fair * 6 && stored * 10 < fair * 15,
@@ -146,7 +148,7 @@ mod tests {
             let after = ring(nodes + 1);
             let moves = before.moves_to(&after, 3);
             assert!(
-                moves.iter().all(|it| it.to == [NodeId(nodes + 1)]),
+                moves.iter().all(|movement| movement.to == [NodeId(nodes + 1)]),
                 "only the new node is new"
             );
             let taken = moves.len();

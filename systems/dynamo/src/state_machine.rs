@@ -62,9 +62,17 @@ fn apply_command(tables: &mut Tables, entry: &Entry, command: Bytes) -> Result<(
     })?;
     match command {
         Command::Change { key, change, seen, actor, rules, object_bytes_max } => {
-            let by = (actor, entry.head().wall_ms);
             store::reserve_change(tables, &key)?;
-            make_change(tables, &key, (&change, seen.as_ref()), by, (rules, object_bytes_max))
+            make_change(
+                tables,
+                &key,
+                &change,
+                seen.as_ref(),
+                actor,
+                entry.head().wall_ms,
+                rules,
+                object_bytes_max,
+            )
         }
         Command::Join { objects, is_last_write_wins } => {
             objects.iter().try_for_each(|(key, object)| {
@@ -88,9 +96,12 @@ fn apply_command(tables: &mut Tables, entry: &Entry, command: Bytes) -> Result<(
 fn make_change(
     tables: &mut Tables,
     key: &Key,
-    (change, seen): (&Change, Option<&Context>),
-    (actor, now_ms): (Actor, u64),
-    (rules, object_bytes_max): (Rules, u32),
+    change: &Change,
+    seen: Option<&Context>,
+    actor: Actor,
+    now_ms: u64,
+    rules: Rules,
+    object_bytes_max: u32,
 ) -> Result<(), FatalError> {
     let old = store::get(tables, key)?;
     let number = actor.row;
@@ -103,7 +114,7 @@ fn make_change(
         if rules.is_last_write_wins { object.keep_last_write() } else { 0 }
     };
     let mut discarded = discard(&mut object);
-    object.change(change, seen, (actor, now_ms), rules);
+    object.change(change, seen, actor, now_ms, rules);
     discarded += discard(&mut object);
     if let Some(old) = &old {
         let before = &old.object.included;

@@ -348,8 +348,8 @@ mod tests {
 
     #[test]
     fn with_a_key_in_every_leaf_the_hashes_stay_small_and_go_with_the_keys() {
-        let keys =
-            (0..1_500_000).map(|it: u32| Key { kind: Kind::Register, name: it.to_string().into() });
+        let keys = (0..1_500_000)
+            .map(|number: u32| Key { kind: Kind::Register, name: number.to_string().into() });
         let keys: BTreeMap<_, Key> = keys.map(|key| (key.place(), key)).collect();
         let tables = &mut SingleReplica::<DynamoMachine>::default().tables;
         let row = Row { actor: None, object: Object::new(Kind::Register) };

@@ -42,7 +42,10 @@ impl Event {
     /// A [`FatalError`] if the tables cannot be read.
     pub fn previous(&self, view: &ReadView) -> Result<Option<Item>, FatalError> {
         let is_compacted = |compacted| self.item.mod_revision <= compacted;
-        let Some(previous_change) = self.previous_change.filter(|_| !self.is_creation()) else {
+        if self.is_creation() {
+            return Ok(None);
+        }
+        let Some(previous_change) = self.previous_change else {
             return Ok(None);
         };
         if store::compact_revision(view)?.is_some_and(is_compacted) {

@@ -49,7 +49,7 @@ pub(crate) fn each_change_up_to<E: From<FatalError>>(
 ) -> Result<(), E> {
     let compacted = store::compact_revision(view)?;
     let end = changes::row_key(revision, u32::MAX);
-    store::each_row(view, CHANGES, (&[], Some(&end)), |key, row| {
+    store::each_row(view, CHANGES, &[], Some(&end), |key, row| {
         let change = changes::decode(&(key, row))?;
         let is_compacted = compacted.is_some_and(|compacted| change.revision <= compacted);
         let is_included =
@@ -75,7 +75,7 @@ pub fn each_lease<E: From<FatalError>>(
     view: &ReadView,
     mut visit: impl FnMut(LeaseId, u64) -> Result<(), E>,
 ) -> Result<(), E> {
-    store::each_row(view, LEASES, (&[], None), |id, row| {
+    store::each_row(view, LEASES, &[], None, |id, row| {
         let lease = leases::decode(row)?;
         visit(leases::decode_id(&id)?, lease.seconds)
     })

@@ -96,7 +96,8 @@ impl StoreImport {
                 None
             }
         };
-        let row = changes::encode(current.filter(|_| !is_compacted), key, item);
+        let predecessor = if is_compacted { None } else { current };
+        let row = changes::encode(predecessor, key, item);
         tables.insert(CHANGES, &changes::row_key(exported.revision, exported.sub_revision), &row);
         Ok(())
     }

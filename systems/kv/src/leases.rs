@@ -29,7 +29,7 @@ pub struct LeaseInfo {
 /// A [`FatalError`] if the tables cannot be read.
 pub fn all_leases(view: &ReadView) -> Result<Vec<LeaseInfo>, FatalError> {
     let mut leases = Vec::new();
-    store::each_row(view, LEASES, (&[], None), |key, row| {
+    store::each_row(view, LEASES, &[], None, |key, row| {
         let lease = leases::decode_id(&key)?;
         let row = leases::decode(row)?;
         leases.push(LeaseInfo { lease, seconds: row.seconds, deadline: row.deadline });

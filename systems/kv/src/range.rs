@@ -253,7 +253,7 @@ pub(crate) fn for_each_meta(
         return Ok(());
     }
     let end = keys.end();
-    store::each_row(view, ITEMS, (keys.first(), end.as_deref()), |key, row| {
+    store::each_row(view, ITEMS, keys.first(), end.as_deref(), |key, row| {
         visit(key, items::decode(&row)?);
         Ok(())
     })

@@ -182,7 +182,7 @@ pub(crate) fn details(view: &ReadView, id: TaskId) -> Result<Option<TaskDetails>
         return Ok(None);
     };
     if let State::Delayed { until } = task.state
-        && let Some(earlier) = timers::earlier_end(view, (id, &task), until, TIMERS_SEARCHED_MAX)?
+        && let Some(earlier) = timers::earlier_end(view, id, &task, until, TIMERS_SEARCHED_MAX)?
     {
         task.state = State::Delayed { until: earlier };
     }
@@ -226,7 +226,7 @@ fn queue_stats(view: &ReadView, name: &Bytes) -> Result<Response, FatalError> {
         cluster_time,
         counts: queue.counts,
         settings: queues::settings(view, name)?,
-        paused_until: queue.paused_until.filter(|_| queue.is_paused(cluster_time)),
+        paused_until: if queue.is_paused(cluster_time) { queue.paused_until } else { None },
     }))
 }
 
@@ -263,7 +263,7 @@ fn queue_names(
 
 fn totals(view: &ReadView) -> Result<Response, FatalError> {
     let mut counts = Counts::default();
-    each_row(view, QUEUES, (&[], None), |_, row| {
+    each_row(view, QUEUES, &[], None, |_, row| {
         counts.add(&queues::decode(row)?.counts);
         Ok(())
     })?;

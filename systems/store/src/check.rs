@@ -45,7 +45,7 @@ pub(crate) fn check(view: &ReadView) -> Result<(), FatalError> {
     let mut keys = [0; 16];
     let mut expiring = 0_u64;
     let mut objects = BTreeMap::new();
-    each_row(view, KEYS, (&[], None), |name, row| {
+    each_row(view, KEYS, &[], None, |name, row| {
         let stored = decode_row(row)?;
         let key = &name[9..];
         assert_eq!(
@@ -75,20 +75,20 @@ pub(crate) fn check(view: &ReadView) -> Result<(), FatalError> {
     })?;
     assert_eq!(keys, tables.metadata.keys, "the number of keys is right");
     let mut garbage = 0;
-    each_row(view, GARBAGE, (&[], None), |name, _| {
+    each_row(view, GARBAGE, &[], None, |name, _| {
         garbage += 1;
         let object = u64::from_be_bytes(*name.first_chunk().expect("an object id has eight bytes"));
         assert!(objects.insert(object, false).is_none(), "the object of a key is not garbage");
         Ok::<_, FatalError>(())
     })?;
     assert_eq!(garbage, tables.metadata.garbage_objects, "the number of garbage objects is right");
-    each_row(view, TIMERS, (&[3], Some(&[4])), |timer, _| {
+    each_row(view, TIMERS, &[3], Some(&[4]), |timer, _| {
         let object = timer.last_chunk().expect("a chunk timer ends with the object");
         objects.insert(u64::from_be_bytes(*object), false);
         Ok::<_, FatalError>(())
     })?;
     for table in [NODES, CHUNKS] {
-        each_row(view, table, (&[], None), |name, _| {
+        each_row(view, table, &[], None, |name, _| {
             let object =
                 u64::from_be_bytes(*name.first_chunk().expect("it begins with its object"));
             assert!(objects.contains_key(&object), "a node belongs to a key or will be deleted");
@@ -107,7 +107,7 @@ fn check_timers(
     expiring: u64,
 ) -> Result<(), FatalError> {
     let mut timer_count = 0_u64;
-    each_row(view, TIMERS, (&[], None), |timer, _| {
+    each_row(view, TIMERS, &[], None, |timer, _| {
         // Timers of chunks belong to no key.
         timer_count += u64::from(timer[0] != 3);
         let next_timer = tables.metadata.next_timers[usize::from(timer[0] - 1)];
@@ -126,7 +126,8 @@ fn check_overhead(view: &ReadView, tables: &StoreTables<'_>) -> Result<(), Fatal
     let Some(overhead) = Overhead::of(view)? else {
         return Ok(());
     };
-    let of_tables = [KEYS, NODES, TIMERS, GARBAGE, FUNCTIONS].map(|it| rows_bytes(view, it, &[]));
+    let of_tables =
+        [KEYS, NODES, TIMERS, GARBAGE, FUNCTIONS].map(|table| rows_bytes(view, table, &[]));
     let data_bytes = of_tables.into_iter().sum::<Result<u64, _>>()?
         - rows_bytes(view, TIMERS, &[timers::CHUNK_EXPIRY])?;
     let used_bytes = tables.metadata.used_bytes;
@@ -149,7 +150,7 @@ fn check_broadcast_logs(view: &ReadView, tables: &StoreTables<'_>) -> Result<(),
     for log in BroadcastLog::ALL {
         let mut entries = 0;
         let (first, end) = log.retained(&tables.metadata);
-        each_row(view, log.table(), (&[], None), |_, _| {
+        each_row(view, log.table(), &[], None, |_, _| {
             entries += 1;
             Ok::<_, FatalError>(())
         })?;

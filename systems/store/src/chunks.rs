@@ -48,7 +48,8 @@ pub(crate) fn has_room(tables: &StoreTables<'_>, bytes: &[u8]) -> bool {
 pub(crate) fn store_chunk(
     tables: &mut StoreTables<'_>,
     now: ClusterTime,
-    (object, number): (u64, u32),
+    object: u64,
+    number: u32,
     bytes: &[u8],
 ) -> Result<Option<u64>, FatalError> {
     if !has_room(tables, bytes) {

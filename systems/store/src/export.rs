@@ -187,7 +187,7 @@ impl RdbWriter<'_> {
                             layout,
                             member(key),
                             value,
-                            expiry.map(|it| it.wall_ms(&tables.metadata)),
+                            expiry.map(|expiry| expiry.wall_ms(&tables.metadata)),
                         );
                     }
                     Ok(())

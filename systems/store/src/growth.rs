@@ -43,7 +43,8 @@ fn command_growth(CommandArgs(args): &CommandArgs) -> Growth {
     let Some(spec) = args.first().and_then(|name| lookup_command(name)) else {
         return Growth::Unbounded;
     };
-    let has_subcommand = |name: &[u8]| args.get(1).is_some_and(|it| it.eq_ignore_ascii_case(name));
+    let has_subcommand =
+        |name: &[u8]| args.get(1).is_some_and(|arg| arg.eq_ignore_ascii_case(name));
     let removes = match spec.name {
         "script" | "function" => has_subcommand(b"flush") || has_subcommand(b"delete"),
         "xgroup" => has_subcommand(b"destroy") || has_subcommand(b"delconsumer"),

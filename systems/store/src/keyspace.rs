@@ -237,15 +237,10 @@ impl<'t> Keyspace<'t> {
         };
         let namespace = self.namespace();
         if previous_expiry != expires {
-            timers::change_expiry(&mut self.tables, namespace, key, (previous_expiry, expires))?;
+            timers::change_expiry(&mut self.tables, namespace, key, previous_expiry, expires)?;
         }
         if let Value::Hash(hash) = &stored.value {
-            timers::change_field_timers(
-                &mut self.tables,
-                namespace,
-                key,
-                (hash.timers, hash.first),
-            )?;
+            timers::change_field_timers(&mut self.tables, namespace, key, hash.timers, hash.first)?;
         }
         self.tables.memory.keep(self.changed_keys.add(self.database, key));
         let row_key = self.last_row_key.of(namespace, key);
@@ -296,8 +291,13 @@ impl<'t> Keyspace<'t> {
             Some(old) => {
                 self.tables.mark_value_garbage(&old.value)?;
                 let namespace = self.namespace();
-                let change = (old.value.field_timers(), [0; 2]);
-                timers::change_field_timers(&mut self.tables, namespace, key, change)?;
+                timers::change_field_timers(
+                    &mut self.tables,
+                    namespace,
+                    key,
+                    old.value.field_timers(),
+                    [0; 2],
+                )?;
                 old.previous()
             }
             None => PreviousEntry::Nothing,
@@ -358,7 +358,7 @@ impl<'t> Keyspace<'t> {
         let mut keys = Vec::new();
         let mut from = [&[namespace][..], &position.to_be_bytes()].concat();
         loop {
-            let rows = self.tables.scan(KEYS, (&from, Some(&[namespace + 1])), limit.max(1))?;
+            let rows = self.tables.scan(KEYS, &from, Some(&[namespace + 1]), limit.max(1))?;
             let Some((last, _)) = rows.last() else {
                 return Ok((keys, None));
             };
@@ -378,7 +378,7 @@ impl<'t> Keyspace<'t> {
                 return Ok((keys, None));
             }
             // Keys with the same position stay in one page, since the next page begins behind it.
-            let next_row = self.tables.scan(KEYS, (&from, Some(&[namespace + 1])), 1)?;
+            let next_row = self.tables.scan(KEYS, &from, Some(&[namespace + 1]), 1)?;
             if next_row.first().is_none_or(|(row_key, _)| position_of(row_key) >= next) {
                 return Ok((keys, (!next_row.is_empty()).then_some(next)));
             }

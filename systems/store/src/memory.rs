@@ -24,8 +24,9 @@ impl CommandSpec {
     /// True if a full memory refuses this call in a group that writes `format`. Subcommands differ in that.
     #[must_use]
     pub fn needs_memory(&self, args: &[Bytes], format: FormatVersion) -> bool {
-        let is_one_of =
-            |names: [&str; 2]| args.get(1).is_some_and(|arg| names.iter().any(|it| is(arg, it)));
+        let is_one_of = |names: [&str; 2]| {
+            args.get(1).is_some_and(|arg| names.iter().any(|name| is(arg, name)))
+        };
         match (self.name, format >= REFUSES_AS_REDIS) {
             ("xgroup", true) => is_one_of(["create", "createconsumer"]),
             ("function", true) => is_one_of(["load", "restore"]),

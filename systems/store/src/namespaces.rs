@@ -73,7 +73,9 @@ impl Namespaces {
 
     /// A namespace without rows. It is below 255, because a scan ends at the next number.
     fn unused(&self) -> Option<u8> {
-        (0..u8::MAX).find(|it| !self.of_database.contains(it) && !self.dropped.contains(it))
+        (0..u8::MAX).find(|namespace| {
+            !self.of_database.contains(namespace) && !self.dropped.contains(namespace)
+        })
     }
 }
 
@@ -127,7 +129,7 @@ impl StoreTables<'_> {
         };
         // A scan from the beginning would pass all rows that were deleted since the last flush.
         let from = [&[namespace][..], &deleted_before.to_be_bytes()].concat();
-        let rows = self.scan(KEYS, (&from, Some(&[namespace + 1])), limit)?;
+        let rows = self.scan(KEYS, &from, Some(&[namespace + 1]), limit)?;
         let namespaces = &mut self.metadata.namespaces;
         match rows.last() {
             Some((last, _)) if rows.len() == limit => namespaces.deleted_before = position_of(last),

@@ -89,7 +89,7 @@ impl Overhead {
 
     /// Counts that a row has grown, if it is overhead.
     #[inline]
-    pub(crate) fn count(&mut self, (table, key): (TableId, &[u8]), grown_bytes: i64) {
+    pub(crate) fn count(&mut self, table: TableId, key: &[u8], grown_bytes: i64) {
         let found =
             ROWS.iter().find(|(other, prefix, _)| *other == table && key.starts_with(prefix));
         if let Some((.., kind)) = found {
@@ -199,7 +199,7 @@ pub(crate) fn rows_bytes(
 ) -> Result<u64, FatalError> {
     let mut bytes = 0;
     let end = kernel::tables::prefix_end(prefix);
-    each_row(view, table, (prefix, end.as_deref()), |key, row| {
+    each_row(view, table, prefix, end.as_deref(), |key, row| {
         bytes += 1 + kernel::tables::pair_bytes(&key, &row);
         Ok::<_, FatalError>(())
     })?;

@@ -112,7 +112,7 @@ fn encode_hash(tables: &StoreTables<'_>, hash: &Hash) -> Result<Vec<u8>, TreeErr
                 layout,
                 member(key),
                 value,
-                expiry.map(|it| it.wall_ms(&tables.metadata)),
+                expiry.map(|expiry| expiry.wall_ms(&tables.metadata)),
             );
         });
         if result.is_ok() {
@@ -159,7 +159,7 @@ fn encode_groups(
         let mut consumers = Vec::new();
         let mut pending = Vec::new();
         for (name, consumer) in groups.consumers(tables, &group)? {
-            for id in groups.pending_from(tables, &consumer, (StreamId::default(), u64::MAX))? {
+            for id in groups.pending_from(tables, &consumer, StreamId::default(), u64::MAX)? {
                 let entry = groups.pending_entry(tables, &group, id)?.ok_or(TreeError::Damaged)?;
                 pending.push(rdb::Pending {
                     id: id.into(),
@@ -251,22 +251,27 @@ fn decode_stream(
     let entries = build_tree(tables, stream.entries.iter().map(item))?;
     let mut groups = StreamGroups::default();
     for group in &stream.groups {
-        let state = (group.last_id.into(), group.entries_read);
-        let created = groups.create(tables, &group.name, state)?;
+        let created =
+            groups.create(tables, &group.name, group.last_id.into(), group.entries_read)?;
         let mut consumers = Vec::new();
         for consumer in &group.consumers {
             // Payloads of Redis 7.0 have only one of the two times.
-            let seen = (
-                &consumer.name[..],
-                consumer.seen_ms,
-                consumer.active_ms.or(Some(consumer.seen_ms)),
+            consumers.push(
+                groups
+                    .see_consumer(
+                        tables,
+                        &created,
+                        &consumer.name,
+                        consumer.seen_ms,
+                        consumer.active_ms.or(Some(consumer.seen_ms)),
+                    )?
+                    .0,
             );
-            consumers.push(groups.see_consumer(tables, &created, seen)?.0);
         }
         for entry in &group.pending {
             let mut new = PendingEntry::new(&consumers[entry.consumer], entry.delivered_ms);
             new.deliveries = entry.deliveries;
-            groups.put_pending(tables, &created, (entry.id.into(), None, new))?;
+            groups.put_pending(tables, &created, entry.id.into(), None, new)?;
         }
     }
     Ok(Stream {

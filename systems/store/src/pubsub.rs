@@ -164,7 +164,8 @@ impl PubSubMessage {
     /// Publishes a message on a channel, which may be sharded.
     pub(crate) fn publish(
         keyspace: &mut Keyspace<'_>,
-        (channel, is_sharded): (&[u8], bool),
+        channel: &[u8],
+        is_sharded: bool,
         payload: &[u8],
     ) -> Result<(), FatalError> {
         let tables = &mut keyspace.tables;
@@ -199,7 +200,7 @@ impl PubSubMessage {
             return Ok(());
         }
         for (channel, payload) in Self::of_event(enabled, keyspace.database, event, key) {
-            Self::publish(keyspace, (&channel, false), payload)?;
+            Self::publish(keyspace, &channel, false, payload)?;
         }
         Ok(())
     }

@@ -54,7 +54,8 @@ pub fn key_status(view: &ReadView, database: u8, key: &Bytes) -> Result<(u64, u6
 pub fn undelivered_entries(
     view: &ReadView,
     database: u8,
-    (key, group): (&Bytes, &Bytes),
+    key: &Bytes,
+    group: &Bytes,
 ) -> Result<Option<u64>, FatalError> {
     let mut keyspace = Keyspace::read_only(view, database)?;
     let Some((stream, group)) = find_group(&mut keyspace, key, group)? else {
@@ -71,7 +72,8 @@ pub fn undelivered_entries(
 pub fn longest_idle_ms(
     view: &ReadView,
     database: u8,
-    (key, group): (&Bytes, &Bytes),
+    key: &Bytes,
+    group: &Bytes,
     now: ClusterTime,
 ) -> Result<Option<u64>, FatalError> {
     let mut keyspace = keyspace_at(view, database, now)?;
@@ -79,7 +81,7 @@ pub fn longest_idle_ms(
         return Ok(None);
     };
     let clock = IdleClock::of(&keyspace);
-    let oldest = stream.idle_entries(&keyspace.tables, &group, (clock, 0, 1))?;
+    let oldest = stream.idle_entries(&keyspace.tables, &group, clock, 0, 1)?;
     Ok(oldest.first().and_then(|(_, entry)| clock.idle_ms(entry.delivered_ms)))
 }
 
@@ -239,7 +241,7 @@ pub fn store_info(view: &ReadView) -> Result<StoreInfo, FatalError> {
 pub fn cached_scripts(view: &ReadView) -> Result<(u64, u64), FatalError> {
     let mut count = 0;
     let mut bytes = 0;
-    each_row(view, SCRIPTS, (&[], None), |_, script| {
+    each_row(view, SCRIPTS, &[], None, |_, script| {
         count += 1;
         bytes += script.len() as u64;
         Ok::<_, FatalError>(())

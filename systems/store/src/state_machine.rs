@@ -283,7 +283,7 @@ fn execute_entry(
         Some(Command::Batches(batches)) => reply.bytes = execute_each(keyspace, &batches)?,
         Some(Command::Configure(setting)) => configure(keyspace, setting, &mut reply)?,
         Some(Command::Chunk { object, number, bytes }) => {
-            match chunks::store_chunk(&mut keyspace.tables, now, (object, number), &bytes)? {
+            match chunks::store_chunk(&mut keyspace.tables, now, object, number, &bytes)? {
                 Some(object) => reply.length(object),
                 None if keyspace.tables.writes_format(NAMES_CHUNK_LIMIT)
                     && !chunks::has_room(&keyspace.tables, &bytes) =>
@@ -294,8 +294,12 @@ fn execute_entry(
             }
         }
         Some(Command::Report(report)) => {
-            let at = (now, entry.id().index.0);
-            reply.flag(node_reports::apply(&mut keyspace.tables, at, &report)?);
+            reply.flag(node_reports::apply(
+                &mut keyspace.tables,
+                now,
+                entry.id().index.0,
+                &report,
+            )?);
         }
         Some(Command::Track) => reply.length(start_tracking(&mut keyspace.tables, now)),
         Some(Command::Clock { .. }) | None => reply.ok(),

@@ -124,7 +124,7 @@ pub(crate) fn record_use(keyspace: &mut Keyspace<'_>, digest: &Digest) -> Result
 fn evict_oldest(keyspace: &mut Keyspace<'_>, class: ScriptClass) -> Result<(), FatalError> {
     let tables = &mut keyspace.tables;
     let from = order_key(class, class.usage(tables).oldest_use, &[]);
-    let rows = tables.scan(SCRIPT_USES, (&from, Some(&[class as u8 + 1])), 1)?;
+    let rows = tables.scan(SCRIPT_USES, &from, Some(&[class as u8 + 1]), 1)?;
     let digest = rows.first().and_then(|(key, _)| key.last_chunk()).expect("counted rows exist");
     let last = ScriptUse::find(tables, digest)?.expect("a script has both rows");
     class.usage(tables).oldest_use = last.entry;
@@ -137,12 +137,12 @@ fn evict_oldest(keyspace: &mut Keyspace<'_>, class: ScriptClass) -> Result<(), F
 pub(crate) fn flush(keyspace: &mut Keyspace<'_>) -> Result<(), FatalError> {
     keyspace.script_cache.clear();
     let tables = &mut keyspace.tables;
-    for (digest, _) in tables.scan(SCRIPTS, (&[], None), usize::MAX)? {
+    for (digest, _) in tables.scan(SCRIPTS, &[], None, usize::MAX)? {
         tables.delete(SCRIPTS, &digest)?;
     }
     if let Some(overhead) = &mut tables.overhead {
         overhead.scripts = Default::default();
-        for (key, _) in tables.scan(SCRIPT_USES, (&[], None), usize::MAX)? {
+        for (key, _) in tables.scan(SCRIPT_USES, &[], None, usize::MAX)? {
             tables.delete(SCRIPT_USES, &key)?;
         }
     }

@@ -99,7 +99,7 @@ impl PendingCursor {
         if self.page.len() == 0
             && let Some(from) = self.from
         {
-            let page = groups.pending_of(tables, self.owner, (from, ROWS_PER_STEP))?;
+            let page = groups.pending_of(tables, self.owner, from, ROWS_PER_STEP)?;
             self.from = page.last().and_then(|last| last.next());
             self.page = page.into_iter();
         }
@@ -226,7 +226,8 @@ impl StreamGroups {
         &mut self,
         tables: &mut StoreTables<'_>,
         name: &[u8],
-        (last_id, entries_read): (StreamId, Option<u64>),
+        last_id: StreamId,
+        entries_read: Option<u64>,
     ) -> Result<Group, TreeError> {
         self.last_number += 1;
         let group = Group { number: self.last_number, last_id, entries_read };
@@ -303,7 +304,9 @@ impl StreamGroups {
         &mut self,
         tables: &mut StoreTables<'_>,
         group: &Group,
-        (name, now_ms, active_ms): (&[u8], u64, Option<u64>),
+        name: &[u8],
+        now_ms: u64,
+        active_ms: Option<u64>,
     ) -> Result<(Consumer, bool), TreeError> {
         let found = self.consumer(tables, group, name)?;
         let number = match found {
@@ -331,7 +334,8 @@ impl StreamGroups {
         &mut self,
         tables: &mut StoreTables<'_>,
         group: &Group,
-        (name, consumer): (&[u8], &Consumer),
+        name: &[u8],
+        consumer: &Consumer,
     ) -> Result<u64, TreeError> {
         let range = self.range(tables, consumer.number, PENDING)?;
         let count = range.end - range.start;
@@ -379,16 +383,18 @@ impl StreamGroups {
         &self,
         tables: &StoreTables<'_>,
         owner: &dyn PendingOwner,
-        page: (StreamId, u64),
+        from: StreamId,
+        limit: u64,
     ) -> Result<Vec<StreamId>, TreeError> {
-        self.pending_of(tables, owner.number(), page)
+        self.pending_of(tables, owner.number(), from, limit)
     }
 
     fn pending_of(
         &self,
         tables: &StoreTables<'_>,
         owner: u64,
-        (from, limit): (StreamId, u64),
+        from: StreamId,
+        limit: u64,
     ) -> Result<Vec<StreamId>, TreeError> {
         let (start, _) = self.rows.seek(tables, &key(owner, PENDING, &from.key()))?;
         let end = self.range(tables, owner, PENDING)?.end;
@@ -400,7 +406,8 @@ impl StreamGroups {
         &self,
         tables: &StoreTables<'_>,
         group: &Group,
-        (clock, idle_ms_min): (IdleClock, u64),
+        clock: IdleClock,
+        idle_ms_min: u64,
     ) -> Result<BinaryHeap<Reverse<(u64, StreamId)>>, TreeError> {
         let mut found = BinaryHeap::new();
         let range = self.range(tables, group.number, PENDING)?;
@@ -449,7 +456,9 @@ impl StreamGroups {
         &mut self,
         tables: &mut StoreTables<'_>,
         group: &Group,
-        (id, old, new): (StreamId, Option<PendingEntry>, PendingEntry),
+        id: StreamId,
+        old: Option<PendingEntry>,
+        new: PendingEntry,
     ) -> Result<(), TreeError> {
         self.put(tables, &key(group.number, PENDING, &id.key()), &new.to_bytes())?;
         let old_consumer = old.map(|entry| entry.consumer);
@@ -468,7 +477,8 @@ impl StreamGroups {
         &mut self,
         tables: &mut StoreTables<'_>,
         group: &Group,
-        (ids, entry): (&[StreamId], PendingEntry),
+        ids: &[StreamId],
+        entry: PendingEntry,
     ) -> Result<bool, TreeError> {
         let Some(first) = ids.first() else {
             return Ok(true);
@@ -513,7 +523,7 @@ impl StreamGroups {
                 let row = self.rows.get(tables, &key(consumer.number, NAMES, &[]))?;
                 assert_eq!(row, Some(name), "a consumer's number leads to its name");
                 of_consumers += self.count_pending(tables, &consumer)?;
-                for id in self.pending_from(tables, &consumer, (StreamId::default(), u64::MAX))? {
+                for id in self.pending_from(tables, &consumer, StreamId::default(), u64::MAX)? {
                     let entry = self.pending_entry(tables, &group, id)?;
                     assert!(
                         entry.is_some_and(|entry| entry.belongs_to(&consumer)),

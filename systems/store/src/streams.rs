@@ -150,9 +150,11 @@ impl Stream {
         &self,
         tables: &StoreTables<'_>,
         group: &Group,
-        (clock, idle_ms_min, count): (IdleClock, u64, u64),
+        clock: IdleClock,
+        idle_ms_min: u64,
+        count: u64,
     ) -> Result<Vec<(StreamId, PendingEntry)>, TreeError> {
-        let mut candidates = self.groups.idle_for(tables, group, (clock, idle_ms_min))?;
+        let mut candidates = self.groups.idle_for(tables, group, clock, idle_ms_min)?;
         let mut found = Vec::new();
         while (found.len() as u64) < count
             && let Some(core::cmp::Reverse((_, id))) = candidates.pop()

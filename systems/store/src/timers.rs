@@ -66,7 +66,8 @@ pub(crate) fn change_expiry(
     tables: &mut StoreTables<'_>,
     namespace: u8,
     key: &[u8],
-    (previous, new): (Option<Expiry>, Option<Expiry>),
+    previous: Option<Expiry>,
+    new: Option<Expiry>,
 ) -> Result<(), FatalError> {
     if let Some(expiry) = previous {
         let was_there = tables.delete(TIMERS, &expiry_key(expiry, namespace, key))?;
@@ -85,7 +86,8 @@ pub(crate) fn change_field_timers(
     tables: &mut StoreTables<'_>,
     namespace: u8,
     key: &[u8],
-    (previous, new): (TimeByClock, TimeByClock),
+    previous: TimeByClock,
+    new: TimeByClock,
 ) -> Result<(), FatalError> {
     if previous == new {
         return Ok(());
@@ -103,8 +105,8 @@ pub(crate) fn remove_all(
     key: &[u8],
     stored: &StoredValue,
 ) -> Result<(), FatalError> {
-    change_expiry(tables, namespace, key, (stored.expires, None))?;
-    change_field_timers(tables, namespace, key, (stored.value.field_timers(), [0; 2]))
+    change_expiry(tables, namespace, key, stored.expires, None)?;
+    change_field_timers(tables, namespace, key, stored.value.field_timers(), [0; 2])
 }
 
 pub(crate) fn field_timer_keys(
@@ -151,14 +153,14 @@ pub(crate) fn run_due_timers(keyspace: &mut Keyspace<'_>, limit: usize) -> Resul
         let mut from = lower_bound(kind, keyspace.tables.metadata.next_timers[kind_index]);
         let end = lower_bound(kind, now.saturating_add(1));
         let mut left = limit as u64;
-        for (timer, _) in keyspace.tables.scan(TIMERS, (&from, Some(&end)), limit)? {
+        for (timer, _) in keyspace.tables.scan(TIMERS, &from, Some(&end), limit)? {
             left = left.saturating_sub(fire(keyspace, kind, &timer, left)?);
             from = timer.to_vec();
             if left == 0 {
                 break;
             }
         }
-        let next = keyspace.tables.scan(TIMERS, (&from, Some(&[kind + 1])), 1)?;
+        let next = keyspace.tables.scan(TIMERS, &from, Some(&[kind + 1]), 1)?;
         keyspace.tables.metadata.next_timers[kind_index] =
             next.first().map_or(0, |(timer, _)| time_of(timer));
     }
@@ -173,7 +175,7 @@ pub(crate) fn next_expiring_key(
         let next_timer = tables.metadata.next_timers[usize::from(kind - 1)];
         if next_timer > 0
             && let Some((timer, _)) =
-                tables.scan(TIMERS, (&lower_bound(kind, next_timer), Some(&[kind + 1])), 1)?.pop()
+                tables.scan(TIMERS, &lower_bound(kind, next_timer), Some(&[kind + 1]), 1)?.pop()
             && let Some(database) = tables.metadata.namespaces.database_of(timer[9])
         {
             // The next search need not pass the deleted timers again.
@@ -236,7 +238,7 @@ pub fn expiring_keys(view: &ReadView) -> Result<[ExpiringKeys; DATABASES as usiz
     let metadata = StoreMetadata::of(view)?;
     let now = Now::new(view.meta().cluster_time, metadata.wall_ahead_ns);
     let mut found = [ExpiringKeys::default(); DATABASES as usize];
-    each_row(view, TIMERS, (&[CLUSTER_EXPIRY], Some(&[CHUNK_EXPIRY])), |timer, _| {
+    each_row(view, TIMERS, &[CLUSTER_EXPIRY], Some(&[CHUNK_EXPIRY]), |timer, _| {
         let Some(database) = metadata.namespaces.database_of(timer[9]) else {
             return Ok(());
         };
@@ -250,7 +252,7 @@ pub fn expiring_keys(view: &ReadView) -> Result<[ExpiringKeys; DATABASES as usiz
         of_database.remaining_ms = of_database.remaining_ms.saturating_add(remaining_ms);
         Ok::<_, FatalError>(())
     })?;
-    each_row(view, TIMERS, (&[CLUSTER_FIELD_EXPIRY], None), |timer, _| {
+    each_row(view, TIMERS, &[CLUSTER_FIELD_EXPIRY], None, |timer, _| {
         if let Some(database) = metadata.namespaces.database_of(timer[9])
             && let Some(row) = view.get(KEYS, &row_key(timer[9], &timer[10..]))?
         {

@@ -79,7 +79,7 @@ fn last_removal(keyspace: &Keyspace<'_>, key: &[u8]) -> Result<u64, FatalError> 
         return Ok(keyspace.revision);
     }
     keyspace.tables.with_value(REMOVALS, &bucket.to_be_bytes(), |row| {
-        let removal = row.and_then(|row| row.first_chunk()).map(|it| u64::from_le_bytes(*it));
+        let removal = row.and_then(|row| row.first_chunk()).map(|bytes| u64::from_le_bytes(*bytes));
         removal.unwrap_or(0).max(keyspace.replaced_at())
     })
 }

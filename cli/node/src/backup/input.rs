@@ -41,7 +41,7 @@ pub enum Input {
 /// True if the backup can be read only once.
 pub(crate) fn is_stream(path: &Path) -> bool {
     path == Path::new(STANDARD_STREAM)
-        || path.metadata().is_ok_and(|it| !it.is_file() && !it.is_dir())
+        || path.metadata().is_ok_and(|metadata| !metadata.is_file() && !metadata.is_dir())
 }
 
 impl Input {
@@ -98,7 +98,10 @@ impl Input {
     }
 
     fn read_etcd(name: &str, file: File) -> Result<Self, String> {
-        let meter = RefCell::new(Meter::new("Reading", file.metadata().map_or(0, |it| it.len())));
+        let meter = RefCell::new(Meter::new(
+            "Reading",
+            file.metadata().map_or(0, |metadata| metadata.len()),
+        ));
         let on_read = Box::new(move |bytes| meter.borrow_mut().add_wrapping(bytes));
         let snapshot = EtcdSnapshot::from_file(name, file, on_read)?;
         snapshot.summary().map(|summary| Self::Etcd(snapshot, summary))

@@ -51,7 +51,10 @@ pub fn unfinished_problem(folder: &Path) -> Option<String> {
 /// Refuses to start an empty cluster in a folder that was meant to get data.
 pub(crate) fn check_finished(node: &NodeOptions) -> CommandResult<()> {
     let gets_data = node.restore.is_some() || node.import.is_some() || !node.join.is_empty();
-    match unfinished_problem(&plan::folder(node)).filter(|_| !gets_data) {
+    if gets_data {
+        return Ok(());
+    }
+    match unfinished_problem(&plan::folder(node)) {
         Some(problem) => Err(CommandError::usage(format!("{problem} {UNFINISHED_ADVICE}"))),
         None => Ok(()),
     }

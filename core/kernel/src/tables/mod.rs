@@ -298,8 +298,8 @@ impl Tables {
 
     /// Updates the digest and the size after a pair was replaced.
     fn replace_totals(&mut self, new: Option<PairTotals>, old: Option<PairTotals>) {
-        let hash = |it: PairTotals| it.hash;
-        let bytes = |it: PairTotals| it.bytes;
+        let hash = |totals: PairTotals| totals.hash;
+        let bytes = |totals: PairTotals| totals.bytes;
         let meta = Arc::make_mut(&mut self.meta);
         let digest = meta.digest.wrapping_add(new.map_or(0, hash));
         meta.digest = digest.wrapping_sub(old.map_or(0, hash));
@@ -348,7 +348,7 @@ impl Tables {
         limit: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
         let limit = limit.min(self.work.rows_left());
-        let rows = scan::scan(self.layers(), table, (from, to), limit, &self.budget)?;
+        let rows = scan::scan(self.layers(), table, from, to, limit, &self.budget)?;
         self.work.read(0)?;
         rows.iter().try_for_each(|(_, value)| self.work.read(value.len()))?;
         Ok(rows)

@@ -114,7 +114,8 @@ impl ReadTables for ReadView {
 pub fn each_row<E: From<FatalError>>(
     view: &impl ReadTables,
     table: TableId,
-    (from, to): (&[u8], Option<&[u8]>),
+    from: &[u8],
+    to: Option<&[u8]>,
     mut take: impl FnMut(Bytes, Bytes) -> Result<(), E>,
 ) -> Result<(), E> {
     let mut from = Bytes::copy_from_slice(from);

@@ -112,7 +112,7 @@ impl ReadView {
         to: Option<&[u8]>,
         limit: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
-        scan::scan(self.layers(), table, (from, to), limit, &self.budget)
+        scan::scan(self.layers(), table, from, to, limit, &self.budget)
     }
 
     /// As [`Tables::prefetch`](super::Tables::prefetch).

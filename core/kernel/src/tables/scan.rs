@@ -31,19 +31,21 @@ type Row = (Bytes, Bytes);
 pub(super) fn scan(
     layers: Layers<'_>,
     table: TableId,
-    (from, to): (&[u8], Option<&[u8]>),
+    from: &[u8],
+    to: Option<&[u8]>,
     limit: usize,
     budget: &Budget,
 ) -> Result<Vec<Row>, FatalError> {
     with_full_key(table, from, |first| match to {
-        Some(to) => with_full_key(table, to, |end| scan_full(layers, (first, end), limit, budget)),
-        None => scan_full(layers, (first, &table_end(table)), limit, budget),
+        Some(to) => with_full_key(table, to, |end| scan_full(layers, first, end, limit, budget)),
+        None => scan_full(layers, first, &table_end(table), limit, budget),
     })
 }
 
 fn scan_full(
     layers: Layers<'_>,
-    (first, end): (&[u8], &[u8]),
+    first: &[u8],
+    end: &[u8],
     limit: usize,
     budget: &Budget,
 ) -> Result<Vec<Row>, FatalError> {
@@ -52,9 +54,9 @@ fn scan_full(
     if first >= end {
         return Ok(rows);
     }
-    let stored = Pages::new(&**layers.storage, (first, end), limit);
-    let older = Overlay::new(layers.frozen, (first, end), stored);
-    let mut all = Overlay::new(Some(layers.active), (first, end), older);
+    let stored = Pages::new(&**layers.storage, first, end, limit);
+    let older = Overlay::new(layers.frozen, first, end, stored);
+    let mut all = Overlay::new(Some(layers.active), first, end, older);
     while rows.len() < limit
         && let Some((mut key, value)) = all.next(budget)?
     {
@@ -90,7 +92,7 @@ struct Overlay<'a, R> {
 }
 
 impl<'a, R: Rows<'a>> Overlay<'a, R> {
-    fn new(layer: Option<&'a MemTable>, (first, end): (&[u8], &'a [u8]), below: R) -> Self {
+    fn new(layer: Option<&'a MemTable>, first: &[u8], end: &'a [u8], below: R) -> Self {
         let cursor = Cursor::new(layer.and_then(|layer| layer.tree(first)), first);
         Self { cursor, end, below, next_below: None }
     }
@@ -165,7 +167,7 @@ struct Pages<'a> {
 }
 
 impl<'a> Pages<'a> {
-    fn new(storage: &'a dyn DurableView, (first, end): (&'a [u8], &'a [u8]), limit: usize) -> Self {
+    fn new(storage: &'a dyn DurableView, first: &'a [u8], end: &'a [u8], limit: usize) -> Self {
         let length = limit.clamp(1, PAGE_ROWS_MAX);
         let page = Vec::new().into_iter();
         Self { storage, first, after_page: None, end, length, page, is_last: false }

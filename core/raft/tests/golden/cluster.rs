@@ -150,7 +150,8 @@ impl Cluster {
                 return;
             }
             let is_fast = |part: Component| !test_node.slow_components.contains(&part);
-            let in_flight = test_node.disk.last_in_flight().filter(|_| is_fast(Component::Disk));
+            let in_flight =
+                if is_fast(Component::Disk) { test_node.disk.last_in_flight() } else { None };
             if test_node.deadline().is_some_and(|at| at <= test_node.clock) {
                 self.step(node, Input::Timeout);
             } else if let Some(through) = in_flight {

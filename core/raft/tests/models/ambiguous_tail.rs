@@ -194,7 +194,11 @@ impl Model for AmbiguousTail {
             add(Step::Flush(node_index), flush(state, node_index, false));
             add(
                 Step::Flush(node_index),
-                flush(state, node_index, true).filter(|_| may_extend_last_batch(state, node_index)),
+                if may_extend_last_batch(state, node_index) {
+                    flush(state, node_index, true)
+                } else {
+                    None
+                },
             );
             add(Step::Propose(node_index), self.propose(state, node_index));
             add(Step::Campaign(node_index), self.campaign(state, node_index));

@@ -279,7 +279,7 @@ impl<S: StateMachine> Applier<S> {
             return None;
         }
         if self.must_freeze(force) {
-            let hashed_table = S::HASHED.filter(|_| self.format >= HAS_SORTED_RUNS);
+            let hashed_table = if self.format >= HAS_SORTED_RUNS { S::HASHED } else { None };
             self.waiting_flush = Some(Flush { hashed_table, ..self.tables.start_flush() });
             self.entry_bytes = 0;
             self.view = None;
@@ -572,8 +572,7 @@ impl<S: StateMachine> Applier<S> {
             fit = self.growth_limit.compare::<S>(entry, tables.result_bytes());
             fit != ResultFit::TooLarge
         };
-        let collectors = (&mut self.tables, &mut self.responses);
-        if apply_if(&mut self.machine, entry, limit, collectors, fits)? {
+        if apply_if(&mut self.machine, entry, limit, &mut self.tables, &mut self.responses, fits)? {
             if fit == ResultFit::Fits {
                 self.growth_limit.add(self.growth_bytes() - growth_before, &mut self.tables)?;
             }
@@ -688,9 +687,14 @@ impl<S: StateMachine> Applier<S> {
         let ticket = self.own_ticket(entry);
         match Sessions::check_duplicate(session, &self.tables)? {
             DuplicateCheck::New => {
-                let limit = (self.growth_limit.limits.session_bytes_max, self.format);
                 let growth = || S::growth(entry.data());
-                let Some(room) = self.sessions.room_for(session, growth, limit, &self.tables)?
+                let Some(room) = self.sessions.room_for(
+                    session,
+                    growth,
+                    self.growth_limit.limits.session_bytes_max,
+                    self.format,
+                    &self.tables,
+                )?
                 else {
                     self.refuse_request(entry, Refusal::TooManySessions, outputs);
                     return Ok(true);
@@ -715,7 +719,7 @@ impl<S: StateMachine> Applier<S> {
                 let response = response.map(|(_, response)| response);
                 let response = Sessions::fitting(session, response, room, &self.tables)?;
                 let now = entry.cluster_time();
-                self.sessions.record(session, (response, now), &mut self.tables)?;
+                self.sessions.record(session, response, now, &mut self.tables)?;
                 self.push_responses(collected, outputs);
             }
             DuplicateCheck::Response(response) => {

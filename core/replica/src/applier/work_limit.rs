@@ -19,7 +19,8 @@ impl WorkLimit {
     /// The limit of `entry` in a group that writes `format`.
     pub(super) fn for_entry(self, entry: &Entry, format: FormatVersion) -> u64 {
         // Ticks keep the usual limit, because timers must fire at some time.
-        let small_one_in = self.small_one_in.filter(|_| entry.kind() == EntryKind::Command);
+        let small_one_in =
+            if entry.kind() == EntryKind::Command { self.small_one_in } else { None };
         if let Some(one_in) = small_one_in {
             let mut rng = Rng::new(entry.id().index.0 ^ entry.id().term.0.rotate_left(32));
             if rng.ratio(1, one_in) {

@@ -96,7 +96,7 @@ impl BackupDecoder {
     /// [`BackupError::Truncated`].
     pub fn finish(&self) -> Result<(), BackupError> {
         let bytes = self.offset + self.received.len() as u64;
-        self.has_ended.then_some(()).ok_or(BackupError::Truncated(bytes))
+        if self.has_ended { Ok(()) } else { Err(BackupError::Truncated(bytes)) }
     }
 
     fn decode(&mut self, reader: &mut Reader) -> Result<Frame, DecodeError> {

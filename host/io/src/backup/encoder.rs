@@ -49,7 +49,8 @@ impl BackupEncoder {
     fn frame(&mut self, content: &[u8]) -> Bytes {
         let length = u32::try_from(content.len()).expect("a frame is far below 4 GiB");
         self.checksum = xxh3_64_with_seed(content, self.checksum);
-        let (length, inverted) = (length.to_le_bytes(), (!length).to_le_bytes());
+        let inverted = (!length).to_le_bytes();
+        let length = length.to_le_bytes();
         [&length, &inverted, content, &self.checksum.to_le_bytes()].concat().into()
     }
 }

@@ -44,7 +44,10 @@ impl TableRows {
             let rows = self.view.scan(table, &self.from, None, ROWS_AT_ONCE)?;
             match rows.last() {
                 Some((last, _)) => self.from = successor(last),
-                None => (self.table, self.from) = (TableId(table.0 + 1), Bytes::new()),
+                None => {
+                    self.table = TableId(table.0 + 1);
+                    self.from = Bytes::new();
+                }
             }
             for (key, value) in rows {
                 self.digest = self.digest.wrapping_add(pair_hash(&full_key(table, &key), &value));

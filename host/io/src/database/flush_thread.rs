@@ -129,8 +129,10 @@ impl<N: Node> FlushThread<N> {
     }
 
     fn maintain_space(&mut self) -> Result<(), FatalError> {
-        let is_running = !self.shared.queues.applier.is_closed();
-        let Some(database) = self.shared.generations.current().filter(|_| is_running) else {
+        if self.shared.queues.applier.is_closed() {
+            return Ok(());
+        }
+        let Some(database) = self.shared.generations.current() else {
             return Ok(());
         };
         self.reclaimer.run(&self.shared, &database)?;

@@ -92,7 +92,8 @@ impl PacedFile {
 
     /// Moves the buffer to the file in portions, and flushes each.
     fn flush(&self) -> io::Result<()> {
-        let (mut sync, mut portion) = (lock(&self.sync), Portion::default());
+        let mut sync = lock(&self.sync);
+        let mut portion = Portion::default();
         let buffer = std::mem::take(&mut *lock(&self.buffer));
         for (offset, data) in buffer.into_writes() {
             yield_if_due();

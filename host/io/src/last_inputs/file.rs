@@ -156,7 +156,10 @@ impl<N: Node<Request: Wire> + Image> LastInputs<N> {
 /// The version of the program that wrote the file; `None` if it is another kind of file.
 fn read_header(reader: &mut Reader) -> Result<Option<String>, LastInputsError> {
     let is_ours = reader.take(MAGIC.len(), "the magic").is_ok_and(|magic| magic == MAGIC[..]);
-    let Some(format) = reader.take_u32().ok().filter(|_| is_ours) else {
+    if !is_ours {
+        return Ok(None);
+    }
+    let Ok(format) = reader.take_u32() else {
         return Ok(None);
     };
     let version = reader.take_string().map_err(|_| LastInputsError::Damaged)?;

@@ -146,8 +146,9 @@ impl<N: Node> Shared<N> {
         let before = self.space.gauge().level();
         let changed = lock(&self.space.gauge).update(disk);
         self.metrics.disk_room_bytes.set(self.space.gauge().room_bytes());
-        let sizes = (disk.available_bytes, disk_bytes(self.layout.root()).unwrap_or(u64::MAX));
-        let limits = lock(&self.space.gauge).update_limits(sizes, applied);
+        let capacity_bytes = disk_bytes(self.layout.root()).unwrap_or(u64::MAX);
+        let limits =
+            lock(&self.space.gauge).update_limits(disk.available_bytes, capacity_bytes, applied);
         if let Some(limits) = limits {
             self.inbox.push(Event::Storage(LogDiskStatus::Limits(limits), String::new()));
         }

@@ -133,7 +133,10 @@ impl Transport {
         if handshake.offers_hello() {
             return Ok(());
         }
-        admission.rules.check_without_hello(peer.node, peer.disk).map_err(|it| it.to_string())
+        admission
+            .rules
+            .check_without_hello(peer.node, peer.disk)
+            .map_err(|conflict| conflict.to_string())
     }
 
     /// True if a handshake is meant for the member that ran here before this founder, under another id. That one had
@@ -198,8 +201,9 @@ impl Transport {
         }
         if let Some(payload) = payload {
             let NodeIdentity { node, disk, .. } = sender.identity;
-            let hello =
-                Hello::from_bytes(payload).ok().filter(|it| (it.node, it.disk) == (node, disk));
+            let hello = Hello::from_bytes(payload)
+                .ok()
+                .filter(|hello| (hello.node, hello.disk) == (node, disk));
             sender.hello = Some(hello.ok_or(End::InvalidData("an invalid hello"))?);
         }
         let result = self.admission.admit(&sender.identity, sender.hello.as_ref());

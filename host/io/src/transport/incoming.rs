@@ -56,7 +56,8 @@ pub(super) struct Incoming {
 
 impl Incoming {
     pub(super) fn new(
-        (mut socket, address): (TcpStream, SocketAddr),
+        mut socket: TcpStream,
+        address: SocketAddr,
         config: Option<Arc<ServerConfig>>,
         registry: &Registry,
         token: Token,

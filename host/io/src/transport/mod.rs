@@ -148,7 +148,9 @@ impl Transport {
         identity: NodeIdentity,
         admission: AdmissionState,
         limits: TransportLimits,
-        (metrics, notices, seed): (Arc<Metrics>, NoticeSink, u64),
+        metrics: Arc<Metrics>,
+        notices: NoticeSink,
+        seed: u64,
     ) -> io::Result<Self> {
         registry.register(&mut listener, LISTENER, Interest::READABLE)?;
         Ok(Self {
@@ -241,7 +243,7 @@ impl Transport {
             self.outgoing.insert(to, Outgoing::new(to, address, self.credentials.clone()));
         }
         let is_serving = self.is_serving();
-        let link = self.outgoing.get_mut(&to).filter(|_| is_serving);
+        let link = if is_serving { self.outgoing.get_mut(&to) } else { None };
         let queued = link.is_some_and(|link| link.send(message, limits));
         if queued {
             self.metrics.messages_out.add(1);
@@ -460,7 +462,10 @@ impl Transport {
             let token = self.new_token();
             let deadline = now.after(HANDSHAKE_MAX);
             let config = self.credentials.as_ref().map(|credentials| credentials.for_nodes());
-            if let Ok(link) = Incoming::new(accepted, config, &self.registry, token, deadline) {
+            let (socket, address) = accepted;
+            if let Ok(link) =
+                Incoming::new(socket, address, config, &self.registry, token, deadline)
+            {
                 self.incoming.insert(token, link);
             }
         }

@@ -65,7 +65,9 @@ impl TestNode {
             identity,
             AdmissionState::new(rules, RollbackDetector::default(), String::new(), 0),
             limits,
-            (Arc::default(), notices, 1),
+            Arc::default(),
+            notices,
+            1,
         )
         .unwrap();
         let clock = Clock::start();

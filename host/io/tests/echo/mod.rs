@@ -221,7 +221,8 @@ impl Echo {
 
     fn request(
         &mut self,
-        (ticket, request): (Ticket, Request),
+        ticket: Ticket,
+        request: Request,
         wall_ms: u64,
         effects: &mut Effects<Message>,
     ) {
@@ -306,11 +307,12 @@ impl Node for Echo {
         match input {
             Input::Message { from, message } => self.take(from, message, effects),
             Input::Request { ticket, request, wall_ms } => {
-                self.request((ticket, request), wall_ms, effects);
+                self.request(ticket, request, wall_ms, effects);
             }
             Input::Timeout => {
                 self.resend_at = now.after(RESEND);
-                for to in self.others().into_iter().filter(|_| self.me.node == LEADER) {
+                let followers = if self.me.node == LEADER { self.others() } else { Vec::new() };
+                for to in followers {
                     let acked = self.acked.get(&to).copied().unwrap_or(self.base);
                     let message =
                         Message::Append { entries: self.after(acked), commit: self.commit };

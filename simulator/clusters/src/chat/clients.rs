@@ -418,7 +418,7 @@ impl Workload for ChatClients {
                 (ChatInput::EditMessage { .. }, ChatOutput::Posted { .. }) => &[(9, 1)],
                 (ChatInput::EditMessage { is_author: false, .. }, _) => &[(10, 1)],
                 (ChatInput::ReportPresence { users, .. }, _) => {
-                    &[(5, users.iter().filter(|it| it.2).count() as u64)]
+                    &[(5, users.iter().filter(|user| user.2).count() as u64)]
                 }
                 (_, ChatOutput::Users(names)) => &[(6, names.len() as u64)],
                 _ => &[],

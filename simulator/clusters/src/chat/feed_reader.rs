@@ -72,7 +72,8 @@ impl FeedReader {
             None => self.rejoin(view),
         };
         if self.rng.ratio(1, 30) {
-            (self.next_event, self.views_away) = (None, self.rng.below(VIEWS_AWAY_MAX));
+            self.next_event = None;
+            self.views_away = self.rng.below(VIEWS_AWAY_MAX);
         }
         result.unwrap_or(Ok(()))
     }

@@ -130,7 +130,7 @@ impl System for Chat {
             Response::Reported { .. } | Response::Done => ChatOutput::Done,
             Response::Failed(_) => ChatOutput::Refused,
             Response::Users(people) => {
-                ChatOutput::Users(people.into_iter().map(|it| it.user.to_vec()).collect())
+                ChatOutput::Users(people.into_iter().map(|person| person.user.to_vec()).collect())
             }
             Response::Page(page) => {
                 let lines = page.messages.into_iter().map(|(number, line)| {

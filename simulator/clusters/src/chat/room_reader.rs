@@ -53,9 +53,9 @@ impl RoomReader {
 
     /// Reads a page. Returns true if there may be more.
     pub(super) fn read_page(&mut self, lines: HistoryPage<'_>) -> Result<bool, DisplayError> {
-        let HistoryPage { epoch, range, numbers } = lines;
-        let end = numbers.last().map_or(range.1, |number| *number) + 1;
-        let step = self.cursor.accept_page(epoch, range.0, end);
+        let HistoryPage { epoch, range: (first, last), numbers } = lines;
+        let end = numbers.last().map_or(last, |number| *number) + 1;
+        let step = self.cursor.accept_page(epoch, first, end);
         if step != PageStep::Next {
             self.displayed.note_gap();
         }
@@ -64,7 +64,7 @@ impl RoomReader {
         }
         numbers.iter().try_for_each(|number| self.displayed.show(epoch, *number))?;
         if numbers.is_empty() {
-            self.displayed.check_complete(epoch, range)?;
+            self.displayed.check_complete(epoch, first, last)?;
         }
         Ok(!numbers.is_empty())
     }

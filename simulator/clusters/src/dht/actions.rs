@@ -65,10 +65,10 @@ impl Trial {
 
     /// Restarts a node that was stopped.
     fn start(&mut self, node: NodeId) {
-        let Some(endpoint) = self.reporter.endpoint_of(node).filter(|_| self.is_stopped(node))
-        else {
+        let Some(endpoint) = self.reporter.endpoint_of(node) else { return };
+        if !self.is_stopped(node) {
             return;
-        };
+        }
         self.reporter.report_fault(
             self.now_ns(),
             NodeAction::Start.name(),
@@ -106,7 +106,10 @@ impl Trial {
     /// A client stores or gets a value on a node. It no longer waits for its last request, which may take seconds.
     fn perform_client_action(&mut self, client: usize, action: ClientAction, node: NodeId) {
         let has_client = (client as u64) < self.settings.clients.count;
-        let Some(node_contact) = self.honest_node(node).filter(|_| has_client) else {
+        if !has_client {
+            return;
+        }
+        let Some(node_contact) = self.honest_node(node) else {
             return;
         };
         self.drop_requests(|request| request.client == client);

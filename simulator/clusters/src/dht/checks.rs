@@ -101,9 +101,10 @@ impl Trial {
         let end_ns = self.now_ns() + self.settings.progress_ns_max;
         while let Some(end) = self.population.run_until(end_ns) {
             let is_this = end.ticket == ticket;
-            let Some(verdict) = self.check_result(end)?.filter(|_| is_this) else {
+            let Some(verdict) = self.check_result(end)? else { continue };
+            if !is_this {
                 continue;
-            };
+            }
             let expected_sequence = self.expected.values()[index].sequence;
             return match verdict {
                 Verdict::Earlier(0) => {

@@ -78,7 +78,7 @@ fn describe_reply(
 ) -> (&'static str, String) {
     let nodes: Vec<String> =
         Contact::parse_list(reply.nodes).map(|node| name_of(node.endpoint)).collect();
-    let value = reply.sequence.filter(|_| reply.value.is_some());
+    let value = if reply.value.is_some() { reply.sequence } else { None };
     let kind = match (value, nodes.is_empty()) {
         (Some(_), _) => "Value",
         (None, false) => "Nodes",

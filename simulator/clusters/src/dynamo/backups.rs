@@ -97,11 +97,13 @@ impl Trial {
 
     fn replace_if_old_copy(&mut self, node: NodeId, others: &[NodeId]) -> Result<(), Finding> {
         let status = |trial: &Self, node: NodeId| trial.node(node).map(Node::status);
-        if !status(self, node).is_some_and(|it| it.is_old_copy) {
+        if !status(self, node).is_some_and(|status| status.is_old_copy) {
             return Ok(());
         }
-        let mut members =
-            others.iter().filter_map(|it| status(self, *it)).flat_map(|it| it.members);
+        let mut members = others
+            .iter()
+            .filter_map(|other| status(self, *other))
+            .flat_map(|status| status.members);
         if !members.any(|member| member.node == node && member.is_old_copy) {
             let text = format!("no other node has noticed that node {node} runs on an old copy");
             return Err(Finding::liveness(text));

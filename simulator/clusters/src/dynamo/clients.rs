@@ -204,7 +204,7 @@ impl Trial {
         let now_ns = self.network.now_ns();
         for number in 0..self.clients.clients.len() {
             let client = &mut self.clients.clients[number];
-            if client.pending.take_if(|it| it.began_ns + TIMEOUT_NS <= now_ns).is_some() {
+            if client.pending.take_if(|pending| pending.began_ns + TIMEOUT_NS <= now_ns).is_some() {
                 self.clients.failed += 1;
                 self.clients.operations.unknown += 1;
                 self.report_end(number, OperationResult::Unknown, "no response".to_owned());
@@ -255,7 +255,8 @@ impl Trial {
             let acknowledged = None;
             let sent = SentChange { key: key.clone(), replaced, adds: true, sent_ns, acknowledged };
             let id = self.clients.history.send(sent);
-            let (key, change) = (key.clone(), addition(key.kind, id, BURST_VALUE_BYTES));
+            let key = key.clone();
+            let change = addition(key.kind, id, BURST_VALUE_BYTES);
             let quorum = Quorum { nodes: 1, is_strict: false };
             self.network.request(node, Request::Change { key, change, seen: None, quorum });
         }
@@ -317,8 +318,9 @@ impl Trial {
     ) -> Result<(), Finding> {
         let response = response.map(|response| Response::from_bytes(response).expect("a response"));
         let clients = &mut self.clients;
-        let is_asked =
-            |client: &Client| client.pending.as_ref().is_some_and(|it| it.ticket == ticket);
+        let is_asked = |client: &Client| {
+            client.pending.as_ref().is_some_and(|pending| pending.ticket == ticket)
+        };
         let Some(number) = clients.clients.iter().position(is_asked) else {
             return self.take_probe_response(ticket, response);
         };

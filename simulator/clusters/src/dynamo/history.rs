@@ -42,8 +42,9 @@ pub(super) struct Acknowledgement {
 impl SentChange {
     /// The acknowledgement, unless W of the nodes have lost their disks.
     fn binding<'a>(&'a self, lost: &BTreeSet<NodeId>) -> Option<&'a Acknowledgement> {
-        let is_binding = |it: &&Acknowledgement| {
-            it.nodes.iter().filter(|node| lost.contains(node)).count() < it.needed
+        let is_binding = |acknowledgement: &&Acknowledgement| {
+            acknowledgement.nodes.iter().filter(|node| lost.contains(node)).count()
+                < acknowledgement.needed
         };
         self.acknowledged.as_ref().filter(is_binding)
     }
@@ -118,7 +119,7 @@ impl History {
         lost: &BTreeSet<NodeId>,
     ) -> Result<(), Finding> {
         let expected = self.changes.iter().filter(|(_, change)| {
-            let is_earlier = |it: &Acknowledgement| it.is_strict && it.at_ns < began_ns;
+            let is_earlier = |ack: &Acknowledgement| ack.is_strict && ack.at_ns < began_ns;
             change.key == *key && change.adds && change.binding(lost).is_some_and(is_earlier)
         });
         for (id, _) in expected {
@@ -189,7 +190,8 @@ impl History {
         else {
             return false;
         };
-        let is_concurrent = login.acknowledged.as_ref().is_none_or(|it| it.at_ns > logout.sent_ns);
+        let is_concurrent =
+            login.acknowledged.as_ref().is_none_or(|ack| ack.at_ns > logout.sent_ns);
         // The time of the object is that at which the later request, the logout, was received.
         is_concurrent && writes.keys().any(|write| write.counter > object.changed_ms)
     }
@@ -238,7 +240,7 @@ impl History {
         let sum = object.map_or(0, |object| object.value.sum().cast_unsigned());
         let changes = || self.changes.iter().filter(|(_, change)| change.key == *key);
         let least: u64 =
-            changes().filter(|(_, it)| it.binding(lost).is_some()).map(|(id, _)| *id).sum();
+            changes().filter(|(_, change)| change.binding(lost).is_some()).map(|(id, _)| *id).sum();
         let most: u64 = changes().map(|(id, _)| *id).sum();
         if (least..=most).contains(&sum) {
             return Ok(());

@@ -107,7 +107,7 @@ fn read_repairs_and_anti_entropy_are_counted() {
     let counts = |network: &Network| -> [RepairCounts; 3] {
         NODES.map(|node| network.node(node).unwrap().status().repairs)
     };
-    assert!(counts(&network).iter().all(|it| it.differing_partitions == 0));
+    assert!(counts(&network).iter().all(|count| count.differing_partitions == 0));
     stop_repairs(&mut network);
     change(&mut network, &key, Change::Write("1".into()), 2);
     let before = counts(&network)[0].read_repairs;
@@ -118,6 +118,6 @@ fn read_repairs_and_anti_entropy_are_counted() {
     );
     assert_eq!(counts(&network)[0].read_repairs, before + 1);
     assert!(network.run_until(network.now_ns() + 5 * SECOND).is_none());
-    assert!(counts(&network).iter().any(|it| it.differing_partitions > 0));
-    assert!(counts(&network).iter().any(|it| it.anti_entropy_objects > 0));
+    assert!(counts(&network).iter().any(|count| count.differing_partitions > 0));
+    assert!(counts(&network).iter().any(|count| count.anti_entropy_objects > 0));
 }

@@ -102,7 +102,7 @@ impl Trial {
     fn decide(&mut self) {
         let mut active = self.wanted_nodes();
         // A node can only go when all others know that it has come.
-        active.retain(|node| !self.operator.decisions.iter().any(|it| adds(it, *node)));
+        active.retain(|node| !self.operator.decisions.iter().any(|decision| adds(decision, *node)));
         // No key moves while a node is away, so a decision would only wait for it.
         if active.is_empty() || self.faults.absent.is_some() {
             return;
@@ -193,7 +193,7 @@ impl Trial {
         statuses.iter().for_each(|status| self.check_no_false_alarm(status));
         let is_known = |decision: &AdminRequest| {
             statuses.len() == self.nodes.len()
-                && statuses.iter().all(|it| has_received(it, decision))
+                && statuses.iter().all(|status| has_received(status, decision))
         };
         self.operator.decisions.retain(|decision| !is_known(decision));
         for decision in self.operator.decisions.clone() {

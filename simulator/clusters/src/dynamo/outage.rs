@@ -54,7 +54,7 @@ impl Outage {
     }
 
     /// True if the request must succeed at this node.
-    fn allows(&self, (ring, count): (&Ring, u8), node: NodeId, request: &Request) -> bool {
+    fn allows(&self, ring: &Ring, count: u8, node: NodeId, request: &Request) -> bool {
         let (Request::Read { key, quorum } | Request::Change { key, quorum, .. }) = request else {
             return true;
         };
@@ -107,7 +107,7 @@ impl Trial {
         for ((node, read), is_found) in reads.iter().zip(found) {
             let key = read.key().expect("a read has a key");
             let replicas = ring.replicas(key.partition(), usize::from(self.replicas));
-            let has_replica = replicas.iter().any(|it| outage.connects(*node, *it));
+            let has_replica = replicas.iter().any(|replica| outage.connects(*node, *replica));
             if has_replica && is_found == Some(false) {
                 return Err(Finding::safety(format!(
                     "a read at node {node} does not find a key that all replicas have\n{read:?} during {outage:?}"
@@ -191,7 +191,7 @@ impl Trial {
         }
         let ring = self.ring();
         for ((node, request), found) in requests.iter().zip(&found) {
-            if found.is_none() && outage.allows((&ring, self.replicas), *node, request) {
+            if found.is_none() && outage.allows(&ring, self.replicas, *node, request) {
                 let what = if matches!(request, Request::Read { .. }) { "read" } else { "change" };
                 return Err(Finding::liveness(format!(
                     "a {what} fails at node {node}, which reaches enough healthy nodes\n{request:?} during {outage:?}"
@@ -315,7 +315,8 @@ mod tests {
             prepare(&mut trial);
             if is_slow {
                 // Each message from and to node 5 takes 100 ms longer.
-                let links = (1..=4).map(NodeId).flat_map(|it| [(it, NodeId(5)), (NodeId(5), it)]);
+                let links =
+                    (1..=4).map(NodeId).flat_map(|other| [(other, NodeId(5)), (NodeId(5), other)]);
                 trial.network.act_on_links(LinkAction::Delay, &links.collect::<Vec<_>>());
             }
             trial.run_without_clients(2 * SECOND).unwrap();

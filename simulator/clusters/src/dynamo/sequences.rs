@@ -124,7 +124,8 @@ impl Trial {
     /// partition, or by the loss of their gossip. True if it does.
     pub(super) fn isolate_ring_step(&mut self) -> bool {
         let version = self.sequences.layout_version;
-        let mut layouts = self.nodes.iter().filter_map(|it| Some((*it, self.node(*it)?.layout())));
+        let mut layouts =
+            self.nodes.iter().filter_map(|node| Some((*node, self.node(*node)?.layout())));
         let Some((node, layout)) = layouts.find(|(_, layout)| layout.version > version) else {
             return false;
         };

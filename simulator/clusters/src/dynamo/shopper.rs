@@ -128,7 +128,7 @@ impl Trial {
             let addition = Change::Add(1 << (id % ADDITIONS_PER_COUNTER));
             let seen = self.shopper.contexts.front().map(|(context, _)| context.clone());
             let change = Change::Fields(vec![(counter_of(id), addition)]);
-            self.send_for_shopper(node, (CART, id), change, seen);
+            self.send_for_shopper(node, CART, id, change, seen);
         }
     }
 
@@ -145,7 +145,7 @@ impl Trial {
         let change =
             if is_whole { Change::Delete } else { Change::Fields(counters.into_iter().collect()) };
         let id = self.clients.history.send(self.sent_change(CART, Some(shown)));
-        self.send_for_shopper(node, (CART, id), change, Some(seen));
+        self.send_for_shopper(node, CART, id, change, Some(seen));
     }
 
     fn log_in_or_out(&mut self, node: NodeId) {
@@ -157,7 +157,7 @@ impl Trial {
             let id = self.clients.history.send(self.sent_change(key.clone(), None));
             self.shopper.login = Some((id, now_ns));
             let change = clients::addition(key.kind, id, size_of::<u64>());
-            self.send_for_shopper(node, (key, id), change, None);
+            self.send_for_shopper(node, key, id, change, None);
             return;
         };
         // A node that has not received the setting of the bucket yet keeps concurrent writes.
@@ -170,7 +170,7 @@ impl Trial {
             let key = self.shopper.sessions.last().expect("there was a login").clone();
             let id = self.clients.history.send(self.sent_change(key.clone(), Some([login].into())));
             let seen = self.shopper.rng.ratio(1, 2).then(Context::default);
-            self.send_for_shopper(node, (key, id), Change::Delete, seen);
+            self.send_for_shopper(node, key, id, Change::Delete, seen);
         }
     }
 
@@ -184,7 +184,8 @@ impl Trial {
     fn send_for_shopper(
         &mut self,
         node: NodeId,
-        (key, id): (Key, ChangeId),
+        key: Key,
+        id: ChangeId,
         change: Change,
         seen: Option<Context>,
     ) {

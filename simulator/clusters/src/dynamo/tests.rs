@@ -51,9 +51,10 @@ fn parallel_writes_end_with_a_refusal_before_the_object_is_too_large() {
     }
     let responses = responses(&mut network);
     assert_eq!(responses.len() as u64, WRITES, "every request ends");
-    let refused = responses.iter().filter(|it| **it == Response::TooLarge(OBJECT_BYTES_MAX));
+    let refused =
+        responses.iter().filter(|response| **response == Response::TooLarge(OBJECT_BYTES_MAX));
     let refused = refused.count();
-    let done = responses.iter().filter(|it| is_done(it)).count();
+    let done = responses.iter().filter(|response| is_done(response)).count();
     assert_eq!(refused + done, responses.len());
     assert!(refused > 0 && done > 20, "{refused} writes were refused, and {done} made");
 

@@ -231,12 +231,14 @@ impl Trial {
             let status = self.network.node(*node).map(Node::status);
             // If all nodes that it knows have gone too, nobody can tell it that it was removed.
             let is_present = |member: &MemberStatus| self.nodes.contains(&member.node);
-            if status.is_none_or(|it| it.is_ready && it.members.iter().any(is_present)) {
+            if status.is_none_or(|status| status.is_ready && status.members.iter().any(is_present))
+            {
                 return Err(format!("node {node} was removed, and serves clients"));
             }
         }
         let ring = self.ring();
-        let moving = self.statuses().find(|it| it.movement.is_some() || it.ring != ring);
+        let moving =
+            self.statuses().find(|status| status.movement.is_some() || status.ring != ring);
         if let Some(status) = moving {
             let node = status.me.node;
             let waits_for = status.waits_for;
@@ -341,7 +343,8 @@ impl Trial {
             let expected = hashes[&replicas[0]].get(&partition.0);
             for (node, own) in &hashes {
                 let is_replica = replicas.contains(node);
-                if own.get(&partition.0) != expected.filter(|_| is_replica) {
+                let expected_here = if is_replica { expected } else { None };
+                if own.get(&partition.0) != expected_here {
                     let what = if is_replica { "differs from another replica" } else { "remains" };
                     return Err(format!("partition {} on node {node} {what}", partition.0));
                 }

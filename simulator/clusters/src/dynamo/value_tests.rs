@@ -95,7 +95,7 @@ fn a_version_vector_is_pruned_once_all_members_are_there() {
     let key = Key { kind: Kind::Register, name: "milk".into() };
     let replicas = Ring::new(NODES).replicas(key.partition(), 3).to_vec();
     let writer = replicas[1];
-    let absent = *NODES.iter().find(|it| !replicas.contains(it)).unwrap();
+    let absent = *NODES.iter().find(|node| !replicas.contains(node)).unwrap();
     // Returns the number of actors.
     let write = |cluster: &mut HealthyCluster<'_>| {
         let seen = Some(cluster.ask(writer, read(&key)).unwrap().context());

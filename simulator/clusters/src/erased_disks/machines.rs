@@ -115,10 +115,13 @@ impl Machines {
     /// Sends a write to each leader, of whichever cluster, and the next request of a node that wants to join.
     pub(super) fn send_requests(&mut self) {
         for machine in self.all() {
-            let leader = self.network.node(machine).filter(|it| it.raft.role() == Role::Leader);
+            let leader =
+                self.network.node(machine).filter(|process| process.raft.role() == Role::Leader);
             let Some(membership) = leader.map(|leader| leader.raft.membership()) else { continue };
-            let changes =
-                self.network.nodes().filter_map(|(at, it)| next_change(membership, at, it));
+            let changes = self
+                .network
+                .nodes()
+                .filter_map(|(at, process)| next_change(membership, at, process));
             if let Some(change) = self.rng.pick(&Vec::from_iter(changes)).cloned() {
                 self.network.request(machine, Request::ChangeMembership(change));
             }
@@ -164,7 +167,7 @@ fn next_change(
         return None;
     }
     let namesake = |nodes: &BTreeSet<NodeId>| {
-        nodes.iter().copied().find(|it| membership.members[it] == member)
+        nodes.iter().copied().find(|node| membership.members[node] == member)
     };
     if !membership.contains(node) {
         return Some(match namesake(&membership.learners) {

@@ -204,7 +204,7 @@ impl Trial {
                     // Then no earlier member can reach it in time.
                     if machines.rng.ratio(1, 2) {
                         counters.crashes +=
-                            all.iter().filter(|it| machines.kill(**it)).count() as u64;
+                            all.iter().filter(|machine| machines.kill(**machine)).count() as u64;
                     }
                     let joins = machines.rng.ratio(1, 6);
                     self.start(machine, joins);
@@ -235,7 +235,10 @@ impl Trial {
         let old_value = self.machines.last_value;
         self.pass(10 * STEP_NS)?;
         let nodes = self.machines.network.nodes();
-        Ok(nodes.filter(|(_, it)| it.values.last() > Some(&old_value)).map(|(at, _)| at).collect())
+        Ok(nodes
+            .filter(|(_, process)| process.values.last() > Some(&old_value))
+            .map(|(at, _)| at)
+            .collect())
     }
 
     /// Starts the machines that are down, and returns those that commit in the end.
@@ -280,8 +283,8 @@ impl Trial {
         }
         for machine in self.machines.all() {
             // These are the erased founders, and new ones that have met them before any node with data.
-            let is_refused = |it: &Process| {
-                it.folder.entries.is_empty() && it.admission.conflicts().next().is_some()
+            let is_refused = |process: &Process| {
+                process.folder.entries.is_empty() && process.admission.conflicts().next().is_some()
             };
             if self.counters.lost_disks > 0
                 && self.machines.network.node(machine).is_some_and(is_refused)

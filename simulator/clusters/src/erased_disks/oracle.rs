@@ -52,7 +52,7 @@ impl Oracle {
             {
                 let mut earlier = earlier_members(machines, process);
                 if let Some((member, _)) =
-                    earlier.find(|(_, it)| it.started_ns <= process.started_ns)
+                    earlier.find(|(_, other)| other.started_ns <= process.started_ns)
                 {
                     return Err(Finding::safety(format!(
                         "{machine} serves from a new disk, although its earlier member {member} could reach it"

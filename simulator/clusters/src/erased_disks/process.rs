@@ -249,7 +249,7 @@ impl Node for Process {
     }
 
     fn deadline(&self) -> Option<Instant> {
-        let of_raft = self.raft.deadline().filter(|_| self.admission.is_serving());
+        let of_raft = if self.admission.is_serving() { self.raft.deadline() } else { None };
         of_raft.into_iter().chain([self.tick_at]).min()
     }
 

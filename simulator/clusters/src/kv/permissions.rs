@@ -82,7 +82,8 @@ impl KnownPermissions {
             return Some(Request::Command { data: put, session: None });
         }
         // Ann's next request will have this number.
-        let session = self.last_session.get().map(|it| Session { serial: it.serial + 1, ..it });
+        let session =
+            self.last_session.get().map(|last| Session { serial: last.serial + 1, ..last });
         Some(as_user(BOB, &put, session))
     }
 

@@ -9,7 +9,8 @@ impl WorkQueue {
     /// For example `completes t1 with token 3`.
     #[must_use]
     pub fn detail_call(input: &QueueInput) -> Caption {
-        let (held, mut number) = input.delivery().map_or((&[][..], 0), |it| (&it.task, it.token));
+        let (held, mut number) =
+            input.delivery().map_or((&[][..], 0), |delivery| (&delivery.task, delivery.token));
         let (name, texts): (&[u8], _) = match input {
             QueueInput::Put(task) => {
                 let texts = ["puts task {0} into {1}", "dépose la tâche {0} dans {1}"];

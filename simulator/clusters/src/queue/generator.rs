@@ -160,7 +160,8 @@ impl Workers {
         };
         let priority = rng.ratio(1, 3).then_some(PRIORITY_HIGH);
         // If a task was taken by a connection, both the connection and the token prove the right to it.
-        let holder = held_delivery.holder.filter(|_| rng.ratio(1, 2));
+        let names_holder = held_delivery.holder.is_some() && rng.ratio(1, 2);
+        let holder = if names_holder { held_delivery.holder } else { None };
         let task = held_delivery.task;
         let padding = draw_padding(bytes_max, rng);
         QueueCall { task, holder, priority, padding, ..QueueCall::of(input) }

@@ -118,7 +118,8 @@ fn parse_decimal(text: &str, scale: u64) -> Option<u64> {
     let divisor = 10_u64.checked_pow(u32::try_from(fraction.len()).ok()?)?;
     let product = u128::from(digits) * u128::from(scale);
     let divisor = u128::from(divisor);
-    u64::try_from(product / divisor).ok().filter(|_| product.is_multiple_of(divisor))
+    let quotient = u64::try_from(product / divisor).ok()?;
+    product.is_multiple_of(divisor).then_some(quotient)
 }
 
 /// A switch has no value. In a link it may also have a number, which is 0 for off.

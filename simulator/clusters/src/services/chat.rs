@@ -95,7 +95,8 @@ impl AtNode {
         // Sessions store only short responses.
         let session = matches!(command, Command::PostMessage(_)).then_some(session);
         let response = self.service.write(&command, session).await.ok()?;
-        Some(response).filter(|it| !matches!(it, Response::Failed(_) | Response::Invalid(_)))
+        Some(response)
+            .filter(|response| !matches!(response, Response::Failed(_) | Response::Invalid(_)))
     }
 
     fn new_claim(&self) -> ClaimNick {
@@ -134,7 +135,8 @@ impl AtNode {
             self.client.think().await;
             let room = room.clone();
             let user = user.clone();
-            let reader = self.client.pick(self.all.readers.all().filter(|(_, it)| it.room == room));
+            let reader =
+                self.client.pick(self.all.readers.all().filter(|(_, reader)| reader.room == room));
             if let Some((_, reader)) = reader
                 && self.client.one_in(6)
             {
@@ -162,9 +164,11 @@ impl AtNode {
         let Response::Posted { number, .. } = self.call(Command::PostMessage(post)).await? else {
             return None;
         };
-        (client.is_stable() && client.one_in(3)).then_some(())?;
-        let (start, other) =
-            (client.node.now(), client.pick(lock(&self.all.services).values()).cloned()?);
+        if !client.is_stable() || !client.one_in(3) {
+            return None;
+        }
+        let start = client.node.now();
+        let other = client.pick(lock(&self.all.services).values()).cloned()?;
         client.node.timeout(REQUEST_TIMEOUT, other.synchronize(false)).await?;
         let view = other.node.local_view().await.ok()?;
         if client.have_barriers_held(start) {

@@ -113,7 +113,11 @@ pub(super) async fn check_lease(client: Arc<Client>) -> Option<()> {
 /// `None` until the group has the format that makes these guarantees.
 async fn require_format(client: &Client) -> Option<()> {
     let view = client.node.local_view().await.ok()?;
-    (FormatVersion::of_group(&view).ok()? >= IN_LOG_SINCE).then_some(())
+    let format = FormatVersion::of_group(&view).ok()?;
+    if format < IN_LOG_SINCE {
+        return None;
+    }
+    Some(())
 }
 
 async fn submit(client: &Client, command: &(impl Wire + Sync)) -> Option<Bytes> {

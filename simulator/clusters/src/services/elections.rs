@@ -80,7 +80,7 @@ impl AtNode {
             let view = client.node.read_view(REQUEST_TIMEOUT.into()).await.ok()?;
             let is_first = holder(&view)
                 .ok()?
-                .is_some_and(|it| it.create_revision.cast_signed() == key.created);
+                .is_some_and(|item| item.create_revision.cast_signed() == key.created);
             client.require(
                 is_first || !has_lease(&view, id),
                 "a holder loses its lock although its lease lasts",

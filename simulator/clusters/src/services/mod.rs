@@ -216,7 +216,8 @@ impl Services {
         simulation.step()?;
         for &node in &self.nodes {
             let status = simulation.process_status(node);
-            if self.processes.get(&node).map(Process::me) != status.as_ref().map(|it| it.me) {
+            if self.processes.get(&node).map(Process::me) != status.as_ref().map(|status| status.me)
+            {
                 lock(&self.shared.state).is_undisturbed = false;
                 self.processes.remove(&node);
                 if let Some(status) = status {

@@ -127,15 +127,13 @@ impl Process {
                 self.in_flight.insert(self.submitted, sender);
                 simulation.submit_external(me.node, self.submitted, request)?;
             }
-            TaskEffect::ReadLocal(sender) => {
-                match simulation.read_view(me.node).filter(|_| self.has_read) {
-                    Some(view) => {
-                        self.count_view(simulation.now_ns(), view.meta().applied.index.0)?;
-                        self.respond(sender, ExternalResult::View(view));
-                    }
-                    None => self.runtime.emit(TaskEffect::Submit(Request::Read, sender)),
+            TaskEffect::ReadLocal(sender) => match simulation.read_view(me.node) {
+                Some(view) if self.has_read => {
+                    self.count_view(simulation.now_ns(), view.meta().applied.index.0)?;
+                    self.respond(sender, ExternalResult::View(view));
                 }
-            }
+                _ => self.runtime.emit(TaskEffect::Submit(Request::Read, sender)),
+            },
             TaskEffect::Spawn(task) => self.executor.spawn(task),
             TaskEffect::WakeAt(deadline, waker) => self.executor.wake_at(deadline, waker),
             TaskEffect::TrackPosition(position) => self.read_position = position,

@@ -98,7 +98,7 @@ impl ServiceClients for Clients {
         }
         for (node, (since, received)) in self.subscribers.all() {
             if let Some(message) =
-                lock(&self.published).range(since..).find(|it| !received.contains(it))
+                lock(&self.published).range(since..).find(|number| !received.contains(number))
             {
                 return Ok(Some(format!("a subscriber of {node} does not get message {message}")));
             }
@@ -287,7 +287,9 @@ impl AtNode {
         let client = &self.client;
         let start = self.client.node.now();
         let other = client.pick(lock(&self.all.services).values()).cloned()?;
-        self.service.has_reported_subscriptions().then_some(())?;
+        if !self.service.has_reported_subscriptions() {
+            return None;
+        }
         let channel = Bytes::from(format!("channel{}", client.next_number()));
         let subscription = self.service.subscribe().await.ok()?;
         subscription.add(ChannelFilter::Channel(channel.clone()));

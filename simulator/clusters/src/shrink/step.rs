@@ -100,17 +100,23 @@ impl Step {
                 let current =
                     scenario.skipped_faults.after.unwrap_or(u64::MAX).min(outcome.drawn_faults);
                 let after = current * percent / 100;
-                (after < current).then_some(())?;
+                if after >= current {
+                    return None;
+                }
                 stepped.skipped_faults.after = Some(after);
             }
             Self::Without(kind) => {
                 let happens = scenario.settings().fault_weights.of(*kind) > 0;
-                (happens && stepped.skipped_faults.kinds.insert(*kind)).then_some(())?;
+                if !happens || !stepped.skipped_faults.kinds.insert(*kind) {
+                    return None;
+                }
             }
             Self::Skip(numbers) => {
                 let skipped = *numbers.start()..=outcome.drawn_faults.min(*numbers.end());
                 stepped.skipped_faults.numbers.extend(skipped);
-                (stepped != *scenario).then_some(())?;
+                if stepped == *scenario {
+                    return None;
+                }
             }
         }
         Some(stepped)

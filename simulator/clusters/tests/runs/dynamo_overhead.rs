@@ -74,7 +74,9 @@ impl Cluster {
 
     fn has_value(&mut self, key: Key) -> bool {
         match self.ask(Request::Read { key, quorum: Quorum { nodes: 3, is_strict: true } }) {
-            Some(Response::Done { object, .. }) => object.is_some_and(|it| !it.is_tombstone()),
+            Some(Response::Done { object, .. }) => {
+                object.is_some_and(|object| !object.is_tombstone())
+            }
             other => panic!("{other:?}"),
         }
     }
@@ -155,7 +157,7 @@ fn purge_a_backlog(seed: u64) {
             is_written[index] = true;
         }
     }
-    cluster.wait_until_purged(3 * is_written.iter().filter(|it| **it).count());
+    cluster.wait_until_purged(3 * is_written.iter().filter(|written| **written).count());
     let has_value: Vec<_> = keys.into_iter().map(|key| cluster.has_value(key)).collect();
     assert_eq!(has_value, is_written, "seed {seed}");
 }

@@ -87,7 +87,10 @@ impl<S: System> Trial<S> {
         while refused < 20 || accepted == 0 {
             let result = self.send((commands.add)(self.added));
             match result {
-                Ok(()) => (accepted, refused) = (accepted + 1, 0),
+                Ok(()) => {
+                    accepted += 1;
+                    refused = 0;
+                }
                 Err(RequestError::Refused(Refusal::DiskFull)) => refused += 1,
                 Err(_) => {}
             }

@@ -81,7 +81,7 @@ pub fn check_chat(history: &ChatHistory, guarantees: &Guarantees) -> Option<Rule
     answered.sort_unstable();
     let mut progress = RoomProgress::new();
     for (at, index) in answered {
-        let found = knowledge.check_response(&operations[index], (at, index), guarantees);
+        let found = knowledge.check_response(&operations[index], at, index, guarantees);
         let found = found
             .or_else(|| knowledge.find_lost_message(&operations[index], index, &mut progress, at));
         if let Some((rule, mut operations)) = found {
@@ -97,7 +97,8 @@ impl<'a> ClientKnowledge<'a> {
     fn check_response(
         &mut self,
         operation: &'a Operation,
-        (at, index): (usize, usize),
+        at: usize,
+        index: usize,
         guarantees: &Guarantees,
     ) -> Found {
         let OpEnd::Ok(_, response) = &operation.end else {
@@ -132,8 +133,7 @@ impl<'a> ClientKnowledge<'a> {
                 if !expected.eq(lines.iter().map(|line| line.number)) {
                     return Some((Rule::MissingMessage, vec![index]));
                 }
-                let position = (at, operation.invoked, index);
-                self.check_page((room, *epoch), lines, position)
+                self.check_page(room, *epoch, lines, at, operation.invoked, index)
             }
             _ => None,
         }
@@ -141,9 +141,12 @@ impl<'a> ClientKnowledge<'a> {
 
     fn check_page(
         &mut self,
-        (room, epoch): (&'a [u8], u64),
+        room: &'a [u8],
+        epoch: u64,
         lines: &'a [ShownMessage],
-        (at, invoked, index): (usize, usize, usize),
+        at: usize,
+        invoked: usize,
+        index: usize,
     ) -> Found {
         // A room returns to the right time after a message from a clock that was more than a day ahead.
         let goes_back = |pair: &[ShownMessage]| {
@@ -168,7 +171,7 @@ impl<'a> ClientKnowledge<'a> {
                 return Some((Rule::ReplyFirst, vec![index]));
             }
             let number = if line.edits > 0 { line.edits } else { line.number };
-            let found = self.edits.check_text((room, number), &line.text, (invoked, index));
+            let found = self.edits.check_text(room, number, &line.text, invoked, index);
             found.or_else(|| match line.edits {
                 0 if self.edits.has_text(&line.text) => None,
                 0 => self.note_message(id, &line.text, index),

@@ -53,11 +53,7 @@ impl DisplayedMessages {
     ///
     /// # Errors
     /// [`DisplayError::Withheld`] if messages are missing.
-    pub fn check_complete(
-        &self,
-        epoch: u64,
-        (first, last): (u64, u64),
-    ) -> Result<(), DisplayError> {
+    pub fn check_complete(&self, epoch: u64, first: u64, last: u64) -> Result<(), DisplayError> {
         let is_empty = first > last;
         let has_all = self.last_shown == (epoch, last) || is_empty && self.is_gap_known;
         if has_all { Ok(()) } else { Err(DisplayError::Withheld) }

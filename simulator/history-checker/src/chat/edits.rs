@@ -59,9 +59,11 @@ impl<'a> Edits<'a> {
     /// Checks the text of message `number` in a response to the operation `index`, which was invoked at `invoked`.
     pub(super) fn check_text(
         &self,
-        (room, number): (&'a [u8], u64),
+        room: &'a [u8],
+        number: u64,
         text: &[u8],
-        (invoked, index): (usize, usize),
+        invoked: usize,
+        index: usize,
     ) -> Option<(Rule, Vec<usize>)> {
         let shown = self.by_text.get(text);
         if let Some(edit) = shown

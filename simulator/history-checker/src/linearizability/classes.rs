@@ -123,7 +123,8 @@ impl Classes {
     pub(super) fn can_write(
         &self,
         register: &Register,
-        (current, value): (Value, Value),
+        current: Value,
+        value: Value,
         horizon: usize,
         exhausted: &mut Vec<usize>,
     ) -> bool {

@@ -31,7 +31,7 @@ pub struct Guarantees {
 #[must_use]
 pub fn check_queue(history: &QueueHistory, guarantees: &Guarantees) -> Option<RuleViolation> {
     let timeline = QueueTimeline::of(history);
-    first_violation(&timeline, |name, task| check_task(&timeline, (name, task), guarantees))
+    first_violation(&timeline, |name, task| check_task(&timeline, name, task, guarantees))
         .or_else(|| order::find_violation(&timeline, guarantees.ready_lag_ns))
         .or_else(|| deduplication::find_violation(&timeline))
 }
@@ -63,7 +63,8 @@ fn first_violation(
 
 fn check_task(
     timeline: &QueueTimeline<'_>,
-    (name, task_timeline): (&[u8], &TaskTimeline<'_>),
+    name: &[u8],
+    task_timeline: &TaskTimeline<'_>,
     guarantees: &Guarantees,
 ) -> Found {
     endings::find_never_put(task_timeline)

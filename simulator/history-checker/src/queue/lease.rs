@@ -86,11 +86,10 @@ fn find_request_after_end(
         let is_stale = |request: &&TimedOperation<'_>| {
             request.index != end.index && request.succeeded() && end.is_before(request)
         };
-        let stale = task_timeline
-            .requests_for(delivery.token())
-            .iter()
-            .find(is_stale)
-            .filter(|_| is_sure)?;
+        if !is_sure {
+            return None;
+        }
+        let stale = task_timeline.requests_for(delivery.token()).iter().find(is_stale)?;
         Some((Rule::StaleAccepted, vec![delivery.take.index, end.index, stale.index]))
     })
 }

@@ -95,7 +95,8 @@ impl Graph {
             let key = operation.input.key.as_slice();
             let next = keys.len();
             keys.entry(key).or_insert(next);
-            let earlier = written_value(operation).and_then(|it| writers.insert((key, it), node));
+            let earlier =
+                written_value(operation).and_then(|value| writers.insert((key, value), node));
             if earlier.is_some() || operation.input.op == OpInput::Delete {
                 return None;
             }
@@ -106,7 +107,9 @@ impl Graph {
             let key = operation.input.key.as_slice();
             let state = |value: &Option<Vec<u8>>| {
                 value.as_deref().map_or(State::Initial, |value| {
-                    writers.get(&(key, value)).map_or(State::Unwritten, |it| State::WrittenBy(*it))
+                    writers
+                        .get(&(key, value))
+                        .map_or(State::Unwritten, |writer| State::WrittenBy(*writer))
                 })
             };
             let (reads, mismatches) = match (&operation.input.op, &operation.end) {
@@ -151,8 +154,8 @@ impl Graph {
 
     /// The active nodes that read, each with the state that it has found.
     pub(super) fn reads(&self) -> impl Iterator<Item = (usize, State)> {
-        let active = self.nodes.iter().enumerate().filter(|(_, it)| it.is_active);
-        active.filter_map(|(node, it)| Some((node, it.reads?)))
+        let active = self.nodes.iter().enumerate().filter(|(_, details)| details.is_active);
+        active.filter_map(|(node, details)| Some((node, details.reads?)))
     }
 
     /// Adds the edges that follow from the others. Returns `None` if no order has them all.
@@ -174,7 +177,7 @@ impl Graph {
                 if state == State::Unwritten {
                     return Ok(None);
                 }
-                infer(&mut closure, (read, state), writes, &mut added);
+                infer(&mut closure, read, state, writes, &mut added);
                 let work = 4 * writes.len() + (added.len() - count) * closure.row_len;
                 limits.spend((work / WORK_PER_STEP) as u64, self.bytes(added.len()))?;
             }
@@ -228,12 +231,13 @@ impl Graph {
 /// follow from the first few and need not be added.
 fn infer(
     closure: &mut Closure,
-    (read, state): (usize, State),
+    read: usize,
+    state: State,
     writes: &[usize],
     added: &mut Vec<(usize, usize)>,
 ) {
     let source = if let State::WrittenBy(source) = state { Some(source) } else { None };
-    let others = || writes.iter().copied().filter(|it| *it != read && Some(*it) != source);
+    let others = || writes.iter().copied().filter(|write| *write != read && Some(*write) != source);
     for write in others() {
         let is_later = source.is_none_or(|source| closure.precedes(source, write));
         if is_later && !closure.precedes(read, write) {

@@ -54,7 +54,7 @@ impl Choice {
         self.activated.drain(..).for_each(|node| graph.nodes[node].is_active = false);
         let Some(alternative) = self.remaining.pop() else { return false };
         graph.edges.extend(alternative.windows(2).map(|pair| (pair[0], pair[1])));
-        self.activated.extend(alternative.into_iter().filter(|it| !graph.nodes[*it].is_active));
+        self.activated.extend(alternative.into_iter().filter(|node| !graph.nodes[*node].is_active));
         self.activated.iter().for_each(|node| graph.nodes[*node].is_active = true);
         true
     }
@@ -140,7 +140,7 @@ impl<'a> Schedule<'a> {
         let Node { key, is_write, reads, is_active, .. } = self.graph.nodes[node];
         self.is_done[node] = true;
         if is_active {
-            assert!(reads.is_none_or(|it| it == self.states[key]), "a read finds its value");
+            assert!(reads.is_none_or(|state| state == self.states[key]), "a read finds its value");
             if let Some(State::WrittenBy(source)) = reads {
                 self.unserved[source] -= 1;
             }
@@ -148,7 +148,9 @@ impl<'a> Schedule<'a> {
                 self.states[key] = State::WrittenBy(node);
             }
             if is_write || matches!(reads, Some(State::WrittenBy(it)) if self.unserved[it] <= 1) {
-                core::mem::take(&mut self.blocked[key]).into_iter().for_each(|it| self.offer(it));
+                core::mem::take(&mut self.blocked[key])
+                    .into_iter()
+                    .for_each(|node| self.offer(node));
             }
         }
         for &next in &self.closure.successors[node] {
@@ -182,8 +184,10 @@ impl<'a> Schedule<'a> {
             };
             let (reader, _) = self.graph.reads().find(is_reader).expect("the value is needed");
             let awaited = self.blocked.iter().flatten().copied();
-            let awaited = awaited.filter(|it| *it == reader || self.closure.precedes(*it, reader));
-            blocked = awaited.min_by_key(|it| self.deadlines[*it]).expect("the reader is not done");
+            let awaited =
+                awaited.filter(|node| *node == reader || self.closure.precedes(*node, reader));
+            blocked =
+                awaited.min_by_key(|node| self.deadlines[*node]).expect("the reader is not done");
         }
     }
 
@@ -196,15 +200,17 @@ impl<'a> Schedule<'a> {
             key == nodes[mismatch].key
                 && is_write
                 && reads.is_none_or(|found| found == state)
-                && current.is_none_or(|it| it != *write && !self.closure.precedes(*write, it))
+                && current.is_none_or(|current| {
+                    current != *write && !self.closure.precedes(*write, current)
+                })
                 && !self.closure.precedes(mismatch, *write)
         };
         let mut writes: Vec<usize> = (0..nodes.len()).filter(may_replace).collect();
-        writes.sort_by_key(|it| {
-            core::cmp::Reverse(nodes[*it].invoked.abs_diff(nodes[mismatch].invoked))
+        writes.sort_by_key(|write| {
+            core::cmp::Reverse(nodes[*write].invoked.abs_diff(nodes[mismatch].invoked))
         });
         let after =
-            writes.into_iter().map(|it| current.into_iter().chain([it, mismatch]).collect());
-        current.map(|it| vec![mismatch, it]).into_iter().chain(after).collect()
+            writes.into_iter().map(|write| current.into_iter().chain([write, mismatch]).collect());
+        current.map(|current| vec![mismatch, current]).into_iter().chain(after).collect()
     }
 }

@@ -525,9 +525,10 @@ impl Model {
                 | PresenceChange::Profile(_) => {}
                 PresenceChange::ReadsFrom(number) => {
                     let details = self.rooms.get(room).map(|room| &room.details);
-                    let Some(details) = details.filter(|_| self.has_password(&key.1)) else {
+                    let Some(details) = details else { continue };
+                    if !self.has_password(&key.1) {
                         continue;
-                    };
+                    }
                     let first = (details.epoch, *number.min(&details.last));
                     let seen = self.last_read.entry((key.1, key.0)).or_insert(first);
                     if seen.0 != details.epoch {
@@ -540,8 +541,9 @@ impl Model {
                 PresenceChange::Present(status)
                     if *room == LOBBY || self.rooms.contains_key(room) =>
                 {
-                    let before = self.presence.get(&key).filter(|(_, it)| it.status == *status);
-                    let since_ms = before.map_or(self.wall_ms, |(_, it)| it.since_ms);
+                    let before =
+                        self.presence.get(&key).filter(|(_, presence)| presence.status == *status);
+                    let since_ms = before.map_or(self.wall_ms, |(_, presence)| presence.since_ms);
                     let present = Presence { user: user.clone(), status: *status, since_ms };
                     self.set_presence(key, Some((generation, present)));
                 }
@@ -565,7 +567,8 @@ impl Model {
         }
         if room == LOBBY && was_present && self.find_presence(&room, &name).is_none() {
             let now = self.now;
-            if let Some(owner) = self.nicks.get_mut(&name).filter(|it| it.password.is_empty()) {
+            if let Some(owner) = self.nicks.get_mut(&name).filter(|owner| owner.password.is_empty())
+            {
                 let hold_ms = owner.claim.reserve_ms.min(NICK_RESERVED_MS_MAX);
                 owner.reserved_until = ClusterTime(now.0 + hold_ms * 1_000_000);
                 self.timers.insert((owner.reserved_until, TimerEvent::ReleaseNick(name)));
@@ -576,7 +579,9 @@ impl Model {
     fn find_presence(&self, room: &Bytes, name: &Bytes) -> Option<Presence> {
         let on_nodes = self.presence.iter().filter(|((of, who, _), _)| of == room && who == name);
         let presences = on_nodes.map(|(_, (_, present))| present);
-        presences.min_by_key(|it| (core::cmp::Reverse(it.status), it.since_ms)).cloned()
+        presences
+            .min_by_key(|presence| (core::cmp::Reverse(presence.status), presence.since_ms))
+            .cloned()
     }
 
     fn check_node(&mut self, node: NodeId) {

@@ -32,7 +32,7 @@ impl Model {
             _ if query.is_foreign_direct_room() => return Err(Failure::NoRoom),
             Query::Room { room, user } => Response::Room(Box::new(self.details(room, user)?)),
             Query::History { room, user, range, limit } => {
-                Response::Page(self.page((room, user), *range, page_limit(*limit))?)
+                Response::Page(self.page(room, user, *range, page_limit(*limit))?)
             }
             Query::MessageAtTime { room, user, time_ms } => {
                 let details = self.details(room, user)?;
@@ -62,9 +62,12 @@ impl Model {
             Query::Operators { room, user } => {
                 self.require_sight(room, user)?;
                 let owner = self.rooms[room].details.owner.clone();
-                let operators = self.rooms[room].roles.iter().filter(|it| *it.1 == Role::Operator);
+                let operators =
+                    self.rooms[room].roles.iter().filter(|(_, role)| **role == Role::Operator);
                 let owner = (!owner.is_empty()).then_some(owner);
-                Response::Names(owner.into_iter().chain(operators.map(|it| it.0.clone())).collect())
+                Response::Names(
+                    owner.into_iter().chain(operators.map(|(name, _)| name.clone())).collect(),
+                )
             }
             Query::UserPresence { name } => {
                 Response::Users(self.find_presence(&LOBBY, &casefold(name)).into_iter().collect())
@@ -88,7 +91,7 @@ impl Model {
 
     fn partners(&self, user: &Bytes) -> Vec<Bytes> {
         let has_readable_message = |room: &&Bytes| {
-            let last = self.page((room, user), HistoryRange::Before(u64::MAX), 1);
+            let last = self.page(room, user, HistoryRange::Before(u64::MAX), 1);
             last.is_ok_and(|page| !page.messages.is_empty())
         };
         let names = self.rooms.keys().filter(has_readable_message);
@@ -103,12 +106,12 @@ impl Model {
             return Err(Failure::NoOperator);
         }
         let room = &self.rooms[room];
-        let banned = room.roles.iter().filter(|it| *it.1 == Role::Banned);
+        let banned = room.roles.iter().filter(|(_, role)| **role == Role::Banned);
         let ranges = room.bans.iter().filter_map(|ban| match ban.subject {
             BanSubject::Addresses(range) if ban.name.is_empty() => Some(range.to_string().into()),
             _ => None,
         });
-        Ok(banned.map(|it| it.0.clone()).chain(ranges).collect())
+        Ok(banned.map(|(name, _)| name.clone()).chain(ranges).collect())
     }
 
     fn users_in(&self, room: &Bytes) -> Vec<Presence> {
@@ -131,7 +134,8 @@ impl Model {
 
     fn page(
         &self,
-        (room, user): (&Bytes, &Bytes),
+        room: &Bytes,
+        user: &Bytes,
         which: HistoryRange,
         limit: usize,
     ) -> Result<Page, Failure> {

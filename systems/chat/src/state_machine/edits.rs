@@ -34,7 +34,7 @@ pub(super) fn edit_message(
         .ok_or(Failure::NoMessage)?;
     let is_deletion = edit.text.is_empty();
     let may_moderate =
-        is_deletion && may_delete_messages((&edit.room, &edit.user), details.role, tables)?;
+        is_deletion && may_delete_messages(&edit.room, &edit.user, details.role, tables)?;
     if !may_moderate && !is_author(&edit.user, &message, tables)? {
         return Err(Failure::NotAuthor.into());
     }

@@ -56,7 +56,7 @@ pub(super) fn known_names_after(
     names.extend(audiences::visitors(tables, room, after, limit)?);
     for list in [MaskList::Invited, MaskList::Exceptions] {
         let masks = modes::masks(tables, room, list)?;
-        let users = masks.iter().filter_map(|it| user_of_mask(&it.mask));
+        let users = masks.iter().filter_map(|ban| user_of_mask(&ban.mask));
         names.extend(users.filter(|user| is_user(user)).map(|user| casefold(&user)));
     }
     names.retain(|name| &name[..] > after);
@@ -75,7 +75,7 @@ pub(super) fn grant_ahead(
     for name in names {
         let visit = audiences::visit(tables, room, name)?;
         let visit = visit.filter(|visit| visit.key_changes == key_changes);
-        grant_readable((room, name), visit, first..stored_room.last + 1, tables)?;
+        grant_readable(room, name, visit, first..stored_room.last + 1, tables)?;
     }
     Ok(())
 }
@@ -111,7 +111,7 @@ pub(super) fn hide(
         });
         let visit = audiences::visit(tables, room, name)?.or(traced);
         let visit = visit.filter(|visit| visit.key_changes == modes.key_changes);
-        grant_readable((room, name), visit, numbers.clone(), tables)?;
+        grant_readable(room, name, visit, numbers.clone(), tables)?;
     }
     hide_topic(room, public_last, last, tables)?;
     audiences::change_state(tables, room, |state| {
@@ -123,7 +123,8 @@ pub(super) fn hide(
 
 /// Grants a user those of these messages that they can read now, or could with the key that they had at their visit.
 fn grant_readable(
-    (room, name): (&Bytes, &Bytes),
+    room: &Bytes,
+    name: &Bytes,
     visit: Option<Visit>,
     mut numbers: Range<u64>,
     tables: &mut Tables,
@@ -143,11 +144,11 @@ fn grant_readable(
     // A room can lapse with users in it, and their presence opens nothing from before they took the nickname.
     let is_admitted_by_name = refusal.is_none()
         && lapse::is_complete(tables)?
-        && readers::is_admitted_by_name(tables, (room, settings.is_private), (name, role))?;
+        && readers::is_admitted_by_name(tables, room, settings.is_private, name, role)?;
     if role == Role::Guest
         && (last < u64::MAX
             || is_admitted_by_name
-            || readers::needs_mask(tables, (room, settings.is_private), name)?)
+            || readers::needs_mask(tables, room, settings.is_private, name)?)
     {
         numbers.start = messages::first_since(tables, room, numbers.clone(), owner.since)?;
     }
@@ -165,8 +166,9 @@ fn hide_topic(
     let stored_room = rooms::existing(tables, room)?;
     let mut settings = rooms::settings(tables, room)?;
     let number = messages::seek(tables, room, &stored_room, settings.topic_ms)?;
-    let is_found = messages::find(tables, room, number)?
-        .is_some_and(|it| it.kind == MessageKind::Topic && it.time_ms == settings.topic_ms);
+    let is_found = messages::find(tables, room, number)?.is_some_and(|message| {
+        message.kind == MessageKind::Topic && message.time_ms == settings.topic_ms
+    });
     if settings.topic_ms == 0 || number <= public_last || is_found && number > last {
         return Ok(());
     }
@@ -190,7 +192,7 @@ pub(super) fn purge(
     } else if settings.owner.is_empty() {
         rooms::save(tables, room, &Room { first: stored_room.last + 1, ..stored_room })?;
     } else {
-        return change_room((room, &ROOT), &RoomChange::Clear, entry, tables);
+        return change_room(room, &ROOT, &RoomChange::Clear, entry, tables);
     }
     schedule_review(room, settings, entry.cluster_time(), tables)?;
     feed::add(tables, Event::Changed { room: room.clone() })?;

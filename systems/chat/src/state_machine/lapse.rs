@@ -153,7 +153,8 @@ fn new_visit(
         key.is_empty() || modes::privileges(view, room, name)?.shown_key == key_changes + 1;
     let last = if can_return { u64::MAX } else { rooms::existing(view, room)?.last };
     let before = audiences::visit(view, room, name)?;
-    let is_known = before.is_some_and(|it| it.key_changes == key_changes && it.last >= last);
+    let is_known =
+        before.is_some_and(|known| known.key_changes == key_changes && known.last >= last);
     Ok((!is_known).then_some(Visit { key_changes, last, since }))
 }
 
@@ -358,11 +359,12 @@ fn inherit(room: &Bytes, tables: &mut Tables) -> Result<(), FatalError> {
 /// Prepares a vacant room for a user who becomes its operator, and could then open it. Returns false if the user must
 /// stay a guest.
 pub(super) fn before_takeover(
-    (room, user): (&Bytes, &Bytes),
+    room: &Bytes,
+    user: &Bytes,
     tables: &mut Tables,
 ) -> Result<bool, ApplyError> {
     if !hides_history(tables)? {
-        return old_lapse::before_takeover((room, user), tables).map(|()| true);
+        return old_lapse::before_takeover(room, user, tables).map(|()| true);
     }
     if nick_owners::find(tables, &casefold(user))?.is_none() {
         return Ok(false);

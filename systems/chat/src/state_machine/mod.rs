@@ -168,7 +168,7 @@ fn dispatch(command: &Command, entry: &Entry, tables: &mut Tables) -> Result<Res
     match command {
         Command::ClaimNick(claim) => nicks::claim(claim, entry, tables),
         Command::Register { name, client, old_password_hash, password_hash, secret } => {
-            nicks::register(name, *client, (old_password_hash, password_hash), secret, tables)
+            nicks::register(name, *client, old_password_hash, password_hash, secret, tables)
         }
         Command::OpenRoom { room, user } => rooms::open_room(room, user, entry, tables),
         // Earlier versions refuse line breaks, so all replicas do until the group has reached the format.
@@ -181,15 +181,15 @@ fn dispatch(command: &Command, entry: &Entry, tables: &mut Tables) -> Result<Res
         Command::EditMessage(edit) => edits::edit_message(edit, entry, tables),
         Command::ChangeRoom { room, user, change } => {
             lapse::track_closing(room, user, tables, |tables| {
-                rooms::change_room((room, user), change, entry, tables)
+                rooms::change_room(room, user, change, entry, tables)
             })
         }
         Command::ReportPresence(report) => Ok(report::report(report, entry, tables)?),
         Command::EnterRoom { room, user, key, takes_operator } => {
-            modes::enter_room((room, user), key, *takes_operator, entry, tables)
+            modes::enter_room(room, user, key, *takes_operator, entry, tables)
         }
         Command::SendUnstored { room, user, message } => {
-            modes::send_unstored((room, user), message, tables)
+            modes::send_unstored(room, user, message, tables)
         }
         Command::ReportReads(reads) => {
             reads.iter().try_for_each(|(room, user)| lapse::record_use(room, user, tables))?;

@@ -88,9 +88,10 @@ pub(super) fn require_speech(
     role: Role,
     name: &Bytes,
 ) -> Result<(), ApplyError> {
-    let Some(modes) = modes::find(view, room)?.filter(|_| role < Role::Operator) else {
+    let Some(modes) = modes::find(view, room)? else { return Ok(()) };
+    if role >= Role::Operator {
         return Ok(());
-    };
+    }
     if modes::privileges(view, room, name)?.has_voice {
         return Ok(());
     }
@@ -130,7 +131,8 @@ pub(crate) fn is_vacant(
 
 /// Lets a user enter a room, if the key is right and the room is not full. The first one there can become its operator.
 pub(super) fn enter_room(
-    (room, user): (&Bytes, &Bytes),
+    room: &Bytes,
+    user: &Bytes,
     key: &Bytes,
     takes_operator: bool,
     entry: &Entry,
@@ -156,13 +158,15 @@ pub(super) fn enter_room(
             return Err(Failure::Key.into());
         }
         let shown_key = modes.key_changes + 1;
-        modes::change_privileges(tables, room, &name, |it| it.shown_key = shown_key)?;
+        modes::change_privileges(tables, room, &name, |privileges| {
+            privileges.shown_key = shown_key
+        })?;
     }
     if takes_operator
         && is_vacant(tables, room, &rooms::settings(tables, room)?)?
-        && lapse::before_takeover((room, user), tables)?
+        && lapse::before_takeover(room, user, tables)?
     {
-        modes::change_privileges(tables, room, &name, |it| it.is_operator = true)?;
+        modes::change_privileges(tables, room, &name, |privileges| privileges.is_operator = true)?;
     }
     room_response(tables, room, user)
 }
@@ -195,13 +199,13 @@ pub(super) fn change_modes(
             }
             Mode::UserLimit(limit) => core::mem::replace(&mut modes.user_limit, *limit) != *limit,
             Mode::Operator(target, is_set) => {
-                set_operator((room, &settings), role, &casefold(target), *is_set, tables)?
+                set_operator(room, &settings, role, &casefold(target), *is_set, tables)?
             }
             Mode::Voice(target, is_set) => {
                 let name = casefold(target);
                 let mut had_voice = false;
-                let replace = |it: &mut modes::Privileges| {
-                    had_voice = core::mem::replace(&mut it.has_voice, *is_set);
+                let replace = |privileges: &mut modes::Privileges| {
+                    had_voice = core::mem::replace(&mut privileges.has_voice, *is_set);
                 };
                 modes::change_privileges(tables, room, &name, replace)?;
                 had_voice != *is_set
@@ -211,7 +215,7 @@ pub(super) fn change_modes(
                 let mask = mask.clone();
                 let by = user.clone();
                 let mask = RoomMask { mask, by, time_ms: entry.head().wall_ms };
-                set_mask((room, &settings), *list, &mask, *is_set, tables)?
+                set_mask(room, &settings, *list, &mask, *is_set, tables)?
             }
         };
         if has_changed {
@@ -253,7 +257,7 @@ fn check_mode(
             if modes::masks(tables, room, *list)?.len() >= MASKS_MAX {
                 return Err(Failure::ManyMasks.into());
             }
-            let banned = user_of_mask(mask).filter(|_| *list == MaskList::Bans);
+            let banned = if *list == MaskList::Bans { user_of_mask(mask) } else { None };
             let banned = banned.map(|user| casefold(&user));
             match banned {
                 Some(name) if role_of(&name)? == Role::Owner => Err(Failure::NoOwner.into()),
@@ -293,7 +297,8 @@ fn set_flag(modes: &mut RoomModes, flag: Flag, is_set: bool, settings: &RoomSett
 
 /// Makes a user an operator, or takes that back. An account stays operator; others are while they keep their nickname.
 fn set_operator(
-    (room, settings): (&Bytes, &RoomSettings),
+    room: &Bytes,
+    settings: &RoomSettings,
     role: Role,
     name: &Bytes,
     is_set: bool,
@@ -303,7 +308,8 @@ fn set_operator(
     if was_operator == is_set {
         return Ok(false);
     }
-    let has_password = nick_owners::find(tables, name)?.is_some_and(|it| !it.password.is_empty());
+    let has_password =
+        nick_owners::find(tables, name)?.is_some_and(|owner| !owner.password.is_empty());
     if is_set && has_password && role == Role::Owner {
         rooms::set_role(tables, room, name, Role::Operator)?;
         return Ok(true);
@@ -313,14 +319,15 @@ fn set_operator(
         let role = if settings.is_private { Role::Member } else { Role::Guest };
         rooms::set_role(tables, room, name, role)?;
     }
-    modes::change_privileges(tables, room, name, |it| it.is_operator = is_set)?;
+    modes::change_privileges(tables, room, name, |privileges| privileges.is_operator = is_set)?;
     Ok(true)
 }
 
 /// Adds a mask to a list or removes it. Browsers ban users and addresses without masks: a mask that names one user is
 /// the same ban, and removing a mask lifts such a ban too.
 fn set_mask(
-    (room, settings): (&Bytes, &RoomSettings),
+    room: &Bytes,
+    settings: &RoomSettings,
     list: MaskList,
     mask: &RoomMask,
     is_set: bool,
@@ -335,7 +342,7 @@ fn set_mask(
         was_banned = rooms::stored_role(tables, room, &name)? == Role::Banned;
         if is_set || was_banned {
             let role = if is_set { Role::Banned } else { Role::Guest };
-            set_role((room, settings), &name, (role, has_users_address(&mask.mask)), tables)?;
+            set_role(room, settings, &name, role, has_users_address(&mask.mask), tables)?;
         }
     } else if let Some(range) = addresses_of_mask(&mask.mask)
         && !is_set
@@ -353,7 +360,8 @@ fn set_mask(
 
 /// Invites a user to a room.
 pub(super) fn invite(
-    (room, user): (&Bytes, &Bytes),
+    room: &Bytes,
+    user: &Bytes,
     settings: &RoomSettings,
     target: &Bytes,
     tables: &mut Tables,
@@ -364,7 +372,7 @@ pub(super) fn invite(
     if is_guest && settings.is_private && !owner.password.is_empty() {
         rooms::set_role(tables, room, &name, Role::Member)?;
     } else if is_guest && (settings.is_private || modes::find(tables, room)?.is_some()) {
-        modes::change_privileges(tables, room, &name, |it| it.is_invited = true)?;
+        modes::change_privileges(tables, room, &name, |privileges| privileges.is_invited = true)?;
     }
     let action = UserAction::Invited { target: owner.name, room: room.clone() };
     let room = direct_room(user, target);
@@ -373,7 +381,8 @@ pub(super) fn invite(
 
 /// Sends a message to the connected users of a room without storing it.
 pub(super) fn send_unstored(
-    (room, user): (&Bytes, &Bytes),
+    room: &Bytes,
+    user: &Bytes,
     message: &UnstoredMessage,
     tables: &mut Tables,
 ) -> Result<Response, ApplyError> {

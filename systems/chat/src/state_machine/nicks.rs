@@ -75,7 +75,8 @@ pub(super) fn claim(
 pub(super) fn register(
     name: &Bytes,
     client: ClientId,
-    (old_password, password): (&Bytes, &Bytes),
+    old_password: &Bytes,
+    password: &Bytes,
     secret: &Bytes,
     tables: &mut Tables,
 ) -> Result<Response, ApplyError> {
@@ -99,7 +100,8 @@ pub(super) fn reserve_after_leaving(
     cluster_time: ClusterTime,
     tables: &mut Tables,
 ) -> Result<(), FatalError> {
-    let Some(mut owner) = nick_owners::find(tables, name)?.filter(|it| it.password.is_empty())
+    let Some(mut owner) =
+        nick_owners::find(tables, name)?.filter(|owner| owner.password.is_empty())
     else {
         return Ok(());
     };

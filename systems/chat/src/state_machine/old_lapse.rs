@@ -65,7 +65,7 @@ fn end_modes(
     if guards_history(tables)? {
         if is_closed(room, settings, modes, tables)? {
             let end = rooms::find(tables, room)?.expect("a room with settings exists").last + 1;
-            let Some(erased) = remove_messages((room, end), settings, modes, tables)? else {
+            let Some(erased) = remove_messages(room, end, settings, modes, tables)? else {
                 // The next review follows at once, and deletes the messages and the room. Until then it stays closed.
                 return Ok(limit);
             };
@@ -101,7 +101,8 @@ fn is_closed(
 /// Removes the messages before `end`, except inherited ones. Returns how many were erased among those, or `None` if
 /// there are none and all were hidden.
 fn remove_messages(
-    (name, end): (&Bytes, u64),
+    name: &Bytes,
+    end: u64,
     settings: &mut RoomSettings,
     modes: &RoomModes,
     tables: &mut Tables,
@@ -132,7 +133,8 @@ fn remove_messages(
 /// Prepares an abandoned room for a user who becomes its operator. The messages that they may not read yet are deleted,
 /// those of an open room are inherited, and the time until the modes lapse begins anew.
 pub(super) fn before_takeover(
-    (room, user): (&Bytes, &Bytes),
+    room: &Bytes,
+    user: &Bytes,
     tables: &mut Tables,
 ) -> Result<(), ApplyError> {
     if !guards_history(tables)? {
@@ -143,7 +145,7 @@ pub(super) fn before_takeover(
     let before = modes::find(tables, room)?.unwrap_or_default();
     if first > stored_room.first {
         let mut settings = rooms::settings(tables, room)?;
-        remove_messages((room, first), &mut settings, &before, tables)?;
+        remove_messages(room, first, &mut settings, &before, tables)?;
         rooms::save_settings(tables, room, &settings)?;
     }
     let mut modes = RoomModes { was_empty: false, ..before.clone() };

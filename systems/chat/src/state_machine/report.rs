@@ -59,7 +59,7 @@ pub(super) fn report(
     for (room, user, change) in &report.changes {
         let name = casefold(user);
         lapse::record_use(room, user, tables)?;
-        if apply_note((room, user, &name), node, change, tables)? {
+        if apply_note(room, user, &name, node, change, tables)? {
             continue;
         }
         let node_presence = match change {
@@ -69,22 +69,25 @@ pub(super) fn report(
                 continue;
             }
             PresenceChange::Present(status) => {
-                let since_ms = since_ms(tables, (room, &name), node, *status, entry)?;
+                let since_ms = since_ms(tables, room, &name, node, *status, entry)?;
                 Some(NodePresence { generation, status: *status, since_ms, user: user.clone() })
             }
             _ => None,
         };
         let was_present = presence::find(tables, room, &name)?.is_some();
         set_presence(
-            (room, &name),
+            room,
+            &name,
             node,
             node_presence.as_ref(),
-            (cluster_time, entry),
-            (tables, &mut changes),
+            cluster_time,
+            entry,
+            tables,
+            &mut changes,
         )?;
         match change {
             PresenceChange::LeftWithReason(reason) if was_present => {
-                publish_reason((room, user, &name), reason, tables)?;
+                publish_reason(room, user, &name, reason, tables)?;
             }
             // The user has left before the node reported them. Their nickname would stay reserved for a while.
             PresenceChange::LeftWithReason(_) if *room == LOBBY => {
@@ -99,7 +102,9 @@ pub(super) fn report(
 
 /// Applies a change that does not affect who is present. Returns false if it is another one.
 fn apply_note(
-    (room, user, name): (&Bytes, &Bytes, &Bytes),
+    room: &Bytes,
+    user: &Bytes,
+    name: &Bytes,
     node: NodeId,
     change: &PresenceChange,
     tables: &mut Tables,
@@ -113,9 +118,9 @@ fn apply_note(
                 feed::add(tables, Event::Typing { room, user, is_typing })?;
             }
         }
-        PresenceChange::LastRead(number) => save_last_read(tables, (room, name), *number)?,
-        PresenceChange::ReadsFrom(number) => save_first_position(tables, (room, name), *number)?,
-        PresenceChange::Renamed(new_user) => rename((room, user), new_user, tables)?,
+        PresenceChange::LastRead(number) => save_last_read(tables, room, name, *number)?,
+        PresenceChange::ReadsFrom(number) => save_first_position(tables, room, name, *number)?,
+        PresenceChange::Renamed(new_user) => rename(room, user, new_user, tables)?,
         PresenceChange::Profile(profile) => {
             if presence::find_on_node(tables, &LOBBY, name, node)?.is_some() {
                 profiles::save(tables, name, node, profile)?;
@@ -130,7 +135,9 @@ fn apply_note(
 
 /// Tells the others in a room why a user has left it, unless another connection of the user is still there.
 fn publish_reason(
-    (room, user, name): (&Bytes, &Bytes, &Bytes),
+    room: &Bytes,
+    user: &Bytes,
+    name: &Bytes,
     reason: &Bytes,
     tables: &mut Tables,
 ) -> Result<(), FatalError> {
@@ -152,7 +159,8 @@ fn can_type(tables: &Tables, room: &Bytes, name: &Bytes) -> Result<bool, FatalEr
 
 /// Notifies the users of a room that one of them has another nickname now, which keeps their privileges.
 fn rename(
-    (room, user): (&Bytes, &Bytes),
+    room: &Bytes,
+    user: &Bytes,
     new_user: &Bytes,
     tables: &mut Tables,
 ) -> Result<(), FatalError> {
@@ -172,15 +180,19 @@ fn room_for_position(
     room: &Bytes,
     name: &Bytes,
 ) -> Result<Option<rooms::Room>, FatalError> {
-    let has_password = nick_owners::find(tables, name)?.is_some_and(|it| !it.password.is_empty());
-    Ok(rooms::find(tables, room)?.filter(|_| has_password))
+    let has_password =
+        nick_owners::find(tables, name)?.is_some_and(|owner| !owner.password.is_empty());
+    // The room is read in either case, because every version must count the same work.
+    let stored_room = rooms::find(tables, room)?;
+    Ok(if has_password { stored_room } else { None })
 }
 
 /// Stores where a user begins to read a room, unless a position is stored already. Without it, a user who was in a
 /// quiet room and then away would miss what was said meanwhile.
 fn save_first_position(
     tables: &mut Tables,
-    (room, name): (&Bytes, &Bytes),
+    room: &Bytes,
+    name: &Bytes,
     number: u64,
 ) -> Result<(), FatalError> {
     let Some(stored_room) = room_for_position(tables, room, name)? else {
@@ -188,7 +200,7 @@ fn save_first_position(
     };
     if positions::read_position(tables, room, stored_room.epoch, name)?.is_none() {
         let number = number.min(stored_room.last);
-        positions::set_last_read(tables, name, room, (stored_room.epoch, number))?;
+        positions::set_last_read(tables, name, room, stored_room.epoch, number)?;
     }
     Ok(())
 }
@@ -196,7 +208,8 @@ fn save_first_position(
 /// Stores the last message that a user has read.
 fn save_last_read(
     tables: &mut Tables,
-    (room, name): (&Bytes, &Bytes),
+    room: &Bytes,
+    name: &Bytes,
     number: u64,
 ) -> Result<(), FatalError> {
     let Some(stored_room) = room_for_position(tables, room, name)? else {
@@ -204,7 +217,7 @@ fn save_last_read(
     };
     let number = number.min(stored_room.last);
     if number > positions::last_read(tables, room, stored_room.epoch, name)? {
-        positions::set_last_read(tables, name, room, (stored_room.epoch, number))?;
+        positions::set_last_read(tables, name, room, stored_room.epoch, number)?;
     }
     Ok(())
 }
@@ -212,7 +225,8 @@ fn save_last_read(
 /// The time since which a user has this status on this node. Reporting the same status again does not change it.
 fn since_ms(
     tables: &Tables,
-    (room, name): (&Bytes, &Bytes),
+    room: &Bytes,
+    name: &Bytes,
     node: NodeId,
     status: PresenceStatus,
     entry: &Entry,
@@ -225,33 +239,39 @@ fn since_ms(
 /// Sets the presence of a user on one node. If this changes the user's overall status, the change is added to
 /// `changes`.
 fn set_presence(
-    (room, name): (&Bytes, &Bytes),
+    room: &Bytes,
+    name: &Bytes,
     node: NodeId,
     node_presence: Option<&NodePresence>,
-    (cluster_time, entry): (ClusterTime, &Entry),
-    (tables, changes): (&mut Tables, &mut PresenceChanges),
+    cluster_time: ClusterTime,
+    entry: &Entry,
+    tables: &mut Tables,
+    changes: &mut PresenceChanges,
 ) -> Result<(), FatalError> {
     let before = presence::find(tables, room, name)?;
-    presence::set(tables, (room, name), node, node_presence)?;
+    presence::set(tables, room, name, node, node_presence)?;
     let after = presence::find(tables, room, name)?;
     if let Some(before) = before.as_ref()
         && *room == LOBBY
         && node_presence.is_none()
     {
-        profiles::remove(tables, (&before.user, name), node, entry.head().wall_ms)?;
+        profiles::remove(tables, &before.user, name, node, entry.head().wall_ms)?;
     }
     if *room != LOBBY && after.is_none() {
         modes::forget_shown_key(tables, room, name)?;
     }
-    if before.as_ref().map(|it| it.status) == after.as_ref().map(|it| it.status) {
+    if before.as_ref().map(|presence| presence.status)
+        == after.as_ref().map(|presence| presence.status)
+    {
         return Ok(());
     }
     if *room == LOBBY && after.is_none() {
         nicks::reserve_after_leaving(name, cluster_time, tables)?;
     }
-    let status = after.as_ref().map(|it| it.status);
-    let since_ms = after.as_ref().map_or_else(|| entry.head().wall_ms, |it| it.since_ms);
-    let user = after.or(before).map_or_else(|| name.clone(), |it| it.user);
+    let status = after.as_ref().map(|presence| presence.status);
+    let since_ms =
+        after.as_ref().map_or_else(|| entry.head().wall_ms, |presence| presence.since_ms);
+    let user = after.or(before).map_or_else(|| name.clone(), |presence| presence.user);
     changes.entry(room.clone()).or_default().push((user, status, since_ms));
     Ok(())
 }
@@ -300,7 +320,9 @@ fn schedule_removal(
 
 /// Removes users whom a node reported before the given generation. Returns the number of steps that this took.
 pub(super) fn remove_stale_presence(
-    (node, before_generation, from): (NodeId, u64, &Bytes),
+    node: NodeId,
+    before_generation: u64,
+    from: &Bytes,
     entry: &Entry,
     limit: usize,
     tables: &mut Tables,
@@ -313,11 +335,14 @@ pub(super) fn remove_stale_presence(
         if node_presence.is_some_and(|node_presence| node_presence.generation < before_generation) {
             lapse::record_use(&room, &name, tables)?;
             set_presence(
-                (&room, &name),
+                &room,
+                &name,
                 node,
                 None,
-                (entry.cluster_time(), entry),
-                (tables, &mut changes),
+                entry.cluster_time(),
+                entry,
+                tables,
+                &mut changes,
             )?;
         }
     }

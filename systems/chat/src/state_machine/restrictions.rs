@@ -119,8 +119,8 @@ pub(super) fn record_takeover(
     tables: &mut Tables,
 ) -> Result<(), FatalError> {
     let stored_room = rooms::existing(tables, room)?;
-    let public = Readable::of_user(tables, (room, &stored_room), &[], true)?;
-    let oldest = public.messages(tables, room, (0, u64::MAX), SEARCHED_MESSAGES)?;
+    let public = Readable::of_user(tables, room, &stored_room, &[], true)?;
+    let oldest = public.messages(tables, room, 0, u64::MAX, SEARCHED_MESSAGES)?;
     if oldest.iter().any(|(_, message)| !message.user.eq_ignore_ascii_case(user)) {
         restrictions::change_state(tables, room, |state| state.is_taken_over = true)?;
     }

@@ -23,9 +23,11 @@ use crate::{
 /// Sets the role of a user. A ban also covers the client that has the nickname, and its address if `has_address` is
 /// true. It ends with the user's next role.
 pub(super) fn set_role(
-    (room, settings): (&Bytes, &RoomSettings),
+    room: &Bytes,
+    settings: &RoomSettings,
     target: &Bytes,
-    (role, has_address): (Role, bool),
+    role: Role,
+    has_address: bool,
     tables: &mut Tables,
 ) -> Result<(), ApplyError> {
     let name = casefold(target);
@@ -40,7 +42,7 @@ pub(super) fn set_role(
     let mut new = Vec::new();
     if role == Role::Banned && FormatVersion::of_group(tables)? >= EDITS_SINCE {
         let subjects = owner.into_iter().flat_map(|owner| {
-            let address = owner.address.filter(|_| has_address).map(AddressRange::of_user);
+            let address = if has_address { owner.address.map(AddressRange::of_user) } else { None };
             [Some(BanSubject::Client(owner.client)), address.map(BanSubject::Addresses)]
         });
         for subject in subjects.flatten() {
@@ -88,7 +90,8 @@ fn new_ban(
 
 /// True if a user may delete what others have written. Who is operator only because they came first may not.
 pub(super) fn may_delete_messages(
-    (room, user): (&Bytes, &Bytes),
+    room: &Bytes,
+    user: &Bytes,
     role: Role,
     tables: &Tables,
 ) -> Result<bool, FatalError> {
@@ -101,7 +104,8 @@ pub(super) fn may_delete_messages(
 
 /// Checks that nobody but the owner kicks the owner.
 pub(super) fn check_rank(
-    (room, settings): (&Bytes, &RoomSettings),
+    room: &Bytes,
+    settings: &RoomSettings,
     role: Role,
     target: &Bytes,
     tables: &Tables,

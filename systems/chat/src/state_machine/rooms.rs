@@ -56,7 +56,8 @@ pub(super) fn create_room(
         return Err(Failure::Full.into());
     }
     let name = casefold(user);
-    let has_password = nick_owners::find(tables, &name)?.is_some_and(|it| !it.password.is_empty());
+    let has_password =
+        nick_owners::find(tables, &name)?.is_some_and(|owner| !owner.password.is_empty());
     let owner = if has_password && direct_room_users(room).is_none() { name } else { Bytes::new() };
     let next_review = after_ms(entry.cluster_time(), REVIEW_INTERVAL_MS.1);
     timers::add(tables, next_review, &TimerEvent::ReviewRoom(room.clone()))?;
@@ -163,7 +164,8 @@ fn delete_expired(
 
 /// Changes the settings of a room, or the roles of its users.
 pub(super) fn change_room(
-    (name, user): (&Bytes, &Bytes),
+    name: &Bytes,
+    user: &Bytes,
     change: &RoomChange,
     entry: &Entry,
     tables: &mut Tables,
@@ -173,7 +175,7 @@ pub(super) fn change_room(
         return Err(Failure::OfTwo.into());
     }
     let mut settings = rooms::settings(tables, name)?;
-    authorize(details.role, (name, user), &settings, change, tables)?;
+    authorize(details.role, name, user, &settings, change, tables)?;
     match change {
         RoomChange::Topic(topic) => {
             let message = system_message(MessageKind::Topic, user, topic, Bytes::new(), entry);
@@ -190,7 +192,7 @@ pub(super) fn change_room(
         }
         RoomChange::Invite(target) => {
             check_inviter(&details, user, tables)?;
-            modes::invite((name, user), &settings, target, tables)?;
+            modes::invite(name, user, &settings, target, tables)?;
             return Ok(Response::Done);
         }
         RoomChange::Retention { lines, ms } => {
@@ -208,15 +210,15 @@ pub(super) fn change_room(
             schedule_review(name, settings, entry.cluster_time(), tables)?;
         }
         RoomChange::Role { target, role } => {
-            set_role((name, &settings), target, (*role, false), tables)?;
+            set_role(name, &settings, target, *role, false, tables)?;
         }
         RoomChange::BanAddressOf(target) => {
-            set_role((name, &settings), target, (Role::Banned, true), tables)?;
+            set_role(name, &settings, target, Role::Banned, true, tables)?;
         }
         RoomChange::BanAddresses(range) => set_address_ban(name, *range, true, tables)?,
         RoomChange::LiftBan(range) => set_address_ban(name, *range, false, tables)?,
         RoomChange::Kick { target: who, reason } => {
-            check_rank((name, &settings), details.role, who, tables)?;
+            check_rank(name, &settings, details.role, who, tables)?;
             let kicked_user =
                 presence::find(tables, name, &casefold(who))?.ok_or(Failure::NoUser)?.user;
             store::modes::revoke_privileges(tables, name, &casefold(who))?;
@@ -242,11 +244,16 @@ fn check_inviter(
         return Err(Failure::NoOperator.into());
     }
     // A guest whose nickname has lapsed may read nothing.
-    let room = (&details.room[..], details.is_private);
     let name = casefold(user);
     if lapse::hides_history(tables)?
         && nick_owners::find(tables, &name)?.is_none()
-        && readers::is_admitted_by_name(tables, room, (&name, details.role))?
+        && readers::is_admitted_by_name(
+            tables,
+            &details.room,
+            details.is_private,
+            &name,
+            details.role,
+        )?
     {
         return Err(Failure::NoOperator.into());
     }
@@ -282,7 +289,8 @@ fn set_private(
 /// Checks whether a user with this role may make this change.
 fn authorize(
     role: Role,
-    (room, user): (&Bytes, &Bytes),
+    room: &Bytes,
+    user: &Bytes,
     settings: &RoomSettings,
     change: &RoomChange,
     tables: &Tables,
@@ -302,7 +310,7 @@ fn authorize(
         return Err(if is_owner_needed { Failure::NoOwner } else { Failure::NoOperator }.into());
     }
     let deletes_messages = matches!(change, RoomChange::Clear | RoomChange::Retention { .. });
-    if deletes_messages && !may_delete_messages((room, user), role, tables)? {
+    if deletes_messages && !may_delete_messages(room, user, role, tables)? {
         return Err(Failure::NoAccount.into());
     }
     Ok(())

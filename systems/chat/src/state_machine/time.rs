@@ -25,7 +25,9 @@ pub(super) fn run_due_timers(
             TimerEvent::CheckNode(node) => report::check_node(node, now, tables).map(|()| 1)?,
             TimerEvent::RemovePresence { node, before_generation, from } => {
                 report::remove_stale_presence(
-                    (node, before_generation, &from),
+                    node,
+                    before_generation,
+                    &from,
                     entry,
                     steps_left,
                     tables,

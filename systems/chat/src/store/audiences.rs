@@ -98,7 +98,7 @@ pub(crate) fn grants(
 ) -> Result<Vec<Range<u64>>, FatalError> {
     let prefix = [name_key(room), name_key(name)].concat();
     let mut ranges = Vec::new();
-    each_row(view, GRANTS, (&prefix, prefix_end(&prefix).as_deref()), |key, row| {
+    each_row(view, GRANTS, &prefix, prefix_end(&prefix).as_deref(), |key, row| {
         let (first, owner_since) = decode_pair(row)?;
         if owner_since == since.0 {
             ranges.push(first..split_number(&key[prefix.len()..])?.0 + 1);
@@ -236,7 +236,7 @@ pub(crate) fn clear_visits(
 /// Asserts that no row outlives its room: a later room of the same name would inherit it.
 pub(crate) fn check(view: &impl ReadTables) -> Result<(), FatalError> {
     for table in [LAPSES, GRANTS, GRANTS_BY_END, VISITS] {
-        each_row(view, table, (&[], None), |key, _| {
+        each_row(view, table, &[], None, |key, _| {
             let room = if table == LAPSES { &key[..] } else { &key[1..=usize::from(key[0])] };
             assert!(super::rooms::find(view, room)?.is_some(), "a deleted room has no readers");
             Ok::<_, FatalError>(())

@@ -81,7 +81,7 @@ pub(crate) fn withheld_from(
         return Ok(ranges);
     }
     let prefix = name_key(room);
-    each_row(view, LAPSED_BANS, (&prefix, prefix_end(&prefix).as_deref()), |key, row| {
+    each_row(view, LAPSED_BANS, &prefix, prefix_end(&prefix).as_deref(), |key, row| {
         let lapsed = LapsedBans::from_bytes(row).map_err(corrupt)?;
         let last = key.last_chunk().ok_or_else(|| corrupt(DecodeError("a key with a number")))?;
         let owner = nick_owners::find(view, name)?;
@@ -107,7 +107,7 @@ pub(crate) fn delete_before(
 
 /// Asserts that no row outlives its room: a later room of the same name would inherit it.
 pub(crate) fn check(view: &impl ReadTables) -> Result<(), FatalError> {
-    each_row(view, LAPSED_BANS, (&[], None), |key, _| {
+    each_row(view, LAPSED_BANS, &[], None, |key, _| {
         let room = &key[1..=usize::from(key[0])];
         assert!(rooms::find(view, room)?.is_some(), "a deleted room has no lapsed bans");
         Ok::<_, FatalError>(())

@@ -30,7 +30,8 @@ pub(crate) fn find(
 pub(crate) fn between(
     view: &impl ReadTables,
     room: &[u8],
-    (from, end): (u64, u64),
+    from: u64,
+    end: u64,
     limit: usize,
 ) -> Result<Vec<(u64, ChatMessage)>, FatalError> {
     if from >= end {
@@ -132,7 +133,8 @@ pub(crate) fn erase(
 /// was deleted meanwhile, or has expired and is before `first`.
 pub(crate) fn add_edited_text(
     view: &impl ReadTables,
-    (room, first): (&[u8], u64),
+    room: &[u8],
+    first: u64,
     mut message: ChatMessage,
 ) -> Result<ChatMessage, FatalError> {
     if message.kind == MessageKind::Edit

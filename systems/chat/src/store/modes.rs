@@ -147,8 +147,8 @@ pub(crate) fn move_privileges(
     let before = privileges(tables, room, name)?;
     if name != new_name && before != Privileges::default() {
         revoke_privileges(tables, room, name)?;
-        change_privileges(tables, room, new_name, |it| {
-            *it = Privileges { since: it.since, ..before }
+        change_privileges(tables, room, new_name, |privileges| {
+            *privileges = Privileges { since: privileges.since, ..before }
         })?;
     }
     Ok(())

@@ -75,7 +75,8 @@ pub(crate) fn set_last_read(
     tables: &mut Tables,
     name: &[u8],
     room: &[u8],
-    (epoch, number): (u64, u64),
+    epoch: u64,
+    number: u64,
 ) -> Result<(), FatalError> {
     let row = [epoch.to_le_bytes(), number.to_le_bytes()].concat();
     let key = [name_key(name), room.to_vec()].concat();

@@ -100,7 +100,8 @@ pub(crate) fn find_on_node(
 /// Sets or deletes the presence of a user in a room, as one node reports it.
 pub(crate) fn set(
     tables: &mut Tables,
-    (room, name): (&[u8], &[u8]),
+    room: &[u8],
+    name: &[u8],
     node: NodeId,
     node_presence: Option<&NodePresence>,
 ) -> Result<(), FatalError> {
@@ -176,7 +177,7 @@ pub(crate) fn list_node(
     let first = if from.is_empty() { &prefix[..] } else { &from[..] };
     let end = prefix_end(&prefix);
     let rows = view.scan(BY_NODE, first, end.as_deref(), limit)?;
-    let next = rows.last().filter(|_| rows.len() == limit).map(|(key, _)| successor(key));
+    let next = if rows.len() == limit { rows.last().map(|(key, _)| successor(key)) } else { None };
     let users = rows.iter().map(|(key, _)| {
         let mut reader = Reader::new(key.slice(prefix.len()..));
         Ok((take_name(&mut reader)?, take_name(&mut reader)?))
@@ -206,17 +207,17 @@ fn node_key(node: NodeId, room: &[u8], name: &[u8]) -> Vec<u8> {
 /// Asserts that both indexes have the same rows, and that the user counts are right.
 pub(crate) fn check(view: &impl ReadTables) -> Result<(), FatalError> {
     let mut by_node = 0_u64;
-    each_row(view, BY_NODE, (&[], None), |_, _| {
+    each_row(view, BY_NODE, &[], None, |_, _| {
         by_node += 1;
         Ok::<_, FatalError>(())
     })?;
     let mut by_room = 0_u64;
-    each_row(view, PRESENCE, (&[], None), |_, _| {
+    each_row(view, PRESENCE, &[], None, |_, _| {
         by_room += 1;
         Ok::<_, FatalError>(())
     })?;
     assert_eq!(by_node, by_room, "both presence indexes have the same rows");
-    each_row(view, USER_COUNTS, (&[], None), |room, _| {
+    each_row(view, USER_COUNTS, &[], None, |room, _| {
         let counted = count_users(view, &room)? as usize;
         let listed = list_room(view, &room)?.len();
         assert!(

@@ -74,7 +74,8 @@ pub(crate) fn save(
 /// Removes the profile of a user who has left a node. If it was the last node, the user becomes a former one.
 pub(crate) fn remove(
     tables: &mut Tables,
-    (user, name): (&Bytes, &[u8]),
+    user: &Bytes,
+    name: &[u8],
     node: NodeId,
     time_ms: u64,
 ) -> Result<(), FatalError> {

@@ -61,7 +61,7 @@ pub(crate) fn change_state(
 
 /// Asserts that no row outlives its room: a later room of the same name would inherit it.
 pub(crate) fn check(view: &impl ReadTables) -> Result<(), FatalError> {
-    each_row(view, RESTRICTIONS, (&[], None), |room, _| {
+    each_row(view, RESTRICTIONS, &[], None, |room, _| {
         assert!(rooms::find(view, &room)?.is_some(), "a deleted room has no restrictions");
         Ok::<_, FatalError>(())
     })

@@ -399,12 +399,12 @@ impl Wire for RoomSettings {
 /// Asserts that no room misses a message.
 pub(crate) fn check(view: &impl ReadTables) -> Result<(), FatalError> {
     let mut count = 0;
-    kernel::tables::each_row(view, ROOMS, (&[], None), |name, row| {
+    kernel::tables::each_row(view, ROOMS, &[], None, |name, row| {
         count += 1;
         let room = Room::from_bytes(row).map_err(corrupt)?;
         settings(view, &name)?;
         assert!(room.first_stored <= room.first && room.first <= room.last + 1, "{room:?}");
-        let lines = super::messages::between(view, &name, (0, u64::MAX), 3)?;
+        let lines = super::messages::between(view, &name, 0, u64::MAX, 3)?;
         let first = lines.first().map_or(room.last + 1, |(number, _)| *number);
         assert_eq!(first, room.first_stored, "a room has no messages before the first stored one");
         Ok::<_, FatalError>(())

@@ -46,7 +46,8 @@ pub(crate) fn describe(response: &Response) -> String {
         }
         Response::Users(people) if people.is_empty() => "no users".to_owned(),
         Response::Users(people) => {
-            let describe = |it: &Presence| format!("{} {:?}", text(&it.user), it.status);
+            let describe =
+                |presence: &Presence| format!("{} {:?}", text(&presence.user), presence.status);
             people.iter().map(describe).collect::<Vec<_>>().join(", ")
         }
         Response::Rooms { rooms, more } => {

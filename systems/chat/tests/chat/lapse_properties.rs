@@ -106,7 +106,10 @@ impl Run {
             10..=19 => self.enter(user, rng.ratio(1, 2)),
             20..=31 => {
                 let is_operator = |name: &&str| self.chat.role(name) == Some(Role::Operator);
-                let operator = USERS.into_iter().find(is_operator).filter(|_| rng.ratio(7, 8));
+                let operator = match USERS.into_iter().find(is_operator) {
+                    Some(operator) if rng.ratio(7, 8) => Some(operator),
+                    _ => None,
+                };
                 self.change(operator.unwrap_or(user), draw_change(rng));
             }
             32 | 33 => self.disconnect(user),
@@ -237,7 +240,8 @@ impl Run {
             let reads = Numbers::from_iter(self.chat.history(name));
             let person = &self.people[name];
             let at = (self.seed, step, name);
-            for number in reads.difference(&person.has_read).filter(|it| **it <= self.last) {
+            for number in reads.difference(&person.has_read).filter(|number| **number <= self.last)
+            {
                 let is_opened = person.knows_key || shared.contains(number);
                 let is_allowed =
                     !self.hidden.contains(number) && (is_opened || once_public.contains(number));

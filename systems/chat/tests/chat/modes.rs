@@ -117,7 +117,7 @@ impl Chat {
             panic!("anna is operator")
         };
         let masks = channel::masks(&self.0.read_view(), &ROOM, MaskList::Bans).unwrap();
-        (names.iter().map(text).collect(), masks.iter().map(|it| text(&it.mask)).collect())
+        (names.iter().map(text).collect(), masks.iter().map(|ban| text(&ban.mask)).collect())
     }
 
     pub(crate) fn role(&self, name: &str) -> Option<Role> {

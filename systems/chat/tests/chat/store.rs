@@ -36,7 +36,8 @@ impl Store {
     /// Advances the time.
     pub(crate) fn wait_ms(&mut self, wait_ms: u64) {
         self.replica.wait_ms(wait_ms);
-        (self.model.now, self.model.wall_ms) = (self.replica.now, self.replica.wall_ms());
+        self.model.now = self.replica.now;
+        self.model.wall_ms = self.replica.wall_ms();
     }
 
     /// Executes a command on the state machine and the model, and compares their responses.

@@ -39,7 +39,7 @@ fn decode_malformed_query(datagram: &[u8]) -> Option<Message<'_>> {
 /// Decodes an IPv4 address, with or without a port.
 fn ipv4_address(bytes: &[u8]) -> Option<[u8; 4]> {
     let is_ipv4 = matches!(bytes.len(), 4 | 6);
-    bytes.first_chunk().filter(|_| is_ipv4).copied()
+    if is_ipv4 { bytes.first_chunk().copied() } else { None }
 }
 
 fn query(dict: Dict<'_>) -> Result<Query<'_>, KrpcError> {

@@ -142,9 +142,9 @@ fn encode_put(arguments: &mut DictWriter<'_>, sender: &[u8], put: &Put<'_>) {
 }
 
 fn encode_reply_fields(reply: &mut DictWriter<'_>, own: Id, response: &OutgoingReply<'_>) {
-    let full_item = response.item.filter(|_| !response.omits_value);
+    let full_item = if response.omits_value { None } else { response.item };
     let signature = response.item.and_then(|item| item.signature.as_ref());
-    let full_signature = signature.filter(|_| !response.omits_value);
+    let full_signature = if response.omits_value { None } else { signature };
     reply.string("id", &own.0);
     reply.optional_string("k", full_signature.map(|signature| &signature.key[..]));
     if let Some(nodes) = response.nodes {

@@ -93,8 +93,10 @@ impl PendingQueries {
     }
 
     fn take(&mut self, from: Endpoint, transaction: &[u8]) -> Option<Purpose> {
-        let key: [u8; 4] =
-            transaction.try_into().ok().filter(|_| self.is_pending(from, transaction))?;
+        let key: [u8; 4] = transaction.try_into().ok()?;
+        if !self.is_pending(from, transaction) {
+            return None;
+        }
         self.queries.remove(&key).map(|query| query.purpose)
     }
 }

@@ -67,7 +67,10 @@ impl Extension {
                 metadata_size: integer("metadata_size"),
             }));
         }
-        let piece = integer("piece").filter(|_| id == UT_METADATA)?;
+        if id != UT_METADATA {
+            return None;
+        }
+        let piece = integer("piece")?;
         match fields.integer("msg_type")? {
             0 => Some(Self::Request(piece)),
             1 => Some(Self::Data(piece, payload.slice_ref(rest))),

@@ -132,7 +132,8 @@ impl Info {
                 "length",
                 i64::try_from(self.length).expect("the length of a file fits into 63 bits"),
             );
-            file.optional_string("pieces root", Some(&self.root[..]).filter(|_| self.length > 0));
+            let root = if self.length > 0 { Some(&self.root[..]) } else { None };
+            file.optional_string("pieces root", root);
         });
         // A path is a nested dictionary, and the empty name marks the file itself.
         let path = [&b"d"[..], &string(self.name.as_bytes()), b"d0:", &file, b"ee"].concat();

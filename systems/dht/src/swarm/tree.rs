@@ -156,7 +156,10 @@ impl Tree {
     /// The requested hashes, followed by the uncles that prove them; nothing if this tree does not have them.
     #[must_use]
     pub fn respond(&self, request: &HashRequest) -> Option<Vec<Hash>> {
-        let up = request.layer.checked_sub(self.piece_layer).filter(|_| self.covers(request))?;
+        let up = request.layer.checked_sub(self.piece_layer)?;
+        if !self.covers(request) {
+            return None;
+        }
         let requested = (request.first..request.first + request.count)
             .map(|position| self.hash_at(up, position));
         let uncles = request

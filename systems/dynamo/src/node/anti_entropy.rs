@@ -106,7 +106,8 @@ impl Dynamo {
     /// Sends the own keys, or exchanges the objects that differ from `theirs`.
     pub(super) fn compare_keys(
         &mut self,
-        (with, partition): (NodeId, Partition),
+        with: NodeId,
+        partition: Partition,
         leaves: Vec<Leaf>,
         theirs: Option<Vec<(Key, u128)>>,
         own: Vec<(Key, u128)>,

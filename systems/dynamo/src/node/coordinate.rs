@@ -60,7 +60,7 @@ impl Dynamo {
                 return;
             }
             Request::List(scan, needed) => {
-                self.start_listing(now, ticket, (scan, needed), effects);
+                self.start_listing(now, ticket, scan, needed, effects);
                 return;
             }
             Request::Query(query) => {
@@ -76,7 +76,7 @@ impl Dynamo {
             return;
         }
         // An addition must not wait for what its client has seen, which may be on the other side of a partition.
-        let seen = seen.filter(|_| !change.only_adds());
+        let seen = if change.only_adds() { None } else { seen };
         let asks_all = false;
         let change = PendingChange { requester, key, change, seen, quorum, wall_ms, asks_all };
         self.route_change(now, change, effects);
@@ -90,7 +90,7 @@ impl Dynamo {
         quorum: Quorum,
         effects: &mut Effects<Message>,
     ) {
-        let id = self.start_operation(now, requester, Purpose::Read, (key, quorum));
+        let id = self.start_operation(now, requester, Purpose::Read, key, quorum);
         self.ask_next_nodes(now, id, effects);
     }
 
@@ -126,7 +126,8 @@ impl Dynamo {
         now: Instant,
         requester: Requester,
         purpose: Purpose,
-        (key, quorum): (Key, Quorum),
+        key: Key,
+        quorum: Quorum,
     ) -> OperationId {
         let id = self.next_operation();
         let next_at = now.after(WIDEN_AFTER);
@@ -253,7 +254,8 @@ impl Dynamo {
         &mut self,
         now: Instant,
         id: OperationId,
-        (has_quorum, found): (bool, Option<Object>),
+        has_quorum: bool,
+        found: Option<Object>,
         effects: &mut Effects<Message>,
     ) {
         let Some(change) = self.changes.get_mut(&id) else { return };
@@ -323,7 +325,7 @@ impl Dynamo {
             Command::Change { key: key.clone(), change, seen, actor, rules, object_bytes_max };
         let number = self.log.append(&command, wall_ms, effects);
         let purpose = Purpose::Store(number);
-        let id = self.start_operation(now, requester, purpose, (key, quorum));
+        let id = self.start_operation(now, requester, purpose, key, quorum);
         let operation = self.operations.get_mut(&id).expect("it has begun");
         operation.deletion = deletion;
         operation.asked.insert(self.me.node, None);
@@ -543,10 +545,10 @@ impl Dynamo {
             Requester::Node(peer, id) => send(effects, peer.node, Message::Reply(id, response)),
             Requester::Change(id) => {
                 let has_quorum = matches!(response, Response::Done { .. });
-                self.continue_change(now, id, (has_quorum, object), effects);
+                self.continue_change(now, id, has_quorum, object, effects);
             }
             Requester::Forward(id) => self.continue_forward(now, id, effects),
-            Requester::Removal(id) => self.continue_removal(now, id, (response, object), effects),
+            Requester::Removal(id) => self.continue_removal(now, id, response, object, effects),
         }
     }
 

@@ -42,7 +42,8 @@ impl Dynamo {
             return;
         }
         let links = &self.members.links;
-        let receiver = self.near(now, &candidates).find(|it| links.has_just_responded(now, *it));
+        let receiver =
+            self.near(now, &candidates).find(|node| links.has_just_responded(now, *node));
         // While changes flow, a link that becomes slow or is cut shows within a fraction of a second.
         for node in &candidates {
             self.ping(now, *node, effects);
@@ -55,8 +56,7 @@ impl Dynamo {
         let key = change.key.clone();
         self.changes.insert(waiting, change);
         let quorum = Quorum { nodes: 1, is_strict: true };
-        let id =
-            self.start_operation(now, Requester::Forward(waiting), Purpose::Read, (key, quorum));
+        let id = self.start_operation(now, Requester::Forward(waiting), Purpose::Read, key, quorum);
         for node in candidates {
             self.ask_node(id, node, effects);
         }

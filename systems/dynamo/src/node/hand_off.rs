@@ -124,7 +124,7 @@ impl Dynamo {
             return None;
         }
         let moves = self.members.placement().moves().iter();
-        for next in moves.filter(|it| it.from.contains(&self.me.node)) {
+        for next in moves.filter(|movement| movement.from.contains(&self.me.node)) {
             if self.copied.contains(&next.partition) {
                 continue;
             }
@@ -192,7 +192,8 @@ impl Dynamo {
     /// Looks up the offered keys.
     pub(super) fn take_offer(
         &mut self,
-        (from, id): (NodeId, OperationId),
+        from: NodeId,
+        id: OperationId,
         offered: Vec<(Key, u128)>,
         effects: &mut Effects<Message>,
     ) {
@@ -206,7 +207,9 @@ impl Dynamo {
     /// Keeps the objects of overgrown keys after their handoff, unless this node has left the ring and must end.
     pub(super) fn keep_overgrown(&mut self, id: OperationId, keys: Vec<Key>) {
         let is_in_ring = self.layout().nodes.contains(&self.me.node);
-        if let Some(hand_off) = self.hand_off.as_mut().filter(|it| it.id == id && is_in_ring) {
+        if let Some(hand_off) =
+            self.hand_off.as_mut().filter(|hand_off| hand_off.id == id && is_in_ring)
+        {
             hand_off.overgrown.extend(keys);
         }
     }
@@ -214,7 +217,8 @@ impl Dynamo {
     /// Compares offered objects with the own ones.
     pub(super) fn respond_to_offer(
         &self,
-        (to, id): (NodeId, OperationId),
+        to: NodeId,
+        id: OperationId,
         offered: Vec<(Key, u128)>,
         own: &[(Key, u128)],
         effects: &mut Effects<Message>,
@@ -288,7 +292,8 @@ impl Dynamo {
 
 /// Tells the node that has made an offer which of its keys are overgrown, if any are.
 pub(super) fn ask_to_keep(
-    (to, id): (NodeId, OperationId),
+    to: NodeId,
+    id: OperationId,
     overgrown: Vec<(Key, u128)>,
     effects: &mut Effects<Message>,
 ) {

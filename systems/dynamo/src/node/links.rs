@@ -152,7 +152,8 @@ impl Links {
 impl Dynamo {
     /// Pings the members whose turn has come.
     pub(super) fn ping_members(&mut self, now: Instant, effects: &mut Effects<Message>) {
-        let others: Vec<NodeId> = self.members.nodes().filter(|it| *it != self.me.node).collect();
+        let others: Vec<NodeId> =
+            self.members.nodes().filter(|node| *node != self.me.node).collect();
         for node in others {
             let links = &self.members.links;
             // One lost ping must not lead to suspicion.

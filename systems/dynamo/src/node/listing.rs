@@ -53,7 +53,8 @@ impl Dynamo {
         &mut self,
         now: Instant,
         ticket: Ticket,
-        (scan, needed): (Scan, u8),
+        scan: Scan,
+        needed: u8,
         effects: &mut Effects<Message>,
     ) {
         if self.listings.len() >= LISTINGS_MAX {
@@ -88,7 +89,9 @@ impl Dynamo {
     /// Asks the other replicas that have not responded. One that runs an earlier release counts as silent.
     fn send_scans(&self, id: OperationId, listing: &Listing, effects: &mut Effects<Message>) {
         let can_scan = |node| self.common_format().max(self.noted_format(node)) >= SCAN_FORMAT;
-        for node in listing.waits_for.iter().filter(|it| **it != self.me.node && can_scan(**it)) {
+        for node in
+            listing.waits_for.iter().filter(|node| **node != self.me.node && can_scan(**node))
+        {
             send(effects, *node, Message::Scan(id, listing.scan.clone()));
         }
     }
@@ -96,12 +99,13 @@ impl Dynamo {
     /// Passes a page of the own tables to the node that has asked for it.
     pub(super) fn return_page(
         &mut self,
-        (to, id): (NodeId, OperationId),
+        to: NodeId,
+        id: OperationId,
         page: Page,
         effects: &mut Effects<Message>,
     ) {
         if to == self.me.node {
-            self.take_page((to, id), page, effects);
+            self.take_page(to, id, page, effects);
         } else {
             send(effects, to, Message::Scanned(id, page));
         }
@@ -110,7 +114,8 @@ impl Dynamo {
     /// Records the page of a replica, and responds if it is the last one that is needed.
     pub(super) fn take_page(
         &mut self,
-        (from, id): (NodeId, OperationId),
+        from: NodeId,
+        id: OperationId,
         page: Page,
         effects: &mut Effects<Message>,
     ) {

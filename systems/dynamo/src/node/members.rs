@@ -228,7 +228,7 @@ impl Members {
     pub(super) fn hear(&mut self, now: Instant, heartbeats: &[Heartbeat]) {
         for heartbeat in heartbeats {
             let Some(last) = self.heartbeats.get_mut(&heartbeat.node) else { continue };
-            let order = |it: &Heartbeat| (it.incarnation, it.number);
+            let order = |heartbeat: &Heartbeat| (heartbeat.incarnation, heartbeat.number);
             if order(heartbeat) > order(&last.heartbeat) {
                 *last = LastHeartbeat {
                     heartbeat: *heartbeat,
@@ -285,7 +285,10 @@ impl Members {
 
     /// The incarnation of a node that is expected to respond. Nothing until its first heartbeat has come.
     pub(super) fn reachable_incarnation(&self, now: Instant, node: NodeId) -> Option<Incarnation> {
-        let last = self.heartbeats.get(&node).filter(|_| !self.is_suspected(now, node))?;
+        let last = self.heartbeats.get(&node)?;
+        if self.is_suspected(now, node) {
+            return None;
+        }
         Some(last.heartbeat.incarnation).filter(|incarnation| *incarnation != Incarnation(0))
     }
 

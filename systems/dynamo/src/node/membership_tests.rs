@@ -65,11 +65,7 @@ impl First {
         effects
     }
 
-    fn hear(
-        &mut self,
-        (node, incarnation): (u64, u64),
-        notes: &[(Note, u64)],
-    ) -> Vec<Effect<Message>> {
+    fn hear(&mut self, node: u64, incarnation: u64, notes: &[(Note, u64)]) -> Vec<Effect<Message>> {
         let node = NodeId(node);
         let incarnation = Incarnation(incarnation);
         let mut state = ClusterState::default();
@@ -89,13 +85,13 @@ fn reads_10(node: u64, incarnation: u64) -> [(Note, u64); 1] {
 #[test]
 fn a_format_is_common_once_the_running_incarnations_of_all_members_read_it() {
     let mut first = First::start(1, None);
-    first.hear((2, 1), &reads_10(2, 1));
-    first.hear((3, 1), &[]);
+    first.hear(2, 1, &reads_10(2, 1));
+    first.hear(3, 1, &[]);
     assert_eq!(first.node.common_format(), FormatVersion(9), "node 3 runs an earlier build");
-    first.hear((2, 2), &[]);
-    first.hear((3, 2), &reads_10(3, 2));
+    first.hear(2, 2, &[]);
+    first.hear(3, 2, &reads_10(3, 2));
     assert_eq!(first.node.common_format(), FormatVersion(9), "node 2 has returned to one");
-    first.hear((2, 3), &reads_10(2, 3));
+    first.hear(2, 3, &reads_10(2, 3));
     assert_eq!(first.node.common_format(), FormatVersion(10));
     first.tick();
     assert_eq!(First::start(2, first.stored).node.common_format(), FormatVersion(10));
@@ -122,8 +118,8 @@ const OWN: Note = Note::Checkpoint(NodeId(1));
 
 /// Runs a node among the others until it has announced a checkpoint.
 fn run_to_checkpoint(first: &mut First) -> u64 {
-    first.hear((2, 1), &[]);
-    first.hear((3, 1), &[]);
+    first.hear(2, 1, &[]);
+    first.hear(3, 1, &[]);
     let before = announced(&first.tick());
     let after = announced(&first.tick());
     assert!(after > before, "a checkpoint is announced once it is durable, and not before");
@@ -139,18 +135,18 @@ fn a_node_that_has_lost_an_announced_checkpoint_stops_serving_and_says_so() {
     let notes = [(OWN, run_to_checkpoint(&mut first)), reads_10(2, 1)[0]];
 
     let mut crashed = First::start(3, first.stored);
-    crashed.hear((2, 1), &notes);
+    crashed.hear(2, 1, &notes);
     assert!(crashed.node.status().is_ready);
 
     let mut restored = First::start(2, copy.clone());
-    assert_eq!(sent(&restored.hear((2, 1), &notes)), [(2, "OldCopy")]);
-    assert_eq!(sent(&restored.hear((3, 1), &[])), [], "an earlier build cannot read the message");
+    assert_eq!(sent(&restored.hear(2, 1, &notes)), [(2, "OldCopy")]);
+    assert_eq!(sent(&restored.hear(3, 1, &[])), [], "an earlier build cannot read the message");
     let status = restored.node.status();
     assert!(status.is_old_copy && !status.is_ready);
 
     let mut accepted = First::start(2, copy);
     accepted.node.accept_old_copy();
-    accepted.hear((2, 1), &notes);
+    accepted.hear(2, 1, &notes);
     assert!(accepted.node.status().is_ready);
 }
 
@@ -160,7 +156,7 @@ fn an_old_copy_that_another_one_confirms_sends_nothing_to_the_rest_and_does_not_
     let mut stored = None;
     for incarnation in 1..5 {
         let mut restored = First::start(incarnation, stored);
-        restored.hear((2, 1), &[]);
+        restored.hear(2, 1, &[]);
         let from = PeerId { node: NodeId(3), incarnation: Incarnation(1) };
         let message = Message::Store(OperationId(1), Vec::new());
         assert_eq!(sent(&restored.handle(Input::Message { from, message })), []);
@@ -168,7 +164,7 @@ fn an_old_copy_that_another_one_confirms_sends_nothing_to_the_rest_and_does_not_
         stored = restored.stored;
     }
     let mut restored = First::start(5, stored);
-    restored.hear((3, 1), &[(OWN, lost)]);
+    restored.hear(3, 1, &[(OWN, lost)]);
     assert!(restored.node.status().is_old_copy);
 }
 
@@ -178,7 +174,7 @@ fn messages_that_were_held_back_follow_the_gossip_of_their_receiver() {
     let from = PeerId { node: NodeId(3), incarnation: Incarnation(1) };
     let message = Message::Store(OperationId(1), Vec::new());
     assert_eq!(sent(&first.handle(Input::Message { from, message })), []);
-    assert_eq!(sent(&first.hear((3, 1), &[])), [(3, "Stored")]);
+    assert_eq!(sent(&first.hear(3, 1, &[])), [(3, "Stored")]);
 }
 
 #[test]
@@ -194,10 +190,10 @@ fn tombstones_are_only_given_up_once_all_members_have_stored_a_later_checkpoint(
     assert!(responds(&mut first, 1, None));
     first.tick();
     let later = announced(&first.tick());
-    first.hear((2, 1), &[(OWN, later)]);
-    first.hear((3, 1), &[(OWN, earlier)]);
+    first.hear(2, 1, &[(OWN, later)]);
+    first.hear(3, 1, &[(OWN, earlier)]);
     assert!(!responds(&mut first, 2, Some(OperationId(1))));
-    first.hear((3, 1), &[(OWN, later)]);
+    first.hear(3, 1, &[(OWN, later)]);
     assert!(responds(&mut first, 2, Some(OperationId(1))));
 }
 

@@ -351,10 +351,10 @@ impl Dynamo {
                 self.compare_leaves(with, partition, theirs, own, effects);
             }
             (Question::Keys(with, partition, leaves, theirs), QueryResult::Keys(own)) => {
-                self.compare_keys((with, partition), leaves, theirs, own, effects);
+                self.compare_keys(with, partition, leaves, theirs, own, effects);
             }
             (Question::Scan(to, id), QueryResult::Page(page)) => {
-                self.return_page((to, id), page, effects);
+                self.return_page(to, id, page, effects);
             }
             (Question::Misplaced, QueryResult::Hashes(own)) => {
                 self.start_hand_off(now, &own, effects);
@@ -363,14 +363,14 @@ impl Dynamo {
                 self.continue_hand_off(now, objects, effects);
             }
             (Question::Offer(from, id, offered), QueryResult::Keys(own)) => {
-                self.respond_to_offer((from, id), offered, &own, effects);
+                self.respond_to_offer(from, id, offered, &own, effects);
             }
             (Question::Overgrown(to, id), QueryResult::Keys(own)) => {
-                hand_off::ask_to_keep((to, id), own, effects);
+                hand_off::ask_to_keep(to, id, own, effects);
             }
             (Question::Tombstones, QueryResult::Keys(own)) => self.start_purge(now, own, effects),
             (Question::Review(from, id), QueryResult::Keys(own)) => {
-                self.finish_review(now, (from, id), &own, effects);
+                self.finish_review(now, from, id, &own, effects);
             }
             (Question::Client(ticket), result) => {
                 effects.push(Effect::Response { ticket, response: result.to_bytes() });

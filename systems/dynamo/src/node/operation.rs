@@ -142,7 +142,7 @@ impl Operation {
 
     /// What the requester gets now. If only the last write wins, the response does not show the others.
     pub(super) fn response(&self, placement: &Placement, is_last_write_wins: bool) -> Response {
-        let stored_ms = self.object.as_ref().filter(|_| self.purpose != Purpose::Read);
+        let stored_ms = if self.purpose == Purpose::Read { None } else { self.object.as_ref() };
         let stored_ms = stored_ms.map(|object| object.changed_ms);
         let nodes = self.participants.iter().map(|(node, changed_ms)| Participant {
             node: *node,

@@ -95,9 +95,11 @@ impl Dynamo {
         if self.may_start_purge() && self.purge_at <= now {
             self.purge_at = now.after(PURGE_EVERY);
             let placement = self.members.placement();
-            let is_first =
-                |it: &Partition| placement.read_replicas(*it).first() == Some(&self.me.node);
-            let own = Partition::all().filter(is_first).filter(|it| !self.is_purging(*it));
+            let is_first = |partition: &Partition| {
+                placement.read_replicas(*partition).first() == Some(&self.me.node)
+            };
+            let own =
+                Partition::all().filter(is_first).filter(|partition| !self.is_purging(*partition));
             self.ask(&Query::Purgeable(own.collect()), Question::Tombstones, effects);
         }
         self.purges.retain(|purge| {
@@ -181,7 +183,7 @@ impl Dynamo {
         let first = purge.first;
         for node in purge.waits_for.clone() {
             if node == self.me.node {
-                self.review(node, (id, first), tombstones.clone(), effects);
+                self.review(node, id, first, tombstones.clone(), effects);
             } else {
                 send(effects, node, Message::Review(id, first, tombstones.clone()));
             }
@@ -192,7 +194,8 @@ impl Dynamo {
     pub(super) fn review(
         &mut self,
         from: NodeId,
-        (id, first): (OperationId, Option<OperationId>),
+        id: OperationId,
+        first: Option<OperationId>,
         tombstones: Vec<(Key, u128)>,
         effects: &mut Effects<Message>,
     ) {
@@ -218,7 +221,7 @@ impl Dynamo {
             None => self.announce_checkpoint(),
         };
         // The question is repeated, so a response can wait for the gossip of the other members.
-        let is_safe = |it: &u64| first.is_none() || self.is_stored_by_all(*it);
+        let is_safe = |number: &u64| first.is_none() || self.is_stored_by_all(*number);
         let Some(checkpoint) = checkpoint.filter(is_safe) else { return };
         let keys = tombstones.keys().cloned().collect();
         let partitions = tombstones.keys().map(Key::partition).collect();
@@ -234,12 +237,13 @@ impl Dynamo {
         }
         for (key, object) in objects {
             let partition = key.partition();
-            for review in self.reviews.values_mut().filter(|it| it.partitions.contains(&partition))
+            for review in
+                self.reviews.values_mut().filter(|review| review.partitions.contains(&partition))
             {
                 if review
                     .tombstones
                     .get(key)
-                    .is_some_and(|it| *it != store::review_hash(key, object))
+                    .is_some_and(|hash| *hash != store::review_hash(key, object))
                 {
                     review.tombstones.remove(key);
                 }
@@ -251,12 +255,14 @@ impl Dynamo {
     pub(super) fn finish_review(
         &mut self,
         now: Instant,
-        (to, id): (NodeId, OperationId),
+        to: NodeId,
+        id: OperationId,
         own: &[(Key, u128)],
         effects: &mut Effects<Message>,
     ) {
         let mut reviews = self.reviews.iter_mut();
-        let Some((_, review)) = reviews.find(|((from, _), it)| *from == to && it.id == id) else {
+        let Some((_, review)) = reviews.find(|((from, _), review)| *from == to && review.id == id)
+        else {
             return;
         };
         for (key, hash) in own {

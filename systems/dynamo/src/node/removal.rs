@@ -41,9 +41,10 @@ impl Dynamo {
         effects: &mut Effects<Message>,
     ) {
         let waiting = self.next_operation();
-        let read = (change.key.clone(), change.quorum);
+        let key = change.key.clone();
+        let quorum = change.quorum;
         self.changes.insert(waiting, change);
-        let id = self.start_operation(now, Requester::Removal(waiting), Purpose::Read, read);
+        let id = self.start_operation(now, Requester::Removal(waiting), Purpose::Read, key, quorum);
         self.ask_next_nodes(now, id, effects);
     }
 
@@ -52,7 +53,8 @@ impl Dynamo {
         &mut self,
         now: Instant,
         id: OperationId,
-        (read, object): (Response, Option<Object>),
+        read: Response,
+        object: Option<Object>,
         effects: &mut Effects<Message>,
     ) {
         let Some(change) = self.changes.remove(&id) else { return };
@@ -60,7 +62,10 @@ impl Dynamo {
             self.respond(now, change.requester, read, None, effects);
             return;
         }
-        self.join_objects(object.map(|it| (change.key.clone(), it)).into_iter().collect(), effects);
+        self.join_objects(
+            object.map(|object| (change.key.clone(), object)).into_iter().collect(),
+            effects,
+        );
         self.make_change(now, change, effects);
     }
 }

@@ -65,7 +65,7 @@ impl Dynamo {
             }
             Message::Fetched(id, object) => self.take_part(now, id, from.node, object, effects),
             Message::Store(id, objects) if self.lacks_space_for(&objects) => {
-                self.store_tombstones((from.node, id), objects, effects);
+                self.store_tombstones(from.node, id, objects, effects);
             }
             // The sender counts only what is on the disk, and a full disk takes nothing.
             Message::Store(id, _) if self.is_disk_full => self.decline(from.node, id, effects),
@@ -83,7 +83,7 @@ impl Dynamo {
             Message::Forward(id, request, wall_ms, receiver) => {
                 let is_repeated = self.received.insert((from, id), now).is_some();
                 if !is_repeated && receiver == self.me.incarnation {
-                    self.take_forwarded(now, (from, id), request, wall_ms, effects);
+                    self.take_forwarded(now, from, id, request, wall_ms, effects);
                 }
             }
             Message::Reply(id, response) => self.pass_on(id, &response, effects),
@@ -104,12 +104,12 @@ impl Dynamo {
             Message::Scan(id, scan) => {
                 self.ask(&Query::Scan(scan), Question::Scan(from.node, id), effects);
             }
-            Message::Scanned(id, page) => self.take_page((from.node, id), page, effects),
-            Message::Offer(id, offered) => self.take_offer((from.node, id), offered, effects),
+            Message::Scanned(id, page) => self.take_page(from.node, id, page, effects),
+            Message::Offer(id, offered) => self.take_offer(from.node, id, offered, effects),
             Message::Keep(id, keys) => self.keep_overgrown(id, keys),
             Message::Lacking(id, keys) => self.send_lacking(now, id, from.node, &keys, effects),
             Message::Review(id, first, tombstones) => {
-                self.review(from.node, (id, first), tombstones, effects);
+                self.review(from.node, id, first, tombstones, effects);
             }
             Message::Reviewed(id, keys) => self.take_review(now, from.node, id, &keys, effects),
             Message::OldCopy => {
@@ -119,8 +119,8 @@ impl Dynamo {
             Message::Purge(tombstones) => {
                 self.log.append(&Command::Remove(tombstones), 0, effects);
             }
-            Message::Part(id, part) => self.take_message_part(now, (from, id), &part, effects),
-            Message::NextPart(id, offset) => self.send_next_part(now, (id, offset), effects),
+            Message::Part(id, part) => self.take_message_part(now, from, id, &part, effects),
+            Message::NextPart(id, offset) => self.send_next_part(now, id, offset, effects),
         }
     }
 
@@ -163,7 +163,8 @@ impl Dynamo {
     fn take_forwarded(
         &mut self,
         now: Instant,
-        (from, id): (PeerId, OperationId),
+        from: PeerId,
+        id: OperationId,
         request: Request,
         wall_ms: u64,
         effects: &mut Effects<Message>,

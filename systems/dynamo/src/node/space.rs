@@ -48,7 +48,8 @@ impl Dynamo {
     /// Stores the tombstones among the objects, and declines the rest.
     pub(super) fn store_tombstones(
         &mut self,
-        (from, id): (NodeId, OperationId),
+        from: NodeId,
+        id: OperationId,
         mut objects: Vec<(Key, Object)>,
         effects: &mut Effects<Message>,
     ) {

@@ -61,14 +61,16 @@ impl Outgoing {
 impl Transfers {
     /// Frees the memory of transfers that have taken too long.
     pub(super) fn expire(&mut self, now: Instant) {
-        self.outgoing.retain(|_, it| now.since(it.began_at) < TRANSFER_TIMEOUT);
+        self.outgoing.retain(|_, transfer| now.since(transfer.began_at) < TRANSFER_TIMEOUT);
         self.incoming.retain(|_, (began_at, _)| now.since(*began_at) < TRANSFER_TIMEOUT);
     }
 
     /// Backpressure: anti-entropy would otherwise send an object again in each round until its first copy has arrived.
     fn has_room(&self, to: NodeId, is_repair: bool) -> bool {
-        let waiting_bytes: usize = self.outgoing.values().map(|it| it.message.len()).sum();
-        let is_repairing = self.outgoing.values().any(|it| it.to == to && it.is_repair);
+        let waiting_bytes: usize =
+            self.outgoing.values().map(|transfer| transfer.message.len()).sum();
+        let is_repairing =
+            self.outgoing.values().any(|transfer| transfer.to == to && transfer.is_repair);
         waiting_bytes < WAITING_BYTES_MAX && !(is_repair && is_repairing)
     }
 }
@@ -106,12 +108,16 @@ impl Dynamo {
     pub(super) fn send_next_part(
         &mut self,
         now: Instant,
-        (id, offset): (OperationId, u64),
+        id: OperationId,
+        offset: u64,
         effects: &mut Effects<Message>,
     ) {
         self.transfers.expire(now);
         let outgoing = self.transfers.outgoing.get_mut(&id);
-        let Some(outgoing) = outgoing.filter(|it| it.sent_bytes as u64 == offset) else { return };
+        let Some(outgoing) = outgoing.filter(|transfer| transfer.sent_bytes as u64 == offset)
+        else {
+            return;
+        };
         send(effects, outgoing.to, outgoing.next_part(id));
         if outgoing.sent_bytes == outgoing.message.len() {
             self.transfers.outgoing.remove(&id);
@@ -122,7 +128,8 @@ impl Dynamo {
     pub(super) fn take_message_part(
         &mut self,
         now: Instant,
-        (from, id): (PeerId, OperationId),
+        from: PeerId,
+        id: OperationId,
         part: &Part,
         effects: &mut Effects<Message>,
     ) {

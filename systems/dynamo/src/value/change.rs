@@ -147,7 +147,7 @@ impl Change {
                 siblings.insert(dot, bytes.clone());
             }
             (Self::Add(number), Value::Counter(additions)) if rules.is_format_10 => {
-                update.totals.add((&update.path, additions), dot, *number);
+                update.totals.add(&update.path, additions, dot, *number);
             }
             (Self::Add(number), Value::Counter(additions)) => {
                 counter::add_merging(additions, dot, *number);

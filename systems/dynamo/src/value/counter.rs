@@ -81,13 +81,16 @@ impl Totals {
 
     fn iter(&self) -> impl Iterator<Item = (&Path, Dot, &Total)> {
         let paths = self.0.iter();
-        paths.flat_map(|(path, totals)| totals.iter().map(move |(first, it)| (path, *first, it)))
+        paths.flat_map(|(path, totals)| {
+            totals.iter().map(move |(first, total)| (path, *first, total))
+        })
     }
 
     /// Adds a number to the counter at `path`, whose separate additions are `additions`.
     pub(super) fn add(
         &mut self,
-        (path, additions): (&Path, &mut BTreeMap<Dot, i64>),
+        path: &Path,
+        additions: &mut BTreeMap<Dot, i64>,
         dot: Dot,
         number: i64,
     ) {
@@ -107,14 +110,15 @@ impl Totals {
 
     /// Deletes what a client has seen of the counters at `path` and below it.
     pub(super) fn delete(&mut self, path: &Path, seen: &Context) {
-        let below = self.0.range_mut(path.clone()..).take_while(|(it, _)| it.starts_with(path));
+        let below =
+            self.0.range_mut(path.clone()..).take_while(|(other, _)| other.starts_with(path));
         for (path, totals) in below {
             for (first, total) in totals {
                 let reading = if seen.updates.contains(total.last(*first)) {
                     Some(total.added)
                 } else {
                     let earlier = seen.totals.get(&id(path, *first)).copied();
-                    earlier.filter(|it| it.counter < total.added.counter)
+                    earlier.filter(|dot| dot.counter < total.added.counter)
                 };
                 assert!(reading <= Some(total.added), "a deletion reads no further than its total");
                 total.deleted = total.deleted.max(reading.unwrap_or_default());

@@ -70,7 +70,9 @@ impl Deletions {
     /// The deletions that hide no write in `value`.
     pub(crate) fn unused<'a>(&'a self, value: &'a Value) -> impl Iterator<Item = (&'a Path, Dot)> {
         let all = self.0.iter().map(|(path, dot)| (path, *dot));
-        all.filter(|(path, dot)| !value.field(path).is_some_and(|it| has_write_before(it, *dot)))
+        all.filter(|(path, dot)| {
+            !value.field(path).is_some_and(|field| has_write_before(field, *dot))
+        })
     }
 
     /// Removes a deletion that no node needs.

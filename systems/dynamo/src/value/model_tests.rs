@@ -196,7 +196,10 @@ impl Run {
         let wrap = |change, field: &Field| Change::Fields(vec![(field.clone(), change)]);
         let change = path.iter().rev().fold(leaf.clone(), wrap);
         let recent = &self.reads[self.reads.len().saturating_sub(4)..];
-        let read = self.rng.pick(recent).filter(|_| !change.only_adds() && self.rng.ratio(2, 3));
+        let read = match self.rng.pick(recent) {
+            Some(read) if !change.only_adds() && self.rng.ratio(2, 3) => Some(read),
+            _ => None,
+        };
         let read =
             read.map(|read| (read.context.clone(), read.shown.clone(), read.replica.clone()));
         let (context, seen) = match read {
@@ -210,7 +213,7 @@ impl Run {
         let is_last_write_wins = self.model.is_last_write_wins;
         let rules = Rules { is_last_write_wins, is_format_10: true };
         let replica = &mut self.replicas[at];
-        replica.object.change(&change, context.as_ref(), (self.actors[at], 1 + id as u64), rules);
+        replica.object.change(&change, context.as_ref(), self.actors[at], 1 + id as u64, rules);
         if is_last_write_wins && self.rng.ratio(1, 2) {
             replica.object.keep_last_write();
         }
@@ -249,7 +252,7 @@ impl Run {
         for (at, from) in [(0, 1), (0, 2), (1, 0), (2, 0)] {
             self.receive(at, &self.replicas[from].clone());
         }
-        assert!(self.replicas.iter().all(|it| it.object == self.replicas[0].object));
+        assert!(self.replicas.iter().all(|replica| replica.object == self.replicas[0].object));
         self.reads.iter_mut().for_each(|read| read.replica = self.replicas[0].clone());
         for at in (0..REPLICAS).filter(|at| *at != missing || missing == 0) {
             let object = &mut self.replicas[at].object;
@@ -288,7 +291,7 @@ fn pruning_leaves_few_actors_however_many_have_written() {
     for row in 0..1_000 {
         let seen = object.context();
         let actor = Actor { node: NodeId(1), row: RowNumber(row) };
-        object.change(&Change::Write(Bytes::new()), Some(&seen), (actor, row), rules);
+        object.change(&Change::Write(Bytes::new()), Some(&seen), actor, row, rules);
     }
     (0..7).for_each(|_| object.prune());
     assert!(object.included.len() <= REMNANTS_MAX, "{} actors", object.included.len());

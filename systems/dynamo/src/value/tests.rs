@@ -21,7 +21,7 @@ fn actor(node: u64) -> Actor {
 
 fn change(object: &mut Object, node: u64, change: &Change, seen: Option<&Context>) {
     change.check(object.value.kind()).unwrap();
-    object.change(change, seen, (actor(node), node), RULES);
+    object.change(change, seen, actor(node), node, RULES);
 }
 
 /// Joins both replicas with each other. They must be equal then, and have the same bytes.
@@ -64,8 +64,8 @@ fn the_last_write_wins_only_where_it_is_asked_for() {
     let mut left = Object::new(Kind::Register);
     let mut right = left.clone();
     // The node with the higher number is not the one with the later clock.
-    left.change(&write("late"), None, (actor(1), 2_000), RULES);
-    right.change(&write("early"), None, (actor(2), 1_000), RULES);
+    left.change(&write("late"), None, actor(1), 2_000, RULES);
+    right.change(&write("early"), None, actor(2), 1_000, RULES);
     join(&mut left, &mut right);
     assert_eq!(siblings(&left), ["late", "early"]);
     assert_eq!(left.keep_last_write(), 1);
@@ -176,8 +176,8 @@ fn a_later_deletion_wins_where_the_last_write_does() {
         for (logout_ms, is_deleted) in [(3_000, true), (500, false)] {
             let mut left = Object::new(kind);
             let mut right = Object::new(kind);
-            left.change(&login, None, (actor(2), 1_000), LAST_WRITE_WINS);
-            right.change(&logout, None, (actor(1), logout_ms), LAST_WRITE_WINS);
+            left.change(&login, None, actor(2), 1_000, LAST_WRITE_WINS);
+            right.change(&logout, None, actor(1), logout_ms, LAST_WRITE_WINS);
             join(&mut left, &mut right);
             assert_eq!(left.keep_last_write(), u64::from(is_deleted));
             assert_eq!(left.is_tombstone(), is_deleted, "{logout:?} at {logout_ms}");
@@ -190,7 +190,7 @@ fn objects_keep_their_old_layout_until_all_members_read_format_10() {
     let old = Rules { is_last_write_wins: true, is_format_10: false };
     let mut cart = Object::new(Kind::Map);
     for change in core::iter::repeat_n(apples(Change::Add(1)), 40).chain([Change::Delete]) {
-        cart.change(&change, None, (actor(1), 1), old);
+        cart.change(&change, None, actor(1), 1, old);
         let parts = [&1u64.to_le_bytes()[..], &cart.included.to_bytes(), &cart.value.to_bytes()];
         assert_eq!(cart.to_bytes(), parts.concat());
         assert_eq!(cart.context().to_bytes(), cart.context().updates.to_bytes());

@@ -320,7 +320,7 @@ impl Model {
             Operation::Put(put) => {
                 let one = KeyRange::One(put.key.clone());
                 let leased = || self.check_lease_keys(caller?, put.lease, Access::Write);
-                let lease = put.lease.is_some().then_some(()).and_then(|()| leased());
+                let lease = if put.lease.is_some() { leased() } else { None };
                 let read = put.return_previous.then(|| check_keys(&one, Access::Read)).flatten();
                 check_keys(&one, Access::Write).or(lease).or(read)
             }

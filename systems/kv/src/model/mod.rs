@@ -397,7 +397,7 @@ impl Model {
             lease = if put.keep_lease { item.lease } else { lease };
         }
         self.set(&put.key, value, lease);
-        OpResultKind::Put(current.filter(|_| put.return_previous))
+        OpResultKind::Put(if put.return_previous { current } else { None })
     }
 
     fn check_revision(&self, range: &Range) -> Option<Failure> {

@@ -68,7 +68,7 @@ pub(crate) fn check_all(view: &ReadView) -> Result<(), FatalError> {
     let attachments = check_leases(view)?;
     let ChangesByKey { mut latest, mut superseded } = load_changes(view)?;
     let mut attached = 0;
-    store::each_row(view, ITEMS, (&[], None), |key, row| {
+    store::each_row(view, ITEMS, &[], None, |key, row| {
         let meta = items::decode(&row)?;
         let latest_change = latest.remove(&meta.revision_key());
         assert_eq!(
@@ -87,7 +87,7 @@ pub(crate) fn check_all(view: &ReadView) -> Result<(), FatalError> {
     })?;
     assert_eq!(attached, attachments.len(), "a key may only be attached to its own lease");
     superseded.retain(|_, (_, meta)| meta.is_some_and(|meta| history::is_indexed(meta.version)));
-    store::each_row(view, HISTORY, (&[], None), |row_key, row| {
+    store::each_row(view, HISTORY, &[], None, |row_key, row| {
         let key = history::key_of(&row_key)?;
         let revision_key = history::decode(&row_key, &row)?;
         let (owner, _) = match superseded.remove(&revision_key) {
@@ -168,7 +168,7 @@ fn load_changes(view: &ReadView) -> Result<ChangesByKey, FatalError> {
     let is_removed = !compact::is_pending(view)?;
     let ChangesByKey { mut latest, mut superseded } = ChangesByKey::default();
     let mut compacted_keys = BTreeSet::new();
-    store::each_row(view, CHANGES, (&[], None), |revision_key, row| {
+    store::each_row(view, CHANGES, &[], None, |revision_key, row| {
         let change = changes::decode(&(revision_key, row))?;
         assert!(change.revision <= revision, "no change may have a later revision than the store");
         if is_removed && change.revision <= compacted {
@@ -225,12 +225,12 @@ fn check_meta(meta: ItemMeta) {
 /// Checks the leases; returns the keys that are attached to each.
 fn check_leases(view: &ReadView) -> Result<BTreeSet<(LeaseId, Bytes)>, FatalError> {
     let mut timers = BTreeSet::new();
-    store::each_row(view, LEASE_TIMERS, (&[], None), |timer, _| {
+    store::each_row(view, LEASE_TIMERS, &[], None, |timer, _| {
         timers.insert(leases::decode_timer(&timer)?);
         Ok(())
     })?;
     let mut leases = BTreeSet::new();
-    store::each_row(view, LEASES, (&[], None), |id, row| {
+    store::each_row(view, LEASES, &[], None, |id, row| {
         let id = lease_id(&id);
         leases.insert(id);
         let timer = leases::decode(row)?.timer;
@@ -239,7 +239,7 @@ fn check_leases(view: &ReadView) -> Result<BTreeSet<(LeaseId, Bytes)>, FatalErro
     })?;
     assert!(timers.is_empty(), "a lease must have only one timer: {timers:?}");
     let mut attachments = BTreeSet::new();
-    store::each_row(view, LEASE_KEYS, (&[], None), |row_key, _| {
+    store::each_row(view, LEASE_KEYS, &[], None, |row_key, _| {
         let id = lease_id(&row_key);
         assert!(leases.contains(&id), "the lease of an attached key must exist");
         attachments.insert((id, row_key.slice(8..)));

@@ -50,7 +50,7 @@ pub(crate) fn read_txn(
     }
     let revision = crate::store::revision(view)?;
     let reads = &mut RepeatedReads::default();
-    Ok(match read_branch(view, transaction, (&mut path.iter(), reads), revision)? {
+    Ok(match read_branch(view, transaction, &mut path.iter(), reads, revision)? {
         Some(result) => Response::Txn { revision, result },
         None => Response::Failed(Failure::TooManyOperations),
     })
@@ -174,15 +174,19 @@ fn execute(
 
 fn execute_put(writer: &mut RevisionWriter<'_>, put: &Put) -> Result<OpResultKind, FatalError> {
     let current = items::find(writer.tables, &put.key)?;
-    let previous = match current.filter(|_| put.return_previous || put.keep_value) {
-        Some(meta) => Some((meta, meta.value(writer.tables)?)),
-        None => None,
+    let needs_previous = put.return_previous || put.keep_value;
+    let previous = match current {
+        Some(meta) if needs_previous => Some((meta, meta.value(writer.tables)?)),
+        _ => None,
     };
-    let old_value = previous.as_ref().filter(|_| put.keep_value);
+    let old_value = if put.keep_value { previous.as_ref() } else { None };
     let value = old_value.map_or(&put.value, |(_, value)| value);
-    let lease = current.filter(|_| put.keep_lease).map_or(put.lease, |meta| meta.lease);
+    let lease = match current {
+        Some(meta) if put.keep_lease => meta.lease,
+        _ => put.lease,
+    };
     writer.put(&put.key, value, lease, current)?;
-    let returned = previous.filter(|_| put.return_previous);
+    let returned = if put.return_previous { previous } else { None };
     Ok(OpResultKind::Put(returned.map(|(meta, value)| meta.item(put.key.clone(), value))))
 }
 
@@ -208,7 +212,8 @@ fn execute_delete(
 fn read_branch(
     view: &impl ReadTables,
     transaction: &Transaction,
-    (path, reads): (&mut Path<'_>, &mut RepeatedReads),
+    path: &mut Path<'_>,
+    reads: &mut RepeatedReads,
     revision: u64,
 ) -> Result<Option<TxnResult>, FatalError> {
     let succeeded = next_branch(path);
@@ -219,7 +224,7 @@ fn read_branch(
                 .filter(|result| reads.admit(result))
                 .map(OpResultKind::Range),
             Operation::Transaction(inner) => {
-                read_branch(view, inner, (path, reads), revision)?.map(OpResultKind::Transaction)
+                read_branch(view, inner, path, reads, revision)?.map(OpResultKind::Transaction)
             }
             Operation::Put(_) | Operation::Delete(_) => {
                 panic!("a read-only transaction may not write")

@@ -136,9 +136,9 @@ pub(crate) fn set_withdrawals(
 /// The keys that are attached to a lease, in order.
 pub(crate) fn keys_of(view: &impl ReadTables, id: LeaseId) -> Result<Vec<Bytes>, FatalError> {
     let end = id.0.cast_unsigned().checked_add(1).map(u64::to_be_bytes);
-    let range = (&id.to_key()[..], end.as_ref().map(|end| &end[..]));
+    let end = end.as_ref().map(|end| &end[..]);
     let mut keys = Vec::new();
-    each_row(view, LEASE_KEYS, range, |row_key, _| {
+    each_row(view, LEASE_KEYS, &id.to_key(), end, |row_key, _| {
         keys.push(row_key.slice(8..));
         Ok(())
     })?;
@@ -148,7 +148,7 @@ pub(crate) fn keys_of(view: &impl ReadTables, id: LeaseId) -> Result<Vec<Bytes>,
 /// The ids of all leases, ascending as unsigned numbers, so that negative ones come last.
 pub(crate) fn all(view: &impl ReadTables) -> Result<Vec<LeaseId>, FatalError> {
     let mut leases = Vec::new();
-    each_row(view, LEASES, (&[], None), |key, _| {
+    each_row(view, LEASES, &[], None, |key, _| {
         leases.push(decode_id(&key)?);
         Ok::<_, FatalError>(())
     })?;

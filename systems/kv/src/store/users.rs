@@ -49,7 +49,7 @@ pub(crate) fn set_role(
 /// All names in a table of users or roles, ascending.
 pub(crate) fn names(view: &impl ReadTables, table: TableId) -> Result<Vec<String>, FatalError> {
     let mut names = Vec::new();
-    each_row(view, table, (&[], None), |key, _| {
+    each_row(view, table, &[], None, |key, _| {
         let name = String::from_utf8(key.to_vec());
         names.push(name.map_err(|_| corrupt(DecodeError("a name in UTF-8")))?);
         Ok(())

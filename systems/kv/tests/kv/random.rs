@@ -299,7 +299,7 @@ fn model_changes(model: &Model, from: u64) -> Changes {
         let after = &model.history[&revision];
         let is_readable = model.compact_revision.is_none_or(|compacted| revision > compacted);
         for item in after.values().filter(|item| item.mod_revision == revision) {
-            let previous = before.get(&item.key).cloned().filter(|_| is_readable);
+            let previous = if is_readable { before.get(&item.key).cloned() } else { None };
             changes.insert((revision, item.key.clone()), (false, item.clone(), previous));
         }
         for deleted in before.values().filter(|item| !after.contains_key(&item.key)) {
@@ -308,7 +308,7 @@ fn model_changes(model: &Model, from: u64) -> Changes {
             let lease = LeaseId::NONE;
             let item =
                 Item { key, value, create_revision: 0, mod_revision: revision, version: 0, lease };
-            let previous = Some(deleted.clone()).filter(|_| is_readable);
+            let previous = if is_readable { Some(deleted.clone()) } else { None };
             changes.insert((revision, deleted.key.clone()), (true, item, previous));
         }
     }

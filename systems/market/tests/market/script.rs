@@ -179,7 +179,7 @@ impl<const IS_ATOMIC: bool> Script<IS_ATOMIC> {
         message_number: Option<usize>,
     ) -> Result<String, Box<dyn Error>> {
         let own: Vec<OutboxMessage> =
-            self.messages.iter().filter(|it| it.order == number).copied().collect();
+            self.messages.iter().filter(|message| message.order == number).copied().collect();
         let position = message_number.unwrap_or(own.len()).checked_sub(1);
         let message =
             position.and_then(|position| own.get(position)).ok_or("there is no such message")?;

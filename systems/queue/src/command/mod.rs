@@ -311,5 +311,8 @@ pub fn check_queue(queue: &Bytes) -> Result<(), Invalid> {
 
 /// Some if there are at most `bytes_max` bytes.
 pub(crate) fn at_most(bytes: &Bytes, bytes_max: usize) -> Option<()> {
-    (bytes.len() <= bytes_max).then_some(())
+    if bytes.len() > bytes_max {
+        return None;
+    }
+    Some(())
 }

@@ -92,13 +92,14 @@ impl Model {
             Command::PutIgnoringFailed(put) => Ok(self.put(put, |state| !state.has_failed())),
             Command::SetClock { wall_ms } => {
                 let offset_ns = (wall_ms * 1_000_000).saturating_sub(self.now.0);
-                let known_ns = self.wall_clock_offset_ns.filter(|_| self.carries_time_over);
+                let known_ns =
+                    if self.carries_time_over { self.wall_clock_offset_ns } else { None };
                 self.set_offset(offset_ns.max(known_ns.unwrap_or(0)));
                 Ok(Response::Done)
             }
             Command::Take(take) => Ok(self.take(take)),
             Command::TakeTask { task, lease_ms, holder } => {
-                self.take_one(*task, (*lease_ms, *holder))
+                self.take_one(*task, *lease_ms, *holder)
             }
             Command::Delete { task, claim } => self.delete(*task, *claim),
             Command::KickTask { task } => self.kick_one(*task),
@@ -237,7 +238,7 @@ impl Model {
             if !tasks.is_empty() && bytes > crate::TAKE_BYTES_MAX {
                 break;
             }
-            tasks.push(self.deliver(id, (take.lease_ms, take.holder)));
+            tasks.push(self.deliver(id, take.lease_ms, take.holder));
         }
         Response::Delivered { cluster_time: self.now, tasks }
     }
@@ -262,7 +263,8 @@ impl Model {
     fn take_one(
         &mut self,
         id: TaskId,
-        lease: (Option<u64>, Option<ConnectionId>),
+        lease_ms: Option<u64>,
+        holder: Option<ConnectionId>,
     ) -> Result<Response, Failure> {
         let item = self.tasks.get(&id).ok_or(Failure::NotFound)?;
         if item.task.state.is_reserved() {
@@ -271,14 +273,15 @@ impl Model {
         if item.task.state.is_final() {
             return Err(Failure::WrongState);
         }
-        let delivery = self.deliver(id, lease);
+        let delivery = self.deliver(id, lease_ms, holder);
         Ok(Response::Delivered { cluster_time: self.now, tasks: Vec::from([delivery]) })
     }
 
     fn deliver(
         &mut self,
         id: TaskId,
-        (lease_ms, holder): (Option<u64>, Option<ConnectionId>),
+        lease_ms: Option<u64>,
+        holder: Option<ConnectionId>,
     ) -> Delivery {
         let since = self.now;
         let item = self.tasks.get_mut(&id).expect("the task must exist");

@@ -50,12 +50,12 @@ pub(super) fn check(view: &ReadView) -> Result<(), FatalError> {
 /// Checks all invariants for everything.
 pub(super) fn check_all(view: &ReadView) -> Result<(), FatalError> {
     let mut tasks = Tasks::new();
-    each_row(view, TASKS, (&[], None), |key, row| {
+    each_row(view, TASKS, &[], None, |key, row| {
         tasks.insert(last_task(&key)?, tasks::decode(row)?);
         Ok(())
     })?;
     let mut queues = BTreeMap::new();
-    each_row(view, QUEUES, (&[], None), |name, row| {
+    each_row(view, QUEUES, &[], None, |name, row| {
         queues.insert(name, queues::decode(row)?);
         Ok(())
     })?;
@@ -104,7 +104,7 @@ fn check_ready(view: &ReadView, tasks: &Tasks) -> Result<(), FatalError> {
             }
         }
         let mut found = Vec::new();
-        each_row(view, table, (&[], None), |key, row| {
+        each_row(view, table, &[], None, |key, row| {
             let (priority, block) = ready::decode_key(&key)?;
             let before = found.len();
             let source = &key[..key.len() - 12];
@@ -181,7 +181,7 @@ fn check_timers(
         assert!(is_in_use, "the empty queue {name:?} must have a timer");
     }
     let next_deadline = timers::next_deadline(view)?;
-    each_row(view, TIMERS, (&[], None), |key, _| {
+    each_row(view, TIMERS, &[], None, |key, _| {
         let timer = timers::decode(&key)?;
         if matches!(timer.2, TimerEvent::WallClockDelay(..)) {
             // This timer may stay until it fires, whatever happens to its task.
@@ -204,7 +204,7 @@ fn check_timers(
 
 /// Checks invariant 5.
 fn check_dependent_rows(view: &ReadView, tasks: &Tasks) -> Result<(), FatalError> {
-    each_row(view, KEYS, (&[], None), |key, row| {
+    each_row(view, KEYS, &[], None, |key, row| {
         let owner =
             tasks.get(&last_task(&row)?).expect("the task of a deduplication key must exist");
         let own = owner.attributes.key.as_ref().map(|own| tasks::key_row(&owner.queue, own));
@@ -226,12 +226,12 @@ fn check_dependent_rows(view: &ReadView, tasks: &Tasks) -> Result<(), FatalError
         }
     }
     for (table, what) in [(PAYLOADS, "payload"), (RESULTS, "result")] {
-        each_row(view, table, (&[], None), |key, _| {
+        each_row(view, table, &[], None, |key, _| {
             assert!(tasks.contains_key(&last_task(&key)?), "the task of a {what} must exist");
             Ok(())
         })?;
     }
-    each_row(view, ATTEMPTS, (&[], None), |key, _| {
+    each_row(view, ATTEMPTS, &[], None, |key, _| {
         let task = tasks.get(&last_task(&key[..8])?).expect("the task of an attempt must exist");
         assert!(
             store::last_number(&key)? <= task.deliveries,
@@ -249,7 +249,7 @@ fn check_keys(
 ) -> Result<(), FatalError> {
     expected.sort();
     let mut found = Rows::new();
-    each_row(view, table, (&[], None), |key, _| {
+    each_row(view, table, &[], None, |key, _| {
         found.push(key.to_vec());
         Ok(())
     })?;

@@ -82,7 +82,8 @@ pub(super) fn extend(
 pub(super) fn release(
     id: TaskId,
     claim: LeaseOwner,
-    (priority, delay_ms): (Option<u32>, u64),
+    priority: Option<u32>,
+    delay_ms: u64,
     cluster_time: ClusterTime,
     tables: &mut Tables,
 ) -> Result<Response, FatalError> {
@@ -104,7 +105,8 @@ pub(super) fn release(
 pub(super) fn bury(
     id: TaskId,
     claim: LeaseOwner,
-    (priority, error): (Option<u32>, &Bytes),
+    priority: Option<u32>,
+    error: &Bytes,
     cluster_time: ClusterTime,
     tables: &mut Tables,
 ) -> Result<Response, FatalError> {

@@ -86,7 +86,8 @@ impl StateMachine for QueueMachine {
     }
 
     fn admission_growth(command: &Bytes) -> Growth {
-        Command::from_bytes(command.clone()).map_or(Growth::Unbounded, |it| it.admission_growth())
+        Command::from_bytes(command.clone())
+            .map_or(Growth::Unbounded, |command| command.admission_growth())
     }
 
     fn describe(command: &Bytes) -> String {
@@ -136,7 +137,7 @@ fn execute(command: &Command, entry: &Entry, tables: &mut Tables) -> Result<Resp
         Command::SetClock { wall_ms } => time::set_clock(*wall_ms, cluster_time, tables),
         Command::Take(take) => put_take::take(take, cluster_time, tables),
         Command::TakeTask { task, lease_ms, holder } => {
-            put_take::take_one(*task, (*lease_ms, *holder), cluster_time, tables)
+            put_take::take_one(*task, *lease_ms, *holder, cluster_time, tables)
         }
         Command::Complete { task, claim, result } => {
             lease::complete(*task, *claim, result, cluster_time, tables)
@@ -148,10 +149,10 @@ fn execute(command: &Command, entry: &Entry, tables: &mut Tables) -> Result<Resp
             lease::extend(*task, *claim, *lease_ms, cluster_time, tables)
         }
         Command::Release { task, claim, priority, delay_ms } => {
-            lease::release(*task, *claim, (*priority, *delay_ms), cluster_time, tables)
+            lease::release(*task, *claim, *priority, *delay_ms, cluster_time, tables)
         }
         Command::Bury { task, claim, priority, error } => {
-            lease::bury(*task, *claim, (*priority, error), cluster_time, tables)
+            lease::bury(*task, *claim, *priority, error, cluster_time, tables)
         }
         Command::Delete { task, claim } => lease::delete(*task, *claim, cluster_time, tables),
         Command::Kick { queue, source, count } => {

@@ -116,7 +116,8 @@ pub(super) fn take(
                 id,
                 &task,
                 payload,
-                (take.lease_ms, take.holder),
+                take.lease_ms,
+                take.holder,
                 cluster_time,
             )?);
         }
@@ -153,7 +154,8 @@ pub(crate) fn ready_queues(
 /// Delivers a single task that is ready, delayed or buried.
 pub(super) fn take_one(
     id: TaskId,
-    lease: (Option<u64>, Option<ConnectionId>),
+    lease_ms: Option<u64>,
+    holder: Option<ConnectionId>,
     cluster_time: ClusterTime,
     tables: &mut Tables,
 ) -> Result<Response, FatalError> {
@@ -168,7 +170,7 @@ pub(super) fn take_one(
         }
     }
     let payload = tasks::payload(tables, id)?;
-    let delivery = reserve(tables, id, &task, payload, lease, cluster_time)?;
+    let delivery = reserve(tables, id, &task, payload, lease_ms, holder, cluster_time)?;
     Ok(Response::Delivered { cluster_time, tasks: alloc::vec![delivery] })
 }
 
@@ -177,7 +179,8 @@ fn reserve(
     id: TaskId,
     task: &Task,
     payload: Bytes,
-    (lease_ms, holder): (Option<u64>, Option<ConnectionId>),
+    lease_ms: Option<u64>,
+    holder: Option<ConnectionId>,
     cluster_time: ClusterTime,
 ) -> Result<Delivery, FatalError> {
     assert!(!task.state.is_reserved(), "a reserved task may not be delivered");

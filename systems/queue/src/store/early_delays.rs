@@ -41,7 +41,7 @@ pub(crate) fn add_timers(tables: &mut Tables, offset_ns: u64) -> Result<(), Fata
         let until = ClusterTime(last_number(&key[..key.len() - 8])?);
         add_timer(tables, id, until, offset_ns)?;
     }
-    let last = rows.last().filter(|_| rows.len() == DELAYS_AT_ONCE);
+    let last = if rows.len() == DELAYS_AT_ONCE { rows.last() } else { None };
     tables.put(COUNTERS, CHECKED, last.map_or(&[], |(key, _)| key))
 }
 

@@ -133,7 +133,7 @@ fn add_to_indexes(
     }
     match task.state {
         State::Ready => ready::add(tables, id, task)?,
-        State::Delayed { until } => waiting::add_delayed(tables, (&task.queue, id), until)?,
+        State::Delayed { until } => waiting::add_delayed(tables, &task.queue, id, until)?,
         State::Reserved { holder: Some(holder), .. } => {
             tables.insert(HELD, &held_key(holder, id), &[]);
         }
@@ -154,7 +154,7 @@ fn remove_from_indexes(
 ) -> Result<(), FatalError> {
     match task.state {
         State::Ready => ready::remove(tables, id, task)?,
-        State::Delayed { until } => waiting::remove_delayed(tables, (&task.queue, id), until)?,
+        State::Delayed { until } => waiting::remove_delayed(tables, &task.queue, id, until)?,
         State::Reserved { holder: Some(holder), .. } => {
             waiting::remove(tables, HELD, &held_key(holder, id))?;
         }

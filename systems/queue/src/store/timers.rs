@@ -193,7 +193,8 @@ pub(crate) fn due_timers(
 /// searched: others end within the same time if there was an outage since the delay began.
 pub(crate) fn earlier_end(
     view: &ReadView,
-    (id, task): (TaskId, &Task),
+    id: TaskId,
+    task: &Task,
     until: ClusterTime,
     limit: usize,
 ) -> Result<Option<ClusterTime>, FatalError> {

@@ -41,14 +41,15 @@ pub(crate) fn delayed_key(queue: &[u8], until: ClusterTime, id: TaskId) -> Vec<u
 /// Adds the row of a delayed task, and the timer that ends the delay by the wall clock.
 pub(crate) fn add_delayed(
     tables: &mut Tables,
-    (queue, id): (&[u8], TaskId),
+    queue: &[u8],
+    id: TaskId,
     until: ClusterTime,
 ) -> Result<(), FatalError> {
     let offset_ns = counters::find(tables, WALL_CLOCK_OFFSET)?;
     let fires_at = offset_ns.map(|offset_ns| ClusterTime(until.0.saturating_add(offset_ns)));
     let is_long = until > add_ms(tables.meta().cluster_time, SHORT_DELAY_MS)
         && tables.group_format()? >= CANCELS_LONG_DELAYS;
-    let row = fires_at.filter(|_| is_long).map(|fires_at| fires_at.0.to_be_bytes());
+    let row = if is_long { fires_at.map(|fires_at| fires_at.0.to_be_bytes()) } else { None };
     tables.insert(DELAYED, &delayed_key(queue, until, id), row.as_ref().map_or(&[], |row| row));
     fires_at.map_or(Ok(()), |fires_at| {
         timers::add(tables, TimerKind::WallClock, fires_at, &TimerEvent::WallClockDelay(id, until))
@@ -58,7 +59,8 @@ pub(crate) fn add_delayed(
 /// Removes the row of a delayed task. The timer of a long delay goes too, or it could outlast its task by years.
 pub(crate) fn remove_delayed(
     tables: &mut Tables,
-    (queue, id): (&[u8], TaskId),
+    queue: &[u8],
+    id: TaskId,
     until: ClusterTime,
 ) -> Result<(), FatalError> {
     let key = delayed_key(queue, until, id);

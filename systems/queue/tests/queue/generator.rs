@@ -146,9 +146,12 @@ impl Generator {
             .filter(|(_, item)| item.task.state.is_reserved())
             .map(|(id, _)| *id)
             .collect();
-        let Some(id) = self.rng.pick(&reserved).copied().filter(|_| self.rng.ratio(9, 10)) else {
-            let task = self.task(model);
-            return (task, LeaseOwner::Token(self.rng.below(3)));
+        let id = match self.rng.pick(&reserved).copied() {
+            Some(id) if self.rng.ratio(9, 10) => id,
+            _ => {
+                let task = self.task(model);
+                return (task, LeaseOwner::Token(self.rng.below(3)));
+            }
         };
         let task = &model.tasks[&id].task;
         match task.state {

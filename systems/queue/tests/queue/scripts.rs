@@ -175,12 +175,14 @@ impl goldenscript::Runner for Script {
         let output = match line {
             Line::Advance { milliseconds } => {
                 self.store.wait_ms(*milliseconds);
-                (self.model.now, self.model.wall_ms) = (self.store.now, self.store.wall_ms());
+                self.model.now = self.store.now;
+                self.model.wall_ms = self.store.wall_ms();
                 return Ok(String::new());
             }
             Line::Wait { milliseconds } => {
                 self.store.wait_ms(*milliseconds);
-                (self.model.now, self.model.wall_ms) = (self.store.now, self.store.wall_ms());
+                self.model.now = self.store.now;
+                self.model.wall_ms = self.store.wall_ms();
                 self.store.apply_entry(EntryKind::Tick, &[])?;
                 self.store.run_ticks();
                 self.model.tick();

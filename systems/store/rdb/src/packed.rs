@@ -55,7 +55,7 @@ fn visit_item(
 }
 
 /// Compares the header of a packed list with its content. A count of 65535 means that it was too large to store.
-fn check_header(bytes: &Bytes, size: u32, (count, items): (u16, u64)) -> Result<(), Error> {
+fn check_header(bytes: &Bytes, size: u32, count: u16, items: u64) -> Result<(), Error> {
     if size as usize != bytes.len() {
         return Err(WRONG_SIZE);
     }
@@ -82,7 +82,7 @@ pub(crate) fn listpack(bytes: &Bytes, visit: Visit<'_>) -> Result<(), Error> {
         let start = cursor.offset;
         let first = cursor.byte()?;
         let item = match first {
-            END if cursor.remaining() == 0 => return check_header(bytes, size, (count, items)),
+            END if cursor.remaining() == 0 => return check_header(bytes, size, count, items),
             0..=0x7f => Item::Number(first.into()),
             0x80..=0xbf => Item::Text(u64::from(first & 0x3f)),
             0xc0..=0xdf => {
@@ -111,7 +111,7 @@ pub(crate) fn ziplist(bytes: &Bytes, visit: Visit<'_>) -> Result<(), Error> {
     let count = u16::from_le_bytes(cursor.array()?);
     loop {
         match cursor.byte()? {
-            END if cursor.remaining() == 0 => return check_header(bytes, size, (count, items)),
+            END if cursor.remaining() == 0 => return check_header(bytes, size, count, items),
             END => return Err(WRONG_SIZE),
             254 => {
                 cursor.take(4)?;

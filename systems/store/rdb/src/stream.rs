@@ -171,8 +171,8 @@ pub(crate) fn decode(decoder: &mut Decoder<'_>, kind: u8) -> Result<Stream, Erro
     stream.entries_added = length;
     if kind != STREAM_1 {
         let _first = read_id(decoder)?;
-        (stream.max_deleted_id, stream.entries_added) =
-            (read_id(decoder)?, decoder.cursor.length()?);
+        stream.max_deleted_id = read_id(decoder)?;
+        stream.entries_added = decoder.cursor.length()?;
     }
     for _ in 0..decoder.item_count(4)? {
         let mut group = read_group(decoder, kind)?;

@@ -204,7 +204,7 @@ pub(super) fn bitpos(context: &mut CommandContext<'_, '_>) -> CommandResult {
 pub(super) fn bitop(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let operation = &context.args[1];
     let key = &context.args[2];
-    let is_known = ["and", "or", "xor", "not"].iter().any(|it| is(operation, it));
+    let is_known = ["and", "or", "xor", "not"].iter().any(|name| is(operation, name));
     if context.follows_redis_7() && !is_known {
         return refuse(SYNTAX);
     }
@@ -356,7 +356,9 @@ fn parse_operations(
     let follows_redis_7 = context.follows_redis_7();
     loop {
         rest = match rest {
-            [] if only_reads && operations.iter().any(|it| !matches!(it, Operation::Get(_))) => {
+            [] if only_reads
+                && operations.iter().any(|operation| !matches!(operation, Operation::Get(_))) =>
+            {
                 return refuse(ONLY_GET);
             }
             [] => return Ok(operations),

@@ -86,7 +86,8 @@ pub(super) fn delex(context: &mut CommandContext<'_, '_>) -> CommandResult {
 
 /// `MSETEX`: sets all keys or none.
 pub(super) fn msetex(context: &mut CommandContext<'_, '_>) -> CommandResult {
-    let Some(count @ 1..) = parse_integer(&context.args[1]).and_then(|it| i32::try_from(it).ok())
+    let Some(count @ 1..) =
+        parse_integer(&context.args[1]).and_then(|count| i32::try_from(count).ok())
     else {
         return refuse("ERR invalid numkeys value");
     };
@@ -104,7 +105,7 @@ pub(super) fn msetex(context: &mut CommandContext<'_, '_>) -> CommandResult {
     }
     for pair in pairs.chunks(2) {
         let old = context.keyspace.find(&pair[0])?;
-        replace_value(context, &pair[0], old.as_ref(), (&pair[1], options.expiry(old.as_ref())))?;
+        replace_value(context, &pair[0], old.as_ref(), &pair[1], options.expiry(old.as_ref()))?;
     }
     context.reply.flag(true);
     Ok(())

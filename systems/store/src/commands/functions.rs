@@ -50,7 +50,7 @@ pub(super) fn fcall(context: &mut CommandContext<'_, '_>) -> CommandResult {
     scripts::run(context, &program, &origin, |lua, host, Environment { redis, library, .. }| {
         let index = library.functions.iter().position(|function| function.name == name);
         let index = index.or_else(|| {
-            library.functions.iter().position(|it| it.name.eq_ignore_ascii_case(&name))
+            library.functions.iter().position(|function| function.name.eq_ignore_ascii_case(&name))
         });
         // A library can register other functions after an upgrade, because it can read the version.
         let Some(callback) = index.map(|index| library.callbacks[index]) else {
@@ -58,7 +58,7 @@ pub(super) fn fcall(context: &mut CommandContext<'_, '_>) -> CommandResult {
             return Err(lua::Error::Raised(values::error(lua, text)?));
         };
         let arguments =
-            script::prepare_function(lua, (*redis, host.redis_version()), keys, arguments)?;
+            script::prepare_function(lua, *redis, host.redis_version(), keys, arguments)?;
         lua.call_function(host, callback, &arguments)
     })
 }

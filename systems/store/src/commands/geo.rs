@@ -323,7 +323,7 @@ impl<'a> Search<'a> {
     ) -> Result<Vec<FoundMember>, CommandError> {
         let tables = &context.keyspace.tables;
         let mut found = Vec::new();
-        let limit = self.count.filter(|_| self.is_any).unwrap_or(usize::MAX);
+        let limit = if self.is_any { self.count.unwrap_or(usize::MAX) } else { usize::MAX };
         for scores in area.scores() {
             let (start, _) = set.order.seek(tables, &encode_ordered(scores.start))?;
             let (end, _) = set.order.seek(tables, &encode_ordered(scores.end))?;
@@ -384,7 +384,7 @@ pub(super) fn search(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let args = context.args;
     let is_store = name == "geosearchstore";
     let (set, previous) = context.sorted_set(&args[if is_store { 2 } else { 1 }])?;
-    let set = Some(set).filter(|_| previous != PreviousEntry::Nothing);
+    let set = if previous == PreviousEntry::Nothing { None } else { Some(set) };
     let mut search = Search::default();
     match name {
         "geosearch" => search.parse_search_options(context, set.as_ref(), &args[2..])?,

@@ -114,7 +114,7 @@ fn parse_time(
         return invalid_expiry(context);
     }
     // Cluster time ends after five centuries, so a longer time to live becomes a date.
-    let cluster_time = add_ms(now.cluster_time, ms.cast_signed()).filter(|_| !is_date);
+    let cluster_time = if is_date { None } else { add_ms(now.cluster_time, ms.cast_signed()) };
     Ok(cluster_time.map_or(Expiry::Wall { ms: date_ms }, Expiry::Cluster))
 }
 
@@ -204,7 +204,8 @@ fn take_fields<'a>(
     syntax: Syntax,
     rest: &mut &'a [Bytes],
 ) -> Result<&'a [Bytes], CommandError> {
-    let count = rest.split_off_first().filter(|_| !rest.is_empty());
+    let first = rest.split_off_first();
+    let count = if rest.is_empty() { None } else { first };
     let count = match (count.map(|count| parse_integer(count)), syntax) {
         (Some(Some(count @ 1..)), _) => usize::try_from(count).unwrap_or(usize::MAX),
         (None, Syntax::Expire) => {

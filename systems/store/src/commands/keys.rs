@@ -307,7 +307,8 @@ pub(super) fn move_key(context: &mut CommandContext<'_, '_>) -> CommandResult {
     context.keyspace.database = target_database;
     let is_free = context.keyspace.find(key)?.is_none();
     context.keyspace.database = original_database;
-    let Some(stored) = found.filter(|_| is_free) else {
+    let movable = if is_free { found } else { None };
+    let Some(stored) = movable else {
         context.reply.flag(false);
         return Ok(());
     };
@@ -420,7 +421,7 @@ fn remove_each_key(keyspace: &mut Keyspace<'_>) -> Result<(), FatalError> {
     // The scan continues behind the last key: from the beginning it would pass all deleted rows.
     let mut from = Bytes::copy_from_slice(&[namespace]);
     while keyspace.len() > 0 {
-        let rows = keyspace.tables.scan(KEYS, (&from, Some(&[namespace + 1])), KEYS_PER_STEP)?;
+        let rows = keyspace.tables.scan(KEYS, &from, Some(&[namespace + 1]), KEYS_PER_STEP)?;
         let (last, _) = rows.last().expect("the number of keys is right");
         from = last.clone();
         for (name, _) in rows {

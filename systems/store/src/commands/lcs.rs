@@ -50,7 +50,9 @@ impl Steps {
                     () if above > left => (Step::First, above),
                     () => (Step::Second, left),
                 };
-                (lengths[column], diagonal, left) = (length, above, length);
+                lengths[column] = length;
+                diagonal = above;
+                left = length;
                 let index = row * columns + column;
                 steps.bits[index / 4] |= (step as u8) << (index % 4 * 2);
             }
@@ -88,8 +90,9 @@ fn matches_of(steps: &Steps, first: &[u8], second: &[u8]) -> Vec<Match> {
             Step::Both => {
                 match found.last_mut() {
                     Some(last) if (last.first, last.second) == (row, column) => {
-                        (last.first, last.second, last.length) =
-                            (row - 1, column - 1, last.length + 1);
+                        last.first = row - 1;
+                        last.second = column - 1;
+                        last.length += 1;
                     }
                     _ => found.push(Match { first: row - 1, second: column - 1, length: 1 }),
                 }

@@ -233,7 +233,7 @@ pub(super) fn xclaim(context: &mut CommandContext<'_, '_>) -> CommandResult {
         let tables = &context.keyspace.tables;
         let old = opened.stream.groups.pending_entry(tables, &opened.group, id)?;
         if old.is_some() || options.forces {
-            claim.take(context, &mut opened, (id, old))?;
+            claim.take(context, &mut opened, id, old)?;
         }
     }
     let stream = opened.stream.clone();
@@ -281,7 +281,8 @@ impl Claim {
         &mut self,
         context: &mut CommandContext<'_, '_>,
         opened: &mut OpenGroup<'_>,
-        (id, old): (StreamId, Option<PendingEntry>),
+        id: StreamId,
+        old: Option<PendingEntry>,
     ) -> CommandResult {
         let tables = &mut context.keyspace.tables;
         if !opened.stream.entries.seek(tables, &id.key())?.1 {
@@ -306,7 +307,7 @@ impl Claim {
             None => deliveries.saturating_add(u64::from(!self.only_ids)),
         };
         let tables = &mut context.keyspace.tables;
-        opened.stream.groups.put_pending(tables, &opened.group, (id, old, entry))?;
+        opened.stream.groups.put_pending(tables, &opened.group, id, old, entry)?;
         self.claimed.push(id);
         Ok(())
     }
@@ -362,12 +363,12 @@ pub(super) fn xautoclaim(context: &mut CommandContext<'_, '_>) -> CommandResult 
         let tables = &context.keyspace.tables;
         let next = cursor.next(&opened.stream.groups, tables)?;
         let handled = (claim.claimed.len() + claim.deleted.len()) as u64;
-        let Some(id) = next.filter(|_| handled < count && examined < count * EXAMINED_PER_CLAIM)
-        else {
-            break next.unwrap_or_default();
+        let id = match next {
+            Some(id) if handled < count && examined < count * EXAMINED_PER_CLAIM => id,
+            _ => break next.unwrap_or_default(),
         };
         let old = opened.stream.groups.pending_entry(tables, &opened.group, id)?;
-        claim.take(context, &mut opened, (id, old))?;
+        claim.take(context, &mut opened, id, old)?;
         examined += 1;
     };
     let stream = opened.stream.clone();

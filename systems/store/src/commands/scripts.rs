@@ -92,7 +92,9 @@ fn start_prepared(
     }
     let (mut lua, steps) = start(program, &keyspace.tables)?;
     let environment = Environment::create(&mut lua, origin.kind, format);
-    if let Some(prepared) = environment.as_ref().ok().and_then(|it| Prepared::copy(&lua, it)) {
+    if let Some(prepared) =
+        environment.as_ref().ok().and_then(|environment| Prepared::copy(&lua, environment))
+    {
         keyspace.script_cache.insert_prepared(key, prepared);
     }
     Ok((lua, steps, environment))
@@ -278,7 +280,7 @@ pub(super) fn run(
         Ok(results) => {
             let value = results.first().copied().unwrap_or(Value::Nil);
             let booleans = if context.follows_redis_7() { version } else { context.reply.version };
-            let written = values::reply(&mut lua, value, (booleans, &budget), context.reply);
+            let written = values::reply(&mut lua, value, booleans, &budget, context.reply);
             check_limits(&budget, &lua, None)?;
             match written {
                 Ok(()) => return Ok(()),
@@ -329,7 +331,8 @@ fn check_script(context: &mut CommandContext<'_, '_>) -> Result<bool, CommandErr
         }
         ("debug", _) => return refuse("ERR Use SCRIPT DEBUG YES/SYNC/NO"),
         ("flush", modes)
-            if modes.len() > 1 || modes.iter().any(|it| !is(it, "async") && !is(it, "sync")) =>
+            if modes.len() > 1
+                || modes.iter().any(|mode| !is(mode, "async") && !is(mode, "sync")) =>
         {
             return refuse("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
         }

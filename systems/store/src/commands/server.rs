@@ -122,7 +122,7 @@ pub(super) fn publish(context: &mut CommandContext<'_, '_>) -> CommandResult {
     if tables.writes_format(NODES_REPORT) {
         receivers = node_reports::count_receivers(tables, now, channel, is_sharded)?;
     }
-    PubSubMessage::publish(context.keyspace, (channel, is_sharded), payload)?;
+    PubSubMessage::publish(context.keyspace, channel, is_sharded, payload)?;
     context.reply.length(receivers);
     Ok(())
 }

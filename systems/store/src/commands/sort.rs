@@ -167,7 +167,8 @@ fn sort_items(
     context: &mut CommandContext<'_, '_>,
     items: Vec<Bytes>,
     by: Option<&Pattern<'_>>,
-    (is_alphabetic, is_descending): (bool, bool),
+    is_alphabetic: bool,
+    is_descending: bool,
 ) -> Result<Vec<Bytes>, CommandError> {
     let mut sorted = Vec::with_capacity(items.len());
     for item in items {
@@ -211,7 +212,6 @@ pub(super) fn sort(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let options = parse_sort_options(context)?;
     let by = options.by.map(|pattern| Pattern::parse(pattern));
     let (mut items, is_ordered) = items_of(context, &context.args[1])?;
-    let order = (options.is_alphabetic, options.is_descending);
     match by {
         // A pattern without an asterisk means that nothing is sorted. A set has no order of its own: where the result
         // can be stored, it is sorted alphabetically.
@@ -221,9 +221,19 @@ pub(super) fn sort(context: &mut CommandContext<'_, '_>) -> CommandResult {
             }
         }
         Some(None) if options.destination.is_none() && !context.keyspace.is_in_script() => {}
-        Some(None) => items = sort_items(context, items, None, (true, options.is_descending))?,
-        Some(Some(pattern)) => items = sort_items(context, items, Some(&pattern), order)?,
-        None => items = sort_items(context, items, None, order)?,
+        Some(None) => items = sort_items(context, items, None, true, options.is_descending)?,
+        Some(Some(pattern)) => {
+            items = sort_items(
+                context,
+                items,
+                Some(&pattern),
+                options.is_alphabetic,
+                options.is_descending,
+            )?
+        }
+        None => {
+            items = sort_items(context, items, None, options.is_alphabetic, options.is_descending)?
+        }
     }
     let range = limited(options.limit, items.len());
     let items = &items[range];

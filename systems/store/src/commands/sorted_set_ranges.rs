@@ -162,14 +162,15 @@ fn find_range(
     let from = Bound::read(options.by, options.from)?;
     let to = Bound::read(options.by, options.to)?;
     let (sorted, previous) = context.sorted_set(key)?;
-    let range = index_range_of(context, &sorted, (from, to), options)?;
+    let range = index_range_of(context, &sorted, from, to, options)?;
     Ok((sorted, previous, range))
 }
 
 fn index_range_of(
     context: &CommandContext<'_, '_>,
     sorted: &SortedSet,
-    (from, to): (Bound<'_>, Bound<'_>),
+    from: Bound<'_>,
+    to: Bound<'_>,
     options: &RangeOptions<'_>,
 ) -> Result<Range<u64>, CommandError> {
     let length = sorted.order.len();
@@ -185,7 +186,7 @@ fn index_range_of(
         && context.follows_redis_7_4()
         && has_different_scores(context, sorted)?
     {
-        lex_range_across_scores(context, sorted, (low, high), options.direction)?
+        lex_range_across_scores(context, sorted, low, high, options.direction)?
     } else {
         (low.index(context, sorted, false)?, high.index(context, sorted, true)?)
     };
@@ -223,7 +224,8 @@ fn has_different_scores(
 fn lex_range_across_scores(
     context: &CommandContext<'_, '_>,
     sorted: &SortedSet,
-    (low, high): (Bound<'_>, Bound<'_>),
+    low: Bound<'_>,
+    high: Bound<'_>,
     direction: Direction,
 ) -> Result<(u64, u64), CommandError> {
     let tables = &context.keyspace.tables;

@@ -83,7 +83,8 @@ impl DeletionPolicy {
         self,
         tables: &mut StoreTables<'_>,
         stream: &mut Stream,
-        (strategy, count): (&TrimStrategy, u64),
+        strategy: &TrimStrategy,
+        count: u64,
     ) -> Result<u64, TreeError> {
         let groups = self.groups(tables, stream)?;
         let mut end =
@@ -121,7 +122,10 @@ fn parse_deletion(mut rest: &[Bytes]) -> Result<(DeletionPolicy, &[Bytes]), Comm
             policy = Some(named);
             continue;
         }
-        let Some(count) = rest.split_off_first().filter(|_| is(arg, "ids")) else {
+        if !is(arg, "ids") {
+            return refuse(SYNTAX);
+        }
+        let Some(count) = rest.split_off_first() else {
             return refuse(SYNTAX);
         };
         let Some(count @ 1..) = parse_integer(count) else {
@@ -149,7 +153,8 @@ pub(super) fn xdelex(context: &mut CommandContext<'_, '_>) -> CommandResult {
     let tables = &mut context.keyspace.tables;
     let group = if acknowledges { stream.groups.find(tables, &context.args[2])? } else { None };
     context.reply.list(ids.len() as u64);
-    let Some(stored) = stored.filter(|_| group.is_some() == acknowledges) else {
+    let stored = if group.is_some() == acknowledges { stored } else { None };
+    let Some(stored) = stored else {
         ids.iter().for_each(|_| context.reply.integer(NOT_FOUND));
         return Ok(());
     };

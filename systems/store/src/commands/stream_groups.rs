@@ -84,9 +84,14 @@ impl<'a> OpenGroup<'a> {
         is_active: bool,
     ) -> Result<Consumer, CommandError> {
         let now_ms = context.keyspace.now.wall_ms;
-        let seen = (name, now_ms, is_active.then_some(now_ms));
         let tables = &mut context.keyspace.tables;
-        let (consumer, is_new) = self.stream.groups.see_consumer(tables, &self.group, seen)?;
+        let (consumer, is_new) = self.stream.groups.see_consumer(
+            tables,
+            &self.group,
+            name,
+            now_ms,
+            is_active.then_some(now_ms),
+        )?;
         if is_new {
             context.keyspace.notify(PubSubMessage::STREAM, "xgroup-createconsumer", self.key)?;
         }
@@ -198,7 +203,7 @@ fn create(context: &mut CommandContext<'_, '_>) -> CommandResult {
         return refuse("BUSYGROUP Consumer Group name already exists");
     }
     let entries_read = options.entries_read(tables, &stream);
-    stream.groups.create(tables, name, (last_id, entries_read))?;
+    stream.groups.create(tables, name, last_id, entries_read)?;
     match previous {
         PreviousEntry::Nothing => context.keyspace.update(key, previous, Value::Stream(stream))?,
         PreviousEntry::Key { expires } => {
@@ -271,8 +276,8 @@ fn change(context: &mut CommandContext<'_, '_>, subcommand: &str) -> CommandResu
             let consumer_name = &context.args[4];
             let mut pending = 0;
             if let Some(consumer) = groups.consumer(tables, &opened.group, consumer_name)? {
-                let removed = (&consumer_name[..], &consumer);
-                pending = groups.remove_consumer(tables, &opened.group, removed)?;
+                pending =
+                    groups.remove_consumer(tables, &opened.group, &consumer_name, &consumer)?;
                 opened.store(context)?;
                 context.keyspace.notify(PubSubMessage::STREAM, "xgroup-delconsumer", key)?;
             }
@@ -314,7 +319,7 @@ pub(super) fn xreadgroup(context: &mut CommandContext<'_, '_>) -> CommandResult 
         let opened = OpenGroup::find(context, key, name)?.expect("it was just found");
         let (opened, delivery) = match source {
             Source::After(id) if id < StreamId::MAX => {
-                deliver_pending(context, opened, (consumer, id, options.count))?
+                deliver_pending(context, opened, consumer, id, options.count)?
             }
             _ => match deliver_new(context, opened, consumer, &options)? {
                 Some(delivery) => delivery,
@@ -368,11 +373,11 @@ fn deliver_new<'a>(
     if options.makes_pending {
         let entry = PendingEntry::new(&consumer, context.keyspace.now.wall_ms);
         let groups = &mut opened.stream.groups;
-        if !groups.append_pending(tables, &opened.group, (&ids, entry))? {
+        if !groups.append_pending(tables, &opened.group, &ids, entry)? {
             // `XGROUP SETID` has gone back, so some may be pending for other consumers.
             for id in ids {
                 let old = groups.pending_entry(tables, &opened.group, id)?;
-                groups.put_pending(tables, &opened.group, (id, old, entry))?;
+                groups.put_pending(tables, &opened.group, id, old, entry)?;
             }
         }
     }
@@ -395,7 +400,9 @@ fn claim_idle(
     let idle = opened.stream.idle_entries(
         &context.keyspace.tables,
         &opened.group,
-        (clock, idle_ms_min, options.count),
+        clock,
+        idle_ms_min,
+        options.count,
     )?;
     let mut new =
         PendingEntry::new(&opened.see_consumer(context, consumer, !idle.is_empty())?, now_ms);
@@ -404,7 +411,9 @@ fn claim_idle(
         opened.stream.groups.put_pending(
             &mut context.keyspace.tables,
             &opened.group,
-            (id, Some(old), new),
+            id,
+            Some(old),
+            new,
         )?;
         claimed.push((id, clock.idle_ms(old.delivered_ms).unwrap_or(0), old.deliveries));
     }
@@ -415,20 +424,22 @@ fn claim_idle(
 fn deliver_pending<'a>(
     context: &mut CommandContext<'_, '_>,
     mut opened: OpenGroup<'a>,
-    (consumer, after, count): (&[u8], StreamId, u64),
+    consumer: &[u8],
+    after: StreamId,
+    count: u64,
 ) -> Result<(OpenGroup<'a>, Delivery), CommandError> {
     let consumer = opened.see_consumer(context, consumer, false)?;
     let tables = &mut context.keyspace.tables;
     let groups = &mut opened.stream.groups;
     let from = after.next().expect("the last id stands for new entries");
-    let ids = groups.pending_from(tables, &consumer, (from, count))?;
+    let ids = groups.pending_from(tables, &consumer, from, count)?;
     for id in &ids {
         let old = groups.pending_entry(tables, &opened.group, *id)?;
         let mut entry = old.expect("a consumer's pending entries are those of its group");
         if opened.stream.entries.seek(tables, &id.key())?.1 {
             entry.delivered_ms = context.keyspace.now.wall_ms;
             entry.deliveries = entry.deliveries.saturating_add(1);
-            groups.put_pending(tables, &opened.group, (*id, old, entry))?;
+            groups.put_pending(tables, &opened.group, *id, old, entry)?;
         }
     }
     Ok((opened, Delivery::Pending(ids)))

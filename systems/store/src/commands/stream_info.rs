@@ -201,7 +201,7 @@ fn reply_all(context: &mut CommandContext<'_, '_>, stream: &Stream, count: u64) 
         context.reply.bulk(b"name");
         context.reply.bulk(&name);
         reply_progress(context, stream, &group)?;
-        reply_pending(context, stream, (&group, None), count)?;
+        reply_pending(context, stream, &group, None, count)?;
         let consumers = stream.groups.consumers(&context.keyspace.tables, &group)?;
         context.reply.bulk(b"consumers");
         context.reply.list(consumers.len() as u64);
@@ -211,7 +211,7 @@ fn reply_all(context: &mut CommandContext<'_, '_>, stream: &Stream, count: u64) 
             context.reply.bulk(&name);
             reply_count(context, "seen-time", consumer.seen_ms);
             reply_activity(context, "active-time", consumer.active_ms);
-            reply_pending(context, stream, (&group, Some(&consumer)), count)?;
+            reply_pending(context, stream, &group, Some(&consumer), count)?;
         }
     }
     Ok(())
@@ -221,7 +221,8 @@ fn reply_all(context: &mut CommandContext<'_, '_>, stream: &Stream, count: u64) 
 fn reply_pending(
     context: &mut CommandContext<'_, '_>,
     stream: &Stream,
-    (group, consumer): (&Group, Option<&Consumer>),
+    group: &Group,
+    consumer: Option<&Consumer>,
     count: u64,
 ) -> CommandResult {
     let owner: &dyn PendingOwner = match consumer {

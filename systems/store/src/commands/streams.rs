@@ -174,7 +174,8 @@ fn trim(
     context: &mut CommandContext<'_, '_>,
     stream: &mut Stream,
     strategy: &TrimStrategy,
-    (policy, deleted_max): (Option<DeletionPolicy>, u64),
+    policy: Option<DeletionPolicy>,
+    deleted_max: u64,
 ) -> Result<u64, CommandError> {
     let count = match strategy {
         TrimStrategy::MaxLength(count) => stream.entries.len().saturating_sub(*count),
@@ -185,7 +186,7 @@ fn trim(
         && policy != DeletionPolicy::KeepReferences
         && !stream.groups.is_empty()
     {
-        return Ok(policy.trim(&mut context.keyspace.tables, stream, (strategy, count))?);
+        return Ok(policy.trim(&mut context.keyspace.tables, stream, strategy, count)?);
     }
     if let Some(last) = count.checked_sub(1)
         && let Some((key, _)) = stream.entries.item_at(&context.keyspace.tables, last)?
@@ -241,9 +242,10 @@ pub(super) fn xadd(context: &mut CommandContext<'_, '_>) -> CommandResult {
         index..index,
         &[(&id.key(), &pack(fields))],
     )?;
-    (stream.last_id, stream.entries_added) = (id, stream.entries_added + 1);
-    let trimmed =
-        strategy.map_or(Ok(0), |it| trim(context, &mut stream, &it, (policy, deleted_max)))?;
+    stream.last_id = id;
+    stream.entries_added += 1;
+    let trimmed = strategy
+        .map_or(Ok(0), |strategy| trim(context, &mut stream, &strategy, policy, deleted_max))?;
     context.keyspace.update(key, previous, Value::Stream(stream))?;
     context.keyspace.notify(PubSubMessage::STREAM, "xadd", key)?;
     if trimmed > 0 {
@@ -582,7 +584,7 @@ pub(super) fn xtrim(context: &mut CommandContext<'_, '_>) -> CommandResult {
     };
     let key = &context.args[1];
     let (mut stream, previous) = context.stream(key)?;
-    let removed = trim(context, &mut stream, &strategy, (policy, deleted_max))?;
+    let removed = trim(context, &mut stream, &strategy, policy, deleted_max)?;
     if removed > 0 {
         context.keyspace.notify(PubSubMessage::STREAM, "xtrim", key)?;
         context.keyspace.update(key, previous, Value::Stream(stream))?;

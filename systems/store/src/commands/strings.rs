@@ -111,12 +111,14 @@ fn set_with_options(
         (Some(_), true) => context.string_bytes(key)?,
         _ => None,
     };
-    let holds = options.comparison.map_or(Ok(true), |it| it.holds(old_value.as_deref()))?;
+    let holds =
+        options.comparison.map_or(Ok(true), |comparison| comparison.holds(old_value.as_deref()))?;
     if !holds || !options.allows(old.is_some()) {
-        context.reply.bulk_or_null(old_value.as_deref().filter(|_| options.returns_old));
+        let returned = if options.returns_old { old_value.as_deref() } else { None };
+        context.reply.bulk_or_null(returned);
         return Ok(());
     }
-    replace_value(context, key, old.as_ref(), (value, options.expiry(old.as_ref())))?;
+    replace_value(context, key, old.as_ref(), value, options.expiry(old.as_ref()))?;
     if options.returns_old {
         context.reply.bulk_or_null(old_value.as_deref());
     } else {
@@ -133,7 +135,7 @@ fn set_value(
     expires: Option<Expiry>,
 ) -> CommandResult {
     let old = context.keyspace.find(key)?;
-    replace_value(context, key, old.as_ref(), (value, expires))
+    replace_value(context, key, old.as_ref(), value, expires)
 }
 
 /// Stores a string under a key in which `old` was found.
@@ -141,7 +143,8 @@ pub(super) fn replace_value(
     context: &mut CommandContext<'_, '_>,
     key: &[u8],
     old: Option<&StoredValue>,
-    (value, expires): (&[u8], Option<Expiry>),
+    value: &[u8],
+    expires: Option<Expiry>,
 ) -> CommandResult {
     if value.len() as u64 > VALUE_BYTES_MAX {
         return refuse(TOO_LONG);

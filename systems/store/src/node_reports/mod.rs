@@ -122,7 +122,8 @@ impl Sessions {
 /// Applies a report. False if it is the first one of a session: the node then reports all its subscriptions again.
 pub(crate) fn apply(
     tables: &mut StoreTables<'_>,
-    (now, entry): (ClusterTime, u64),
+    now: ClusterTime,
+    entry: u64,
     report: &NodeReport,
 ) -> Result<bool, FatalError> {
     let mut nodes = nodes(tables)?;
@@ -173,7 +174,8 @@ pub(crate) fn expire_subscriptions(
     tables: &mut StoreTables<'_>,
     now: ClusterTime,
 ) -> Result<(), FatalError> {
-    let due = tables.overhead.filter(|it| it.reports_check_at.is_some_and(|at| at <= now));
+    let due =
+        tables.overhead.filter(|overhead| overhead.reports_check_at.is_some_and(|at| at <= now));
     let Some(mut checked_sessions) = due.map(|overhead| overhead.checked_sessions) else {
         return Ok(());
     };
@@ -229,7 +231,7 @@ fn check_rows(
     let checked = tables.get(NODE_REPORTS, CHECKED)?.unwrap_or_default();
     let first: &[u8] = &[SubscriptionKind::Channel as u8];
     let from = if checked.is_empty() { first } else { &checked };
-    let rows = tables.scan(NODE_REPORTS, (from, Some(CHECKED)), limit)?;
+    let rows = tables.scan(NODE_REPORTS, from, Some(CHECKED), limit)?;
     let last = if rows.len() < limit { None } else { rows.last().map(|(key, _)| key.clone()) };
     for (key, row) in rows {
         let SubscriptionRow(counts) = decode_row(row)?;
@@ -298,7 +300,7 @@ fn nodes(tables: &mut StoreTables<'_>) -> Result<Vec<(NodeId, NodeRow)>, FatalEr
 }
 
 fn node_rows(tables: &mut StoreTables<'_>) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
-    tables.scan(NODE_REPORTS, (&[0], Some(&[1])), ROWS_PER_STEP)
+    tables.scan(NODE_REPORTS, &[0], Some(&[1]), ROWS_PER_STEP)
 }
 
 fn decode_nodes(rows: Vec<(Bytes, Bytes)>) -> Result<Vec<(NodeId, NodeRow)>, FatalError> {
@@ -318,7 +320,7 @@ fn subscriptions(
     let end = [kind as u8 + 1];
     let mut from = Bytes::copy_from_slice(&[kind as u8]);
     loop {
-        let rows = tables.scan(NODE_REPORTS, (&from, Some(&end)), ROWS_PER_STEP)?;
+        let rows = tables.scan(NODE_REPORTS, &from, Some(&end), ROWS_PER_STEP)?;
         let is_end = rows.len() < ROWS_PER_STEP;
         if let Some((last, _)) = rows.last() {
             from = kernel::tables::successor(last);

@@ -79,7 +79,7 @@ impl Library {
 
     /// All libraries by their names.
     pub(crate) fn all(tables: &mut StoreTables<'_>) -> Result<Vec<(Bytes, Self)>, FatalError> {
-        let rows = tables.scan(tables::FUNCTIONS, (b"l", Some(b"m")), usize::MAX)?;
+        let rows = tables.scan(tables::FUNCTIONS, b"l", Some(b"m"), usize::MAX)?;
         rows.into_iter().map(|(name, row)| Ok((name.slice(1..), read(row)?))).collect()
     }
 
@@ -121,7 +121,7 @@ impl FunctionEntry {
             // All spellings are between these two.
             let first = function_row(&name.to_ascii_uppercase());
             let end = kernel::tables::successor(&function_row(&name.to_ascii_lowercase()));
-            let rows = tables.scan(tables::FUNCTIONS, (&first, Some(&end)), usize::MAX)?;
+            let rows = tables.scan(tables::FUNCTIONS, &first, Some(&end), usize::MAX)?;
             row = rows
                 .into_iter()
                 .find(|(key, _)| key.eq_ignore_ascii_case(&first))

@@ -189,7 +189,8 @@ impl RedisVersion {
 /// Sets the fields of the table `redis` for which `is_wanted` returns true.
 fn set_fields(
     lua: &mut Lua,
-    (redis, version): (TableId, RedisVersion),
+    redis: TableId,
+    version: RedisVersion,
     is_wanted: impl Fn(&str) -> bool,
 ) -> Result<(), Error> {
     for (number, name) in (0..).zip(FUNCTIONS).filter(|(_, name)| is_wanted(name)) {
@@ -210,7 +211,7 @@ fn set_redis(
     is_wanted: impl Fn(&str) -> bool,
 ) -> Result<TableId, Error> {
     let redis = lua.table()?;
-    set_fields(lua, (redis, version), is_wanted)?;
+    set_fields(lua, redis, version, is_wanted)?;
     lua.protect(redis);
     lua.set_global("redis", Value::Table(redis))?;
     Ok(redis)
@@ -245,16 +246,15 @@ pub(crate) fn prepare_library(lua: &mut Lua, version: RedisVersion) -> Result<Ta
 /// Sets the globals with which the functions of a loaded library run. Returns the arguments of the function.
 pub(crate) fn prepare_function(
     lua: &mut Lua,
-    (redis, version): (TableId, RedisVersion),
+    redis: TableId,
+    version: RedisVersion,
     keys: &[Bytes],
     arguments: &[Bytes],
 ) -> Result<[Value; 2], Error> {
     lua.show_library();
     lua.set_strict(redis, false);
     lua.set_field(redis, "register_function", Value::Nil)?;
-    set_fields(lua, (redis, version), |name| {
-        name != "register_function" && name != ONLY_IN_SCRIPTS
-    })?;
+    set_fields(lua, redis, version, |name| name != "register_function" && name != ONLY_IN_SCRIPTS)?;
     Ok([list(lua, keys)?, list(lua, arguments)?])
 }
 
@@ -457,8 +457,9 @@ impl ScriptHost<'_, '_> {
                 _ => Err(lua.error("wrong number of arguments")),
             },
             kind @ ("error_reply" | "status_reply") => {
-                let Some(text) = text(lua).filter(|_| arguments.len() == 1) else {
-                    return values::error(lua, "ERR wrong number or type of arguments");
+                let text = match text(lua) {
+                    Some(text) if arguments.len() == 1 => text,
+                    _ => return values::error(lua, "ERR wrong number or type of arguments"),
                 };
                 let text = lua.lossy_text(&text)?;
                 if kind == "status_reply" {

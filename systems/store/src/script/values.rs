@@ -137,16 +137,18 @@ fn message(lua: &Lua, value: Value) -> Option<String> {
 pub(crate) fn reply(
     lua: &mut Lua,
     value: Value,
-    (booleans, budget): (ProtocolVersion, &Budget),
+    booleans: ProtocolVersion,
+    budget: &Budget,
     reply: &mut Reply,
 ) -> Result<(), UnsupportedValue> {
-    write(lua, value, (booleans, budget), reply, 0)
+    write(lua, value, booleans, budget, reply, 0)
 }
 
 fn write(
     lua: &mut Lua,
     value: Value,
-    (booleans, budget): (ProtocolVersion, &Budget),
+    booleans: ProtocolVersion,
+    budget: &Budget,
     reply: &mut Reply,
     depth: u32,
 ) -> Result<(), UnsupportedValue> {
@@ -168,7 +170,7 @@ fn write(
                 reply.bytes.extend_from_slice(if truth { b"#t\r\n" } else { b"#f\r\n" });
             }
         },
-        Value::Table(table) => return write_table(lua, table, (booleans, budget), reply, depth),
+        Value::Table(table) => return write_table(lua, table, booleans, budget, reply, depth),
         _ => reply.null(),
     }
     Ok(())
@@ -181,7 +183,8 @@ fn field(lua: &mut Lua, table: TableId, name: &str) -> Result<Value, Unsupported
 fn write_table(
     lua: &mut Lua,
     table: TableId,
-    (booleans, budget): (ProtocolVersion, &Budget),
+    booleans: ProtocolVersion,
+    budget: &Budget,
     reply: &mut Reply,
     depth: u32,
 ) -> Result<(), UnsupportedValue> {
@@ -210,9 +213,9 @@ fn write_table(
             for _ in 0..count {
                 let (name, value) = lua.next(collection, last).ok_or(UnsupportedValue)?;
                 last = name;
-                write(lua, name, (booleans, budget), reply, depth + 1)?;
+                write(lua, name, booleans, budget, reply, depth + 1)?;
                 if has_values {
-                    write(lua, value, (booleans, budget), reply, depth + 1)?;
+                    write(lua, value, booleans, budget, reply, depth + 1)?;
                 }
             }
             return Ok(());
@@ -222,7 +225,6 @@ fn write_table(
     let count =
         (1..u32::MAX).take_while(|item| !lua.item(table, *item).is_nil()).last().unwrap_or(0);
     reply.list(count.into());
-    (1..=count).try_for_each(|item| {
-        write(lua, lua.item(table, item), (booleans, budget), reply, depth + 1)
-    })
+    (1..=count)
+        .try_for_each(|item| write(lua, lua.item(table, item), booleans, budget, reply, depth + 1))
 }

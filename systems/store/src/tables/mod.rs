@@ -217,7 +217,8 @@ impl<'t> StoreTables<'t> {
     pub(crate) fn scan(
         &mut self,
         table: TableId,
-        (from, to): (&[u8], Option<&[u8]>),
+        from: &[u8],
+        to: Option<&[u8]>,
         limit: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, FatalError> {
         self.flush_dirty_nodes()?;
@@ -273,7 +274,8 @@ impl<'t> StoreTables<'t> {
         bytes: u64,
         write: impl FnOnce(&mut Tables) -> T,
     ) -> T {
-        if row.0 == NODE_REPORTS {
+        let (table, key) = row;
+        if table == NODE_REPORTS {
             self.audience = None;
         }
         let tables = self.writable();
@@ -282,7 +284,7 @@ impl<'t> StoreTables<'t> {
         let grown = tables.growth_bytes() - before;
         self.memory.count_replaced(bytes.saturating_add_signed(-grown));
         if let Some(overhead) = &mut self.overhead {
-            overhead.count(row, grown);
+            overhead.count(table, key, grown);
         }
         result
     }
@@ -461,7 +463,7 @@ impl<'t> StoreTables<'t> {
         loop {
             let from = node_key(object, number);
             let end = (object + 1).to_be_bytes();
-            let nodes = self.scan(NODES, (&from, Some(&end)), 64)?;
+            let nodes = self.scan(NODES, &from, Some(&end), 64)?;
             bytes += nodes.iter().map(|(name, node)| name.len() + node.len()).sum::<usize>();
             match nodes.last() {
                 Some((name, _)) if nodes.len() == 64 => {
@@ -509,7 +511,7 @@ impl<'t> StoreTables<'t> {
 
     /// Deletes nodes of the first garbage object. Returns how many.
     fn collect_object(&mut self, limit: usize) -> Result<usize, FatalError> {
-        let garbage = self.scan(GARBAGE, (&self.garbage_cursor.object.clone(), None), 1)?;
+        let garbage = self.scan(GARBAGE, &self.garbage_cursor.object.clone(), None, 1)?;
         let (name, _) = garbage.first().expect("counted rows exist");
         self.garbage_cursor.object = name.clone();
         let end = kernel::tables::prefix_end(name);
@@ -518,7 +520,7 @@ impl<'t> StoreTables<'t> {
         } else {
             name
         };
-        let nodes = self.scan(NODES, (&from.clone(), end.as_deref()), limit)?;
+        let nodes = self.scan(NODES, &from.clone(), end.as_deref(), limit)?;
         for (node, _) in &nodes {
             assert!(node.starts_with(name), "only nodes of the garbage object are deleted");
             self.delete(NODES, node)?;

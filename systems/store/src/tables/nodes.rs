@@ -59,7 +59,8 @@ impl StoreTables<'_> {
     /// Replaces a range of a node's bytes. The node must not grow beyond [`NODE_BYTES_MAX`].
     pub(crate) fn edit_node(
         &mut self,
-        (object, number): (u64, u32),
+        object: u64,
+        number: u32,
         range: Range<usize>,
         new: &[u8],
     ) -> Result<(), TreeError> {

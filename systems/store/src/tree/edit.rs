@@ -76,7 +76,7 @@ impl Tree {
                 tables.make_dirty(self.object, number, leaf)?;
             }
             let leaf = tables.node(self.object, number)?;
-            if let Some(edit) = change.edit_leaf(tables, (&leaf, previous), false) {
+            if let Some(edit) = change.edit_leaf(tables, &leaf, previous, false) {
                 self.count = change.count_after(self.count);
                 return self.write_edit(tables, change, &path, edit);
             }
@@ -109,7 +109,7 @@ impl Tree {
             node = tables.node(self.object, step.child)?;
             path.push(step);
         }
-        let Some(edit) = change.edit_leaf(tables, (&node, None), path.is_empty()) else {
+        let Some(edit) = change.edit_leaf(tables, &node, None, path.is_empty()) else {
             return Ok(false);
         };
         self.write_edit(tables, change, &path, edit).map(|()| true)
@@ -143,7 +143,7 @@ impl Tree {
         new: &[u8],
     ) -> Result<(), TreeError> {
         if let Some(number) = number {
-            return tables.edit_node((self.object, number), range, new);
+            return tables.edit_node(self.object, number, range, new);
         }
         // After the first change of a command nothing shares the root, and this copies nothing.
         let mut root = Vec::from(core::mem::take(&mut self.root));
@@ -183,7 +183,8 @@ impl Change<'_> {
     fn edit_leaf(
         self,
         tables: &StoreTables<'_>,
-        (leaf, offset): (&[u8], Option<usize>),
+        leaf: &[u8],
+        offset: Option<usize>,
         is_root: bool,
     ) -> Option<(Range<usize>, Vec<u8>)> {
         let mut cursor = Cursor::new(leaf);

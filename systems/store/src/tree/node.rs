@@ -70,7 +70,8 @@ impl<'n> Cursor<'n> {
     /// The rest of a number with several bytes. Without it, [`Cursor::number`] is short enough to be inlined.
     #[inline(never)]
     fn long_number(&mut self, first: u8) -> u64 {
-        let (mut number, mut shift) = (u64::from(first & 0x7f), 7);
+        let mut number = u64::from(first & 0x7f);
+        let mut shift = 7;
         loop {
             let byte = self.node[self.offset];
             self.offset += 1;
@@ -116,7 +117,8 @@ impl<'n> Cursor<'n> {
         last: &mut usize,
     ) -> u64 {
         let Ok(value_length @ ..0x80) = u8::try_from(value_bytes) else { return 0 };
-        let (mut rest, mut count) = (&self.node[self.offset..], 0_u64);
+        let mut rest = &self.node[self.offset..];
+        let mut count = 0_u64;
         while let Some([key_length @ 8..0x80, first @ ..]) = rest.first_chunk::<9>()
             && u64::from_be_bytes(*first) < first_bytes
             && let Some((item, after)) =
@@ -124,7 +126,8 @@ impl<'n> Cursor<'n> {
             && item[1 + usize::from(*key_length)] == value_length
         {
             *last = self.node.len().wrapping_sub(rest.len());
-            (rest, count) = (after, count.wrapping_add(1));
+            rest = after;
+            count = count.wrapping_add(1);
         }
         self.offset = self.node.len() - rest.len();
         count
@@ -134,7 +137,9 @@ impl<'n> Cursor<'n> {
     /// Returns the number of items below the children that it has passed.
     #[inline(never)]
     pub(super) fn skip_children(&mut self, first_bytes: u64) -> u64 {
-        let (mut rest, mut passed, mut total) = (&self.node[self.offset..], 0, 0_u64);
+        let mut rest = &self.node[self.offset..];
+        let mut passed = 0;
+        let mut total = 0_u64;
         while let Some(head) = rest.first_chunk::<16>() {
             let bits = |byte: usize| u64::from(head[4 + byte] & 0x7f) << (7 * byte);
             let (count, key_start) = match head[4..] {
@@ -143,14 +148,16 @@ impl<'n> Cursor<'n> {
                 [_, _, ..0x80, ..] => (bits(0) | bits(1) | bits(2), 8),
                 _ => break,
             };
-            let (key_length, first) = (head[key_start - 1], head[key_start..].first_chunk());
+            let key_length = head[key_start - 1];
+            let first = head[key_start..].first_chunk();
             if !(8..0x80).contains(&key_length)
                 || first.is_none_or(|first| u64::from_be_bytes(*first) >= first_bytes)
             {
                 break;
             }
             self.offset = self.node.len().wrapping_sub(rest.len());
-            (passed, total) = (total, total.wrapping_add(count));
+            passed = total;
+            total = total.wrapping_add(count);
             rest = &rest[key_start + usize::from(key_length)..];
         }
         passed
@@ -204,7 +211,8 @@ impl<'n> Cursor<'n> {
 /// The number of items in and below a node, and the first key.
 pub(super) fn count_and_first_key(node: &[u8]) -> (u64, &[u8]) {
     let mut cursor = Cursor::new(node);
-    let (mut count, mut first_key) = (0, None);
+    let mut count = 0;
+    let mut first_key = None;
     if is_leaf(node) {
         while let Some(item) = cursor.item() {
             count += 1;
@@ -253,7 +261,8 @@ pub(super) fn encode_number(buffer: &mut [u8; 10], mut number: u64) -> &[u8] {
     let mut last = 0;
     while number >= 0x80 {
         buffer[last] = number.to_le_bytes()[0] | 0x80;
-        (last, number) = (last + 1, number >> 7);
+        last += 1;
+        number >>= 7;
     }
     buffer[last] = number.to_le_bytes()[0];
     &buffer[..=last]

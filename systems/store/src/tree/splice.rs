@@ -89,7 +89,7 @@ impl Tree {
         }
         let root = core::mem::take(&mut self.root);
         let height_max = Self::height_max(tables);
-        let mut nodes = self.splice_node(tables, (&root, height_max), range, items)?;
+        let mut nodes = self.splice_node(tables, &root, height_max, range, items)?;
         while nodes.len() > 1 {
             let mut parent = vec![INNER];
             for node in nodes {
@@ -125,7 +125,8 @@ impl Tree {
     fn splice_node(
         &mut self,
         tables: &mut StoreTables<'_>,
-        (node, height): (&[u8], usize),
+        node: &[u8],
+        height: usize,
         range: Range<u64>,
         items: &[NewItem<'_>],
     ) -> Result<Vec<Vec<u8>>, TreeError> {
@@ -133,14 +134,15 @@ impl Tree {
             Ok(splice_leaf(node, range, items))
         } else {
             let below = height.checked_sub(1).ok_or(TreeError::Damaged)?;
-            self.splice_inner(tables, (node, below), range, items)
+            self.splice_inner(tables, node, below, range, items)
         }
     }
 
     fn splice_inner(
         &mut self,
         tables: &mut StoreTables<'_>,
-        (node, below): (&[u8], usize),
+        node: &[u8],
+        below: usize,
         range: Range<u64>,
         items: &[NewItem<'_>],
     ) -> Result<Vec<Vec<u8>>, TreeError> {
@@ -160,7 +162,7 @@ impl Tree {
                 continue;
             }
             let child = tables.node(self.object, span.child.node)?.into_bytes();
-            new_nodes.extend(self.splice_node(tables, (&child, below), inside, rest)?);
+            new_nodes.extend(self.splice_node(tables, &child, below, inside, rest)?);
             rest = &[];
         }
         assert!(rest.is_empty(), "a child has taken the new items");

@@ -26,14 +26,15 @@ impl Tree {
         visit_item: impl FnMut(Item<'_>),
     ) -> Result<(), TreeError> {
         let mut verifier = Verifier { visit_item, items: 0, last_key: Vec::new(), depth: None };
-        self.verify_node(tables, (&self.root, 0), &mut verifier)?;
+        self.verify_node(tables, &self.root, 0, &mut verifier)?;
         if verifier.items == self.count { Ok(()) } else { Err(TreeError::Damaged) }
     }
 
     fn verify_node<F: FnMut(Item<'_>)>(
         &self,
         tables: &StoreTables<'_>,
-        (node, depth): (&[u8], usize),
+        node: &[u8],
+        depth: usize,
         verifier: &mut Verifier<F>,
     ) -> Result<(), TreeError> {
         if is_leaf(node) {
@@ -48,7 +49,7 @@ impl Tree {
             if count_and_first_key(&below) != (child.count, child.first_key) || child.count == 0 {
                 return Err(TreeError::Damaged);
             }
-            self.verify_node(tables, (&below, depth + 1), verifier)?;
+            self.verify_node(tables, &below, depth + 1, verifier)?;
         }
         Ok(())
     }

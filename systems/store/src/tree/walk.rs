@@ -49,7 +49,8 @@ impl Tree {
         if range.start < range.end {
             let _ = self.walk_node(
                 tables,
-                (&self.root, Self::height_max(tables)),
+                &self.root,
+                Self::height_max(tables),
                 range,
                 direction,
                 &mut visit,
@@ -61,7 +62,8 @@ impl Tree {
     fn walk_node(
         &self,
         tables: &StoreTables<'_>,
-        (node, height): (&[u8], usize),
+        node: &[u8],
+        height: usize,
         range: Range<u64>,
         direction: Direction,
         visit: &mut dyn FnMut(Item<'_>) -> ControlFlow<()>,
@@ -73,7 +75,7 @@ impl Tree {
         let below = height.checked_sub(1).ok_or(TreeError::Damaged)?;
         let mut walk_child = |(number, inside)| {
             let node = tables.node(self.object, number)?;
-            self.walk_node(tables, (&node, below), inside, direction, visit)
+            self.walk_node(tables, &node, below, inside, direction, visit)
         };
         // Only a backward walk has to collect the children first.
         let mut children = Vec::new();

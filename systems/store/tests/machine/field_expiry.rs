@@ -41,7 +41,8 @@ type Deadlines = BTreeMap<u64, u64>;
 fn change_fields(
     replica: &mut Replica,
     rng: &mut Rng,
-    (key, hash): (usize, &mut Deadlines),
+    key: usize,
+    hash: &mut Deadlines,
     now_ms: u64,
 ) {
     let first = rng.below(500);
@@ -106,7 +107,7 @@ fn random_commands_see_exactly_the_fields_that_have_not_expired() {
         match rng.below(12) {
             0 => _ = replica.run_ticks(),
             1 | 2 if !model[key].is_empty() => transfer(replica, rng, key, &mut model),
-            _ => change_fields(replica, rng, (key, &mut model[key]), now_ms),
+            _ => change_fields(replica, rng, key, &mut model[key], now_ms),
         }
         let ms = rng.below(15);
         now_ms += ms;

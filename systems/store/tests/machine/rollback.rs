@@ -51,8 +51,14 @@ fn refuse(replica: &mut Replica, command: &Command, work_max: u64) {
         session: None,
     };
     let entry = Entry::new(head, &command.to_bytes());
-    let collectors = (&mut single.tables, &mut AppliedResponses::default());
-    let applied = apply_if(&mut single.machine, &entry, work_max, collectors, |_| false);
+    let applied = apply_if(
+        &mut single.machine,
+        &entry,
+        work_max,
+        &mut single.tables,
+        &mut AppliedResponses::default(),
+        |_| false,
+    );
     assert!(matches!(applied, Ok(false)), "{applied:?}");
 }
 

@@ -127,7 +127,8 @@ impl Tree {
         if let Some(right) = insert(root, key, &mut write) {
             let left = Child { least: Bytes::new(), node: Arc::clone(root) };
             let mut nodes = array::from_fn(|_| None);
-            (nodes[0], nodes[1]) = (Some(left), Some(right));
+            nodes[0] = Some(left);
+            nodes[1] = Some(right);
             *root = Arc::new(Node::new(Slots::Nodes(nodes), 2));
         }
         write

@@ -181,7 +181,7 @@ impl Simulation {
             cluster_time: ClusterTime(last.0 + minutes * 60_000_000_000),
             wall_ms: 0,
             origin: Some(Origin { peer: peer(incarnation), ticket: Ticket(index) }),
-            session: session.filter(|_| kind == EntryKind::Command),
+            session: if kind == EntryKind::Command { session } else { None },
         };
         let small = |rng: &mut Rng| u8::try_from(rng.below(6)).expect("small");
         match kind {

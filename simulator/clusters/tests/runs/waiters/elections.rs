@@ -130,7 +130,8 @@ fn a_cancelled_call_does_not_take_the_place_from_its_waiting_repetition() {
         let held = lock.lock(1).result().unwrap();
         let cancelled = lock.cancelled_call(2);
         lock.allow(&cancelled, writes_before);
-        let (mut repeated, _later) = (lock.lock(2), lock.lock(3));
+        let mut repeated = lock.lock(2);
+        let _later = lock.lock(3);
         lock.allow(&cancelled, 2 - writes_before);
         assert_eq!(lock.line(), [1, 2, 3]);
         lock.unlock(&held);
@@ -142,7 +143,8 @@ fn a_cancelled_call_does_not_take_the_place_from_its_waiting_repetition() {
 fn a_cancelled_call_leaves_no_key() {
     for format in FORMATS {
         let mut lock = Lock::new(format);
-        let (_holder, waiting) = (lock.lock(1), lock.lock(2));
+        let _holder = lock.lock(1);
+        let waiting = lock.lock(2);
         assert_eq!(lock.line(), [1, 2]);
         drop(waiting);
         let cancelled = lock.cancelled_call(3);
@@ -200,10 +202,12 @@ fn a_write_costs_the_same_beside_one_candidate_and_beside_many_and_they_win_in_o
 fn a_write_costs_the_same_beside_few_observers_and_beside_many() {
     let cost = |count: usize| {
         let mut lock = Lock::new(FormatVersion::LATEST);
-        let (first, _second) = (lock.lock(1).result().unwrap(), lock.lock(2));
+        let first = lock.lock(1).result().unwrap();
+        let _second = lock.lock(2);
         // Every second one observes an election without candidates.
         let observe = |name: &'static [u8]| {
-            let (elections, client) = (lock.elections.clone(), lock.client(0));
+            let elections = lock.elections.clone();
+            let client = lock.client(0);
             lock.node.call(async move {
                 let (_, known) = Elections::leader(&client, name).await.unwrap();
                 elections.next_leader(&client, name, known.as_ref()).await.unwrap().1.lease

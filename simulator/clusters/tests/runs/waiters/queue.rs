@@ -90,8 +90,9 @@ fn consumers_with_different_filters_are_served_in_the_order_of_arrival() {
         (&["a", "shared"], &[]),
         (&["shared"], &[]),
     ];
-    for (is_connection, tasks) in
-        [false, true].into_iter().flat_map(|it| (1..=6).map(move |tasks| (it, tasks)))
+    for (is_connection, tasks) in [false, true]
+        .into_iter()
+        .flat_map(|is_connection| (1..=6).map(move |tasks| (is_connection, tasks)))
     {
         let mut queue = Queue::start();
         let mut calls = filters.map(|(queues, kinds)| queue.wait(queues, kinds, is_connection));

@@ -185,8 +185,8 @@ fn each_rule_has_a_history_that_breaks_it() {
 #[test]
 fn a_reader_gets_each_message_once_or_learns_that_some_are_missing() {
     let mut displayed = DisplayedMessages::after(1, 3);
-    assert_eq!(displayed.check_complete(1, (1, 3)), Ok(()));
-    assert_eq!(displayed.check_complete(1, (1, 4)), Err(DisplayError::Withheld));
+    assert_eq!(displayed.check_complete(1, 1, 3), Ok(()));
+    assert_eq!(displayed.check_complete(1, 1, 4), Err(DisplayError::Withheld));
     assert_eq!(displayed.show(1, 4), Ok(()));
     assert_eq!(displayed.show(1, 4), Err(DisplayError::Repeated));
     assert_eq!(displayed.show(1, 6), Err(DisplayError::Skipped));
@@ -197,8 +197,8 @@ fn a_reader_gets_each_message_once_or_learns_that_some_are_missing() {
     );
     displayed.note_gap();
     assert_eq!(displayed.show(1, 4), Err(DisplayError::Repeated));
-    assert_eq!(displayed.check_complete(2, (1, 0)), Ok(()));
-    assert_eq!(displayed.check_complete(2, (1, 1)), Err(DisplayError::Withheld));
+    assert_eq!(displayed.check_complete(2, 1, 0), Ok(()));
+    assert_eq!(displayed.check_complete(2, 1, 1), Err(DisplayError::Withheld));
     assert_eq!(displayed.show(2, 1), Ok(()));
     assert_eq!(displayed.show(1, 5), Err(DisplayError::Repeated), "the room is no more");
 }

@@ -294,7 +294,8 @@ fn try_changes(
             .map(|operation| {
                 let own = on_key.iter().position(|other| std::ptr::eq(*other, **operation));
                 let own = order.iter().position(|change| Some(*change) == own);
-                let read = read_value(operation).filter(|_| answered(operation)).and_then(rank);
+                let read =
+                    if answered(operation) { read_value(operation).and_then(rank) } else { None };
                 (read, own.map(|index| index + 1))
             })
             .collect();

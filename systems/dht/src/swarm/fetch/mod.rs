@@ -139,7 +139,10 @@ impl Fetch {
     /// The time at which [`Input::Timeout`] is due.
     #[must_use]
     pub fn deadline(&self) -> Option<Instant> {
-        self.peers.values().filter_map(Peer::deadline).min().filter(|_| !self.is_finished)
+        if self.is_finished {
+            return None;
+        }
+        self.peers.values().filter_map(Peer::deadline).min()
     }
 
     /// The info dictionary, once it is known.

@@ -152,7 +152,8 @@ fn unpack_from(call: &mut Call<'_>, limit: i64, offset: i64) -> Result<ReturnVal
     let bytes = call.bytes(string).to_vec();
     let length = bytes.len();
     let gives_all = limit == 0 && offset == 0;
-    let Some(start) = usize::try_from(offset).ok().filter(|_| limit >= 0) else {
+    let start = if limit >= 0 { usize::try_from(offset).ok() } else { None };
+    let Some(start) = start else {
         let message =
             format!("Invalid request to unpack with offset of {offset} and limit of {length}.");
         return Err(call.error(&message));

@@ -97,7 +97,10 @@ impl<'a> Matcher<'a> {
                 (Some(b')'), _) => return self.end_capture(text_at, pattern_at + 1),
                 (Some(b'$'), None) => return Ok((text_at == self.text.len()).then_some(text_at)),
                 (Some(b'%'), Some(b'b')) => match self.match_balance(text_at, pattern_at + 2)? {
-                    Some(end) => (text_at, pattern_at) = (end, pattern_at + 4),
+                    Some(end) => {
+                        text_at = end;
+                        pattern_at += 4;
+                    }
                     None => return Ok(None),
                 },
                 (Some(b'%'), Some(b'f')) => match self.match_frontier(text_at, pattern_at + 2)? {
@@ -106,7 +109,10 @@ impl<'a> Matcher<'a> {
                 },
                 (Some(b'%'), Some(digit @ b'0'..=b'9')) => {
                     match self.match_capture(text_at, digit)? {
-                        Some(end) => (text_at, pattern_at) = (end, pattern_at + 2),
+                        Some(end) => {
+                            text_at = end;
+                            pattern_at += 2;
+                        }
                         None => return Ok(None),
                     }
                 }
@@ -128,7 +134,10 @@ impl<'a> Matcher<'a> {
                         }
                         Some(b'-') => return self.min_expand(text_at, pattern_at, end),
                         Some(b'+') => return Ok(None),
-                        _ if matches => (text_at, pattern_at) = (text_at + 1, end),
+                        _ if matches => {
+                            text_at += 1;
+                            pattern_at = end;
+                        }
                         _ => return Ok(None),
                     }
                 }
